@@ -79,10 +79,6 @@ export function nodeRequests(commands: ClientCommands): NodeRequests {
 function clientConfig(options: AgentOptions, directory: DataDirectory): ClientConfig {
   const { settings, isDev } = options;
   const client = settings.client ?? {};
-  const rawExec = settings.plugin?.["raw_exec"]?.config as
-    | { readonly enabled?: boolean; readonly denied_envvars?: readonly string[] }
-    | undefined;
-  const byOption = client.options?.["driver.raw_exec.enable"];
   return {
     name: options.nodeName,
     region: options.region,
@@ -107,10 +103,7 @@ function clientConfig(options: AgentOptions, directory: DataDirectory): ClientCo
       advertiseAddress: `${isAny(options.httpAddress) ? "127.0.0.1" : options.httpAddress}:${options.ports.http}`,
     },
     options: client.options ?? {},
-    rawExec: {
-      enabled: rawExec?.enabled ?? (byOption === undefined ? isDev : byOption === "1" || byOption === "true"),
-      deniedEnvvars: rawExec?.denied_envvars ?? [],
-    },
+    plugins: pluginsOf(options),
     maxKillTimeoutMs: client.max_kill_timeout ?? 30_000,
     garbage: {
       intervalMs: client.gc_interval ?? defaultGarbage.intervalMs,
@@ -123,6 +116,17 @@ function clientConfig(options: AgentOptions, directory: DataDirectory): ClientCo
     hostEnv: process.env,
     ownUid: process.getuid?.() ?? 0,
   };
+}
+
+/** The compatible system has some drivers as separate programs, and names their blocks `nomad-driver-NAME`. */
+function pluginsOf({ settings, isDev }: AgentOptions): ClientConfig["plugins"] {
+  const blocks = Object.entries(settings.plugin ?? {});
+  const plugins = Object.fromEntries(
+    blocks.map(([name, { config }]) => [name.replace(/^nomad-driver-/, ""), config ?? {}]),
+  );
+  const byOption = settings.client?.options?.["driver.raw_exec.enable"];
+  const enabled = byOption === undefined ? isDev : byOption === "1" || byOption === "true";
+  return { ...plugins, raw_exec: { enabled, ...plugins["raw_exec"] } };
 }
 
 function reservedOf(

@@ -2,7 +2,8 @@ import { assert, product } from "#core/base";
 import { Job, type JobDraft, Task, TaskGroup } from "#core/model";
 import type { FieldType, Struct } from "#core/schema";
 import { wireName } from "#core/wire";
-import { builtInDrivers, type Row, rows } from "./rows.ts";
+import { builtInDrivers } from "#core/drivers";
+import { type Row, rows } from "./rows.ts";
 
 /** A feature that a job asks for and that this version lacks. */
 export interface Missing {

@@ -3,5 +3,3 @@
  * read it. Whoever builds a feature only has to remove its row.
  */
 export { describeMissing, explainMissing, type Missing, missingFeatures } from "./missing.ts";
-export { refuseRawExecSetting } from "./raw-exec.ts";
-export { builtInDrivers } from "./rows.ts";

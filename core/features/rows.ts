@@ -1,8 +1,5 @@
 import type { NetworkResource, Service, WorkloadIdentity } from "#core/model";
 
-/** These drivers are part of this version. */
-export const builtInDrivers: readonly string[] = ["raw_exec"];
-
 /** A feature that a job may ask for and that this version lacks. */
 export interface Row {
   readonly in: "job" | "group" | "task";

@@ -154,7 +154,7 @@ export function clientConfig(directory = mkdtempSync(join(tmpdir(), "drover-clie
       advertiseAddress: "127.0.0.1:4646",
     },
     options: { "driver.allowlist": "raw_exec" },
-    rawExec: { enabled: true, deniedEnvvars: [] },
+    plugins: { raw_exec: { enabled: true } },
     maxKillTimeoutMs: 30_000,
     garbage: defaultGarbage,
     nodeMaxAllocs: 0,

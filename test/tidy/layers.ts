@@ -16,7 +16,8 @@ export const coreLayers: Readonly<Record<string, readonly string[]>> = {
   diff: nounsOnWire,
   filter: nounsOnWire,
   api: nounsOnWire,
-  features: nounsOnWire,
+  drivers: ["base", "values"],
+  features: [...nounsOnWire, "drivers"],
   rpc: nounsOnWire,
   fsm: [...nounsOnWire, "store", "diff"],
   hcl: ["base", "values"],
@@ -44,6 +45,7 @@ export const asyncCoreModules: readonly string[] = ["api"];
 export const surfaceModules: readonly string[] = [
   ...nounsOnWire,
   "api",
+  "drivers",
   "features",
   "jobspec",
   "hcl",

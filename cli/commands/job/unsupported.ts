@@ -1,5 +1,6 @@
 import { nearest, product, type Result } from "#core/base";
-import { builtInDrivers, explainMissing, type Missing, missingFeatures, refuseRawExecSetting } from "#core/features";
+import { builtInDrivers, refuseTaskSetting } from "#core/drivers";
+import { explainMissing, type Missing, missingFeatures } from "#core/features";
 import { type Diagnostic, renderDiagnostic } from "#core/hcl";
 import { Job, JobValidateResponse } from "#core/model";
 import { encodeJsonDraft } from "#core/wire";
@@ -42,21 +43,19 @@ async function confirmedMissing(
   return answer.ok ? missing.filter(({ field }) => answer.value.warnings.includes(`${field}: `)) : missing;
 }
 
-/** Finds settings that raw_exec would refuse. Otherwise, only the node would notice, after the job has been registered. */
+/** Finds settings that a driver would refuse. Otherwise, only the node would notice, after the job has been registered. */
 function wrongSettings({ job, placeOf }: ReadJob): Diagnostic[] {
   const tasks = (job.taskGroups ?? []).flatMap((group) =>
     (group.tasks ?? []).map((task) => ({ task, group: group.name ?? "" })),
   );
-  return tasks
-    .filter(({ task }) => task.driver === "raw_exec")
-    .flatMap(({ task, group }) =>
-      Object.entries(task.config ?? {}).flatMap(([key, value]) => {
-        const refusal = refuseRawExecSetting(key, value);
-        if (refusal === undefined) return [];
-        const place = placeOf?.({ group, task: task.name, block: `config.${key}` });
-        return [{ severity: "error", summary: "Unsupported argument", detail: refusal, ...place } as const];
-      }),
-    );
+  return tasks.flatMap(({ task, group }) =>
+    Object.entries(task.config ?? {}).flatMap(([key, value]) => {
+      const refusal = refuseTaskSetting(task.driver ?? "", key, value);
+      if (refusal === undefined) return [];
+      const place = placeOf?.({ group, task: task.name, block: `config.${key}` });
+      return [{ severity: "error", summary: "Unsupported argument", detail: refusal, ...place } as const];
+    }),
+  );
 }
 
 /** Prints one line with the blocks of a job that have no effect in this version. */

@@ -1,6 +1,6 @@
 import { err, ok, type Result } from "#core/base";
 import type { Allocation, Job, Task, TaskGroup } from "#core/model";
-import type { LaunchRequest } from "#client/driver/contract";
+import { isolatedDirectories, type LaunchRequest } from "#client/driver/contract";
 import { findUser, type User } from "#client/process";
 import {
   allocPlaces,
@@ -13,6 +13,7 @@ import {
   notActedOn,
   type Scope,
   taskPlaces,
+  taskPorts,
   taskScope,
   writePayload,
 } from "#client/task";
@@ -73,12 +74,17 @@ function ownersOf(of: TaskInJob, environment: AllocEnvironment): User[] {
 export function scopeOf(of: TaskInJob, environment: AllocEnvironment): Scope {
   const alloc = allocPlaces(environment.allocDirectory, of.allocation.id);
   const places = taskPlaces(alloc, of.task.name);
+  const filesystem = environment.drivers.get(of.task.driver)?.capabilities.filesystem ?? "none";
   return taskScope({
     ...of,
     node: environment.node(),
     region: environment.region,
-    hostEnv: environment.hostEnv,
-    directories: { alloc: alloc.shared, task: places.local, secrets: places.secrets },
+    // The PATH and HOME of the node would hide those of an image.
+    hostEnv: filesystem === "image" ? {} : environment.hostEnv,
+    directories:
+      filesystem === "none"
+        ? { alloc: alloc.shared, task: places.local, secrets: places.secrets }
+        : isolatedDirectories,
   });
 }
 
@@ -87,8 +93,15 @@ export function launchRequest(of: TaskInJob, environment: AllocEnvironment, runI
   const places = taskPlaces(alloc, of.task.name);
   const scope = scopeOf(of, environment);
   const logs = of.task.logConfig ?? DEFAULT_LOGS;
+  const granted = of.allocation.allocatedResources?.tasks?.[of.task.name];
   return {
     runId,
+    allocId: of.allocation.id,
+    taskName: of.task.name,
+    groupName: of.group.name,
+    jobId: of.job.id,
+    jobName: of.job.name,
+    namespace: of.allocation.namespace,
     taskDirectory: places.root,
     allocDirectory: alloc.shared,
     env: scope.env,
@@ -101,7 +114,16 @@ export function launchRequest(of: TaskInJob, environment: AllocEnvironment, runI
       maxFileSizeBytes: Math.max(1, logs.maxFileSizeMb) * MIB,
       disabled: logs.disabled,
     },
-    cores: of.allocation.allocatedResources?.tasks?.[of.task.name]?.cpu.reservedCores ?? [],
+    cores: granted?.cpu.reservedCores ?? [],
+    resources: {
+      cpuMhz: granted?.cpu.cpuShares ?? 0,
+      memoryMb: granted?.memory.memoryMb ?? 0,
+      memoryMaxMb: granted?.memory.memoryMaxMb ?? 0,
+    },
+    ports: taskPorts(of.allocation, of.task.name),
+    mounts: [],
+    network: undefined,
+    resolvFile: undefined,
   };
 }
 

@@ -24,7 +24,7 @@ function runWith(driver: Partial<Driver>, time: ManualTime): AllocRunner {
     timers: time,
     random: new Prng(1),
     logger: quiet,
-    drivers: new Map([["raw_exec", driver as Driver]]),
+    drivers: new Map([["raw_exec", { capabilities: { filesystem: "none", canMount: false }, ...driver } as Driver]]),
     usableDrivers: new Set(["raw_exec"]),
     prober: new Prober(time),
     allocDirectory: folder,

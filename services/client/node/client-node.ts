@@ -6,7 +6,6 @@ import type { Node } from "#core/model";
 import { type AllocEnvironment, AllocStore } from "#client/alloc";
 import { Prober } from "#client/checks";
 import type { Driver } from "#client/driver/contract";
-import { RawExecDriver } from "#client/driver/raw-exec";
 import { fingerprintMachine } from "#client/fingerprint";
 import { SupervisorLink } from "#client/supervisor";
 import { passedOn, removeTree } from "#client/task";
@@ -15,6 +14,7 @@ import { bootId } from "#client/process";
 import { ClientCommands } from "./commands.ts";
 import type { ClientConfig } from "./config.ts";
 import { ServerContact } from "./contact.ts";
+import { createDrivers } from "./drivers.ts";
 import { refuseForeign } from "./foreign.ts";
 import { GarbageCollector } from "./garbage.ts";
 import { loadIdentity, type NodeIdentity, saveIdentity } from "./identity.ts";
@@ -69,7 +69,7 @@ export class ClientNode {
   readonly #supervisor: SupervisorLink;
   readonly #presence: Presence;
   readonly #reporter: StatusReporter;
-  readonly #abort = new AbortController();
+  readonly #abort: AbortController;
   readonly #lock: Disposable;
   readonly #region: RegionMemory;
   readonly #contact: ServerContact;
@@ -81,6 +81,7 @@ export class ClientNode {
 
   private constructor(options: ClientNodeOptions, parts: Parts) {
     const { config, clock, timers, random, logger, link } = options;
+    this.#abort = parts.abort;
     const { signal } = this.#abort;
     this.#options = options;
     this.#supervisor = parts.supervisor;
@@ -160,7 +161,18 @@ export class ClientNode {
     if (!contact.ok) return contact;
     const directory = join(config.stateDirectory, "supervisor");
     const supervisor = new SupervisorLink({ directory, timers, logger, entry: options.supervisorEntry });
-    const drivers = driversOf(config, supervisor);
+    const abort = new AbortController();
+    const shared = {
+      nodeId: identity.value.id,
+      supervisor,
+      clock: options.clock,
+      timers,
+      logger,
+      closed: abort.signal,
+    };
+    const created = createDrivers(config, shared);
+    if (!created.ok) return created;
+    const drivers = created.value;
     const fingerprint = await fingerprintMachine(
       { ...config.fingerprint, allocDirectory: config.allocDirectory, options: config.options },
       drivers.values(),
@@ -170,6 +182,7 @@ export class ClientNode {
     const detected = Object.entries(fingerprint.value.drivers).filter(([, driver]) => driver.detected);
     const node = nodeRecord(config, identity.value, fingerprint.value);
     const client = new ClientNode(options, {
+      abort,
       supervisor,
       lock,
       identity: identity.value,
@@ -331,6 +344,7 @@ export class ClientNode {
 }
 
 interface Parts {
+  readonly abort: AbortController;
   readonly supervisor: SupervisorLink;
   readonly lock: Disposable;
   readonly identity: NodeIdentity;
@@ -339,13 +353,6 @@ interface Parts {
   readonly node: Node;
   readonly drivers: ReadonlyMap<string, Driver>;
   readonly usableDrivers: ReadonlySet<string>;
-}
-
-function driversOf(config: ClientConfig, supervisor: SupervisorLink): ReadonlyMap<string, Driver> {
-  const { enabled, deniedEnvvars } = config.rawExec;
-  const isEnabled = enabled || ["1", "true"].includes(config.options["driver.raw_exec.enable"] ?? "");
-  const rawExec = new RawExecDriver({ supervisor, enabled: isEnabled, deniedEnvvars, ownUid: config.ownUid });
-  return new Map<string, Driver>([[rawExec.name, rawExec]]);
 }
 
 function makeFolders(config: ClientConfig): Result<void> {

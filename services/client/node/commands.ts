@@ -102,9 +102,9 @@ export class ClientCommands {
     return ok(members.length === 0 ? "null" : `{${members.join(",")}}`);
   }
 
-  usage(allocId: string, task = ""): Result<AllocResourceUsage> {
+  async usage(allocId: string, task = ""): Promise<Result<AllocResourceUsage>> {
     const runner = this.#runner(allocId);
-    return runner.ok ? ok(this.#usage.usage(runner.value, task, this.#options.clock.nowMs())) : runner;
+    return runner.ok ? ok(await this.#usage.usage(runner.value, task, this.#options.clock.nowMs())) : runner;
   }
 
   hostStats(): HostStats {

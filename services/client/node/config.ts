@@ -13,7 +13,8 @@ export interface ClientConfig {
   readonly allocDirectory: string;
   readonly fingerprint: Omit<FingerprintConfig, "allocDirectory" | "options">;
   readonly options: Readonly<Record<string, string>>;
-  readonly rawExec: { readonly enabled: boolean; readonly deniedEnvvars: readonly string[] };
+  /** The `config` blocks of the agent's `plugin` blocks, by the names of their drivers. */
+  readonly plugins: Readonly<Record<string, Readonly<Record<string, unknown>>>>;
   readonly maxKillTimeoutMs: number;
   readonly garbage: GarbageConfig;
   readonly nodeMaxAllocs: number;

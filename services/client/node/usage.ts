@@ -15,11 +15,11 @@ export class UsageSampler {
   readonly #last = new Map<string, Sample>();
 
   /** Returns the usage of all running tasks, or only of `task` if it is not empty. */
-  usage(runner: AllocRunner, task: string, nowMs: number): AllocResourceUsage {
+  async usage(runner: AllocRunner, task: string, nowMs: number): Promise<AllocResourceUsage> {
     const tasks = new Map<string, TaskResourceUsage>();
     for (const live of runner.liveTasks()) {
       if (task !== "" && live.task !== task) continue;
-      const used = live.driver.usage(live.runId);
+      const used = await live.driver.usage(live.runId);
       if (!used.ok) continue;
       const resourceUsage = this.#measured(live.runId, used.value, nowMs);
       tasks.set(live.task, { resourceUsage, timestampMs: nowMs, pids: null });

@@ -1,5 +1,6 @@
 import type { AllocatedPortMapping, Allocation, Job, NetworkResource, Node, Task, TaskGroup } from "#core/model";
 import { formatCoreList } from "#core/values";
+import type { TaskPort } from "#client/driver/contract";
 import { interpolate, type Scope } from "./interpolate.ts";
 
 /**
@@ -129,9 +130,23 @@ function resourceVariables({ allocation, task }: TaskContext): Env {
 }
 
 function portVariables(allocation: Allocation): Env {
+  return Object.assign({}, ...groupPorts(allocation).map(variablesOfPort)) as Env;
+}
+
+function groupPorts(allocation: Allocation): readonly AllocatedPortMapping[] {
   const shared = allocation.allocatedResources?.shared;
-  const ports = shared?.ports ?? (shared?.networks ?? []).flatMap(portsOf);
-  return Object.assign({}, ...ports.map(variablesOfPort)) as Env;
+  return shared?.ports ?? (shared?.networks ?? []).flatMap(portsOf);
+}
+
+/** Returns the ports of the group, and those of the task's own deprecated `network` block. */
+export function taskPorts(allocation: Allocation, task: string): TaskPort[] {
+  const own = (allocation.allocatedResources?.tasks?.[task]?.networks ?? []).flatMap(portsOf);
+  return [...groupPorts(allocation), ...own].map(({ label, hostIp, value, to }) => ({
+    label,
+    hostIp,
+    hostPort: value,
+    to: to > 0 ? to : value,
+  }));
 }
 
 function portsOf(network: NetworkResource): AllocatedPortMapping[] {

@@ -10,7 +10,7 @@ export {
   makeTaskDirectory,
   taskPlaces,
 } from "./directory.ts";
-export { droppedByShell, passedOn, taskScope } from "./env.ts";
+export { droppedByShell, passedOn, taskPorts, taskScope } from "./env.ts";
 export { removeTree } from "./remove-tree.ts";
 export { interpolate, interpolateDeep, type Scope } from "./interpolate.ts";
 export { notActedOn } from "./not-acted-on.ts";

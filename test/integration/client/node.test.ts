@@ -283,7 +283,7 @@ test("a task continues if its driver was switched off, and is not started again"
   await reached(allocation, "running");
   const pid = await eventually("pid", () => Number(file(allocation, "alloc/logs/main.stdout.0")));
   await leaveRunning();
-  config = { ...config, rawExec: { ...config.rawExec, enabled: false } };
+  config = { ...config, plugins: { raw_exec: { enabled: false } } };
   client = await open();
   await reached(allocation, "running");
   expect(identify(pid)?.pid).toBe(pid);

@@ -1,32 +1,7 @@
+import type { Readable, Writable } from "node:stream";
 import type { Result } from "#core/base";
 import type { Exit } from "#core/runner";
-
-/** The files for a task's output: `directory/PREFIX.stdout.N` and `directory/PREFIX.stderr.N`. */
-export interface LogTarget {
-  readonly directory: string;
-  readonly prefix: string;
-  readonly maxFiles: number;
-  readonly maxFileSizeBytes: number;
-  readonly disabled: boolean;
-}
-
-/** A task that is ready to start. All values are interpolated, and all paths are absolute. */
-export interface LaunchRequest {
-  /**
-   * The unique id of this run, which stays the same when the agent restarts: `[A-Za-z0-9_-]`, at most 64 characters.
-   */
-  readonly runId: string;
-  readonly taskDirectory: string;
-  readonly allocDirectory: string;
-  readonly env: Readonly<Record<string, string>>;
-  /** A user of this machine, or empty for the agent's own user. */
-  readonly user: string;
-  /** The job's `config` block, interpolated. */
-  readonly config: Readonly<Record<string, unknown>>;
-  readonly logs: LogTarget;
-  /** The processor cores that the task must run on, or an empty list if it may run on all of them. */
-  readonly cores: readonly number[];
-}
+import type { LaunchRequest } from "./launch.ts";
 
 /** The reason why a task could not be started. Trying again can help only if `recoverable` is true. */
 export interface DriverFailure {
@@ -60,12 +35,56 @@ export interface TaskUsage {
   readonly systemSeconds: number;
 }
 
+export interface DriverCapabilities {
+  /**
+   * What the task sees of the node's files: all of them (`none`), chosen folders (`chroot`), or only an image. With
+   * `chroot` and `image`, it finds its own folders at `isolatedDirectories`.
+   */
+  readonly filesystem: "none" | "chroot" | "image";
+  /** Whether the driver acts on the `mounts` of a launch request. */
+  readonly canMount: boolean;
+}
+
+export interface ExecRequest {
+  /** The program and its arguments. */
+  readonly command: readonly string[];
+  /** Variables in addition to those of the task. */
+  readonly env?: Readonly<Record<string, string>> | undefined;
+  readonly terminal: { readonly rows: number; readonly columns: number } | undefined;
+}
+
+/** A command that runs inside a task. With a terminal, all output arrives on `stdout`. */
+export interface ExecSession {
+  readonly stdin: Writable;
+  readonly stdout: Readable;
+  readonly stderr: Readable;
+  resize(rows: number, columns: number): void;
+  readonly exited: Promise<number>;
+}
+
+/** Creates the network namespace of a group for a driver whose tasks cannot join any other. Both calls may be repeated. */
+export interface NetworkOwner {
+  /** Returns the path of a namespace that has only a loopback interface. It outlives the agent. */
+  create(allocId: string, hostname: string, signal: AbortSignal): Promise<Result<{ readonly namespacePath: string }>>;
+  remove(allocId: string): Promise<Result<void>>;
+}
+
+/** The address that a driver has given to a task, and the ports on it by their labels. */
+export interface TaskAddress {
+  readonly ip: string;
+  readonly ports: Readonly<Record<string, number>>;
+}
+
 export interface Driver {
   readonly name: string;
+  readonly capabilities: DriverCapabilities;
+  readonly groupNetwork?: NetworkOwner;
   /** The signal that is sent if the job names no kill signal. */
   readonly defaultKillSignal: string;
+  /** The node calls this when it starts and every few seconds afterwards, so it must be cheap. */
   fingerprint(): Promise<DriverFingerprint>;
-  start(request: LaunchRequest, watcher: RunWatcher): Promise<StartResult>;
+  /** If `signal` aborts, a slow start gives up and fails. A start that is nearly complete may still succeed. */
+  start(request: LaunchRequest, watcher: RunWatcher, signal?: AbortSignal): Promise<StartResult>;
   /** Takes over a run that an earlier agent started. Fails with `not_found` if its process is unknown. */
   recover(runId: string, watcher: RunWatcher): Promise<Result<{ readonly pid: number }>>;
   signal(runId: string, signal: string): Promise<Result<void>>;
@@ -73,5 +92,9 @@ export interface Driver {
   release(runId: string): Promise<void>;
   /** Ends and forgets every run that is not in `claimed`. The previous agent may have died before it could do that. */
   forgetOthers(claimed: ReadonlySet<string>): Promise<void>;
-  usage(runId: string): Result<TaskUsage>;
+  usage(runId: string): Promise<Result<TaskUsage>>;
+  /** Runs a command inside a task, until it ends or `signal` aborts. A driver without this cannot run commands. */
+  exec?(runId: string, request: ExecRequest, signal: AbortSignal): Promise<Result<ExecSession>>;
+  /** The address for `address_mode = "driver"`, once the run has been started or recovered. */
+  address?(runId: string): TaskAddress | undefined;
 }

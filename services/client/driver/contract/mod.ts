@@ -1,10 +1,30 @@
 /** The interface of task drivers. A driver starts tasks in a certain way, for example as plain processes. */
 export type {
   Driver,
+  DriverCapabilities,
   DriverFingerprint,
-  LaunchRequest,
-  LogTarget,
+  ExecRequest,
+  ExecSession,
+  NetworkOwner,
   RunWatcher,
   StartResult,
+  TaskAddress,
   TaskUsage,
 } from "./driver.ts";
+export {
+  type GroupNetwork,
+  isolatedDirectories,
+  type LaunchRequest,
+  type LogTarget,
+  type TaskMount,
+  type TaskPort,
+} from "./launch.ts";
+export {
+  type DriverContext,
+  type DriverPlugin,
+  driverPlugin,
+  healthy,
+  readTaskConfig,
+  startFailed,
+  undetected,
+} from "./plugin.ts";

@@ -1,29 +1,30 @@
 import { constants } from "node:os";
 import { err, ok, type Result } from "#core/base";
 import type { Exit } from "#core/runner";
-import type {
-  Driver,
-  DriverFingerprint,
-  LaunchRequest,
-  LogTarget,
-  RunWatcher,
-  StartResult,
-  TaskUsage,
+import { rawExecPlugin, rawExecTask, type SettingValues } from "#core/drivers";
+import {
+  type Driver,
+  type DriverFingerprint,
+  driverPlugin,
+  healthy,
+  type LaunchRequest,
+  type LogTarget,
+  readTaskConfig,
+  type RunWatcher,
+  startFailed,
+  type StartResult,
+  type TaskUsage,
+  undetected,
 } from "#client/driver/contract";
 import { findUser, signalNumber } from "#client/process";
 import type { OutputRules, RunExit, RunListener, SupervisorLink } from "#client/supervisor";
 import { findBinary } from "./binary.ts";
-import { parseConfig, type RawExecConfig } from "./config.ts";
 import { withoutDenied } from "./env.ts";
 import { groupUsage } from "./usage.ts";
 import { becomeUser } from "./user.ts";
 
-export interface RawExecOptions {
+interface RawExecOptions {
   readonly supervisor: SupervisorLink;
-  /**
-   * The setting `plugin "raw_exec" { config { enabled = true } }`. The driver is off by default, because its commands
-   * are not confined.
-   */
   readonly enabled: boolean;
   readonly deniedEnvvars?: readonly string[] | undefined;
   readonly ownUid: number;
@@ -32,9 +33,17 @@ export interface RawExecOptions {
 /** The beginning of Nomad's message for a command that could not be started. Clients of the API may look for it. */
 const LAUNCH_FAILED = "failed to launch command with executor: rpc error: code = Unknown desc = ";
 
+export const rawExec = driverPlugin(
+  "raw_exec",
+  rawExecPlugin,
+  ({ enabled, denied_envvars: deniedEnvvars }, { supervisor, ownUid }) =>
+    new RawExecDriver({ supervisor, enabled, deniedEnvvars, ownUid }),
+);
+
 /** Runs commands as processes of this machine, without isolation. */
-export class RawExecDriver implements Driver {
+class RawExecDriver implements Driver {
   readonly name = "raw_exec";
+  readonly capabilities = { filesystem: "none", canMount: false } as const;
   readonly defaultKillSignal = "SIGINT";
   readonly #options: RawExecOptions;
   readonly #pids = new Map<string, number>();
@@ -44,15 +53,12 @@ export class RawExecDriver implements Driver {
   }
 
   fingerprint(): Promise<DriverFingerprint> {
-    if (!this.#options.enabled)
-      return Promise.resolve({ detected: false, healthy: false, description: "disabled", attributes: {} });
-    const attributes = { "driver.raw_exec": "1" };
-    return Promise.resolve({ detected: true, healthy: true, description: "Healthy", attributes });
+    return Promise.resolve(this.#options.enabled ? healthy(this.name) : undetected("disabled"));
   }
 
   async start(request: LaunchRequest, watcher: RunWatcher): Promise<StartResult> {
     const command = this.#commandOf(request);
-    if (!command.ok) return { ok: false, failure: { message: command.failure.message, recoverable: false } };
+    if (!command.ok) return startFailed(command.failure.message, false);
     const { words, cwd, denied } = command.value;
     const started = await this.#options.supervisor.start(
       {
@@ -67,8 +73,7 @@ export class RawExecDriver implements Driver {
       },
       this.#listener(request.runId, watcher),
     );
-    if (!started.ok)
-      return { ok: false, failure: { message: LAUNCH_FAILED + started.failure.message, recoverable: true } };
+    if (!started.ok) return startFailed(LAUNCH_FAILED + started.failure.message, true);
     this.#pids.set(request.runId, started.value.pid);
     return { ok: true, pid: started.value.pid };
   }
@@ -102,9 +107,9 @@ export class RawExecDriver implements Driver {
     }
   }
 
-  usage(runId: string): Result<TaskUsage> {
+  usage(runId: string): Promise<Result<TaskUsage>> {
     const pid = this.#pids.get(runId);
-    return pid === undefined ? err("not_found", `no run ${runId}`) : groupUsage(pid);
+    return Promise.resolve(pid === undefined ? err("not_found", `no run ${runId}`) : groupUsage(pid));
   }
 
   async #endUnclaimed(runId: string): Promise<void> {
@@ -114,8 +119,8 @@ export class RawExecDriver implements Driver {
   }
 
   #commandOf(request: LaunchRequest): Result<{ words: string[]; cwd: string; denied: readonly string[] }> {
-    const parsed = parseConfig(request.config);
-    if (!parsed.ok) return err("invalid", `failed to parse config: ${parsed.failure.message}`);
+    const parsed = readTaskConfig(this.name, rawExecTask, request.config);
+    if (!parsed.ok) return parsed;
     const config = parsed.value;
     const prefix = this.#userPrefix(request.user);
     if (!prefix.ok) return err(prefix.failure.code, LAUNCH_FAILED + prefix.failure.message);
@@ -128,8 +133,8 @@ export class RawExecDriver implements Driver {
     if (!binary.ok) return err(binary.failure.code, LAUNCH_FAILED + binary.failure.message);
     return ok({
       words: [...oomWords(config), ...prefix.value.words, binary.value, ...config.args],
-      cwd: config.workDir === "" ? request.taskDirectory : config.workDir,
-      denied: [...(this.#options.deniedEnvvars ?? []), ...config.deniedEnvvars],
+      cwd: config.work_dir === "" ? request.taskDirectory : config.work_dir,
+      denied: [...(this.#options.deniedEnvvars ?? []), ...config.denied_envvars],
     });
   }
 
@@ -164,7 +169,7 @@ function outputRules(logs: LogTarget, stream: string): OutputRules | null {
  * Returns the words before a command that set its OOM score. The process sets the score itself before it becomes the
  * task, because lowering a score needs a privilege that only root has.
  */
-function oomWords(config: RawExecConfig): string[] {
-  if (config.oomScoreAdj === undefined) return [];
-  return ["/bin/sh", "-c", 'echo "$0" >/proc/self/oom_score_adj; exec "$@"', String(config.oomScoreAdj)];
+function oomWords(config: SettingValues<typeof rawExecTask>): string[] {
+  if (config.oom_score_adj === undefined) return [];
+  return ["/bin/sh", "-c", 'echo "$0" >/proc/self/oom_score_adj; exec "$@"', String(config.oom_score_adj)];
 }

@@ -1,4 +1,4 @@
 /**
  * The raw_exec driver, which runs commands as plain processes without isolation. The supervisor of the node holds them.
  */
-export { RawExecDriver } from "./driver.ts";
+export { rawExec } from "./driver.ts";

@@ -2,22 +2,24 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:f
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { rawExecTask, readSettings } from "#core/drivers";
 import { findUser } from "#client/process";
 import { findBinary } from "./binary.ts";
-import { parseConfig } from "./config.ts";
 import { withoutDenied } from "./env.ts";
 import { becomeUser } from "./user.ts";
+
+const parseConfig = (config: Record<string, unknown>) => readSettings("raw_exec", rawExecTask, config);
 
 describe("config", () => {
   test("arguments may be texts, numbers or booleans", () => {
     expect(parseConfig({ command: "run", args: ["-p", 80, true], work_dir: "/tmp", oom_score_adj: 500 })).toEqual({
       ok: true,
-      value: { command: "run", args: ["-p", "80", "true"], workDir: "/tmp", oomScoreAdj: 500, deniedEnvvars: [] },
+      value: { command: "run", args: ["-p", "80", "true"], work_dir: "/tmp", oom_score_adj: 500, denied_envvars: [] },
     });
   });
 
   test.each([
-    [{}, "missing command for raw_exec driver"],
+    [{}, "command must be set"],
     [{ command: "x", args: "-v" }, "args must be a list of strings"],
     [{ command: "x", comand: "y" }, 'raw_exec has no setting "comand"; did you mean "command"?'],
     [{ command: "x", image: "y" }, 'raw_exec has no setting "image"'],

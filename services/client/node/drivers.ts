@@ -1,0 +1,27 @@
+import { join } from "node:path";
+import { ok, ownMember, type Result } from "#core/base";
+import type { Driver, DriverContext, DriverPlugin } from "#client/driver/contract";
+import { rawExec } from "#client/driver/raw-exec";
+import type { ClientConfig } from "./config.ts";
+
+const plugins: readonly DriverPlugin[] = [rawExec];
+
+type Shared = Omit<DriverContext, "nodeName" | "stateDirectory" | "hostEnv" | "ownUid">;
+
+/** Creates all drivers. A driver that is switched off exists too, because tasks of an earlier agent may still use it. */
+export function createDrivers(config: ClientConfig, shared: Shared): Result<ReadonlyMap<string, Driver>> {
+  const drivers = new Map<string, Driver>();
+  for (const plugin of plugins) {
+    const driver = plugin.create(ownMember(config.plugins, plugin.name) ?? {}, {
+      ...shared,
+      nodeName: config.name,
+      stateDirectory: join(config.stateDirectory, "drivers", plugin.name),
+      hostEnv: config.hostEnv,
+      ownUid: config.ownUid,
+      logger: shared.logger.child(plugin.name),
+    });
+    if (!driver.ok) return driver;
+    drivers.set(plugin.name, driver.value);
+  }
+  return ok(drivers);
+}
