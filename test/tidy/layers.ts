@@ -65,6 +65,7 @@ export const allowedPackages: Readonly<Record<string, readonly string[]>> = {
   "services/client/link": ["@grpc/grpc-js"],
   "services/server/http": ["fastify"],
   "integrations/envoy": ["@grpc/grpc-js", "@bufbuild/protobuf"],
+  "services/client/process": ["koffi"],
   "services/client/supervisor": ["koffi"],
   "integrations/consul": ["consul"],
   "integrations/dns": ["dns-packet"],

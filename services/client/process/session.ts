@@ -1,0 +1,119 @@
+import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
+import { constants } from "node:os";
+import { PassThrough, pipeline, Readable, type Writable } from "node:stream";
+import { finished } from "node:stream/promises";
+import { err, failureOf, ok, type Result } from "#core/base";
+import { openTerminal, type TerminalSize } from "./terminal.ts";
+
+export interface SessionCommand {
+  /** The program, as an absolute path, and its arguments. */
+  readonly command: readonly string[];
+  readonly cwd: string;
+  readonly env: Readonly<Record<string, string>>;
+  /** The size of the command's terminal. Without one, the command is connected to pipes. */
+  readonly terminal: TerminalSize | undefined;
+}
+
+/** A running command. The caller must read both outputs to their end, or abort the session. */
+export interface ProcessSession {
+  readonly pid: number;
+  readonly stdin: Writable;
+  readonly stdout: Readable;
+  /** With a terminal this stream is empty, because a terminal has only one output. */
+  readonly stderr: Readable;
+  resize(rows: number, columns: number): void;
+  /** The exit code. As in a shell, it is 128 plus the number of the signal if a signal has ended the command. */
+  readonly exited: Promise<number>;
+}
+
+type Streams = Omit<ProcessSession, "pid" | "exited">;
+
+/** The first terminal that the leader of a session opens becomes the controlling terminal, which delivers Ctrl-C. */
+const ON_TERMINAL = 'exec "$@" <>"$0" >&0 2>&0';
+
+/**
+ * Waits for the end of its input, and then kills the session `$0`. The input also ends when the agent is killed. An
+ * interactive shell puts each job into a process group of its own, so the members are looked up in /proc (see proc(5)).
+ */
+const GUARD = `read -r _
+kill -9 "-$0"
+for stat in $(printf '%s\\n' /proc/[0-9]*/stat | xargs grep -lsE "\\) . [0-9]+ [0-9]+ $0 [^)]*$"); do
+  pid=\${stat#/proc/}; pid=\${pid%/stat}
+  kill -9 "-$pid" "$pid"
+done`;
+
+/**
+ * Runs a command in a session of its own. All processes of the session are killed when the command ends, when `signal`
+ * aborts, or when this process dies.
+ */
+export async function startSession(request: SessionCommand, signal: AbortSignal): Promise<Result<ProcessSession>> {
+  try {
+    const { child, streams } = request.terminal ? await onTerminal(request, request.terminal) : await onPipes(request);
+    // A command may end without reading its input.
+    streams.stdin.on("error", () => undefined);
+    return ok({ ...streams, pid: child.pid as number, exited: supervise(child, streams, signal) });
+  } catch (cause) {
+    return err("io", `cannot run ${JSON.stringify(request.command[0])} in ${request.cwd}: ${failureOf(cause).message}`);
+  }
+}
+
+interface Started {
+  readonly child: ChildProcess;
+  readonly streams: Streams;
+}
+
+async function onPipes({ command: [program = "", ...args], cwd, env }: SessionCommand): Promise<Started> {
+  const child = spawn(program, args, { cwd, env, detached: true });
+  await once(child, "spawn");
+  // Node discards the output of a process that has ended unless something already reads it.
+  const [stdout, stderr] = [buffered(child.stdout), buffered(child.stderr)];
+  return { child, streams: { stdin: child.stdin, stdout, stderr, resize: () => undefined } };
+}
+
+function buffered(output: Readable): Readable {
+  return pipeline(output, new PassThrough(), () => undefined);
+}
+
+async function onTerminal({ command, cwd, env }: SessionCommand, size: TerminalSize): Promise<Started> {
+  const terminal = await openTerminal(size);
+  try {
+    const args = ["-c", ON_TERMINAL, terminal.path, ...command];
+    const child = spawn("/bin/sh", args, { cwd, env: { TERM: "xterm", ...env }, detached: true, stdio: "ignore" });
+    await once(child, "spawn");
+    child.once("exit", () => terminal.close());
+    const resize = (rows: number, columns: number): void => terminal.resize({ rows, columns });
+    return { child, streams: { stdin: terminal.input, stdout: terminal.output, stderr: Readable.from([]), resize } };
+  } catch (cause) {
+    terminal.close();
+    throw cause;
+  }
+}
+
+/** Resolves with the exit code as soon as the command has ended and the rest of its session has been killed. */
+async function supervise(child: ChildProcess, { stdout, stderr }: Streams, signal: AbortSignal): Promise<number> {
+  const guard = spawn("/bin/sh", ["-c", GUARD, String(child.pid)], {
+    cwd: "/",
+    detached: true,
+    stdio: ["pipe", "ignore", "ignore"],
+  });
+  const guardEnded = once(guard, "exit").catch(() => undefined);
+  const abort = (): void => {
+    child.kill("SIGKILL");
+    stdout.destroy();
+    stderr.destroy();
+  };
+  if (signal.aborted) abort();
+  signal.addEventListener("abort", abort, { once: true });
+  const code = await exitCodeOf(child);
+  guard.stdin?.destroy();
+  await guardEnded;
+  void Promise.allSettled([finished(stdout), finished(stderr)]).then(() => signal.removeEventListener("abort", abort));
+  return code;
+}
+
+function exitCodeOf(child: ChildProcess): Promise<number> {
+  return new Promise((resolve) => {
+    child.once("exit", (code, name) => resolve(name === null ? (code ?? 0) : 128 + constants.signals[name]));
+  });
+}
