@@ -17,6 +17,7 @@ import { addDeployment } from "./apply-deployments.ts";
 import { putEvaluation, putEvaluations } from "./apply-evaluations.ts";
 import type { NodeReports, PlanResult, StopBatch } from "./commands.ts";
 import { registerServices } from "./apply-services.ts";
+import { claimVolumes } from "./apply-volumes.ts";
 import { forgetHealth, newChecksFinder, setHealth } from "./health.ts";
 import type { Applying, Outcome } from "./outcome.ts";
 
@@ -153,6 +154,7 @@ function placeBatch(applying: Applying, plan: PlanResult, job: Job, batch: Place
     });
     noteStatus(applying, slot, null);
     applying.countHealth(slot, 1);
+    claimVolumes(applying, slot);
     if (batch.isCanary) markCanary(applying, slot);
     if (placement) linkPrevious(applying, slot, placement);
     for (const victim of evicted) nameSuccessor(store, victim, slot);

@@ -156,6 +156,8 @@ export function applyJobDeregister(applying: Applying, command: JobDeregister): 
 
 /** Removes a job with everything that belongs to it. Its allocations and evaluations are collected later. */
 export function deleteJob(applying: Applying, job: Job): void {
+  const { volumes } = applying.store;
+  for (const claim of volumes.claimsOfJob(job.namespace, job.id)) volumes.deleteClaim(claim);
   applying.store.deleteJob(job.namespace, job.id);
   countChild(applying, job, job.status, "");
 }

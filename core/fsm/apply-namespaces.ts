@@ -37,7 +37,7 @@ export function applyNamespacePut({ store, index }: Applying, namespace: Namespa
   return ok({});
 }
 
-/** Deletes a namespace unless jobs still use it. */
+/** Deletes a namespace unless jobs or volumes still use it. */
 export function applyNamespaceDelete({ store }: Applying, { name, region }: NamespaceDelete): Result<Outcome> {
   if (name === "default") return err("invalid", "can not delete default namespace");
   if (!store.namespaces.get(name)) return err("invalid", "namespace not found");
@@ -47,6 +47,11 @@ export function applyNamespaceDelete({ store }: Applying, { name, region }: Name
   if (problems.length > 0) {
     const hint = `stop its jobs first; \`drover job status -namespace ${name}\` lists them`;
     return err("invalid", listed(problems), { hint });
+  }
+  const [volume] = store.volumes.rows.values(rowKey(name, ""));
+  if (volume) {
+    const hint = `delete its volumes first; \`drover volume status -namespace ${name}\` lists them`;
+    return err("invalid", listed([`namespace ${JSON.stringify(name)} has volumes in regions: [${region}]`]), { hint });
   }
   store.deleteNamespace(name);
   return ok({});

@@ -2,6 +2,7 @@ import { err, isUuid, ok, type Result } from "#core/base";
 import type { Node, NodeEvent } from "#core/model";
 import { putEvaluation } from "./apply-evaluations.ts";
 import { ensurePools } from "./apply-pools.ts";
+import { removeNode, settleVolumesOf } from "./apply-volumes.ts";
 import type { NodeRegister, NodeStatusUpdate } from "./commands.ts";
 import type { NodeDeregister, NodeEligibilityChange } from "./node-commands.ts";
 import type { Applying, Outcome } from "./outcome.ts";
@@ -27,6 +28,7 @@ export function applyNodeRegister(applying: Applying, { node, evaluations }: Nod
     modifyIndex: index,
   });
   ensurePools(applying, node.nodePool);
+  settleVolumesOf(applying, node.id);
   for (const evaluation of evaluations ?? []) putEvaluation(applying, evaluation);
   return ok({});
 }
@@ -47,6 +49,7 @@ export function applyNodeStatus(applying: Applying, update: NodeStatusUpdate): R
     modifyIndex: index,
   };
   store.putNode(next);
+  settleVolumesOf(applying, node.id);
   for (const evaluation of update.evaluations ?? []) putEvaluation(applying, evaluation);
   return ok({});
 }
@@ -71,7 +74,7 @@ export function applyNodeEligibility(applying: Applying, change: NodeEligibility
 
 export function applyNodeDeregister(applying: Applying, { nodeId, evaluations }: NodeDeregister): Result<Outcome> {
   if (!applying.store.nodes.get(nodeId)) return unknownNode();
-  applying.store.deleteNode(nodeId);
+  removeNode(applying, nodeId);
   for (const evaluation of evaluations ?? []) putEvaluation(applying, evaluation);
   return ok({});
 }

@@ -2,6 +2,7 @@ import { ok, type Result } from "#core/base";
 import { isDeploymentActive, isEvaluationOver } from "#core/model";
 import type { Store } from "#core/store";
 import { deleteJob } from "./apply-jobs.ts";
+import { removeNode } from "./apply-volumes.ts";
 import type { Reap } from "./commands.ts";
 import type { Applying, Outcome } from "./outcome.ts";
 import { cancelDeployment, STOPPED } from "./put-deployment.ts";
@@ -20,7 +21,7 @@ export function applyReap(applying: Applying, reap: Reap): Result<Outcome> {
     cancelDeployment(applying, namespace, id, STOPPED);
     deleteJob(applying, job);
   }
-  for (const id of reap.nodeIds ?? []) reapNode(store, id);
+  for (const id of reap.nodeIds ?? []) reapNode(applying, id);
   for (const id of reap.deploymentIds ?? []) reapDeployment(store, id);
   return ok({});
 }
@@ -36,7 +37,8 @@ function reapDeployment(store: Store, id: string): void {
   if (deployment && !isDeploymentActive(deployment) && !isUsed) store.deleteDeployment(deployment);
 }
 
-function reapNode(store: Store, id: string): void {
+function reapNode(applying: Applying, id: string): void {
+  const { store } = applying;
   const slot = store.nodes.slotOf(id);
-  if (slot !== undefined && store.nodes.columns.liveAllocations.get(slot) === 0) store.deleteNode(id);
+  if (slot !== undefined && store.nodes.columns.liveAllocations.get(slot) === 0) removeNode(applying, id);
 }

@@ -40,6 +40,7 @@ import {
 import { EvaluationsDelete, SummariesRepair } from "./maintenance-commands.ts";
 import { NamespaceDelete, NamespacePut } from "./namespace-commands.ts";
 import { ServiceDelete } from "./service-commands.ts";
+import { volumeCommandTypes } from "./volume-commands.ts";
 
 const jobRegisterFields = {
   job: ref(1, () => Job),
@@ -383,6 +384,7 @@ export const commandTypes = {
   namespaceDelete: { number: 71, payload: NamespaceDelete },
   evaluationsDelete: { number: 72, payload: EvaluationsDelete },
   summariesRepair: { number: 73, payload: SummariesRepair },
+  ...volumeCommandTypes,
 } as const;
 
 export type CommandName = keyof typeof commandTypes;

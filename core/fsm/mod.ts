@@ -9,6 +9,7 @@ export { checkPaused, repairedSummary } from "./apply-maintenance.ts";
 export type { SummarizedJob } from "./maintenance-commands.ts";
 export { checkNamespace } from "./apply-namespaces.ts";
 export { checkScale } from "./apply-scale.ts";
+export { hasVolumeNamed, NODE_VOLUMES_MAX, unknownVolume } from "./apply-volumes.ts";
 export {
   type Command,
   type DueLaunch,

@@ -2,6 +2,8 @@ import { err, FailureError, failureOf, ok, type Result } from "#core/base";
 import {
   Deployment,
   Evaluation,
+  HostVolume,
+  HostVolumeClaim,
   Job,
   JobScalingEvents,
   JobSubmission,
@@ -105,6 +107,18 @@ const sections: readonly Section[] = [
     JobScalingEvents,
     (store) => store.scalingEvents.values(),
     (store, row) => store.putScalingEvents(row),
+  ),
+  section(
+    30,
+    HostVolume,
+    (store) => store.volumes.rows.values(),
+    (store, row) => store.volumes.put(row),
+  ),
+  section(
+    31,
+    HostVolumeClaim,
+    (store) => store.volumes.claims.values(),
+    (store, row) => store.volumes.putClaim(row),
   ),
 ];
 

@@ -1,4 +1,4 @@
-import { assert, err, ok, type Result, unreachable } from "#core/base";
+import { assert, ok, type Result } from "#core/base";
 import type { ClientStatus } from "#core/model";
 import { type ChangeSet, type GroupVersion, type JobCounts, rowKey, type Store } from "#core/store";
 import { readBinary, writeBinary } from "#core/wire";
@@ -17,6 +17,7 @@ import { applyJobScale } from "./apply-scale.ts";
 import { applySchedulerConfigure } from "./apply-scheduler.ts";
 import { applyServiceDelete } from "./apply-services.ts";
 import { applyJobStability, applyVersionTagging } from "./apply-versions.ts";
+import { applyVolumeCommand } from "./apply-volumes.ts";
 import { countChild } from "./children.ts";
 import { type Command, type CommandName, commandTypes } from "./commands.ts";
 import { decodeEntry, encodeEntry, FLAG_IGNORABLE, type LogEntry, type ReadEntry } from "./entry.ts";
@@ -199,7 +200,7 @@ function dispatch(applying: Applying, command: Command): Result<Outcome> {
     case "summariesRepair":
       return applySummariesRepair(applying, command.payload);
     default:
-      return err("internal", `no rule for ${String(unreachable(command))}`);
+      return applyVolumeCommand(applying, command);
   }
 }
 

@@ -418,3 +418,19 @@ export {
   NodeObstacle,
   ObstacleCount,
 } from "./job-explanation.ts";
+export {
+  HostVolume,
+  HostVolumeCapability,
+  HostVolumeClaim,
+  HostVolumeRequest,
+  HostVolumeResponse,
+  HostVolumeStub,
+} from "./host-volume.ts";
+export {
+  areRivalUses,
+  hostAccessModes,
+  hostVolumeRequests,
+  rivalUses,
+  type VolumeUse,
+  volumeUse,
+} from "./volume-use.ts";

@@ -1,5 +1,5 @@
 import { codeOf, nodeEligibilities, nodeStatuses } from "#core/model";
-import type { Decision, GroupPlacements } from "#core/scheduler";
+import { type Decision, type GroupPlacements, MISSING_VOLUMES, VolumeNeeds } from "#core/scheduler";
 import { type Store, type Usage, UsageChanges } from "#core/store";
 
 export interface PlanVerdict {
@@ -22,7 +22,7 @@ const ELIGIBLE = codeOf(nodeEligibilities, "eligible");
  */
 export function checkPlan(
   store: Store,
-  { placed, stopped }: Pick<Decision, "placed" | "stopped">,
+  { job, placed, stopped }: Pick<Decision, "job" | "placed" | "stopped">,
   inFlight?: UsageChanges,
 ): PlanVerdict {
   const changes = new UsageChanges(store.nodes, inFlight);
@@ -31,7 +31,7 @@ export function checkPlan(
     if (allocations.isLiveAt(slot)) changes.free(allocations.columns.node.get(slot), allocations.usageAt(slot));
   }
   const placements = placed.flatMap((group) => group.placements);
-  const refused = new Map<number, string>();
+  const refused = new Map(nodesWithoutVolumes(store, job, placed).map((node) => [node, MISSING_VOLUMES]));
   for (const { node, usage, preempted = [] } of placements) {
     if (refused.has(node)) continue;
     for (const slot of preempted) if (allocations.isLiveAt(slot)) changes.free(node, allocations.usageAt(slot));
@@ -45,6 +45,18 @@ export function checkPlan(
     placements: group.placements.filter(({ node }) => !refused.has(node)),
   }));
   return { accepted, taken: accepted.flatMap((group) => group.placements), refused };
+}
+
+/** Finds the nodes on which a volume was deleted or changed while the plan was being made. */
+function nodesWithoutVolumes(store: Store, job: Decision["job"], placed: Decision["placed"]): number[] {
+  if (!job) return [];
+  const lacking = placed.flatMap(({ group, placements }) =>
+    placements.filter(({ node, nameIndex, usage }) => {
+      const row = usage.volumes && store.nodes.at(node);
+      return row !== undefined && new VolumeNeeds(store, job, group, nameIndex).faultOn(row) !== undefined;
+    }),
+  );
+  return lacking.map(({ node }) => node);
 }
 
 function refuse(store: Store, changes: UsageChanges, node: number, usage: Usage): string | undefined {

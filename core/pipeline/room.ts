@@ -29,11 +29,14 @@ export function roomGainOf(store: Store, { index, rows, allocations: changes }: 
     gained.add(allocations.columns.node.get(slot));
     jobs.add(allocations.versionAt(slot).jobCounts);
   }
-  for (const { table, id } of rows) {
-    const slot = table === "nodes" ? nodes.slotOf(id) : undefined;
+  for (const { table, namespace, id, kind } of rows) {
+    const volume = table === "host_volumes" ? store.volumes.get(namespace, id) : undefined;
+    const slot = table === "nodes" ? nodes.slotOf(id) : volume && nodes.slotOf(volume.nodeId);
     if (slot !== undefined) gained.add(slot);
     // Other jobs may be allowed to take the place of less important ones now.
     if (table === "scheduler_config") return roomGainOfAll(store);
+    // An instance that was tied to one node may now run on any.
+    if (table === "host_volume_claims" && kind === "delete") return roomGainOfAll(store);
   }
   for (const slot of gained) if (!isOpen(store, slot)) gained.delete(slot);
   return gained.size + jobs.size > 0 ? { index, nodes: gained, jobs } : undefined;

@@ -1,5 +1,5 @@
 import type { Node, TaskGroup } from "#core/model";
-import { groupUsage, type Usage, type UsageChanges } from "#core/store";
+import { groupUsage, type Usage, type UsageChanges, withVolumes } from "#core/store";
 import { assignCores, type CoreWish, coreWishesOf, withCoreShares } from "./cores.ts";
 
 /** The resources that one allocation of a group needs. */
@@ -10,8 +10,8 @@ export interface Ask {
   readonly cores: readonly CoreWish[];
 }
 
-export function askOf(group: TaskGroup): Ask {
-  return { group, usage: groupUsage(group), cores: coreWishesOf(group) };
+export function askOf(group: TaskGroup, nameIndex?: number): Ask {
+  return { group, usage: withVolumes(groupUsage(group), group, nameIndex), cores: coreWishesOf(group) };
 }
 
 /** Returns the resources that the allocation would use on this node. */

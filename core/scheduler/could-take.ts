@@ -4,6 +4,7 @@ import { askOf, shortageOn } from "./ask.ts";
 import { distinctHosts } from "./feasibility.ts";
 import { assignPorts } from "./ports.ts";
 import { evictablePriority, mayEvict } from "./victims.ts";
+import { VolumeNeeds } from "./volumes.ts";
 
 /**
  * Whether a node could take another allocation of the group now, if necessary by evicting less important ones, or in
@@ -12,7 +13,7 @@ import { evictablePriority, mayEvict } from "./victims.ts";
 export function couldTake(store: Store, job: Job, group: TaskGroup, node: number): boolean {
   const { allocations, nodes } = store;
   const row = nodes.at(node);
-  if (!row) return false;
+  if (!row || new VolumeNeeds(store, job, group).faultOn(row)) return false;
   const changes = new UsageChanges(nodes);
   const priorityMax = evictablePriority(store, job);
   const isSystem = isSystemJob(job);

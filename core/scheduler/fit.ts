@@ -9,6 +9,7 @@ import { distinctHosts, Feasibility } from "./feasibility.ts";
 import { assignPorts } from "./ports.ts";
 import { type Algorithm, exactFit, rankFit } from "./score.ts";
 import { Spreads, sumOfBoosts, withBoost } from "./spread.ts";
+import { MISSING_VOLUMES, VolumeNeeds } from "./volumes.ts";
 
 const PENALTY = -1;
 /** The nodes on which the predecessors of an allocation have failed. Most allocations have none. */
@@ -50,6 +51,7 @@ export interface Given {
 export class Fit {
   readonly ask: Ask;
   readonly feasibility: Feasibility;
+  readonly volumes: VolumeNeeds;
   /** The ports that the group needs on every node. */
   readonly staticPorts: ReadonlySet<number>;
   readonly #context: FitContext;
@@ -58,8 +60,10 @@ export class Fit {
   readonly #affinities: Affinities;
   readonly #spreads: Spreads;
 
-  constructor(job: Job, group: TaskGroup, context: FitContext) {
-    this.ask = askOf(group);
+  /** `nameIndex` is the number of the instance, on which its volumes may depend. */
+  constructor(job: Job, group: TaskGroup, context: FitContext, nameIndex?: number) {
+    this.ask = askOf(group, nameIndex);
+    this.volumes = new VolumeNeeds(context.store, job, group, nameIndex);
     this.staticPorts = new Set(group.networks?.[0]?.reservedPorts?.map(({ value }) => value));
     this.feasibility = new Feasibility(job, group, context.search);
     this.#context = context;
@@ -78,7 +82,8 @@ export class Fit {
   refuse(slot: number): Refusal | undefined {
     const node = this.#nodeAt(slot);
     if (!node) return GONE;
-    const filtered = this.feasibility.refuse(node) ?? this.refuseHost(slot);
+    const filtered =
+      this.feasibility.refuse(node) ?? (this.volumes.faultOn(node) && MISSING_VOLUMES) ?? this.refuseHost(slot);
     return filtered === undefined ? this.refuseNow(slot) : { kind: "filtered", reason: filtered };
   }
 

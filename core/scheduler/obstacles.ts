@@ -1,13 +1,14 @@
-import { type Constraint, isSystemJob, type Job, type Node, type TaskGroup } from "#core/model";
-import { type Store, UsageChanges } from "#core/store";
+import { type Constraint, isSystemJob, type Job, type Node, type TaskGroup, type VolumeUse } from "#core/model";
+import { rowKey, type Store, UsageChanges } from "#core/store";
 import { Candidacy } from "./candidates.ts";
 import { resolveTarget, TextSearch } from "./constraint.ts";
 import { freeCores } from "./cores.ts";
-import { Fit } from "./fit.ts";
+import { Fit, type FitContext } from "./fit.ts";
 import { assignPorts } from "./ports.ts";
 import type { Decision } from "./schedule.ts";
 import { covers } from "./system.ts";
 import { evictablePriority, mayEvict } from "./victims.ts";
+import type { VolumeFault } from "./volumes.ts";
 
 /** At most this many of the constraints that a node does not meet are listed. */
 const CONSTRAINTS_MAX = 20;
@@ -33,6 +34,8 @@ export type Obstacle =
   | { readonly kind: "driver"; readonly driver: string }
   | { readonly kind: "distinct-hosts" }
   | { readonly kind: "distinct-property"; readonly text: string }
+  | { readonly kind: "volume"; readonly fault: VolumeFault }
+  | { readonly kind: "busy-volume"; readonly use: VolumeUse }
   | Shortage
   | { readonly kind: "port"; readonly port: number }
   | { readonly kind: "dynamic-ports" };
@@ -55,6 +58,8 @@ export class Prospects {
   /** The nodes on which a group of a system job needs no other allocation. */
   readonly #covered = new Map<string, Set<number>>();
   readonly #isSystem: boolean;
+  /** The group and number of each instance that needs no other allocation. */
+  readonly #settled = new Set<string>();
 
   constructor(store: Store, job: Job, decision: Decision) {
     this.#store = store;
@@ -68,7 +73,8 @@ export class Prospects {
     for (const slot of stopped) this.#free(slot);
     for (const slot of store.allocations.ofJob(job.namespace, job.id)) if (!stopped.has(slot)) this.#countPresent(slot);
     for (const { group, placements } of decision.placed) {
-      for (const { node, usage, preempted } of placements) {
+      for (const { node, nameIndex, usage, preempted } of placements) {
+        this.#settled.add(rowKey(group.name, String(nameIndex)));
         for (const slot of preempted ?? []) this.#free(slot);
         this.#changes.take(node, usage);
         this.#count(group.name, node);
@@ -82,7 +88,7 @@ export class Prospects {
    * allocation.
    */
   forGroup(group: TaskGroup): (slot: number) => readonly Obstacle[] {
-    const fit = new Fit(this.#job, group, {
+    const context: FitContext = {
       store: this.#store,
       changes: this.#changes,
       seed: 0,
@@ -90,13 +96,20 @@ export class Prospects {
       collisions: this.#nodesOf(group.name),
       jobNodes: this.#jobNodes,
       search: this.#search,
-    });
+    };
+    const fit = new Fit(this.#job, group, context, this.#firstWaiting(group));
     return (slot) => {
       const node = this.#store.nodes.at(slot);
       if (!node) return [{ kind: "status" }];
       if (this.#isSystem && this.#coveredOf(group.name).has(slot)) return [{ kind: "present" }];
       return [...this.#exclusions(slot, node), ...unsuitable(fit, slot, node), ...this.#lackOfRoom(fit, slot, node)];
     };
+  }
+
+  /** Returns the number of the first instance that waits. Instances may differ in the volumes that they need. */
+  #firstWaiting({ name, count }: TaskGroup): number | undefined {
+    for (let index = 0; index < count; index++) if (!this.#settled.has(rowKey(name, String(index)))) return index;
+    return undefined;
   }
 
   #free(slot: number): void {
@@ -108,6 +121,9 @@ export class Prospects {
     const { allocations } = this.#store;
     const [group, node] = [allocations.groupAt(slot), allocations.columns.node.get(slot)];
     if (allocations.isLiveAt(slot)) this.#count(group, node);
+    const isDone = allocations.desiredAt(slot) === "run" && allocations.clientAt(slot) === "complete";
+    if ((isDone || allocations.isLiveAt(slot)) && allocations.jobAt(slot).version === this.#job.version)
+      this.#settled.add(rowKey(group, String(allocations.columns.nameIndex.get(slot))));
     if (this.#isSystem && covers(this.#store, this.#job, slot)) this.#coveredOf(group).add(node);
   }
 
@@ -140,7 +156,9 @@ export class Prospects {
   /** Returns the resources and ports that are missing even if the job evicts everything that it may evict. */
   #lackOfRoom(fit: Fit, slot: number, node: Node): Obstacle[] {
     if (fit.fitsInto(slot, this.#changes)) return [];
-    return this.#shortages(fit, slot, node, this.#priorityMax > 0 ? this.#withoutEvictable(slot) : this.#changes);
+    const use = this.#changes.busyVolume(slot, fit.ask.usage);
+    const changes = this.#priorityMax > 0 ? this.#withoutEvictable(slot) : this.#changes;
+    return [...(use ? [{ kind: "busy-volume", use } as const] : []), ...this.#shortages(fit, slot, node, changes)];
   }
 
   #withoutEvictable(node: number): UsageChanges {
@@ -172,6 +190,7 @@ export class Prospects {
 /** Returns the reasons for which the node could not run the group even if it were empty. */
 function unsuitable(fit: Fit, slot: number, node: Node): Obstacle[] {
   const { constraints, drivers } = fit.feasibility.unmetBy(node);
+  const fault = fit.volumes.faultOn(node);
   const property = fit.refuseProperty(node);
   return [
     ...constraints.slice(0, CONSTRAINTS_MAX).map(
@@ -182,6 +201,7 @@ function unsuitable(fit: Fit, slot: number, node: Node): Obstacle[] {
       }),
     ),
     ...drivers.map((driver): Obstacle => ({ kind: "driver", driver })),
+    ...(fault ? [{ kind: "volume", fault } as const] : []),
     ...(fit.refuseHost(slot) === undefined ? [] : [{ kind: "distinct-hosts" } as const]),
     ...(property === undefined ? [] : [{ kind: "distinct-property", text: property } as const]),
   ];

@@ -30,6 +30,7 @@ import { hasRollout, newDeployment, type Rollout, rolloutOf } from "./rollout.ts
 import { reasons, type Stop, stopAll, stopOf } from "./stops.ts";
 import { type SystemGroupPlan, systemGroupPlan } from "./system.ts";
 import { evictablePriority } from "./victims.ts";
+import { splitByVolumes } from "./volumes.ts";
 
 export interface SchedulerInput {
   readonly store: Store;
@@ -332,7 +333,11 @@ class Scheduling {
     this.#queued.set(plan.group.name, 0);
     const isSystem = isSystemJob(this.#job);
     if (!isSystem) {
-      for (const batch of batchesOf(this.#store, plan)) yield* this.#placeAnywhere(batch, candidates, jobNodes);
+      for (const batch of batchesOf(this.#store, plan)) {
+        const all = batch.job ? candidateSlots(this.#store, batch.job) : candidates;
+        for (const [part, nodes] of splitByVolumes(this.#store, this.#job, batch, all))
+          yield* this.#placeAnywhere(part, nodes, jobNodes);
+      }
       return;
     }
     const replaced = plan.destructive
@@ -381,12 +386,11 @@ class Scheduling {
     return { store, changes, seed, algorithm, collisions, jobNodes, search };
   }
 
-  *#placeAnywhere(batch: PlaceBatch, candidates: readonly number[], jobNodes: Map<number, number>): Steps<void> {
+  *#placeAnywhere(batch: PlaceBatch, nodes: readonly number[], jobNodes: Map<number, number>): Steps<void> {
     const { group, job, isCanary } = batch;
     const runs = job ?? this.#job;
     const context = this.#fitContext(group, jobNodes);
-    const fit = new Fit(runs, group, context);
-    const nodes = job ? candidateSlots(this.#store, job) : candidates;
+    const fit = new Fit(runs, group, context, batch.places[0]?.nameIndex);
     const placer = new Placer(this.#store, fit, runs.nodePool, nodes, context.seed);
     const metric = placer.metric();
     const placements: PlannedPlacement[] = [];

@@ -60,6 +60,8 @@ export interface VictimContext {
  */
 export function chooseVictims(context: VictimContext, node: number, fit: Fit): readonly Victim[] | undefined {
   if (fit.refuseAgain(node)?.kind === "filtered") return undefined;
+  // A priority entitles a job to the resources of others, but not to their data.
+  if (context.changes.busyVolume(node, fit.ask.usage)) return undefined;
   const search = new VictimSearch(context, node, fit);
   return search.run() ? search.necessary() : undefined;
 }

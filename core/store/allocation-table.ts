@@ -15,7 +15,7 @@ import { type GroupVersion, groupVersion } from "./group-version.ts";
 import { isLive, JobCounts } from "./job-counts.ts";
 import { Links } from "./links.ts";
 import { NumberPool } from "./number-pool.ts";
-import { hostPorts, type Usage, withCores } from "./usage.ts";
+import { hostPorts, type Usage, withCores, withVolumes } from "./usage.ts";
 import { placementOf } from "./placement-batch.ts";
 import { rowKey } from "./row-table.ts";
 import { SharedValues } from "./shared-values.ts";
@@ -158,7 +158,8 @@ export class AllocationTable {
 
   /** Returns the resources that an allocation uses on its node while it is live. */
   usageAt(slot: number): Usage {
-    const { usage, hasPorts, hasCores } = this.versionAt(slot);
+    const { usage: shared, group, hasPorts, hasCores, hasVolumes } = this.versionAt(slot);
+    const usage = hasVolumes ? withVolumes(shared, group, this.columns.nameIndex.get(slot)) : shared;
     if (!hasPorts && !hasCores) return usage;
     const placement = placementOf(this.bytes.get(this.columns.own.get(slot)));
     return withCores({ ...usage, ports: hostPorts(placement?.ports ?? null) }, placement?.taskCores ?? null);

@@ -14,6 +14,8 @@ export const tableNames = [
   "periodic_launch",
   "scaling_event",
   "service_registrations",
+  "host_volumes",
+  "host_volume_claims",
 ] as const;
 
 export type TableName = (typeof tableNames)[number];

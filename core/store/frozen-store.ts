@@ -17,6 +17,7 @@ import type { TableName } from "./change.ts";
 import type { Column, FrozenColumn } from "./column.ts";
 import type { NodeTable } from "./node-table.ts";
 import type { RowTable } from "./row-table.ts";
+import type { VolumeRows } from "./volume-table.ts";
 
 /** The columns of the allocations as they were when the view was taken. */
 export type FrozenAllocationColumns = { readonly [K in keyof AllocationColumns]: FrozenColumn };
@@ -51,6 +52,7 @@ export interface FrozenStore extends Disposable {
   readonly namespaces: RowTable<Namespace>;
   readonly periodicLaunches: RowTable<PeriodicLaunch>;
   readonly scalingEvents: RowTable<JobScalingEvents>;
+  readonly volumes: VolumeRows;
   readonly schedulerConfiguration: SchedulerConfiguration | undefined;
   readonly allocations: FrozenAllocations;
 }

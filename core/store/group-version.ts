@@ -1,4 +1,4 @@
-import type { Job, TaskGroup } from "#core/model";
+import { hostVolumeRequests, type Job, type TaskGroup } from "#core/model";
 import type { GroupCounts, JobCounts } from "./job-counts.ts";
 import { groupUsage, type Usage } from "./usage.ts";
 
@@ -9,10 +9,11 @@ import { groupUsage, type Usage } from "./usage.ts";
 export interface GroupVersion {
   readonly job: Job;
   readonly group: TaskGroup;
-  /** The resources that an allocation takes from its node, without its ports and cores. */
+  /** The resources that an allocation takes from its node, without its ports, cores and volumes. */
   readonly usage: Usage;
   readonly hasPorts: boolean;
   readonly hasCores: boolean;
+  readonly hasVolumes: boolean;
   /** The number of the job in the table of allocations. */
   readonly jobNumber: number;
   readonly jobCounts: JobCounts;
@@ -30,6 +31,7 @@ export function groupVersion(job: Job, group: TaskGroup, jobNumber: number, jobC
     usage: groupUsage(group),
     hasPorts: (group.networks ?? []).length > 0,
     hasCores: (group.tasks ?? []).some(({ resources }) => (resources?.cores ?? 0) > 0),
+    hasVolumes: hostVolumeRequests(group).length > 0,
     jobNumber,
     jobCounts,
     counts: jobCounts.group(group.name),

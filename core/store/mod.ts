@@ -23,10 +23,11 @@ export { jobOf, readAllocation, readAllocationStub } from "./read-allocation.ts"
 export { partsOfServiceId, serviceInstances } from "./read-services.ts";
 export { servicesAt } from "./service-table.ts";
 export { isBroken, nextAttemptAt, rescheduleEventsAt } from "./reschedule.ts";
-export { rowKey, versionKey } from "./row-table.ts";
+export { rowKey, type RowTable, versionKey } from "./row-table.ts";
 export type { SequencedTable } from "./sequenced-table.ts";
 export { Store } from "./store.ts";
-export { groupUsage, type Usage, withCores } from "./usage.ts";
+export { groupUsage, type Usage, withCores, withVolumes } from "./usage.ts";
 export { UsageChanges } from "./usage-changes.ts";
 export { uuidWordsAt } from "./uuid-index.ts";
+export { volumeUsers } from "./volume-users.ts";
 export { type WatchKey, Watches, watchKey } from "./watch.ts";

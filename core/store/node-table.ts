@@ -8,6 +8,7 @@ import { SharedValues } from "./shared-values.ts";
 import type { Usage } from "./usage.ts";
 import { UuidIndex, type UuidWords, uuidWords } from "./uuid-index.ts";
 import type { Walk } from "./walk.ts";
+import { VolumeCounts } from "./volume-counts.ts";
 
 /** The values of nodes that the scheduler reads, by slot. Capacities are those that remain after reservations. */
 export interface NodeColumns {
@@ -36,6 +37,7 @@ export class NodeTable {
   /** The names of all node classes, datacenters and pools. */
   readonly names = new SharedValues<string>();
   readonly columns: NodeColumns = makeColumns();
+  readonly volumeUses = new VolumeCounts();
   readonly #rows: (Node | undefined)[] = [];
   readonly #ports: (PortSet | undefined)[] = [];
   readonly #cores: (Set<number> | undefined)[] = [];
@@ -176,6 +178,7 @@ export class NodeTable {
     this.columns.usedMemoryMib.add(slot, sign * usage.memoryMib);
     this.columns.usedDiskMib.add(slot, sign * usage.diskMib);
     this.columns.liveAllocations.add(slot, sign);
+    if (usage.volumes) this.volumeUses.add(slot, usage.volumes, sign);
     if (usage.cores) this.#accountCores(slot, usage.cores, sign);
     if (usage.ports.length === 0) return;
     const ports = this.portsAt(slot);

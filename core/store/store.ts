@@ -28,6 +28,7 @@ import type { RestoredColumns } from "./restored-columns.ts";
 import { RowTable, rowKey, versionKey } from "./row-table.ts";
 import { SequencedTable } from "./sequenced-table.ts";
 import { ServiceTable } from "./service-table.ts";
+import { VolumeTable } from "./volume-table.ts";
 
 /** Counts the readers that still use slots which they have read earlier. */
 interface Readers {
@@ -58,6 +59,7 @@ export class Store {
   readonly periodicLaunches = new RowTable<PeriodicLaunch>();
   readonly scalingEvents = new RowTable<JobScalingEvents>();
   readonly services = new ServiceTable(this.allocations, (change) => this.#note(change));
+  readonly volumes = new VolumeTable((change) => this.#note(change));
   readonly #evaluationsOfJob = new RowTable<string>();
   readonly #jobIndexes = new JobIndexes();
   readonly #deploymentsOfJob = new RowTable<string>();
@@ -146,6 +148,7 @@ export class Store {
       namespaces: this.namespaces.clone(),
       periodicLaunches: this.periodicLaunches.clone(),
       scalingEvents: this.scalingEvents.clone(),
+      volumes: this.volumes.freeze(),
       schedulerConfiguration: this.#configuration,
       allocations: freezeAllocations(this.allocations),
     };

@@ -1,6 +1,8 @@
+import { rivalUses, type VolumeUse } from "#core/model";
 import type { NodeTable } from "./node-table.ts";
 import type { HostPort } from "./port-set.ts";
 import type { Usage } from "./usage.ts";
+import { VolumeCounts } from "./volume-counts.ts";
 
 /** The changes to the sums of one node, and the ports and processor cores that are taken or freed. */
 interface NodeChange {
@@ -12,7 +14,7 @@ interface NodeChange {
   freed: Set<string> | undefined;
 }
 
-export type Dimension = "cpu" | "memory" | "disk";
+export type Dimension = "cpu" | "memory" | "disk" | "single-writer host volume";
 
 /**
  * The changes that a plan, or all plans that are being written to the log, would make to the resources of nodes. They
@@ -23,6 +25,7 @@ export class UsageChanges {
   readonly #nodes: NodeTable;
   readonly #beneath: UsageChanges | undefined;
   readonly #changes = new Map<number, NodeChange>();
+  #volumeUses: VolumeCounts | undefined;
 
   /** `beneath` contains other changes that must be counted too. */
   constructor(nodes: NodeTable, beneath?: UsageChanges) {
@@ -60,6 +63,7 @@ export class UsageChanges {
   /** Returns the first resource of which the node has too little for `usage`. Ports are not checked. */
   lacks(slot: number, usage: Usage): Dimension | undefined {
     const { columns } = this.#nodes;
+    if (this.busyVolume(slot, usage)) return "single-writer host volume";
     if (this.usedCpuMhz(slot) + usage.cpuMhz > columns.cpuMhz.get(slot)) return "cpu";
     if (this.usedMemoryMib(slot) + usage.memoryMib > columns.memoryMib.get(slot)) return "memory";
     const usedDiskMib = columns.usedDiskMib.get(slot) + this.#total(slot, "diskMib");
@@ -74,6 +78,16 @@ export class UsageChanges {
       memoryMib: this.usedMemoryMib(slot) + usage.memoryMib - columns.memoryMib.get(slot),
       diskMib: columns.usedDiskMib.get(slot) + this.#total(slot, "diskMib") + usage.diskMib - columns.diskMib.get(slot),
     };
+  }
+
+  /** Returns a volume that `usage` cannot have now, because it or another allocation must be the only writer. */
+  busyVolume(slot: number, { volumes }: Usage): VolumeUse | undefined {
+    return volumes?.find((use) => rivalUses(use).some((rival) => this.#volumeUsers(slot, rival) > 0));
+  }
+
+  #volumeUsers(slot: number, use: VolumeUse): number {
+    const before = this.#beneath ? this.#beneath.#volumeUsers(slot, use) : this.#nodes.volumeUses.get(slot, use);
+    return before + (this.#volumeUses?.get(slot, use) ?? 0);
   }
 
   isPortTaken(slot: number, port: HostPort): boolean {
@@ -106,6 +120,7 @@ export class UsageChanges {
     change.cpuMhz += sign * usage.cpuMhz;
     change.memoryMib += sign * usage.memoryMib;
     change.diskMib += sign * usage.diskMib;
+    if (usage.volumes) (this.#volumeUses ??= new VolumeCounts()).add(slot, usage.volumes, sign);
     return change;
   }
 }

@@ -1,4 +1,12 @@
-import type { AllocatedPortMapping, Task, TaskCores, TaskGroup } from "#core/model";
+import {
+  type AllocatedPortMapping,
+  hostVolumeRequests,
+  type Task,
+  type TaskCores,
+  type TaskGroup,
+  type VolumeUse,
+  volumeUse,
+} from "#core/model";
 import type { HostPort } from "./port-set.ts";
 
 /** The resources that an allocation takes from its node. */
@@ -9,6 +17,7 @@ export interface Usage {
   readonly ports: readonly HostPort[];
   /** The numbers of the processor cores that no other allocation may have. Most allocations ask for none. */
   readonly cores?: readonly number[];
+  readonly volumes?: readonly VolumeUse[];
 }
 
 interface Sum {
@@ -41,6 +50,12 @@ export function withCores(usage: Usage, taskCores: readonly TaskCores[] | null):
   if (taskCores === null || taskCores.length === 0) return usage;
   const cpuMhz = taskCores.reduce((sum, each) => sum + each.cpuMhz, usage.cpuMhz);
   return { ...usage, cpuMhz, cores: taskCores.flatMap(({ cores }) => cores ?? []) };
+}
+
+/** Adds the host volumes of one instance of a group. Without `nameIndex`, it adds only those that all instances share. */
+export function withVolumes(usage: Usage, group: TaskGroup, nameIndex: number | undefined): Usage {
+  const requests = hostVolumeRequests(group).filter(({ perAlloc }) => !perAlloc || nameIndex !== undefined);
+  return requests.length === 0 ? usage : { ...usage, volumes: requests.map((each) => volumeUse(each, nameIndex ?? 0)) };
 }
 
 /** Returns the ports that an allocation uses on its node. */

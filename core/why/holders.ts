@@ -1,5 +1,5 @@
 import { shortId } from "#core/base";
-import type { Job } from "#core/model";
+import { areRivalUses, type Job, type VolumeUse } from "#core/model";
 import { evictablePriority, mayEvict, type Shortage } from "#core/scheduler";
 import { rowKey, type Usage } from "#core/store";
 import type { Place } from "./situation.ts";
@@ -24,6 +24,11 @@ interface JobShare {
 export function portHolder(place: Place, port: number): Holder | undefined {
   const usesPort = ({ ports }: Usage): number => (ports.some(({ value }) => value === port) ? 1 : 0);
   return holdersOf(place, usesPort)[0];
+}
+
+/** Finds an allocation that keeps another one from using a volume of the node in this way. */
+export function volumeHolder(place: Place, use: VolumeUse): Holder | undefined {
+  return holdersOf(place, ({ volumes }) => (volumes?.some((other) => areRivalUses(use, other)) ? 1 : 0))[0];
 }
 
 /** Says which job or allocation has to end before the node has enough of a resource. */

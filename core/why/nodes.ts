@@ -17,6 +17,7 @@ const weights: Readonly<Record<Exclude<Obstacle["kind"], "cores" | "cpu" | "memo
   present: 0,
   port: 1,
   "dynamic-ports": 1,
+  "busy-volume": 1,
   ineligible: 1.5,
   draining: 2,
   "distinct-hosts": 2,
@@ -25,6 +26,7 @@ const weights: Readonly<Record<Exclude<Obstacle["kind"], "cores" | "cpu" | "memo
   pool: 4,
   constraint: 4,
   driver: 4,
+  volume: 4,
   status: 8,
 };
 /** The weight if a node would have too little of a resource even if it were empty. */

@@ -3,6 +3,7 @@ import type { Node, NodeObstacle } from "#core/model";
 import { constraintText, type Obstacle, type Shortage } from "#core/scheduler";
 import { portHolder, roomRemedy } from "./holders.ts";
 import { clipped, type Place } from "./situation.ts";
+import { describeBusyVolume, describeVolumeFault, volumeTitle } from "./volume-texts.ts";
 
 const resources = {
   cores: { unit: "", noun: "processor cores", setting: "cores" },
@@ -36,6 +37,8 @@ export function commonText(place: Pick<Place, "job" | "node">, obstacle: Obstacl
 export function describeObstacle(place: Place, obstacle: Obstacle): NodeObstacle {
   const { kind } = obstacle;
   if (kind === "port") return { kind, ...describePort(place, obstacle.port) };
+  if (kind === "volume") return { kind, ...describeVolumeFault(place, obstacle.fault) };
+  if (kind === "busy-volume") return { kind, ...describeBusyVolume(place, obstacle.use) };
   return { kind, message: messageOf(place, obstacle), remedy: remedyOf(place, obstacle) };
 }
 
@@ -60,6 +63,10 @@ function messageOf({ job, node }: Pick<Place, "job" | "node">, obstacle: Obstacl
     }
     case "driver":
       return driverMessage(node, obstacle.driver);
+    case "volume":
+      return describeVolumeFault({ job }, obstacle.fault).message;
+    case "busy-volume":
+      return `${volumeTitle(obstacle.use)} already has a writer`;
     case "distinct-hosts":
       return "distinct_hosts: the job already runs here";
     case "distinct-property":
@@ -90,7 +97,7 @@ function shortageMessage(shortage: Shortage): string {
   return `needs ${amount(shortage.needed)} of ${noun}, but the node has only ${amount(shortage.total)}`;
 }
 
-function remedyOf(place: Place, obstacle: Obstacle): string {
+function remedyOf(place: Place, obstacle: Exclude<Obstacle, { kind: "volume" | "busy-volume" }>): string {
   const { job, node } = place;
   const id = shortId(node.id);
   switch (obstacle.kind) {

@@ -1,0 +1,154 @@
+import { crc32c, err, ok, ownMember, type Result, shortId, unreachable, utf8Encode } from "#core/base";
+import { type HostVolume, hostVolumeRequests, isSystemJob, type Node } from "#core/model";
+import { rowKey, type Store, volumeUsers } from "#core/store";
+import { putEvaluations } from "./apply-evaluations.ts";
+import type { Command } from "./commands.ts";
+import type { Applying, Outcome } from "./outcome.ts";
+import type { volumeCommandTypes, VolumeKey, VolumePut } from "./volume-commands.ts";
+
+/** A node lists all its volumes in its registration, which must fit into a log entry. */
+export const NODE_VOLUMES_MAX = 500;
+const USERS_NAMED_MAX = 20;
+
+type VolumeCommand = Extract<Command, { readonly name: keyof typeof volumeCommandTypes }>;
+
+export function applyVolumeCommand(applying: Applying, command: VolumeCommand): Result<Outcome> {
+  switch (command.name) {
+    case "volumeReserve":
+      return reserve(applying, command.payload.volume);
+    case "volumeConfirm":
+      return confirm(applying, command.payload);
+    case "volumeRetire":
+      return retire(applying, command.payload);
+    case "volumeRemove":
+      return remove(applying.store, command.payload);
+    case "volumeClaimDelete":
+      return deleteClaim(applying.store, command.payload);
+    default:
+      return err("internal", `no rule for ${String(unreachable(command))}`);
+  }
+}
+
+/** Whether a node has a dynamic volume of this name in any namespace, or one in its configuration. */
+export function hasVolumeNamed({ volumes }: Store, node: Node, name: string): boolean {
+  return volumes.named(node.id, name) !== undefined || ownMember(node.hostVolumes ?? {}, name)?.id === "";
+}
+
+export function unknownVolume(id: string): Result<never> {
+  return err("invalid", `no such volume: ${id}`, { hint: "`drover volume status -namespace '*'` lists all volumes" });
+}
+
+function reserve(applying: Applying, volume: HostVolume): Result<Outcome> {
+  const { store, index, timeMs } = applying;
+  const { namespace, nodeId, name } = volume;
+  const node = store.nodes.get(nodeId);
+  if (!node) return err("invalid", `node ${JSON.stringify(nodeId)} does not exist`);
+  if (namespace !== "default" && !store.namespaces.get(namespace))
+    return err("invalid", `namespace ${JSON.stringify(namespace)} does not exist`);
+  if (hasVolumeNamed(store, node, name))
+    return err("invalid", "HostVolume.Create error: volume name already exists on this node", {
+      hint: "choose another name or node; to change the existing volume, give its id",
+    });
+  if (store.volumes.ofNode(nodeId).length >= NODE_VOLUMES_MAX)
+    return err("invalid", `node ${shortId(nodeId)} already has ${NODE_VOLUMES_MAX} volumes`, {
+      hint: "delete one of them, or choose another node",
+    });
+  put(applying, { ...volume, operation: "create", state: "pending", createIndex: index, createTimeMs: timeMs });
+  return ok({});
+}
+
+function confirm(applying: Applying, { volume, evaluations }: VolumePut): Result<Outcome> {
+  const known = applying.store.volumes.get(volume.namespace, volume.id);
+  if (!known) return unknownVolume(volume.id);
+  const { name, nodeId, state, createIndex, createTimeMs } = known;
+  put(applying, { ...volume, name, nodeId, state, createIndex, createTimeMs, operation: "" });
+  putEvaluations(applying, evaluations);
+  return ok({});
+}
+
+/** Begins a deletion. From now on, the scheduler gives the volume to nobody. */
+function retire(applying: Applying, { namespace, id }: VolumeKey): Result<Outcome> {
+  const { store } = applying;
+  const volume = store.volumes.get(namespace, id);
+  if (!volume) return unknownVolume(id);
+  const users = volumeUsers(store, volume)
+    .slice(0, USERS_NAMED_MAX)
+    .map((slot) => store.allocations.idAt(slot));
+  if (users.length > 0)
+    return err("invalid", `volume ${id} in use by allocations: [${users.join(" ")}]`, {
+      hint: `stop their jobs first; \`drover volume status ${shortId(id)}\` shows the allocations`,
+    });
+  put(applying, { ...volume, operation: "delete" });
+  return ok({});
+}
+
+function remove({ volumes }: Store, { namespace, id }: VolumeKey): Result<Outcome> {
+  const volume = volumes.get(namespace, id);
+  if (volume) volumes.delete(volume);
+  return ok({});
+}
+
+function deleteClaim({ volumes }: Store, { namespace, id }: VolumeKey): Result<Outcome> {
+  const claim = volumes.claims.get(rowKey(namespace, id));
+  if (!claim)
+    return err("invalid", "task group volume claim does not exist", {
+      hint: "`drover volume claim list -namespace '*'` lists all claims",
+    });
+  volumes.deleteClaim(claim);
+  return ok({});
+}
+
+function put({ store, index, timeMs }: Applying, volume: HostVolume): void {
+  store.volumes.put({ ...volume, state: stateOf(store, volume), modifyIndex: index, modifyTimeMs: timeMs });
+}
+
+function stateOf({ nodes }: Store, { id, name, nodeId, operation, state }: HostVolume): HostVolume["state"] {
+  if (operation === "create") return "pending";
+  const node = nodes.get(nodeId);
+  if (operation === "delete" || node?.status !== "ready") return "unavailable";
+  if (ownMember(node.hostVolumes ?? {}, name)?.id === id) return "ready";
+  return state === "pending" ? "pending" : "unavailable";
+}
+
+/** Updates the states of a node's volumes after the node has changed. */
+export function settleVolumesOf(applying: Applying, nodeId: string): void {
+  for (const volume of applying.store.volumes.ofNode(nodeId))
+    if (stateOf(applying.store, volume) !== volume.state) put(applying, volume);
+}
+
+/** Removes a node. Its volumes stay unless its configuration says otherwise, because the machine may return with its data. */
+export function removeNode(applying: Applying, nodeId: string): void {
+  const { store } = applying;
+  if (store.nodes.get(nodeId)?.gcVolumesOnNodeGc)
+    for (const volume of store.volumes.ofNode(nodeId)) store.volumes.delete(volume);
+  store.deleteNode(nodeId);
+  settleVolumesOf(applying, nodeId);
+}
+
+/** Claims the sticky volumes of a new allocation. System jobs need no claims, because they never change their nodes. */
+export function claimVolumes({ store, index }: Applying, slot: number): void {
+  const { allocations, nodes, volumes } = store;
+  const { job, group, hasVolumes } = allocations.versionAt(slot);
+  if (!hasVolumes || isSystemJob(job)) return;
+  const [allocId, nodeId] = [allocations.idAt(slot), nodes.idAt(allocations.columns.node.get(slot))];
+  const nameIndex = allocations.columns.nameIndex.get(slot);
+  for (const [at, { sticky, source: volumeName }] of hostVolumeRequests(group).entries()) {
+    if (!sticky) continue;
+    const owner = { namespace: job.namespace, jobId: job.id, taskGroupName: group.name, volumeName, nameIndex };
+    const volumeId = volumes.named(nodeId, volumeName)?.id ?? "";
+    const claim = volumes.claimOf(owner) ?? {
+      ...owner,
+      id: claimId(allocId, at),
+      nodeId,
+      volumeId,
+      createIndex: index,
+    };
+    if (claim.nodeId === nodeId) volumes.putClaim({ ...claim, allocId, modifyIndex: index });
+  }
+}
+
+/** Derives the id of a claim from that of its first allocation, so that all servers choose the same. */
+function claimId(allocId: string, position: number): string {
+  const head = crc32c(utf8Encode(`${allocId} ${position}`));
+  return head.toString(16).padStart(8, "0") + allocId.slice(8);
+}

@@ -1,0 +1,152 @@
+import { ownMember } from "#core/base";
+import {
+  type HostVolume,
+  type HostVolumeClaim,
+  hostVolumeRequests,
+  isSystemJob,
+  type Job,
+  type Node,
+  type TaskGroup,
+  type VolumeRequest,
+  volumeUse,
+} from "#core/model";
+import type { Store } from "#core/store";
+import type { PlaceBatch } from "./batches.ts";
+
+export const MISSING_VOLUMES = "missing compatible host volumes";
+
+/** The reason why a node cannot give an allocation the volume with this name. */
+export type VolumeFault = { readonly name: string } & (
+  | { readonly reason: "missing" | "read-only" }
+  | { readonly reason: "state" | "mode"; readonly volume: HostVolume }
+  | { readonly reason: "claimed-elsewhere" | "claimed-by-sibling"; readonly claim: HostVolumeClaim }
+);
+
+/**
+ * Decides whether nodes have the host volumes that one instance of a group asks for. Whether another writer occupies a
+ * volume is a question of room, which `UsageChanges` answers.
+ */
+export class VolumeNeeds {
+  readonly #store: Store;
+  readonly #job: Job;
+  readonly #group: TaskGroup;
+  readonly #nameIndex: number | undefined;
+  readonly #requests: readonly VolumeRequest[];
+
+  /** Without `nameIndex`, only the needs that all instances share are checked. */
+  constructor(store: Store, job: Job, group: TaskGroup, nameIndex?: number) {
+    this.#store = store;
+    this.#job = job;
+    this.#group = group;
+    this.#nameIndex = nameIndex;
+    this.#requests = hostVolumeRequests(group).filter(({ perAlloc }) => !perAlloc || nameIndex !== undefined);
+  }
+
+  /** The id of the node to which a claim ties the instance, if any. */
+  get claimedNodeId(): string | undefined {
+    return this.#requests.map((request) => this.#claimFor(request)).find((claim) => claim !== undefined)?.nodeId;
+  }
+
+  faultOn(node: Node): VolumeFault | undefined {
+    for (const request of this.#requests) {
+      const fault = this.#claimFault(node, request) ?? this.#offerFault(node, request);
+      if (fault) return fault;
+    }
+    return undefined;
+  }
+
+  #offerFault(node: Node, request: VolumeRequest): VolumeFault | undefined {
+    const { name } = volumeUse(request, this.#nameIndex ?? 0);
+    const offered = ownMember(node.hostVolumes ?? {}, name);
+    if (offered?.id === "") return offered.readOnly && !request.readOnly ? { name, reason: "read-only" } : undefined;
+    const volume = this.#store.volumes.named(node.id, name);
+    if (volume?.namespace !== this.#job.namespace) return { name, reason: "missing" };
+    if (volume.state !== "ready") return { name, reason: "state", volume };
+    return allowsAccess(volume, request) ? undefined : { name, reason: "mode", volume };
+  }
+
+  #claimFault(node: Node, request: VolumeRequest): VolumeFault | undefined {
+    if (!request.sticky || this.#nameIndex === undefined || isSystemJob(this.#job)) return undefined;
+    const { name, access } = volumeUse(request, this.#nameIndex);
+    const own = this.#claimFor(request);
+    if (own) return own.nodeId === node.id ? undefined : { name, reason: "claimed-elsewhere", claim: own };
+    if (access !== "exclusive") return undefined;
+    // The instance that has claimed this volume can run nowhere else, so a new one must not lock it out.
+    const claim = this.#store.volumes.claimsOn(node.id, name).find((each) => this.#isOfGroup(each));
+    return claim && { name, reason: "claimed-by-sibling", claim };
+  }
+
+  #isOfGroup({ namespace, jobId, taskGroupName }: HostVolumeClaim): boolean {
+    return namespace === this.#job.namespace && jobId === this.#job.id && taskGroupName === this.#group.name;
+  }
+
+  #claimFor({ sticky, source: volumeName }: VolumeRequest): HostVolumeClaim | undefined {
+    const [{ namespace, id: jobId }, nameIndex] = [this.#job, this.#nameIndex];
+    if (!sticky || nameIndex === undefined) return undefined;
+    return this.#store.volumes.claimOf({ namespace, jobId, taskGroupName: this.#group.name, volumeName, nameIndex });
+  }
+}
+
+/** A job that names no access mode may read any volume, and write to those that allow several writers. */
+export function allowsAccess({ requestedCapabilities }: HostVolume, { accessMode, readOnly }: VolumeRequest): boolean {
+  const modes = (requestedCapabilities ?? [])
+    .filter(({ attachmentMode }) => attachmentMode === "file-system")
+    .map((each) => each.accessMode);
+  if (accessMode !== "") return modes.includes(accessMode);
+  return modes.some((mode) => readOnly || mode === "single-node-writer" || mode === "single-node-multi-writer");
+}
+
+/**
+ * Splits a batch so that the instances in each part need the same volumes. An instance with a volume of its own gets only
+ * the nodes that have it as candidates. Otherwise a job would cost the number of its instances times the number of nodes.
+ */
+export function* splitByVolumes(
+  store: Store,
+  job: Job,
+  batch: PlaceBatch,
+  candidates: readonly number[],
+): Generator<readonly [PlaceBatch, readonly number[]]> {
+  const requests = hostVolumeRequests(batch.group);
+  if (!requests.some(({ perAlloc, sticky }) => perAlloc || sticky)) return yield [batch, candidates];
+  const nodesOf = instanceNodes(store, job, batch.group, candidates);
+  const instances = batch.places.map((place) => ({ place, nodes: nodesOf(place.nameIndex) }));
+  for (const { place, nodes } of instances) if (nodes?.length) yield [{ ...batch, places: [place] }, nodes];
+  const unbound = instances.filter(({ nodes }) => nodes === undefined).map(({ place }) => place);
+  if (unbound.length > 0) yield [{ ...batch, places: unbound }, candidates];
+  // Only the first failure of a group is explained to the user, so only that one needs to count the refused nodes.
+  for (const [at, { place }] of instances.filter(({ nodes }) => nodes?.length === 0).entries())
+    yield [{ ...batch, places: [place] }, at === 0 ? candidates : []];
+}
+
+/** Returns a function that lists the candidates to which an instance is limited, or returns undefined if it is not. */
+function instanceNodes(
+  store: Store,
+  job: Job,
+  group: TaskGroup,
+  candidates: readonly number[],
+): (nameIndex: number) => readonly number[] | undefined {
+  const own = hostVolumeRequests(group).find(({ perAlloc }) => perAlloc);
+  if (own) {
+    const byName = nodesByVolume(store, `${own.source}[`, candidates);
+    return (nameIndex) => byName.get(volumeUse(own, nameIndex).name) ?? [];
+  }
+  const open = new Set(candidates);
+  return (nameIndex) => {
+    const { claimedNodeId } = new VolumeNeeds(store, job, group, nameIndex);
+    if (claimedNodeId === undefined) return undefined;
+    const slot = store.nodes.slotOf(claimedNodeId);
+    return slot !== undefined && open.has(slot) ? [slot] : [];
+  };
+}
+
+function nodesByVolume({ nodes }: Store, prefix: string, candidates: readonly number[]): Map<string, number[]> {
+  const byName = new Map<string, number[]>();
+  for (const slot of candidates) {
+    for (const name of Object.keys(nodes.at(slot)?.hostVolumes ?? {})) {
+      const known = byName.get(name);
+      if (known) known.push(slot);
+      else if (name.startsWith(prefix)) byName.set(name, [slot]);
+    }
+  }
+  return byName;
+}
