@@ -1,6 +1,6 @@
-import type { Readable, Writable } from "node:stream";
 import type { Result } from "#core/base";
 import type { Exit } from "#core/runner";
+import type { ProcessSession } from "#client/process";
 import type { LaunchRequest } from "./launch.ts";
 
 /** The reason why a task could not be started. Trying again can help only if `recoverable` is true. */
@@ -54,13 +54,7 @@ export interface ExecRequest {
 }
 
 /** A command that runs inside a task. With a terminal, all output arrives on `stdout`. */
-export interface ExecSession {
-  readonly stdin: Writable;
-  readonly stdout: Readable;
-  readonly stderr: Readable;
-  resize(rows: number, columns: number): void;
-  readonly exited: Promise<number>;
-}
+export type ExecSession = Omit<ProcessSession, "pid">;
 
 /** Creates the network namespace of a group for a driver whose tasks cannot join any other. Both calls may be repeated. */
 export interface NetworkOwner {

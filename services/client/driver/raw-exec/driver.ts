@@ -6,6 +6,8 @@ import {
   type Driver,
   type DriverFingerprint,
   driverPlugin,
+  type ExecRequest,
+  type ExecSession,
   healthy,
   type LaunchRequest,
   type LogTarget,
@@ -19,6 +21,7 @@ import {
 import { findUser, signalNumber } from "#client/process";
 import type { OutputRules, RunExit, RunListener, SupervisorLink } from "#client/supervisor";
 import { findBinary } from "./binary.ts";
+import { readSurroundings, runBesideTask, type Surroundings, type UserPrefix } from "./commands.ts";
 import { withoutDenied } from "./env.ts";
 import { groupUsage } from "./usage.ts";
 import { becomeUser } from "./user.ts";
@@ -47,6 +50,7 @@ class RawExecDriver implements Driver {
   readonly defaultKillSignal = "SIGINT";
   readonly #options: RawExecOptions;
   readonly #pids = new Map<string, number>();
+  readonly #surroundings = new Map<string, Surroundings>();
 
   constructor(options: RawExecOptions) {
     this.#options = options;
@@ -60,13 +64,14 @@ class RawExecDriver implements Driver {
     const command = this.#commandOf(request);
     if (!command.ok) return startFailed(command.failure.message, false);
     const { words, cwd, denied } = command.value;
+    const env = withoutDenied(request.env, denied);
     const started = await this.#options.supervisor.start(
       {
         runId: request.runId,
         command: words[0] as string,
         args: words.slice(1),
         cwd,
-        env: withoutDenied(request.env, denied),
+        env,
         stdout: outputRules(request.logs, "stdout"),
         stderr: outputRules(request.logs, "stderr"),
         cores: request.cores,
@@ -75,6 +80,7 @@ class RawExecDriver implements Driver {
     );
     if (!started.ok) return startFailed(LAUNCH_FAILED + started.failure.message, true);
     this.#pids.set(request.runId, started.value.pid);
+    this.#surroundings.set(request.runId, { cwd, env, user: request.user });
     return { ok: true, pid: started.value.pid };
   }
 
@@ -93,6 +99,7 @@ class RawExecDriver implements Driver {
 
   async release(runId: string): Promise<void> {
     this.#pids.delete(runId);
+    this.#surroundings.delete(runId);
     await this.#options.supervisor.release(runId);
   }
 
@@ -110,6 +117,16 @@ class RawExecDriver implements Driver {
   usage(runId: string): Promise<Result<TaskUsage>> {
     const pid = this.#pids.get(runId);
     return Promise.resolve(pid === undefined ? err("not_found", `no run ${runId}`) : groupUsage(pid));
+  }
+
+  async exec(runId: string, request: ExecRequest, signal: AbortSignal): Promise<Result<ExecSession>> {
+    const pid = this.#pids.get(runId);
+    if (pid === undefined) return err("not_found", "the task is not running");
+    const known = this.#surroundings.get(runId);
+    const surroundings = known ? ok(known) : readSurroundings(pid, this.#options.ownUid);
+    if (!surroundings.ok) return surroundings;
+    const prefix = this.#userPrefix(surroundings.value.user);
+    return prefix.ok ? runBesideTask(surroundings.value, prefix.value, request, signal) : prefix;
   }
 
   async #endUnclaimed(runId: string): Promise<void> {
@@ -138,7 +155,7 @@ class RawExecDriver implements Driver {
     });
   }
 
-  #userPrefix(user: string): Result<{ words: readonly string[]; uid: number }> {
+  #userPrefix(user: string): Result<UserPrefix> {
     const { ownUid } = this.#options;
     if (user === "") return ok({ words: [], uid: ownUid });
     const found = findUser(user);
