@@ -63,6 +63,7 @@ export const allowedPackages: Readonly<Record<string, readonly string[]>> = {
   "core/hcl": ["@noble/hashes", "bcryptjs", "yaml"],
   "core/template": ["@noble/hashes", "bcryptjs", "handlebars", "yaml"],
   "services/client/link": ["@grpc/grpc-js"],
+  "services/client/driver/docker": ["dockerode"],
   "services/server/http": ["fastify"],
   "integrations/envoy": ["@grpc/grpc-js", "@bufbuild/protobuf"],
   "services/client/process": ["koffi"],
