@@ -2,7 +2,7 @@ import { assert } from "#core/base";
 import { codeOf, type Node, nodeEligibilities, nodeStatuses } from "#core/model";
 import { Column } from "./column.ts";
 import { NumberPool } from "./number-pool.ts";
-import { PORTS, PortSet } from "./port-set.ts";
+import { type HostPort, PORTS, PortSet } from "./port-set.ts";
 import { PrioritySums } from "./priority-sums.ts";
 import { SharedValues } from "./shared-values.ts";
 import type { Usage } from "./usage.ts";
@@ -108,6 +108,10 @@ export class NodeTable {
   /** Returns the ports in use on a node: those of its allocations, and those that the node reserves. */
   portsAt(slot: number): PortSet {
     return (this.#ports[slot] ??= new PortSet());
+  }
+
+  isPortTaken(slot: number, port: HostPort): boolean {
+    return this.#ports[slot]?.has(port) ?? false;
   }
 
   /** Whether an allocation on the node has this processor core for itself. */

@@ -1,18 +1,17 @@
 import { rivalUses, type VolumeUse } from "#core/model";
 import type { NodeTable } from "./node-table.ts";
-import type { HostPort } from "./port-set.ts";
+import { type HostPort, PORTS } from "./port-set.ts";
 import type { Usage } from "./usage.ts";
 import { VolumeCounts } from "./volume-counts.ts";
 
-/** The changes to the sums of one node, and the ports and processor cores that are taken or freed. */
+/** The changes to the sums of one node. */
 interface NodeChange {
   cpuMhz: number;
   memoryMib: number;
   diskMib: number;
-  /** The keys of ports and cores. Most plans have none. */
-  taken: Set<string> | undefined;
-  freed: Set<string> | undefined;
 }
+
+const unchanged: Readonly<NodeChange> = { cpuMhz: 0, memoryMib: 0, diskMib: 0 };
 
 export type Dimension = "cpu" | "memory" | "disk" | "single-writer host volume";
 
@@ -25,6 +24,8 @@ export class UsageChanges {
   readonly #nodes: NodeTable;
   readonly #beneath: UsageChanges | undefined;
   readonly #changes = new Map<number, NodeChange>();
+  readonly #taken = new Claims();
+  readonly #freed = new Claims();
   #volumeUses: VolumeCounts | undefined;
 
   /** `beneath` contains other changes that must be counted too. */
@@ -34,40 +35,39 @@ export class UsageChanges {
   }
 
   take(slot: number, usage: Usage): void {
-    const change = this.#add(slot, usage, 1);
-    for (const key of keysOf(usage)) (change.taken ??= new Set()).add(key);
+    this.#add(slot, usage, 1);
+    this.#taken.add(slot, usage);
   }
 
   /** Undoes an earlier `take`. */
   untake(slot: number, usage: Usage): void {
     const change = this.#add(slot, usage, -1);
-    for (const key of keysOf(usage)) change.taken?.delete(key);
-    const isEmpty = change.cpuMhz === 0 && change.memoryMib === 0 && change.diskMib === 0;
-    if (isEmpty && !change.taken?.size && !change.freed?.size) this.#changes.delete(slot);
+    this.#taken.delete(slot, usage);
+    if (change.cpuMhz === 0 && change.memoryMib === 0 && change.diskMib === 0) this.#changes.delete(slot);
   }
 
   /** Frees the resources of an allocation that the plan stops. Placements in the same plan may use them. */
   free(slot: number, usage: Usage): void {
-    const change = this.#add(slot, usage, -1);
-    for (const key of keysOf(usage)) (change.freed ??= new Set()).add(key);
+    this.#add(slot, usage, -1);
+    this.#freed.add(slot, usage);
   }
 
   usedCpuMhz(slot: number): number {
-    return this.#nodes.columns.usedCpuMhz.get(slot) + this.#total(slot, "cpuMhz");
+    return this.#nodes.columns.usedCpuMhz.get(slot) + this.#total(slot).cpuMhz;
   }
 
   usedMemoryMib(slot: number): number {
-    return this.#nodes.columns.usedMemoryMib.get(slot) + this.#total(slot, "memoryMib");
+    return this.#nodes.columns.usedMemoryMib.get(slot) + this.#total(slot).memoryMib;
   }
 
   /** Returns the first resource of which the node has too little for `usage`. Ports are not checked. */
   lacks(slot: number, usage: Usage): Dimension | undefined {
     const { columns } = this.#nodes;
-    if (this.busyVolume(slot, usage)) return "single-writer host volume";
-    if (this.usedCpuMhz(slot) + usage.cpuMhz > columns.cpuMhz.get(slot)) return "cpu";
-    if (this.usedMemoryMib(slot) + usage.memoryMib > columns.memoryMib.get(slot)) return "memory";
-    const usedDiskMib = columns.usedDiskMib.get(slot) + this.#total(slot, "diskMib");
-    return usedDiskMib + usage.diskMib > columns.diskMib.get(slot) ? "disk" : undefined;
+    if (usage.volumes && this.busyVolume(slot, usage)) return "single-writer host volume";
+    const { cpuMhz, memoryMib, diskMib } = this.#total(slot);
+    if (columns.usedCpuMhz.get(slot) + cpuMhz + usage.cpuMhz > columns.cpuMhz.get(slot)) return "cpu";
+    if (columns.usedMemoryMib.get(slot) + memoryMib + usage.memoryMib > columns.memoryMib.get(slot)) return "memory";
+    return columns.usedDiskMib.get(slot) + diskMib + usage.diskMib > columns.diskMib.get(slot) ? "disk" : undefined;
   }
 
   /** Returns what the node lacks of each resource for `usage`. The value is 0 or negative if it has enough. */
@@ -76,7 +76,7 @@ export class UsageChanges {
     return {
       cpuMhz: this.usedCpuMhz(slot) + usage.cpuMhz - columns.cpuMhz.get(slot),
       memoryMib: this.usedMemoryMib(slot) + usage.memoryMib - columns.memoryMib.get(slot),
-      diskMib: columns.usedDiskMib.get(slot) + this.#total(slot, "diskMib") + usage.diskMib - columns.diskMib.get(slot),
+      diskMib: columns.usedDiskMib.get(slot) + this.#total(slot).diskMib + usage.diskMib - columns.diskMib.get(slot),
     };
   }
 
@@ -91,31 +91,39 @@ export class UsageChanges {
   }
 
   isPortTaken(slot: number, port: HostPort): boolean {
-    const key = portKey(port);
-    if (this.#lists("taken", slot, key)) return true;
-    return this.#nodes.portsAt(slot).has(port) && !this.#lists("freed", slot, key);
+    if (this.#takes((claims) => claims.hasPort(slot, port))) return true;
+    return this.#nodes.isPortTaken(slot, port) && !this.#frees((claims) => claims.hasPort(slot, port));
   }
 
   isCoreTaken(slot: number, core: number): boolean {
-    const key = coreKey(core);
-    if (this.#lists("taken", slot, key)) return true;
-    return this.#nodes.isCoreTaken(slot, core) && !this.#lists("freed", slot, key);
+    if (this.#takes((claims) => claims.hasCore(slot, core))) return true;
+    return this.#nodes.isCoreTaken(slot, core) && !this.#frees((claims) => claims.hasCore(slot, core));
   }
 
-  /** Says whether these changes, or those beneath them, take or free a port or core of the node. */
-  #lists(kind: "taken" | "freed", slot: number, key: string): boolean {
-    if (this.#changes.get(slot)?.[kind]?.has(key)) return true;
-    return this.#beneath !== undefined && this.#beneath.#lists(kind, slot, key);
+  #takes(isIn: (claims: Claims) => boolean): boolean {
+    return isIn(this.#taken) || (this.#beneath !== undefined && this.#beneath.#takes(isIn));
   }
 
-  #total(slot: number, key: "cpuMhz" | "memoryMib" | "diskMib"): number {
-    const own = this.#changes.get(slot)?.[key] ?? 0;
-    return this.#beneath === undefined ? own : own + this.#beneath.#total(slot, key);
+  #frees(isIn: (claims: Claims) => boolean): boolean {
+    return isIn(this.#freed) || (this.#beneath !== undefined && this.#beneath.#frees(isIn));
+  }
+
+  /** Returns the sum of these changes and those beneath them. */
+  #total(slot: number): Readonly<NodeChange> {
+    const own = this.#changes.size === 0 ? undefined : this.#changes.get(slot);
+    const others = this.#beneath === undefined ? unchanged : this.#beneath.#total(slot);
+    if (own === undefined) return others;
+    if (others === unchanged) return own;
+    return {
+      cpuMhz: own.cpuMhz + others.cpuMhz,
+      memoryMib: own.memoryMib + others.memoryMib,
+      diskMib: own.diskMib + others.diskMib,
+    };
   }
 
   #add(slot: number, usage: Usage, sign: 1 | -1): NodeChange {
     const known = this.#changes.get(slot);
-    const change = known ?? { cpuMhz: 0, memoryMib: 0, diskMib: 0, taken: undefined, freed: undefined };
+    const change = known ?? { cpuMhz: 0, memoryMib: 0, diskMib: 0 };
     if (!known) this.#changes.set(slot, change);
     change.cpuMhz += sign * usage.cpuMhz;
     change.memoryMib += sign * usage.memoryMib;
@@ -125,17 +133,44 @@ export class UsageChanges {
   }
 }
 
-const none: readonly string[] = [];
+/** A set of ports and processor cores of any nodes. */
+class Claims {
+  /** The addresses on which each port is claimed. The keys are numbers, because building texts would take most of the time. */
+  #addresses: Map<number, readonly string[]> | undefined;
+  #cores: Set<string> | undefined;
 
-function keysOf({ ports, cores }: Usage): readonly string[] {
-  if (ports.length === 0 && cores === undefined) return none;
-  return [...ports.map(portKey), ...(cores ?? []).map(coreKey)];
+  add(slot: number, { ports, cores }: Usage): void {
+    for (const { hostIp, value } of ports) {
+      this.#addresses ??= new Map();
+      const known = this.#addresses.get(portKey(slot, value));
+      this.#addresses.set(portKey(slot, value), known ? [...known, hostIp] : [hostIp]);
+    }
+    if (cores) for (const core of cores) (this.#cores ??= new Set()).add(coreKey(slot, core));
+  }
+
+  delete(slot: number, { ports, cores }: Usage): void {
+    for (const { hostIp, value } of ports) {
+      const key = portKey(slot, value);
+      const left = this.#addresses?.get(key)?.filter((address) => address !== hostIp) ?? [];
+      if (left.length === 0) this.#addresses?.delete(key);
+      else this.#addresses?.set(key, left);
+    }
+    if (cores) for (const core of cores) this.#cores?.delete(coreKey(slot, core));
+  }
+
+  hasPort(slot: number, { hostIp, value }: HostPort): boolean {
+    return this.#addresses?.get(portKey(slot, value))?.includes(hostIp) ?? false;
+  }
+
+  hasCore(slot: number, core: number): boolean {
+    return this.#cores?.has(coreKey(slot, core)) ?? false;
+  }
 }
 
-function coreKey(core: number): string {
-  return `core ${core}`;
+function portKey(slot: number, value: number): number {
+  return slot * PORTS + value;
 }
 
-function portKey({ hostIp, value }: HostPort): string {
-  return `${hostIp}:${value}`;
+function coreKey(slot: number, core: number): string {
+  return `${slot} ${core}`;
 }

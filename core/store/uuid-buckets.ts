@@ -12,12 +12,14 @@ interface Bucket {
   length: number;
 }
 
+const noBuckets: readonly (Bucket | undefined)[] = Array.from({ length: BUCKETS }, () => undefined);
+
 /**
  * The slots of a table, ordered by the first 44 bits of their ids. The first 12 bits choose the bucket. In a bucket, a
  * binary search compares the next 32 bits, which very few ids have in common.
  */
 export class UuidBuckets {
-  readonly #buckets: (Bucket | undefined)[] = Array.from({ length: BUCKETS }, () => undefined);
+  readonly #buckets = noBuckets.slice();
 
   /**
    * Returns a slot whose id has the same first 44 bits as these two words. If there are several, `position` says which
