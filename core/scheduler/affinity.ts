@@ -1,6 +1,8 @@
 import type { Affinity, Job, Node, TaskGroup } from "#core/model";
+import type { Store } from "#core/store";
 import { escapesClass } from "./computed-class.ts";
 import { meets, type TextSearch } from "./constraint.ts";
+import { NodeMemo } from "./node-memo.ts";
 
 /**
  * Scores how well nodes suit the affinities of a job, its group and the group's tasks. The score is remembered for each
@@ -10,15 +12,15 @@ export class Affinities {
   readonly #affinities: readonly Affinity[];
   readonly #weights: number;
   readonly #search: TextSearch;
-  readonly #isByClass: boolean;
-  readonly #byClass = new Map<string, number>();
+  readonly #scores: NodeMemo<number>;
 
-  constructor(job: Job, group: TaskGroup, search: TextSearch) {
+  constructor(job: Job, group: TaskGroup, store: Store, search: TextSearch) {
     const ofTasks = (group.tasks ?? []).flatMap((task) => task.affinities ?? []);
     this.#affinities = [...(job.affinities ?? []), ...(group.affinities ?? []), ...ofTasks];
     this.#weights = this.#affinities.reduce((sum, { weight }) => sum + Math.abs(weight), 0);
     this.#search = search;
-    this.#isByClass = !this.#affinities.some(({ lTarget, rTarget }) => escapesClass(lTarget) || escapesClass(rTarget));
+    const escapes = this.#affinities.some(({ lTarget, rTarget }) => escapesClass(lTarget) || escapesClass(rTarget));
+    this.#scores = new NodeMemo(store, escapes ? "node" : "class", (node) => this.#score(node));
   }
 
   /** Whether there are no affinities. They then take no part in the score. */
@@ -29,12 +31,12 @@ export class Affinities {
   /**
    * Returns the weights of the affinities that the node meets, divided by the sum of all weights without their signs.
    */
-  score(node: Node): number {
-    const known = this.#isByClass ? this.#byClass.get(node.computedClass) : undefined;
-    if (known !== undefined) return known;
+  scoreAt(slot: number): number {
+    return this.#scores.at(slot) ?? 0;
+  }
+
+  #score(node: Node): number {
     const met = this.#affinities.filter((affinity) => meets(node, affinity, this.#search));
-    const score = met.reduce((sum, { weight }) => sum + weight, 0) / this.#weights;
-    if (this.#isByClass) this.#byClass.set(node.computedClass, score);
-    return score;
+    return met.reduce((sum, { weight }) => sum + weight, 0) / this.#weights;
   }
 }

@@ -15,7 +15,7 @@ export function candidateSlots(store: Store, job: Job): number[] {
   const slots: number[] = [];
   for (let slot = 0; slot < slotEnd; slot++) {
     if (!candidacy.isReady(slot) || !candidacy.isEligible(slot) || !candidacy.isInPool(slot)) continue;
-    if (candidacy.isInDatacenter(slot) && store.nodes.at(slot)) slots.push(slot);
+    if (candidacy.isInDatacenter(slot) && store.nodes.at(slot) !== undefined) slots.push(slot);
   }
   return slots;
 }
@@ -24,7 +24,7 @@ export function candidateSlots(store: Store, job: Job): number[] {
 export class Candidacy {
   readonly #nodes: Store["nodes"];
   readonly #datacenters: readonly string[];
-  readonly #wanted = new Map<number, boolean>();
+  readonly #wanted: (boolean | undefined)[] = [];
   readonly #anyPool: boolean;
   readonly #pool: number | undefined;
 
@@ -49,9 +49,7 @@ export class Candidacy {
 
   isInDatacenter(slot: number): boolean {
     const datacenter = this.#nodes.columns.datacenter.get(slot);
-    const known = this.#wanted.get(datacenter) ?? matchesAny(this.#nodes.names.at(datacenter), this.#datacenters);
-    this.#wanted.set(datacenter, known);
-    return known;
+    return (this.#wanted[datacenter] ??= matchesAny(this.#nodes.names.at(datacenter), this.#datacenters));
   }
 }
 

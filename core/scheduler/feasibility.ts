@@ -3,7 +3,7 @@ import { escapesClass } from "./computed-class.ts";
 import { constraintText, meets, type TextSearch } from "./constraint.ts";
 
 const DISTINCT = new Set(["distinct_hosts", "distinct_property"]);
-const BY_CLASS = "computed class ineligible";
+export const INELIGIBLE_CLASS = "computed class ineligible";
 
 /** Everything about a node that keeps it from running a group, however much room it has. */
 export interface Unmet {
@@ -49,7 +49,7 @@ export class Feasibility {
   /** Returns the reason why the node cannot run the group, or undefined if it can. */
   refuse(node: Node): string | undefined {
     const known = this.#byClass.get(node.computedClass);
-    if (known === false) return BY_CLASS;
+    if (known === false) return INELIGIBLE_CLASS;
     if (known === undefined) {
       const reason = this.#refuseClass(node);
       this.#byClass.set(node.computedClass, reason === undefined);

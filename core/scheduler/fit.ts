@@ -8,7 +8,7 @@ import { DistinctProperties } from "./distinct.ts";
 import { distinctHosts, Feasibility } from "./feasibility.ts";
 import { assignPorts } from "./ports.ts";
 import { type Algorithm, exactFit, rankFit } from "./score.ts";
-import { Spreads, sumOfBoosts, withBoost } from "./spread.ts";
+import { Spreads, withBoost } from "./spread.ts";
 import { MISSING_VOLUMES, VolumeNeeds } from "./volumes.ts";
 
 const PENALTY = -1;
@@ -54,11 +54,16 @@ export class Fit {
   readonly volumes: VolumeNeeds;
   /** The ports that the group needs on every node. */
   readonly staticPorts: ReadonlySet<number>;
+  readonly spreads: Spreads;
+  /**
+   * Whether only the nodes whose attribute value has the fewest allocations compete. With scores alone, a well-packed node
+   * would outweigh an even spread. A job with affinities or further spreads asks for such a compromise.
+   */
+  readonly isKeptEven: boolean;
   readonly #context: FitContext;
   readonly #distinct: "job" | "group" | undefined;
   readonly #properties: DistinctProperties;
   readonly #affinities: Affinities;
-  readonly #spreads: Spreads;
 
   /** `nameIndex` is the number of the instance, on which its volumes may depend. */
   constructor(job: Job, group: TaskGroup, context: FitContext, nameIndex?: number) {
@@ -70,13 +75,19 @@ export class Fit {
     this.#distinct = distinctHosts(job, group);
     const { store, collisions, jobNodes, search } = context;
     this.#properties = new DistinctProperties(job, group, store, { job: jobNodes, group: collisions });
-    this.#affinities = new Affinities(job, group, search);
-    this.#spreads = new Spreads(job, group, store, collisions);
+    this.#affinities = new Affinities(job, group, store, search);
+    this.spreads = new Spreads(job, group, store, collisions);
+    this.isKeptEven = this.spreads.isEven && this.#affinities.isEmpty;
   }
 
   /** Whether each placement changes the scores of other nodes too. */
   get hasSpreads(): boolean {
-    return !this.#spreads.isEmpty;
+    return !this.spreads.isEmpty;
+  }
+
+  /** Whether all nodes of a computed class can run the group if one of them can. */
+  get isDecidedByClass(): boolean {
+    return !this.feasibility.escapesClass && this.volumes.isEmpty;
   }
 
   refuse(slot: number): Refusal | undefined {
@@ -97,7 +108,7 @@ export class Fit {
 
   refuseNow(slot: number): Refusal | undefined {
     const node = this.#nodeAt(slot);
-    if (!node) return GONE;
+    if (node === undefined) return GONE;
     const filtered = this.refuseProperty(node);
     if (filtered !== undefined) return { kind: "filtered", reason: filtered };
     const reason = shortageOn(this.ask, node, slot, this.#context.changes);
@@ -146,7 +157,7 @@ export class Fit {
     collisions.set(slot, (collisions.get(slot) ?? 0) + 1);
     jobNodes.set(slot, (jobNodes.get(slot) ?? 0) + 1);
     this.#properties.add(node);
-    this.#spreads.add(node);
+    this.spreads.add(slot);
     return { shared: ports.shared, cores, usage };
   }
 
@@ -155,39 +166,43 @@ export class Fit {
    * one.
    */
   rank(slot: number, penalties = noPenalties): number {
-    const fit = rankFit(this.#freeCpu(slot), this.#freeMemory(slot), this.#context.algorithm);
-    // Thousands of nodes are scored for each job, and most of them have no other scores.
-    if (penalties.size === 0 && this.#affinities.isEmpty && !this.#context.collisions.has(slot)) return fit;
-    const others = this.#otherScores(slot, penalties);
-    return others.reduce((sum, [, value]) => sum + value, fit) / (1 + others.length);
+    let sum = rankFit(this.#freeCpu(slot), this.#freeMemory(slot), this.#context.algorithm);
+    const terms = this.termsAt(slot, penalties);
+    if (terms === 1) return sum;
+    sum += this.#antiAffinity(slot);
+    if (penalties.has(slot)) sum += PENALTY;
+    if (!this.#affinities.isEmpty) sum += this.#affinities.scoreAt(slot);
+    return sum / terms;
   }
 
   /** Returns the score of `rank` with the boost of spreads. */
   rankWithBoost(slot: number, penalties: ReadonlySet<number>): number {
-    const boost = sumOfBoosts(this.spreadBoosts(), this.spreadValuesOf(slot));
-    return withBoost(this.rank(slot, penalties), this.termsAt(slot, penalties), boost);
+    return withBoost(this.rank(slot, penalties), this.termsAt(slot, penalties), this.spreads.boostAt(slot));
   }
 
   /** Returns the number of values whose mean is `rank`. */
   termsAt(slot: number, penalties = noPenalties): number {
-    return 1 + this.#otherScores(slot, penalties).length;
-  }
-
-  spreadValuesOf(slot: number): readonly number[] {
-    const node = this.#nodeAt(slot);
-    return node ? this.#spreads.valuesOf(node) : [];
-  }
-
-  spreadBoosts(): readonly Float64Array[] {
-    return this.#spreads.boosts();
+    const { collisions } = this.#context;
+    let terms = this.#affinities.isEmpty ? 1 : 2;
+    if (collisions.size > 0 && collisions.has(slot)) terms++;
+    if (penalties.size > 0 && penalties.has(slot)) terms++;
+    return terms;
   }
 
   /** Returns the exact scores, which are reported to users. */
   scores(slot: number, penalties = noPenalties): NodeScores {
+    return withSpreadScore(this.ownScores(slot, penalties), this.spreads.boostAt(slot));
+  }
+
+  /** Returns the scores without the boost of spreads. They change only when the node itself gets an allocation. */
+  ownScores(slot: number, penalties = noPenalties): NodeScores {
     const fit = exactFit(this.#freeCpu(slot), this.#freeMemory(slot), this.#context.algorithm);
-    const scores: NodeScores["scores"] = [["binpack", fit], ...this.#otherScores(slot, penalties)];
-    const boost = this.hasSpreads ? sumOfBoosts(this.spreadBoosts(), this.spreadValuesOf(slot)) : 0;
-    return { node: slot, scores: boost === 0 ? scores : [...scores, ["allocation-spread", boost]] };
+    const antiAffinity = this.#antiAffinity(slot);
+    const scores: (readonly [ScoreName, number])[] = [["binpack", fit]];
+    if (antiAffinity !== 0) scores.push(["job-anti-affinity", antiAffinity]);
+    if (penalties.has(slot)) scores.push(["node-reschedule-penalty", PENALTY]);
+    if (!this.#affinities.isEmpty) scores.push(["node-affinity", this.#affinities.scoreAt(slot)]);
+    return { node: slot, scores };
   }
 
   /** Returns the resources that an allocation would use on the node. */
@@ -200,16 +215,9 @@ export class Fit {
     return this.#context.store.nodes.at(slot);
   }
 
-  /** Returns the scores that apply to a node in addition to the fit. */
-  #otherScores(slot: number, penalties: ReadonlySet<number>): (readonly [ScoreName, number])[] {
-    const { collisions } = this.#context;
-    const others: (readonly [ScoreName, number])[] = [];
-    const count = collisions.get(slot) ?? 0;
-    if (count > 0) others.push(["job-anti-affinity", -(count + 1) / Math.max(1, this.ask.group.count)]);
-    if (penalties.has(slot)) others.push(["node-reschedule-penalty", PENALTY]);
-    const node = this.#affinities.isEmpty ? undefined : this.#nodeAt(slot);
-    if (node) others.push(["node-affinity", this.#affinities.score(node)]);
-    return others;
+  #antiAffinity(slot: number): number {
+    const count = this.#context.collisions.get(slot) ?? 0;
+    return count === 0 ? 0 : -(count + 1) / Math.max(1, this.ask.group.count);
   }
 
   /** Returns the part of the node's CPU that would be free with one more allocation on it. */
@@ -227,4 +235,13 @@ export class Fit {
     const { seed, collisions } = this.#context;
     return (Math.imul(seed ^ slot, 0x9e3779b1) >>> 0) + (collisions.get(slot) ?? 0);
   }
+}
+
+/** Adds the boost of spreads to the reported scores of a node. */
+export function withSpreadScore(own: NodeScores, boost: number): NodeScores {
+  if (boost === 0) return own;
+  const { node, scores } = own;
+  const spread = ["allocation-spread", boost] as const;
+  // Most nodes have only one other score, and a literal is several times as fast as a copy.
+  return { node, scores: scores.length === 1 && scores[0] ? [scores[0], spread] : [...scores, spread] };
 }

@@ -25,18 +25,18 @@ export class MetricBuilder {
     this.#pool = pool;
   }
 
-  /** Counts a node that is considered. */
-  available(datacenter: string): void {
-    bump(this.#available, datacenter);
-    this.#evaluated++;
+  /** Counts nodes that are considered. */
+  available(datacenter: string, count = 1): void {
+    bump(this.#available, datacenter, count);
+    this.#evaluated += count;
   }
 
-  refused({ kind, reason }: Refusal, nodeClass: string): void {
+  refused({ kind, reason }: Refusal, nodeClass: string, count = 1): void {
     const isFiltered = kind === "filtered";
-    if (isFiltered) this.#filtered++;
-    else this.#exhausted++;
-    bump(isFiltered ? this.#constraints : this.#dimensions, reason);
-    if (nodeClass !== "") bump(isFiltered ? this.#classesFiltered : this.#classesExhausted, nodeClass);
+    if (isFiltered) this.#filtered += count;
+    else this.#exhausted += count;
+    bump(isFiltered ? this.#constraints : this.#dimensions, reason, count);
+    if (nodeClass !== "") bump(isFiltered ? this.#classesFiltered : this.#classesExhausted, nodeClass, count);
   }
 
   /** Returns the counts so far as a metric, without scores. */
@@ -79,9 +79,9 @@ export function withoutExhausted(metric: AllocMetric): AllocMetric {
   return { ...metric, nodesExhausted: 0, ...none };
 }
 
-function bump(counts: Map<string, number>, key: string): void {
+function bump(counts: Map<string, number>, key: string, added: number): void {
   const count = counts.get(key) ?? 0;
-  if (count > 0 || counts.size < KINDS_MAX) counts.set(key, count + 1);
+  if (count > 0 || counts.size < KINDS_MAX) counts.set(key, count + added);
 }
 
 function orNull(counts: ReadonlyMap<string, number>): Readonly<Record<string, number>> | null {

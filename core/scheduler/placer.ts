@@ -1,11 +1,13 @@
 import type { AllocMetric } from "#core/model";
 import type { NodeScores, Store } from "#core/store";
-import { type Fit, type Given, noPenalties, type Refusal } from "./fit.ts";
-import { MetricBuilder } from "./metric.ts";
+import { type Fit, type Given, noPenalties, type Refusal, withSpreadScore } from "./fit.ts";
+import { NodeTally } from "./node-tally.ts";
 import { ScoreHeap } from "./score-heap.ts";
+import { Shortlist } from "./shortlist.ts";
 import { SpreadRanking } from "./spread-ranking.ts";
 
-const TOP_SCORES = 5;
+/** If every node has a class of its own, checking this many takes about a millisecond. */
+const NODES_PER_STEP = 200;
 
 /** A node that was chosen for an allocation, with the ports and resources that were reserved on it. */
 export interface Found extends Given {
@@ -18,26 +20,31 @@ export interface Found extends Given {
  * Places the allocations of one group. It scores all candidates once, and then takes the best node for each allocation.
  */
 export class Placer {
-  readonly #store: Store;
   readonly #fit: Fit;
-  readonly #metric: MetricBuilder;
+  readonly #tally: NodeTally;
   readonly #heap: ScoreHeap | SpreadRanking;
+  readonly #shortlist = new Shortlist();
   readonly #exhausted: number[] = [];
   /** The reported scores of nodes that have not been chosen since they were computed. */
   readonly #scores = new Map<number, NodeScores>();
 
-  constructor(store: Store, fit: Fit, pool: string, candidates: readonly number[], seed: number) {
-    this.#store = store;
+  constructor(store: Store, fit: Fit, pool: string, seed: number) {
     this.#fit = fit;
-    this.#metric = new MetricBuilder(pool);
-    this.#heap = fit.hasSpreads ? new SpreadRanking(fit, seed) : new ScoreHeap(candidates.length, seed);
-    for (const slot of candidates) this.#consider(slot);
-    this.#heap.order();
+    this.#tally = new NodeTally(store, fit, pool);
+    this.#heap = fit.hasSpreads ? new SpreadRanking(fit, seed) : new ScoreHeap(seed);
+  }
+
+  /** Checks and scores the nodes among which `place` chooses. */
+  *consider(candidates: readonly number[]): Generator<undefined, void, undefined> {
+    for (let at = 0; at < candidates.length; at += NODES_PER_STEP) {
+      yield;
+      this.#considerAll(candidates.slice(at, at + NODES_PER_STEP));
+    }
   }
 
   /** Returns the reasons for refusing nodes so far. */
   metric(): AllocMetric {
-    return this.#metric.finish(this.#fit.ask);
+    return this.#tally.metric();
   }
 
   /** The nodes that could run the group if they had more room. */
@@ -82,7 +89,7 @@ export class Placer {
         this.#drop(node, refusal);
         continue;
       }
-      const scores = this.#heap.top(TOP_SCORES).map((slot) => this.#scoresOf(slot, penalties));
+      const scores = this.#bestScores(node, penalties);
       const given = this.#fit.give(node);
       if ("kind" in given) {
         this.#drop(node, given);
@@ -90,23 +97,35 @@ export class Placer {
       }
       this.#scores.delete(node);
       this.#lookAgain(node);
-      return { ...given, node, scores };
+      return { shared: given.shared, cores: given.cores, usage: given.usage, node, scores };
     }
     return undefined;
   }
 
-  #scoresOf(slot: number, penalties: ReadonlySet<number>): NodeScores {
-    if (penalties.size > 0 || this.#fit.hasSpreads) return this.#fit.scores(slot, penalties);
-    const known = this.#scores.get(slot) ?? this.#fit.scores(slot);
-    this.#scores.set(slot, known);
-    return known;
+  #bestScores(chosen: number, penalties: ReadonlySet<number>): NodeScores[] {
+    const list = this.#shortlist;
+    list.clear();
+    this.#heap.nominate(list);
+    const scores = [this.#scoresOf(chosen, penalties)];
+    for (let at = 0; at < list.size && scores.length < list.size; at++)
+      if (list.at(at) !== chosen) scores.push(this.#scoresOf(list.at(at), penalties));
+    return scores;
   }
 
-  #consider(slot: number): void {
-    this.#metric.available(this.#store.nodes.at(slot)?.datacenter ?? "");
-    const refusal = this.#fit.refuse(slot);
-    if (refusal) this.#refused(slot, refusal);
-    else this.#heap.append(slot, this.#fit.rank(slot));
+  #scoresOf(slot: number, penalties: ReadonlySet<number>): NodeScores {
+    if (penalties.size > 0) return this.#fit.scores(slot, penalties);
+    const known = this.#scores.get(slot);
+    const own = known ?? this.#fit.ownScores(slot);
+    if (!known) this.#scores.set(slot, own);
+    return withSpreadScore(own, this.#fit.spreads.boostAt(slot));
+  }
+
+  #considerAll(slots: readonly number[]): void {
+    for (const slot of slots) {
+      const refusal = this.#tally.check(slot);
+      if (refusal) this.#refused(slot, refusal);
+      else this.#heap.add(slot, this.#fit.rank(slot));
+    }
   }
 
   /**
@@ -126,6 +145,6 @@ export class Placer {
 
   #refused(slot: number, refusal: Refusal): void {
     if (refusal.kind === "exhausted") this.#exhausted.push(slot);
-    this.#metric.refused(refusal, this.#store.nodes.at(slot)?.nodeClass ?? "");
+    this.#tally.refused(slot, refusal);
   }
 }

@@ -9,6 +9,8 @@ export type PortAssignment =
   | { readonly ok: true; readonly shared: SharedNetworks; readonly ports: readonly HostPort[] }
   | { readonly ok: false; readonly dimension: string };
 
+const noPorts: PortAssignment = { ok: true, shared: { networks: null, ports: null }, ports: [] };
+
 /**
  * Assigns ports on a node. Static ports are taken as requested. The search for dynamic ports begins at a position that
  * depends on the seed.
@@ -20,7 +22,7 @@ export function assignPorts(
   seed: number,
 ): PortAssignment {
   const network = group.networks?.[0];
-  if (!network) return { ok: true, shared: { networks: null, ports: null }, ports: [] };
+  if (!network) return noPorts;
   const addresses = hostAddresses(node);
   const own = new Set<string>();
   const keyOf = ({ hostIp, value }: HostPort): string => `${hostIp}:${value}`;

@@ -13,7 +13,7 @@ const DESCRIBED_MAX = 20;
 const DESCRIPTION_BYTES_MAX = 128 * 1024;
 /** A dry run, which nobody stores, describes more of them, but not the states of their tasks. */
 const ANNOUNCED_MAX = 500;
-const NODES_PER_STEP = 1000;
+const NODES_PER_STEP = 200;
 
 /** Lets nodes on which nothing has to be evicted any more come first. */
 const FREE_BONUS = 1000;
@@ -124,13 +124,12 @@ export class EvictingPlacer {
     nodes: readonly number[],
     seed: number,
   ): Generator<undefined, EvictingPlacer, undefined> {
-    const heap = new ScoreHeap(nodes.length, seed);
+    const heap = new ScoreHeap(seed);
     for (const [at, node] of nodes.entries()) {
       if (at % NODES_PER_STEP === 0) yield;
       const score = preemptions.estimate(node, fit);
-      if (score !== undefined) heap.append(node, score);
+      if (score !== undefined) heap.add(node, score);
     }
-    heap.order();
     return new EvictingPlacer(preemptions, fit, heap);
   }
 

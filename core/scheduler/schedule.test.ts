@@ -196,7 +196,7 @@ describe("nodes", () => {
       nodesFiltered: 2,
       constraintFiltered: { "${attr.kernel.name} = plan9": 1, "computed class ineligible": 1 },
     });
-    expect([...decision.classEligibility]).toEqual([["v1:1", false]]);
+    expect([...decision.classEligibility]).toEqual([[sampleNode(1).computedClass, false]]);
   });
 
   test("are compared quickly even with constraints that ask for as much work as possible", () => {

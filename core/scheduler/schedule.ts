@@ -175,7 +175,7 @@ type Steps<T> = Generator<undefined, T, undefined>;
 
 const PLACES_PER_STEP = 50;
 /** With spreads, each placement compares all combinations of attribute values. */
-const SPREAD_PLACES_PER_STEP = 10;
+const SPREAD_PLACES_PER_STEP = 4;
 
 class Scheduling {
   readonly #evaluation: Evaluation;
@@ -391,7 +391,8 @@ class Scheduling {
     const runs = job ?? this.#job;
     const context = this.#fitContext(group, jobNodes);
     const fit = new Fit(runs, group, context, batch.places[0]?.nameIndex);
-    const placer = new Placer(this.#store, fit, runs.nodePool, nodes, context.seed);
+    const placer = new Placer(this.#store, fit, runs.nodePool, context.seed);
+    yield* placer.consider(nodes);
     const metric = placer.metric();
     const placements: PlannedPlacement[] = [];
     let evicting: EvictingPlacer | undefined;
@@ -405,7 +406,7 @@ class Scheduling {
         evicting ??= yield* EvictingPlacer.begin(this.#preemptions, fit, placer.exhausted, context.seed);
         found = yield* evicting.place(penalties);
       }
-      if (found) placements.push({ ...found, nameIndex, placement: this.#placementOf(found, previous, tracker) });
+      if (found) placements.push(planned(found, nameIndex, this.#placementOf(found, previous, tracker)));
       else {
         this.#fail(group.name, () => placer.metric());
         this.#keep(previous, [context.collisions, jobNodes]);
@@ -487,9 +488,21 @@ class Scheduling {
     const previousAllocation = previous === undefined ? "" : allocations.idAt(previous);
     const preemptedAllocations = preempted.length === 0 ? null : preempted.map((slot) => allocations.idAt(slot));
     const taskCores = cores.length === 0 ? null : cores;
-    const decided = { previousAllocation, rescheduleTracker, preemptedAllocations };
-    return empty(AllocationPlacement, { ...shared, taskCores, ...decided });
+    const { networks, ports } = shared;
+    return { ...noPlacement, networks, ports, taskCores, previousAllocation, rescheduleTracker, preemptedAllocations };
   }
+}
+
+const noPlacement = empty(AllocationPlacement);
+
+function planned(
+  found: Found | EvictingPlace,
+  nameIndex: number,
+  placement: AllocationPlacement | null,
+): PlannedPlacement {
+  const { node, usage, scores } = found;
+  const plain = { node, nameIndex, usage, scores, placement };
+  return "preempted" in found ? { ...plain, preempted: found.preempted } : plain;
 }
 
 /** Whether a place had room, so that nothing has to be evicted. */

@@ -1,42 +1,15 @@
+import type { Fit } from "./fit.ts";
 import { ScoreHeap } from "./score-heap.ts";
-import { sumOfBoosts, withBoost } from "./spread.ts";
+import { Shortlist } from "./shortlist.ts";
+import { type Combination, withBoost } from "./spread.ts";
 
-/** Answers the questions of the ranking about nodes. */
-export interface SpreadView {
-  /** Returns the numbers of the values that the node has for the attributes of the spreads. */
-  spreadValuesOf(slot: number): readonly number[];
-  /** Returns the boosts that each spread gives now, by the numbers of the values. */
-  spreadBoosts(): readonly Float64Array[];
-  /** Returns the number of values, apart from the boost, whose mean is the score of the node. */
-  termsAt(slot: number): number;
-  /** Returns the score of the node without the boost. */
-  rank(slot: number): number;
-}
-
-/** Nodes that get the same boost, because they have the same values. */
-interface Combination {
-  readonly values: readonly number[];
-  readonly slots: number[];
-  /** One bucket for each number of terms, because a boost has more weight in a mean of fewer terms. */
-  readonly buckets: Map<number, Bucket>;
-}
-
+/** Nodes that get the same boost, and in whose scores it has the same weight. */
 interface Bucket {
   readonly combination: Combination;
+  /** The number of values, apart from the boost, whose mean is the score of each node. */
   readonly terms: number;
   readonly heap: ScoreHeap;
-  /** The best score in the heap without its boost. It is copied, because thousands of buckets are compared. */
-  best: number;
-  /** Decides between buckets with equal scores. */
-  tie: number;
 }
-
-interface Leader {
-  readonly bucket: Bucket;
-  readonly score: number;
-}
-
-const LEADERS = 5;
 
 /**
  * Orders nodes for jobs with spreads. Each placement changes the boosts of many nodes, but all nodes with the same
@@ -45,18 +18,16 @@ const LEADERS = 5;
  * `ScoreHeap`.
  */
 export class SpreadRanking {
-  readonly #view: SpreadView;
+  readonly #fit: Fit;
   readonly #seed: number;
-  readonly #combinations = new Map<string, Combination>();
-  /** A node keeps its combination even if its attributes change while the job is being placed. */
-  readonly #combinationAt = new Map<number, Combination>();
   readonly #buckets: Bucket[] = [];
-  /** The buckets with the best nodes, best first. They are kept until the ranking changes. */
-  #leaders: readonly Leader[] | undefined;
+  readonly #byCombination = new Map<Combination, Bucket[]>();
+  /** The positions of the buckets with the best nodes. The list is emptied when the ranking changes. */
+  readonly #leaders = new Shortlist();
   #size = 0;
 
-  constructor(view: SpreadView, seed: number) {
-    this.#view = view;
+  constructor(fit: Fit, seed: number) {
+    this.#fit = fit;
     this.#seed = seed;
   }
 
@@ -64,120 +35,69 @@ export class SpreadRanking {
     return this.#size;
   }
 
-  /** Adds a slot without ordering the ranking. Call `order` once after adding the last one. */
-  append(slot: number): void {
-    const values = this.#view.spreadValuesOf(slot);
-    const key = values.join();
-    const combination = this.#combinations.get(key) ?? { values, slots: [], buckets: new Map<number, Bucket>() };
-    this.#combinations.set(key, combination);
-    this.#combinationAt.set(slot, combination);
-    combination.slots.push(slot);
-    this.#size++;
-  }
-
-  order(): void {
-    for (const combination of this.#combinations.values())
-      for (const slot of combination.slots) this.#bucketOf(combination, slot).heap.append(slot, this.#view.rank(slot));
-    for (const bucket of this.#buckets) {
-      bucket.heap.order();
-      this.#changed(bucket);
-    }
-  }
-
-  /** Adds a slot again that was dropped. */
+  /** `score` does not include the boost. */
   add(slot: number, score: number): void {
-    this.#insert(slot, score);
+    this.#bucketOf(slot).heap.add(slot, score);
+    this.#leaders.clear();
     this.#size++;
   }
 
   bestSlot(): number {
-    return this.#best().bucket.heap.bestSlot();
+    return this.#leader(0).heap.bestSlot();
   }
 
   /** Returns the score of the best slot, including its boost. */
   bestScore(): number {
-    return this.#best().score;
+    return this.#findLeaders().bestScore();
   }
 
-  /** Changes the score of the best slot. `score` does not include the boost. */
   rescoreBest(score: number): void {
-    const { bucket } = this.#best();
-    const slot = bucket.heap.bestSlot();
-    bucket.heap.dropBest();
-    this.#changed(bucket);
-    this.#insert(slot, score);
+    const slot = this.bestSlot();
+    this.dropBest();
+    this.add(slot, score);
   }
 
   dropBest(): void {
-    const { bucket } = this.#best();
-    bucket.heap.dropBest();
-    this.#changed(bucket);
+    this.#leader(0).heap.dropBest();
+    this.#leaders.clear();
     this.#size--;
   }
 
-  /** Returns the best `count` slots (at most five), best first, without removing them. */
-  top(count: number): number[] {
-    const boosts = this.#view.spreadBoosts();
-    const found = this.#findLeaders().flatMap(({ bucket }) => {
-      const boost = sumOfBoosts(boosts, bucket.combination.values);
-      const scoreOf = (slot: number): number => withBoost(this.#view.rank(slot), bucket.terms, boost);
-      return bucket.heap.top(count).map((slot) => ({ slot, score: scoreOf(slot) }));
-    });
-    const others = found.slice(1).toSorted((left, right) => right.score - left.score);
-    return [...found.slice(0, 1), ...others].slice(0, count).map(({ slot }) => slot);
-  }
-
-  #insert(slot: number, score: number): void {
-    const bucket = this.#bucketOf(this.#combinationAt.get(slot) as Combination, slot);
-    bucket.heap.add(slot, score);
-    this.#changed(bucket);
-  }
-
-  #changed(bucket: Bucket): void {
-    const isEmpty = bucket.heap.size === 0;
-    bucket.best = isEmpty ? Number.NEGATIVE_INFINITY : bucket.heap.bestScore();
-    bucket.tie = isEmpty ? 0 : bucket.heap.bestTie();
-    this.#leaders = undefined;
-  }
-
-  #best(): Leader {
-    return this.#findLeaders()[0] as Leader;
-  }
-
-  #findLeaders(): readonly Leader[] {
-    if (this.#leaders) return this.#leaders;
-    const boosts = this.#view.spreadBoosts();
-    const leaders: Leader[] = [];
-    // Most buckets are worse than the last leader, so they are refused before anything is allocated.
-    let [least, leastTie] = [Number.NEGATIVE_INFINITY, 0];
-    for (const bucket of this.#buckets) {
-      const score = withBoost(bucket.best, bucket.terms, sumOfBoosts(boosts, bucket.combination.values));
-      if (score < least || (score === least && bucket.tie >= leastTie)) continue;
-      insert(leaders, { bucket, score });
-      const last = leaders[LEADERS - 1];
-      if (last) [least, leastTie] = [last.score, last.bucket.tie];
+  nominate(list: Shortlist): void {
+    for (let at = 0; at < this.#findLeaders().size; at++) {
+      const { heap, terms, combination } = this.#leader(at);
+      heap.nominate(list, terms, this.#fit.spreads.boostOf(combination));
     }
-    this.#leaders = leaders;
+  }
+
+  #leader(position: number): Bucket {
+    return this.#buckets[this.#findLeaders().at(position)] as Bucket;
+  }
+
+  #findLeaders(): Shortlist {
+    const leaders = this.#leaders;
+    if (leaders.size > 0) return leaders;
+    const { spreads, isKeptEven } = this.#fit;
+    let fewest = Number.POSITIVE_INFINITY;
+    for (let at = 0; at < this.#buckets.length; at++) {
+      const { heap, terms, combination } = this.#buckets[at] as Bucket;
+      const count = isKeptEven ? spreads.countOf(combination) : 0;
+      if (count > fewest || heap.size === 0) continue;
+      if (count < fewest) leaders.clear();
+      fewest = count;
+      leaders.offer(at, withBoost(heap.bestScore(), terms, spreads.boostOf(combination)), heap.bestTie());
+    }
     return leaders;
   }
 
-  #bucketOf(combination: Combination, slot: number): Bucket {
-    const terms = this.#view.termsAt(slot);
-    const known = combination.buckets.get(terms);
-    if (known) return known;
-    const heap = new ScoreHeap(combination.slots.length, this.#seed);
-    const bucket = { combination, terms, heap, best: Number.NEGATIVE_INFINITY, tie: 0 };
-    combination.buckets.set(terms, bucket);
+  #bucketOf(slot: number): Bucket {
+    const combination = this.#fit.spreads.combinationAt(slot);
+    const terms = this.#fit.termsAt(slot);
+    const known = this.#byCombination.get(combination) ?? [];
+    for (const bucket of known) if (bucket.terms === terms) return bucket;
+    const bucket = { combination, terms, heap: new ScoreHeap(this.#seed) };
+    this.#byCombination.set(combination, [...known, bucket]);
     this.#buckets.push(bucket);
     return bucket;
   }
-}
-
-/** Puts a bucket in its place among the best ones, of which only five are kept. */
-function insert(leaders: Leader[], leader: Leader): void {
-  const isBetter = ({ score, bucket }: Leader): boolean =>
-    leader.score === score ? leader.bucket.tie < bucket.tie : leader.score > score;
-  const at = leaders.findIndex(isBetter);
-  leaders.splice(at === -1 ? leaders.length : at, 0, leader);
-  if (leaders.length > LEADERS) leaders.pop();
 }

@@ -1,7 +1,9 @@
 import type { Job, Node, Spread, TaskGroup } from "#core/model";
 import type { Store } from "#core/store";
+import { escapesClass } from "./computed-class.ts";
 import { resolveTarget } from "./constraint.ts";
 import type { NodeCounts } from "./distinct.ts";
+import { NodeMemo } from "./node-memo.ts";
 
 /** The boost for a node that lacks the attribute or has a value that should get no allocations. */
 const WORST = -1;
@@ -11,42 +13,68 @@ const MISSING = 0;
 /** Marks a value that has no target, if the targets leave nothing for it. */
 const NOT_WANTED = -1;
 
+/** The numbers of the values that a node has for the attributes of the spreads. Nodes with the same values share the list. */
+export type Combination = readonly number[];
+
 /**
  * The spreads of a job and its group. They boost the score of nodes whose attributes have values with too few
  * allocations of the group. Values are numbered, so that the boosts of thousands of them are computed quickly after
  * each placement.
  */
 export class Spreads {
+  /** Whether there is exactly one spread, and it has no targets. */
+  readonly isEven: boolean;
   readonly #rules: readonly SpreadRule[];
+  readonly #combinations = new Map<string, Combination>();
+  readonly #ofNodes: NodeMemo<Combination>;
 
   constructor(job: Job, group: TaskGroup, store: Store, counts: NodeCounts) {
     const spreads = [...(job.spreads ?? []), ...(group.spreads ?? [])];
     const weights = spreads.reduce((sum, { weight }) => sum + weight, 0);
+    this.isEven = spreads.length === 1 && !spreads[0]?.spreadTarget?.length;
     this.#rules = spreads.map((spread) => new SpreadRule(spread, spread.weight / weights, group.count));
-    if (spreads.length === 0) return;
-    for (const [slot, count] of counts) {
-      const node = store.nodes.at(slot);
-      if (node) this.add(node, count);
-    }
+    const scope = spreads.some(({ attribute }) => escapesClass(attribute)) ? "node" : "class";
+    this.#ofNodes = new NodeMemo(store, scope, (node) => this.#combinationOf(node));
+    if (this.isEmpty) return;
+    for (const [slot, count] of counts) if (store.nodes.at(slot)) this.add(slot, count);
   }
 
   get isEmpty(): boolean {
     return this.#rules.length === 0;
   }
 
-  /** Returns the numbers of the values that the node has for the attributes of the spreads. */
-  valuesOf(node: Node): number[] {
-    return this.#rules.map((rule) => rule.valueOf(node));
+  combinationAt(slot: number): Combination {
+    return this.#ofNodes.at(slot) ?? this.#rules.map(() => MISSING);
   }
 
-  /** Returns the boosts that each spread gives now, by the numbers of the values. The next placement changes them. */
-  boosts(): readonly Float64Array[] {
-    return this.#rules.map((rule) => rule.boosts());
+  /** Returns the sum of the boosts that the spreads give now. The next placement changes it. */
+  boostOf(values: Combination): number {
+    let sum = 0;
+    for (let at = 0; at < values.length; at++) sum += (this.#rules[at] as SpreadRule).boostOf(values[at] as number);
+    return sum;
+  }
+
+  boostAt(slot: number): number {
+    return this.isEmpty ? 0 : this.boostOf(this.combinationAt(slot));
+  }
+
+  /** Returns the number of allocations that have the value of the first spread. It is infinite without a value. */
+  countOf(values: Combination): number {
+    return (this.#rules[0] as SpreadRule).countOf(values[0] as number);
   }
 
   /** Counts new allocations on the node. */
-  add(node: Node, count = 1): void {
-    for (const rule of this.#rules) rule.add(rule.valueOf(node), count);
+  add(slot: number, count = 1): void {
+    if (this.isEmpty) return;
+    const values = this.combinationAt(slot);
+    this.#rules.forEach((rule, at) => rule.add(values[at] as number, count));
+  }
+
+  #combinationOf(node: Node): Combination {
+    const values = this.#rules.map((rule) => rule.valueOf(node));
+    const key = values.join();
+    if (!this.#combinations.has(key)) this.#combinations.set(key, values);
+    return this.#combinations.get(key) as Combination;
   }
 }
 
@@ -60,7 +88,10 @@ class SpreadRule {
   /** The wanted and the present number of allocations for each value, by its number. */
   readonly #wanted = [0];
   readonly #counts = [0];
-  #boosts = new Float64Array(1);
+  /** The lowest and the highest number of allocations that any value in use has. */
+  #least = 0;
+  #most = 0;
+  #lowestBoost = WORST;
   #isStale = true;
 
   constructor({ attribute, spreadTarget }: Spread, share: number, count: number) {
@@ -76,51 +107,48 @@ class SpreadRule {
     if (known !== undefined) return known;
     this.#numbers.set(value, this.#counts.length);
     this.#wanted.push(this.#desired?.get(value) ?? this.#desired?.get(ANY_VALUE) ?? NOT_WANTED);
-    this.#isStale = true;
-    return this.#counts.push(0) - 1;
+    const number = this.#counts.push(0) - 1;
+    this.#lowestBoost = Math.min(this.#lowestBoost, this.#targetBoost(number));
+    return number;
   }
 
   add(value: number, count: number): void {
     if (value === MISSING) return;
     this.#counts[value] = (this.#counts[value] as number) + count;
+    this.#lowestBoost = Math.min(this.#lowestBoost, this.#targetBoost(value));
     this.#isStale = true;
   }
 
-  /** Returns the boosts of all values, by their numbers. */
-  boosts(): Float64Array {
-    if (!this.#isStale) return this.#boosts;
-    this.#isStale = false;
-    if (this.#boosts.length !== this.#counts.length) this.#boosts = new Float64Array(this.#counts.length);
-    if (this.#desired) this.#boostTargets();
-    else this.#boostEvenly();
-    this.#boosts[MISSING] = WORST;
-    return this.#boosts;
+  countOf(value: number): number {
+    return value === MISSING ? Number.POSITIVE_INFINITY : (this.#counts[value] as number);
   }
 
-  #boostTargets(): void {
-    let lowest = WORST;
-    for (let value = 1; value < this.#counts.length; value++) {
-      const wanted = this.#wanted[value] as number;
-      const boost = wanted > 0 ? ((wanted - (this.#counts[value] as number) - 1) / wanted) * this.#share : WORST;
-      this.#boosts[value] = boost;
-      lowest = Math.min(lowest, boost);
-    }
+  boostOf(value: number): number {
+    if (value === MISSING) return WORST;
+    if (!this.#desired) return this.#evenBoost(this.#counts[value] as number);
     // A value that should get nothing is never better than one that already has too many allocations.
-    for (let value = 1; value < this.#counts.length; value++)
-      if (this.#wanted[value] === 0) this.#boosts[value] = lowest;
+    return this.#wanted[value] === 0 ? this.#lowestBoost : this.#targetBoost(value);
   }
 
-  #boostEvenly(): void {
-    let [least, most] = [Number.POSITIVE_INFINITY, 0];
+  #targetBoost(value: number): number {
+    const wanted = this.#wanted[value] as number;
+    return wanted > 0 ? ((wanted - (this.#counts[value] as number) - 1) / wanted) * this.#share : WORST;
+  }
+
+  #evenBoost(count: number): number {
+    if (this.#isStale) this.#findExtremes();
+    const least = this.#least;
+    if (least === 0) return 0;
+    if (count !== least) return (least - count) / least;
+    return least === this.#most ? WORST : (this.#most - least) / least;
+  }
+
+  #findExtremes(): void {
+    this.#isStale = false;
+    this.#least = 0;
     for (const count of this.#counts) {
-      if (count > 0 && count < least) least = count;
-      if (count > most) most = count;
-    }
-    const whenLeast = least === most ? WORST : (most - least) / least;
-    for (let value = 1; value < this.#counts.length; value++) {
-      const count = this.#counts[value] as number;
-      const boost = count === least ? whenLeast : (least - count) / least;
-      this.#boosts[value] = most === 0 ? 0 : boost;
+      if (count > 0 && (count < this.#least || this.#least === 0)) this.#least = count;
+      if (count > this.#most) this.#most = count;
     }
   }
 }
@@ -131,13 +159,6 @@ function desiredCounts(targets: NonNullable<Spread["spreadTarget"]>, count: numb
   const percent = targets.reduce((sum, target) => sum + target.percent, 0);
   if (percent < 100 && !desired.has(ANY_VALUE)) desired.set(ANY_VALUE, ((100 - percent) / 100) * count);
   return desired;
-}
-
-/** Returns the boost for nodes with these values. */
-export function sumOfBoosts(boosts: readonly Float64Array[], values: readonly number[]): number {
-  let sum = 0;
-  for (let at = 0; at < values.length; at++) sum += (boosts[at] as Float64Array)[values[at] as number] as number;
-  return sum;
 }
 
 /** Adds the boost to a score that is the mean of `terms` values. A boost of 0 takes no part in the mean. */

@@ -42,6 +42,10 @@ export class VolumeNeeds {
     this.#requests = hostVolumeRequests(group).filter(({ perAlloc }) => !perAlloc || nameIndex !== undefined);
   }
 
+  get isEmpty(): boolean {
+    return this.#requests.length === 0;
+  }
+
   /** The id of the node to which a claim ties the instance, if any. */
   get claimedNodeId(): string | undefined {
     return this.#requests.map((request) => this.#claimFor(request)).find((claim) => claim !== undefined)?.nodeId;

@@ -10,6 +10,7 @@ import {
   Task,
   TaskGroup,
 } from "#core/model";
+import { computedClassOf } from "#core/scheduler";
 import { empty } from "#core/schema";
 
 export function sampleTask(known: Partial<Task> = {}): Task {
@@ -44,7 +45,7 @@ export function sampleJob(known: Partial<Job> = {}): Job {
 }
 
 export function sampleNode(number: number, known: Partial<Node> = {}): Node {
-  return empty(Node, {
+  const node = empty(Node, {
     id: `${number.toString(16).padStart(8, "0")}-0000-4000-8000-000000000000`,
     secretId: new Secret("s"),
     datacenter: "dc1",
@@ -54,7 +55,6 @@ export function sampleNode(number: number, known: Partial<Node> = {}): Node {
     drivers: {
       raw_exec: { attributes: null, detected: true, healthy: true, healthDescription: "Healthy", updateTimeMs: 0 },
     },
-    computedClass: "v1:1",
     status: "ready",
     schedulingEligibility: "eligible",
     nodeResources: empty(NodeResources, {
@@ -65,6 +65,7 @@ export function sampleNode(number: number, known: Partial<Node> = {}): Node {
     reservedResources: empty(NodeReservedResources),
     ...known,
   });
+  return { ...node, computedClass: known.computedClass ?? computedClassOf(node) };
 }
 
 export function sampleEvaluation(known: Partial<Evaluation> = {}): Evaluation {
