@@ -7,7 +7,7 @@ export { Broker, type Delivery } from "./broker.ts";
 export { findGarbage, type Garbage, type GarbageRules } from "./garbage.ts";
 export { Heartbeats, heartbeatTtlMs } from "./heartbeats.ts";
 export { Launches } from "./launches.ts";
-export { checkPlan } from "./plan-check.ts";
+export { checkPlan, checkPlanInSteps, type PlanVerdict } from "./plan-check.ts";
 export { planEntries } from "./plan-entries.ts";
 export { type Silence, silenceOf } from "./silent-node.ts";
 export { type RoomGain, roomGainOf, roomGainOfAll } from "./room.ts";

@@ -1,5 +1,11 @@
 import { codeOf, nodeEligibilities, nodeStatuses } from "#core/model";
-import { type Decision, type GroupPlacements, MISSING_VOLUMES, VolumeNeeds } from "#core/scheduler";
+import {
+  type Decision,
+  type GroupPlacements,
+  MISSING_VOLUMES,
+  type PlannedPlacement,
+  VolumeNeeds,
+} from "#core/scheduler";
 import { type Store, type Usage, UsageChanges } from "#core/store";
 
 export interface PlanVerdict {
@@ -13,6 +19,15 @@ export interface PlanVerdict {
 
 const READY = codeOf(nodeStatuses, "ready");
 const ELIGIBLE = codeOf(nodeEligibilities, "eligible");
+const CHANGES_PER_STEP = 200;
+
+type Plan = Pick<Decision, "job" | "placed" | "stopped">;
+
+/** All stops and placements of a plan on some of its nodes. */
+interface PlanPart {
+  readonly stopped: number[];
+  readonly placements: PlannedPlacement[];
+}
 
 /**
  * Checks every node on which a plan places allocations, as the node is now. The node must be ready and eligible, and
@@ -20,24 +35,29 @@ const ELIGIBLE = codeOf(nodeEligibilities, "eligible");
  * a node fails the check, all its placements are refused, and the rest of the plan is accepted. The cost depends on the
  * size of the plan, not on the number of allocations on the nodes.
  */
-export function checkPlan(
-  store: Store,
-  { job, placed, stopped }: Pick<Decision, "job" | "placed" | "stopped">,
-  inFlight?: UsageChanges,
-): PlanVerdict {
-  const changes = new UsageChanges(store.nodes, inFlight);
-  const { allocations } = store;
-  for (const { slot } of stopped) {
-    if (allocations.isLiveAt(slot)) changes.free(allocations.columns.node.get(slot), allocations.usageAt(slot));
+export function checkPlan(store: Store, plan: Plan, inFlight?: UsageChanges): PlanVerdict {
+  const steps = checkPlanInSteps(store, plan, inFlight);
+  for (;;) {
+    const step = steps.next();
+    if (step.done) return step.value;
   }
-  const placements = placed.flatMap((group) => group.placements);
+}
+
+/**
+ * Does the same as `checkPlan` in short steps. The state may change between them, because each node is checked within
+ * one step. No other plan may be accepted in the meantime.
+ */
+export function* checkPlanInSteps(
+  store: Store,
+  { job, placed, stopped }: Plan,
+  inFlight?: UsageChanges,
+): Generator<undefined, PlanVerdict, undefined> {
+  const placements: PlannedPlacement[] = [];
+  for (const group of placed) for (const placement of group.placements) placements.push(placement);
   const refused = new Map(nodesWithoutVolumes(store, job, placed).map((node) => [node, MISSING_VOLUMES]));
-  for (const { node, usage, preempted = [] } of placements) {
-    if (refused.has(node)) continue;
-    for (const slot of preempted) if (allocations.isLiveAt(slot)) changes.free(node, allocations.usageAt(slot));
-    const reason = refuse(store, changes, node, usage);
-    if (reason === undefined) changes.take(node, usage);
-    else refused.set(node, reason);
+  for (const part of partsOf(store, placements, stopped)) {
+    yield;
+    checkPart(store, part, new UsageChanges(store.nodes, inFlight), refused);
   }
   if (refused.size === 0) return { accepted: placed, taken: placements, refused };
   const accepted = placed.map((group) => ({
@@ -57,6 +77,34 @@ function nodesWithoutVolumes(store: Store, job: Decision["job"], placed: Decisio
     }),
   );
   return lacking.map(({ node }) => node);
+}
+
+function partsOf(
+  { allocations }: Store,
+  placements: readonly PlannedPlacement[],
+  stopped: Plan["stopped"],
+): PlanPart[] {
+  if (placements.length === 0) return [];
+  const length = Math.ceil((placements.length + stopped.length) / CHANGES_PER_STEP);
+  const parts = Array.from({ length }, (): PlanPart => ({ stopped: [], placements: [] }));
+  for (const placement of placements) parts[placement.node % length]?.placements.push(placement);
+  for (const { slot } of stopped) parts[allocations.columns.node.get(slot) % length]?.stopped.push(slot);
+  return parts;
+}
+
+function checkPart(store: Store, part: PlanPart, changes: UsageChanges, refused: Map<number, string>): void {
+  const { allocations } = store;
+  const free = (slot: number): void => {
+    if (allocations.isLiveAt(slot)) changes.free(allocations.columns.node.get(slot), allocations.usageAt(slot));
+  };
+  part.stopped.forEach(free);
+  for (const { node, usage, preempted } of part.placements) {
+    if (refused.has(node)) continue;
+    preempted?.forEach(free);
+    const reason = refuse(store, changes, node, usage);
+    if (reason === undefined) changes.take(node, usage);
+    else refused.set(node, reason);
+  }
 }
 
 function refuse(store: Store, changes: UsageChanges, node: number, usage: Usage): string | undefined {

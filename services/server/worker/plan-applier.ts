@@ -2,7 +2,7 @@ import type { Logger, Random, Result } from "#core/base";
 import { ok } from "#core/base";
 import type { Command, Outcome, PlanResult } from "#core/fsm";
 import type { Evaluation } from "#core/model";
-import { checkPlan, planEntries } from "#core/pipeline";
+import { planEntries, type PlanVerdict } from "#core/pipeline";
 import type { Decision } from "#core/scheduler";
 import { type ChangeSet, type Store, type Usage, UsageChanges } from "#core/store";
 
@@ -19,6 +19,8 @@ export interface PlanApplierPorts {
 export interface SubmittedPlan {
   readonly evaluation: Evaluation;
   readonly decision: Decision;
+  /** The result of the plan check. No other plan may have been submitted since the check began. */
+  readonly verdict: PlanVerdict;
   readonly finished: readonly Evaluation[];
 }
 
@@ -56,9 +58,9 @@ export class PlanApplier {
    * Writes the part of a plan that still fits. If that is the whole plan, the last entry also contains the finished
    * evaluations.
    */
-  async submit({ evaluation, decision, finished }: SubmittedPlan): Promise<Result<PlanOutcome>> {
+  async submit({ evaluation, decision, verdict, finished }: SubmittedPlan): Promise<Result<PlanOutcome>> {
     const store = this.#ports.store();
-    const { accepted, taken, refused } = checkPlan(store, decision, this.inFlight());
+    const { accepted, taken, refused } = verdict;
     if (refused.size > 0) this.#logRefusals(evaluation, refused);
     const entries = planEntries(store, { evaluation, decision, accepted }, this.#ports.random);
     const plan = new PlanInFlight(this.inFlight(), taken);

@@ -1,6 +1,6 @@
 import { type Clock, type Logger, type Random, type Result, uuidFrom } from "#core/base";
 import type { Evaluation } from "#core/model";
-import type { Delivery } from "#core/pipeline";
+import { checkPlanInSteps, type Delivery } from "#core/pipeline";
 import { blockedEvaluation, type Decision, scheduleInSteps } from "#core/scheduler";
 import type { Store, UsageChanges } from "#core/store";
 import { inTurns } from "./in-turns.ts";
@@ -85,9 +85,10 @@ export class Worker {
     try {
       // A node may gain room after the scheduler has looked at it, so the index is read before.
       const snapshotIndex = this.#ports.store().lastIndex;
-      const decision = await this.#decide(evaluation);
+      await this.#ports.nextTurn();
+      const { decision, verdict } = await inTurns(this.#plan(evaluation), this.#ports);
       const finished = this.#finished(evaluation, decision, snapshotIndex);
-      const submitted = this.#ports.submit({ evaluation, decision, finished });
+      const submitted = this.#ports.submit({ evaluation, decision, verdict, finished });
       // The others may schedule while this plan is written, because its resources are counted from now on.
       turn[Symbol.dispose]();
       return await submitted;
@@ -97,11 +98,12 @@ export class Worker {
     }
   }
 
-  async #decide(evaluation: Evaluation): Promise<Decision> {
-    const { store, random, clock, inFlight, nextTurn } = this.#ports;
-    await nextTurn();
+  *#plan(evaluation: Evaluation): Generator<undefined, Pick<SubmittedPlan, "decision" | "verdict">, undefined> {
+    const { store, random, clock, inFlight } = this.#ports;
     const input = { store: store(), random, nowMs: clock.nowMs(), inFlight: inFlight() };
-    return inTurns(scheduleInSteps(evaluation, input), this.#ports);
+    const decision = yield* scheduleInSteps(evaluation, input);
+    yield;
+    return { decision, verdict: yield* checkPlanInSteps(store(), decision, inFlight()) };
   }
 
   #failed(evaluation: Evaluation, reason: string): false {
@@ -160,7 +162,8 @@ export class Worker {
       blockedEval: retry.id,
       modifyTimeMs: nowMs,
     };
-    return (await submit({ evaluation, decision: NOTHING, finished: [failed, retry] })).ok;
+    const verdict = { accepted: [], taken: [], refused: new Map<number, string>() };
+    return (await submit({ evaluation, decision: NOTHING, verdict, finished: [failed, retry] })).ok;
   }
 }
 
