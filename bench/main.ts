@@ -8,11 +8,11 @@ import { jobspec } from "./jobspec.ts";
 import { run as logCommits } from "./log-commits.ts";
 import { run as logRecovery } from "./log-recovery.ts";
 import { mesh } from "./mesh.ts";
-import { placements } from "./placements.ts";
-import { preemption } from "./preemption.ts";
 import { memory, start, version } from "./processes.ts";
 import { run as raftEntries } from "./raft-entries.ts";
 import { raftSeeds } from "./raft-seeds.ts";
+import { schedulerRates } from "./scheduler/rates.ts";
+import { schedulerSteps } from "./scheduler/steps.ts";
 import { run as template } from "./template.ts";
 
 const write = (line: string): void => void process.stdout.write(`${line}\n`);
@@ -24,8 +24,8 @@ const benches = new Map<string, () => Promise<boolean>>(
     // started and is not compiled yet, which makes the longest turns longer than those of a server that has run for a while.
     "c2m-core-short": () => c2mCore({ jobs: 100, nodes: 305, goals: { cpuMs: 0.1, turnMs: 100 } }),
     commits,
-    placements,
-    preemption,
+    "scheduler-rates": async () => schedulerRates(),
+    "scheduler-steps": async () => schedulerSteps(),
     version,
     start,
     memory,
@@ -39,11 +39,14 @@ const benches = new Map<string, () => Promise<boolean>>(
   }),
 );
 
-const names = process.argv.slice(2);
+/** Names that stand for several benchmarks. */
+const families = new Map([["scheduler", ["scheduler-rates", "scheduler-steps"]]]);
+
+const names = process.argv.slice(2).flatMap((name) => families.get(name) ?? [name]);
 const unknown = names.filter((name) => !benches.has(name));
 if (unknown.length > 0) {
   process.stderr.write(
-    `unknown benchmark ${unknown.join(", ")}; the benchmarks are ${[...benches.keys()].join(", ")}\n`,
+    `unknown benchmark ${unknown.join(", ")}; the benchmarks are ${[...families.keys(), ...benches.keys()].join(", ")}\n`,
   );
   process.exit(2);
 }
