@@ -44,12 +44,14 @@ function continuedBy({ allocations, deployments }: Store, allocId: string, isHea
   const id = allocations.deployments.at(allocations.columns.deployment.get(slot));
   const deployment = id === "" ? undefined : deployments.get(id);
   if (!deployment || !isDeploymentActive(deployment)) return undefined;
-  return !isHealthy || getsMore(deployment, allocations.groupAt(slot)) ? deployment : undefined;
+  return !isHealthy || getsMore(allocations, deployment, allocations.groupAt(slot)) ? deployment : undefined;
 }
 
 /** Whether a group gets more new allocations as soon as some of the existing ones are healthy. */
-function getsMore(deployment: Deployment, group: string): boolean {
+function getsMore(allocations: Store["allocations"], deployment: Deployment, group: string): boolean {
   const state = Object.entries(deployment.taskGroups ?? {}).find(([name]) => name === group)?.[1];
   if (!state || isCanarying(state)) return false;
-  return state.placedAllocs < state.desiredTotal;
+  // An allocation of a system job still counts as placed while its node is away, although the total leaves the node out.
+  const counts = allocations.countsOf(deployment.namespace, deployment.jobId)?.groups.get(group);
+  return state.placedAllocs - (counts?.of("run", "unknown") ?? 0) < state.desiredTotal;
 }

@@ -47,6 +47,8 @@ function progressOf(store: Store, { namespace, jobId }: Deployment, group: strin
   if (isCanarying(state))
     return healthyCanaries(store, state).length >= state.desiredCanaries ? "awaits promotion" : "needs progress";
   if (state.healthyAllocs < state.desiredTotal) return "needs progress";
+  // The canaries of a system job have no old allocations beside them. Those on ineligible nodes stay after the rollout.
+  if (store.job(namespace, jobId)?.type === "system") return "complete";
   const counts = store.allocations.countsOf(namespace, jobId)?.groups.get(group);
   // Nobody can wait for an allocation whose node is away. If another one has taken its place, that one is counted.
   const reachable = counts ? counts.live - counts.of("run", "unknown") : 0;

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { Job, NetworkResource, Service, Template, UpdateStrategy, VolumeRequest } from "#core/model";
+import { Job, NetworkResource, Service, Template, VolumeRequest } from "#core/model";
 import { empty } from "#core/schema";
 import { decodeJson } from "#core/wire";
 import { sampleGroup, sampleJob, sampleTask } from "#test/support";
@@ -49,14 +49,6 @@ test("a service can only have the address of its node", () => {
     );
   };
   expect(["auto", "host", "alloc"].map(fails)).toEqual([[], [], ['service.address_mode = "alloc"']]);
-});
-
-test("only system jobs are not rolled out in steps yet", () => {
-  const blocks = (type: string) => {
-    const taskGroups = [sampleGroup({ update: empty(UpdateStrategy, { maxParallel: 1 }) })];
-    return missingFeatures(sampleJob({ type, taskGroups }), () => true).map(({ block }) => block);
-  };
-  expect([blocks("service"), blocks("system")]).toEqual([[], ["update"]]);
 });
 
 test("a driver is missing if neither this version nor a node has it; periodic and parameterized jobs are supported", () => {

@@ -38,7 +38,7 @@ interface Owner {
 export function missingFeatures(job: Job | JobDraft, hasDriver: (name: string) => boolean): Missing[] {
   return ownersIn(job).flatMap((owner) => [
     ...(owner.in === "task" ? missingDriver(owner, hasDriver) : []),
-    ...missingBlocks(owner, job.type ?? ""),
+    ...missingBlocks(owner),
   ]);
 }
 
@@ -63,10 +63,10 @@ function missingDriver(owner: Owner, hasDriver: (name: string) => boolean): Miss
   return [{ ...placeOf(owner), block: "driver", title, effect: "fails", field: `${owner.field}.Driver`, driver }];
 }
 
-function missingBlocks(owner: Owner, jobType: string): Missing[] {
+function missingBlocks(owner: Owner): Missing[] {
   const found = new Map<string, Missing>();
   for (const row of rows) {
-    if (row.in !== owner.in || found.has(row.block) || (row.jobType ?? jobType) !== jobType) continue;
+    if (row.in !== owner.in || found.has(row.block)) continue;
     const wanted = firstWanted(owner.struct, owner.value, row.path.split("."), row);
     if (wanted === undefined) continue;
     const { block, effect, explanation } = row;

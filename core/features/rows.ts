@@ -14,8 +14,6 @@ export interface Row {
   readonly effect: "fails" | "ignored";
   /** Says whether this value asks for the feature. By default, every value does except false, 0 and the empty text. */
   readonly isWanted?: (value: never) => boolean;
-  /** Names the type of job to which the row applies. By default, it applies to all. */
-  readonly jobType?: string;
   /**
    * Says what this version lacks and what to do instead, where the name of the block does not say it. The text
    * continues a sentence that begins with the version, as in `Drover 0.1.0 does not …`.
@@ -89,7 +87,6 @@ export const rows: readonly Row[] = [
   },
   { in: "group", path: "preventRescheduleOnLost", ...replacedBy("prevent_reschedule_on_lost", "replace") },
   { in: "job", block: "all_at_once", path: "allAtOnce", effect: "ignored" },
-  { in: "group", block: "update", path: "update", effect: "ignored", jobType: "system" },
   { in: "task", block: "scaling", path: "scalingPolicies", effect: "ignored" },
   { in: "task", block: "action", path: "actions", effect: "ignored" },
 ];

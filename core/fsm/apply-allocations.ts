@@ -13,7 +13,7 @@ import {
 } from "#core/store";
 import { encodeBinary } from "#core/wire";
 import { applyAbsent, applyResumed, noteReturn } from "./apply-absence.ts";
-import { addDeployment } from "./apply-deployments.ts";
+import { addDeployment, setTargets } from "./apply-deployments.ts";
 import { putEvaluation, putEvaluations } from "./apply-evaluations.ts";
 import type { NodeReports, PlanResult, StopBatch } from "./commands.ts";
 import { registerServices } from "./apply-services.ts";
@@ -29,6 +29,7 @@ const READY = nodeStatuses.indexOf("ready");
  */
 export function applyPlanResult(applying: Applying, plan: PlanResult): Result<Outcome> {
   if (plan.deployment) addDeployment(applying, plan.deployment);
+  if (plan.targets?.length) setTargets(applying, plan.deploymentId, plan.targets);
   for (const stop of plan.stopped ?? []) applyStops(applying, stop);
   applyAbsent(applying, slotsOf(applying.store, plan.absent));
   applyResumed(applying, slotsOf(applying.store, plan.resumed));

@@ -10,9 +10,14 @@ import type { Store } from "#core/store";
 import { putEvaluation } from "./apply-evaluations.ts";
 import { applyJobRegister } from "./apply-jobs.ts";
 import { putVersion } from "./apply-versions.ts";
-import { progressDeadlineMs, withStates } from "./deployment-counts.ts";
+import { isSatisfied, progressDeadlineMs, withStates } from "./deployment-counts.ts";
 import { setHealth } from "./health.ts";
-import type { DeploymentHealth, DeploymentPromotion, DeploymentStatusChange } from "./deployment-commands.ts";
+import type {
+  DeploymentHealth,
+  DeploymentPromotion,
+  DeploymentStatusChange,
+  DeploymentTarget,
+} from "./deployment-commands.ts";
 import { putDeployment, SUPERSEDED } from "./put-deployment.ts";
 import type { Applying, Outcome } from "./outcome.ts";
 
@@ -30,6 +35,20 @@ export function addDeployment(applying: Applying, deployment: Deployment): void 
     createIndex: index,
     createTimeMs: timeMs,
   });
+}
+
+/** Changes how many allocations the groups of a running deployment need. */
+export function setTargets(applying: Applying, id: string, targets: readonly DeploymentTarget[]): void {
+  const deployment = applying.store.deployments.get(id);
+  if (!deployment || !isDeploymentActive(deployment)) return;
+  const states = new Map(Object.entries(deployment.taskGroups ?? {}));
+  for (const { group, desiredTotal, desiredCanaries } of targets) {
+    const state = states.get(group);
+    if (!state) continue;
+    const deadlineMs = isSatisfied(state) ? progressDeadlineMs(state, applying.timeMs) : state.requireProgressByMs;
+    states.set(group, { ...state, desiredTotal, desiredCanaries, requireProgressByMs: deadlineMs });
+  }
+  putDeployment(applying, { ...deployment, taskGroups: Object.fromEntries(states) });
 }
 
 function withNewDeadlines(deployment: Deployment, timeMs: number): Deployment["taskGroups"] {

@@ -2,6 +2,7 @@ import { err, ok, type Result } from "#core/base";
 import {
   isDeploymentActive,
   isParent,
+  isSystemJob,
   type Job,
   type JobScalingEvents,
   ScalingEvent,
@@ -114,7 +115,8 @@ export function checkScale(store: Store, request: Scale): Result<{ readonly job:
 }
 
 function limitFault({ type }: Job, { scaling }: TaskGroup, count: number): string | undefined {
-  if (type === "system" || type === "sysbatch") return `jobs of type ${JSON.stringify(type)} cannot be scaled`;
+  if (isSystemJob({ type }) && count > 1)
+    return `jobs of type ${JSON.stringify(type)} can only be scaled between 0 and 1`;
   if (scaling === null) return undefined;
   if (count < scaling.min) return `group count was less than scaling policy minimum: ${count} < ${scaling.min}`;
   if (count > scaling.max) return `group count was greater than scaling policy maximum: ${count} > ${scaling.max}`;

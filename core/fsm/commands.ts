@@ -27,7 +27,12 @@ import {
   word,
 } from "#core/schema";
 import { PlacementBatch } from "#core/store";
-import { DeploymentHealth, DeploymentPromotion, DeploymentStatusChange } from "./deployment-commands.ts";
+import {
+  DeploymentHealth,
+  DeploymentPromotion,
+  DeploymentStatusChange,
+  DeploymentTarget,
+} from "./deployment-commands.ts";
 import {
   AllocationMigration,
   DrainCompletion,
@@ -154,6 +159,11 @@ const planResultFields = {
   absent: bytes(14),
   /** The ids of the allocations that take their place again instead of their replacement, 16 bytes each. */
   resumed: bytes(15),
+  /** The deployment of a system job gets new targets when nodes come or go. */
+  targets: list(
+    16,
+    ref.of(() => DeploymentTarget),
+  ),
 };
 /**
  * The changes of a plan, or of a part of a large one. Resources, names and ports are not included, because they follow

@@ -54,3 +54,11 @@ export const DeploymentHealth: Struct<DeploymentHealth, DraftFields<typeof deplo
   "DeploymentHealth",
   deploymentHealthFields,
 );
+
+const deploymentTargetFields = { group: text(1), desiredTotal: int(2), desiredCanaries: int(3) };
+/** The numbers of allocations and of canaries that a deployment needs in a group from now on. */
+export interface DeploymentTarget extends InferFields<typeof deploymentTargetFields> {}
+export const DeploymentTarget: Struct<DeploymentTarget, DraftFields<typeof deploymentTargetFields>> = struct(
+  "DeploymentTarget",
+  deploymentTargetFields,
+);

@@ -75,6 +75,14 @@ export function progressDeadlineMs({ progressDeadlineNs }: DeploymentState, time
   return progressDeadlineNs === 0 ? 0 : timeMs + Math.ceil(progressDeadlineNs / 1e6);
 }
 
+/**
+ * Whether a group only waits for a promotion or for other groups. Its deadline may have passed long ago, so it gets a new one
+ * when it needs another allocation.
+ */
+export function isSatisfied({ healthyAllocs, desiredCanaries, desiredTotal, promoted }: DeploymentState): boolean {
+  return healthyAllocs >= (desiredCanaries > 0 && !promoted ? desiredCanaries : desiredTotal);
+}
+
 function changedGroups(
   deployment: Deployment,
   groups: ReadonlyMap<string, GroupChange>,
@@ -93,7 +101,7 @@ function changedGroups(
     // The replacement of an unhealthy allocation does not count as progress. Otherwise, a group that always fails would
     // never miss its deadline.
     const isBeginning = state.placedAllocs === 0 && state.unhealthyAllocs === 0;
-    const hasProgress = healthy > 0 || (placed > 0 && isBeginning);
+    const hasProgress = healthy > 0 || (placed > 0 && isBeginning) || (healthy < 0 && isSatisfied(state));
     const next: DeploymentState = {
       ...state,
       placedCanaries,

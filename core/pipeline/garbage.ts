@@ -122,9 +122,15 @@ function isCollectableEvaluation(
   return !slots.some(isNeeded);
 }
 
-/** An ended deployment is kept as long as an allocation refers to it. */
+/**
+ * An ended deployment is kept as long as an allocation refers to it. A failed one is also kept until its job changes, because
+ * the scheduler would otherwise roll out the same version again.
+ */
 function isCollectableDeployment(store: Store, deployment: Deployment, rules: GarbageRules, nowMs: number): boolean {
   if (isDeploymentActive(deployment) || deployment.modifyTimeMs > nowMs - rules.deploymentAgeMs) return false;
+  const job = store.job(deployment.namespace, deployment.jobId);
+  const isCurrent = job?.version === deployment.jobVersion && job.createIndex === deployment.jobCreateIndex;
+  if (isCurrent && deployment.status === "failed") return false;
   return store.allocations.deployments.find(deployment.id) === undefined;
 }
 

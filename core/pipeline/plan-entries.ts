@@ -63,6 +63,8 @@ function* entriesOf(store: Store, parts: PlanParts, random: Random): Generator<P
   const postponedPairs = postponed.flatMap(({ evalId, slots }) => slots.map((slot) => ({ evalId, slot })));
   for (const pairs of slicesOf(postponedPairs, CHANGES_PER_ENTRY))
     yield { ...common, postponed: postponements(store, pairs) };
+  // A lower target comes last. Otherwise, the allocations that this plan stops could seem to complete the deployment.
+  for (const targets of slicesOf(parts.decision.targets ?? [], CHANGES_PER_ENTRY)) yield { ...common, targets };
 }
 
 /** Returns the number of rows that a placement changes. An evicted allocation may need an evaluation of its job too. */

@@ -3,6 +3,7 @@ import { empty } from "#core/schema";
 import type { Store } from "#core/store";
 import type { GroupPlan } from "./reconcile.ts";
 import { reasons, type Stop } from "./stops.ts";
+import type { SystemGroupPlan } from "./system.ts";
 
 export function annotationsOf(
   updates: Iterable<readonly [string, DesiredUpdates]>,
@@ -23,8 +24,10 @@ export function stopCounts(
   return new Map([...counts].map(([group, stop]) => [group, empty(DesiredUpdates, { stop })]));
 }
 
-/** Returns the changes to a group. `missing` is the number of nodes on which a system job has to start. */
-export function desiredUpdates(plan: GroupPlan, missing: number, preemptions: number): DesiredUpdates {
+/** Returns the changes to a group. */
+export function desiredUpdates(plan: GroupPlan | SystemGroupPlan, preemptions: number): DesiredUpdates {
+  const isSystem = "pace" in plan;
+  const missing = isSystem ? plan.missing.length + plan.steps.length - plan.destructive.length : 0;
   const leaving = plan.stop.filter(({ description }) => description === reasons.migrated).length;
   // Allocations of a system job leave a node without being replaced.
   const migrate = Math.min(leaving, plan.place.length);
@@ -35,7 +38,7 @@ export function desiredUpdates(plan: GroupPlan, missing: number, preemptions: nu
     stop: plan.stop.length - migrate,
     inPlaceUpdate: plan.inPlace.length,
     destructiveUpdate: plan.destructive.length,
-    canary: plan.canaries.length,
+    canary: isSystem && plan.desiredCanaries > 0 ? plan.steps.length : plan.canaries.length,
     rescheduleNow: plan.rescheduled,
     rescheduleLater: plan.delayed.length,
     preemptions,

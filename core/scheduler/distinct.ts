@@ -53,11 +53,11 @@ export class DistinctProperties {
     return undefined;
   }
 
-  /** Counts a new allocation on the node. */
-  add(node: Node): void {
+  /** Counts a new allocation on the node, or with -1, one that leaves it. */
+  add(node: Node, change: 1 | -1 = 1): void {
     for (const { target, used } of this.#properties) {
       const value = resolveTarget(node, target);
-      if (value !== undefined) used.set(value, (used.get(value) ?? 0) + 1);
+      if (value !== undefined) used.set(value, (used.get(value) ?? 0) + change);
     }
   }
 }

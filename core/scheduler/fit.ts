@@ -161,6 +161,17 @@ export class Fit {
     return { shared: ports.shared, cores, usage };
   }
 
+  /** Tells the `distinct` constraints that an existing allocation of the group leaves a node (-1), or stays after all (1). */
+  count(slot: number, change: 1 | -1): void {
+    for (const counts of [this.#context.collisions, this.#context.jobNodes]) {
+      const count = (counts.get(slot) ?? 0) + change;
+      if (count > 0) counts.set(slot, count);
+      else counts.delete(slot);
+    }
+    const node = this.#nodeAt(slot);
+    if (node) this.#properties.add(node, change);
+  }
+
   /**
    * Returns a fast, approximate score to order nodes by, without the boost of spreads. Nodes in `penalties` get a lower
    * one.

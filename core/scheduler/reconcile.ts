@@ -226,7 +226,7 @@ function isStored(store: Store, { namespace, id, version, createIndex }: Job): b
 }
 
 /** Puts healthy allocations last, so that replacing the first ones takes away as little as possible. */
-function worstFirst({ allocations }: Store, slots: readonly number[]): number[] {
+export function worstFirst({ allocations }: Store, slots: readonly number[]): number[] {
   const ranks = { unhealthy: 1, undecided: 2, healthy: 3 };
   const rank = (slot: number): number => (allocations.isLiveAt(slot) ? ranks[allocations.healthAt(slot)] : 0);
   return slots.toSorted((left, right) => rank(left) - rank(right));
@@ -298,7 +298,7 @@ function freeNames(count: number, used: ReadonlySet<number>): number[] {
   return names;
 }
 
-function sortByUpdate(
+export function sortByUpdate(
   store: Store,
   job: Job,
   staying: readonly number[],
@@ -322,7 +322,7 @@ function kindForState({ allocations }: Store, slot: number, kind: UpdateKind): U
 }
 
 /** Returns a function that compares earlier versions of the job with this one. Each version is compared only once. */
-function kindFinder(job: Job, group: TaskGroup): (before: Job) => UpdateKind {
+export function kindFinder(job: Job, group: TaskGroup): (before: Job) => UpdateKind {
   const kinds = new Map<Job, UpdateKind>();
   return (before) => {
     const isSame = before.version === job.version && before.createIndex === job.createIndex;

@@ -30,6 +30,15 @@ export class Residence {
     return this.#candidacy.isInPool(node) && this.#candidacy.isInDatacenter(node);
   }
 
+  /** Returns a function that says whether a node suits the group, whatever runs there. */
+  suitability(group: TaskGroup): (slot: number) => boolean {
+    const suits = this.#suitable(group, { job: new Map(), group: new Map() });
+    return (slot) => {
+      const node = this.#store.nodes.at(slot);
+      return node !== undefined && suits(node, slot);
+    };
+  }
+
   /** Moves the allocations that cannot stay from the updates in place to the destructive ones. */
   sort(group: TaskGroup, sorted: Readonly<Record<UpdateKind, number[]>>): Readonly<Record<UpdateKind, number[]>> {
     const { allocations } = this.#store;

@@ -54,9 +54,14 @@ export interface GroupState {
   readonly joining: number;
 }
 
+/** Whether the job is of a type that has deployments. */
+export function isRolledOut({ type }: Job): boolean {
+  return type === "service" || type === "system";
+}
+
 /** Whether the `update` block of a group asks for a rollout in steps. */
 export function hasRollout(job: Job, { update, count }: TaskGroup): boolean {
-  return job.type === "service" && update !== null && update.maxParallel > 0 && count > 0;
+  return isRolledOut(job) && update !== null && update.maxParallel > 0 && count > 0;
 }
 
 export function paceOf(store: Store, job: Job, group: TaskGroup, rollout: Rollout, now: GroupState): Pace {
@@ -80,7 +85,7 @@ export function paceOf(store: Store, job: Job, group: TaskGroup, rollout: Rollou
 }
 
 /** The number of new allocations that are not healthy yet. It is infinite if one is unhealthy, because nothing may follow it. */
-function undecided({ allocations }: Store, { number }: Rollout, here: readonly number[]): number {
+export function undecided({ allocations }: Store, { number }: Rollout, here: readonly number[]): number {
   let count = 0;
   for (const slot of here) {
     if (allocations.columns.deployment.get(slot) !== number) continue;
@@ -91,19 +96,37 @@ function undecided({ allocations }: Store, { number }: Rollout, here: readonly n
   return count;
 }
 
-function stateOf({ taskGroups }: Deployment, group: string): DeploymentState | undefined {
+export function stateOf({ taskGroups }: Deployment, group: string): DeploymentState | undefined {
   return taskGroups && Object.hasOwn(taskGroups, group) ? taskGroups[group] : undefined;
 }
 
-/** Creates the deployment of a job version. `canaries` contains the number of canaries of each group. */
-export function newDeployment(
-  job: Job,
-  id: string,
-  priority: number,
-  canaries: ReadonlyMap<string, number>,
-): Deployment {
-  const groups = (job.taskGroups ?? []).filter((group) => hasRollout(job, group));
-  const states = groups.map((group) => [group.name, stateFor(group, canaries.get(group.name) ?? 0)] as const);
+/** The numbers of allocations and of canaries that a deployment needs in a group. */
+export interface GroupTarget {
+  readonly group: string;
+  readonly desiredTotal: number;
+  readonly desiredCanaries: number;
+}
+
+/**
+ * Returns the targets that differ from those of a running deployment, because nodes of a system job have come or gone. A group
+ * needs at least one healthy allocation, so that a version does not become stable by losing all its nodes.
+ */
+export function changedTargets(deployment: Deployment | undefined, targets: readonly GroupTarget[]): GroupTarget[] {
+  if (!deployment || !isDeploymentActive(deployment)) return [];
+  return targets.flatMap(({ group, ...wanted }) => {
+    const state = stateOf(deployment, group);
+    if (!state) return [];
+    const desiredTotal = Math.max(1, wanted.desiredTotal);
+    const desiredCanaries = wanted.desiredCanaries || state.desiredCanaries;
+    const isSame = desiredTotal === state.desiredTotal && desiredCanaries === state.desiredCanaries;
+    return isSame ? [] : [{ group, desiredTotal, desiredCanaries }];
+  });
+}
+
+/** Creates the deployment of a job version for the groups that have a target. */
+export function newDeployment(job: Job, id: string, priority: number, targets: readonly GroupTarget[]): Deployment {
+  const updates = new Map((job.taskGroups ?? []).map(({ name, update }) => [name, update]));
+  const states = targets.map((target) => [target.group, stateFor(updates.get(target.group) ?? null, target)] as const);
   return empty(Deployment, {
     id,
     namespace: job.namespace,
@@ -119,13 +142,13 @@ export function newDeployment(
   });
 }
 
-function stateFor({ update, count }: TaskGroup, desiredCanaries: number): DeploymentState {
+function stateFor(update: TaskGroup["update"], { desiredTotal, desiredCanaries }: GroupTarget): DeploymentState {
   return empty(DeploymentState, {
     autoRevert: update?.autoRevert ?? false,
     autoPromote: update?.autoPromote ?? false,
     progressDeadlineNs: update?.progressDeadlineNs ?? 0,
     desiredCanaries,
-    desiredTotal: count,
+    desiredTotal,
   });
 }
 

@@ -20,14 +20,23 @@ import { candidateSlots } from "./candidates.ts";
 import { TextSearch } from "./constraint.ts";
 import { countNodes } from "./distinct.ts";
 import { Fit, type FitContext, type Given, noPenalties } from "./fit.ts";
-import { MetricBuilder, withoutExhausted } from "./metric.ts";
+import { withoutExhausted } from "./metric.ts";
 import { type Found, Placer } from "./placer.ts";
 import { type EvictingPlace, EvictingPlacer, Preemptions } from "./preemption.ts";
 import { type GroupPlan, reconcileGroup } from "./reconcile.ts";
 import { Residence } from "./residence.ts";
 import { type Delayed, type FollowUps, planFollowUps, type Postponement, trackerAfter } from "./reschedule.ts";
-import { hasRollout, newDeployment, type Rollout, rolloutOf } from "./rollout.ts";
+import {
+  changedTargets,
+  type GroupTarget,
+  hasRollout,
+  isRolledOut,
+  newDeployment,
+  type Rollout,
+  rolloutOf,
+} from "./rollout.ts";
 import { reasons, type Stop, stopAll, stopOf } from "./stops.ts";
+import { SystemPlacer } from "./system-placer.ts";
 import { type SystemGroupPlan, systemGroupPlan } from "./system.ts";
 import { evictablePriority } from "./victims.ts";
 import { splitByVolumes } from "./volumes.ts";
@@ -88,6 +97,8 @@ export interface Decision {
   readonly escapesClass: boolean;
   /** The deployment that begins with this plan, if any. */
   readonly deployment: Deployment | null;
+  /** The new targets of the running deployment of a system job. */
+  readonly targets?: readonly GroupTarget[];
   /** The id of the deployment to which the new allocations belong, or an empty text. */
   readonly deploymentId: string;
   /** The broken allocations that later evaluations will replace. */
@@ -165,12 +176,6 @@ function stopDecision(
   };
 }
 
-/** A node on which a system job needs an allocation, and the allocation there that it replaces, if any. */
-interface NodePlace {
-  readonly node: number;
-  readonly previous?: number;
-}
-
 type Steps<T> = Generator<undefined, T, undefined>;
 
 const PLACES_PER_STEP = 50;
@@ -196,7 +201,7 @@ class Scheduling {
   /** The number of allocations of each group on each node. */
   readonly #collisions = new Map<string, Map<number, number>>();
   readonly #classes = new Map<string, boolean>();
-  /** Only service jobs are rolled out in steps. */
+  /** Only service and system jobs are rolled out in steps. */
   readonly #rollout: Rollout | undefined;
   #escapes = false;
 
@@ -211,7 +216,7 @@ class Scheduling {
     if (priorityMax > 0) this.#preemptions = new Preemptions(input.store, job, priorityMax, this.#changes);
     this.#search = new TextSearch(input.store.nodes.size);
     this.#residence = new Residence(input.store, job, this.#search);
-    this.#rollout = job.type === "service" ? rolloutOf(input.store, job, slots) : undefined;
+    this.#rollout = isRolledOut(job) ? rolloutOf(input.store, job, slots) : undefined;
     for (const group of job.taskGroups ?? []) this.#slotsOfGroup.set(group.name, []);
     for (const slot of slots) {
       const name = input.store.allocations.groupAt(slot);
@@ -223,29 +228,31 @@ class Scheduling {
 
   *decide(): Steps<Decision> {
     const candidates = candidateSlots(this.#store, this.#job);
-    const plans = (this.#job.taskGroups ?? []).map((group) => this.#planGroup(group, candidates));
+    const plans = this.#planGroups(candidates);
     // Stops come first, because placements in the same plan may use the resources that they free.
-    for (const { plan } of plans) this.#stopGroup(plan);
+    for (const plan of plans) this.#stopGroup(plan);
     const strays = this.#stopStrays();
     const jobNodes = this.#jobNodes();
-    for (const plan of plans) yield* this.#placeGroup(plan, candidates, jobNodes);
-    const deployment = this.#newDeployment(
-      plans.map(({ plan }) => plan),
-      this.#evaluation.priority,
-    );
-    const delayed = plans.flatMap(({ plan }) => plan.delayed);
+    const targets: GroupTarget[] = [];
+    for (const plan of plans) {
+      const { group, desiredCanaries } = plan;
+      const desiredTotal = yield* this.#placeGroup(plan, candidates, jobNodes);
+      if (hasRollout(this.#job, group)) targets.push({ group: group.name, desiredTotal, desiredCanaries });
+    }
+    const deployment = this.#newDeployment(plans, targets);
+    const delayed = plans.flatMap((plan) => plan.delayed);
     const followUps = followUpsOf(this.#evaluation, this.#input, this.#slots, delayed);
-    const updates = plans.map(({ plan, missing }): [string, DesiredUpdates] => [
+    const updates = plans.map((plan): [string, DesiredUpdates] => [
       plan.group.name,
-      desiredUpdates(plan, missing.length, this.#preemptions?.countFor(plan.group.name) ?? 0),
+      desiredUpdates(plan, this.#preemptions?.countFor(plan.group.name) ?? 0),
     ]);
     return {
       job: this.#job,
       placed: this.#placed.filter(({ placements }) => placements.length > 0),
       stopped: [...this.#stopped.values()],
-      moved: plans.flatMap(({ plan }) => plan.inPlace),
-      absent: plans.flatMap(({ plan }) => plan.absent),
-      resumed: plans.flatMap(({ plan }) => plan.resumed),
+      moved: plans.flatMap((plan) => plan.inPlace),
+      absent: plans.flatMap((plan) => plan.absent),
+      resumed: plans.flatMap((plan) => plan.resumed),
       annotations: annotationsOf(
         [...strays, ...updates],
         this.#preemptions?.describe(this.#input.plannedJob !== undefined),
@@ -255,6 +262,7 @@ class Scheduling {
       classEligibility: this.#classes,
       escapesClass: this.#escapes,
       deployment,
+      targets: changedTargets(this.#rollout?.deployment, targets),
       deploymentId: deployment?.id ?? this.#activeDeploymentId(),
       postponed: followUps.postponed,
       followUps: followUps.evaluations,
@@ -267,26 +275,28 @@ class Scheduling {
   }
 
   /** Begins a deployment if this version has none yet, and is the first one or changes something that runs. */
-  #newDeployment(plans: readonly GroupPlan[], priority: number): Deployment | null {
+  #newDeployment(plans: readonly GroupPlan[], targets: readonly GroupTarget[]): Deployment | null {
     const [job, { allocations }] = [this.#job, this.#store];
-    const isControlled = (job.taskGroups ?? []).some((group) => hasRollout(job, group));
-    if (!this.#rollout || this.#rollout.deployment || !isControlled) return null;
+    const controlled = targets.filter(({ desiredTotal }) => desiredTotal > 0);
+    if (!this.#rollout || this.#rollout.deployment || controlled.length === 0) return null;
     const isChange = plans.some((plan) => plan.inPlace.length + plan.destructive.length + plan.desiredCanaries > 0);
     const runsAlready = (slot: number): boolean => {
       const { version, createIndex } = allocations.jobAt(slot);
       return version === job.version && createIndex === job.createIndex;
     };
     if (!isChange && [...this.#slotsOfGroup.values()].some((slots) => slots.some(runsAlready))) return null;
-    const canaries = new Map(plans.map((plan) => [plan.group.name, plan.desiredCanaries]));
-    return newDeployment(job, uuidFrom(this.#input.random), priority, canaries);
+    return newDeployment(job, uuidFrom(this.#input.random), this.#evaluation.priority, controlled);
   }
 
-  #planGroup(group: TaskGroup, candidates: readonly number[]): SystemGroupPlan {
-    const slots = this.#slotsOfGroup.get(group.name) ?? [];
-    const isSystem = isSystemJob(this.#job);
+  #planGroups(nodes: readonly number[]): (GroupPlan | SystemGroupPlan)[] {
+    const [store, job, rollout] = [this.#store, this.#job, this.#rollout];
     const moment = { evalId: this.#evaluation.id, nowMs: this.#input.nowMs, residence: this.#residence };
-    if (isSystem) return systemGroupPlan(this.#store, this.#job, group, slots, candidates, moment);
-    return { plan: reconcileGroup(this.#store, this.#job, group, slots, moment, this.#rollout), missing: [] };
+    const candidates = isSystemJob(job) ? new Set(nodes) : undefined;
+    return (job.taskGroups ?? []).map((group) => {
+      const slots = this.#slotsOfGroup.get(group.name) ?? [];
+      if (candidates) return systemGroupPlan({ store, job, group, slots, candidates, moment, rollout });
+      return reconcileGroup(store, job, group, slots, moment, rollout);
+    });
   }
 
   #stopGroup(plan: GroupPlan): void {
@@ -324,53 +334,58 @@ class Scheduling {
       .map((slot) => allocations.columns.node.get(slot));
   }
 
+  /** Returns the number of allocations that the group should have. */
   *#placeGroup(
-    { plan, missing }: SystemGroupPlan,
+    plan: GroupPlan | SystemGroupPlan,
     candidates: readonly number[],
     jobNodes: Map<number, number>,
-  ): Steps<void> {
-    const { columns } = this.#store.allocations;
+  ): Steps<number> {
     this.#queued.set(plan.group.name, 0);
-    const isSystem = isSystemJob(this.#job);
-    if (!isSystem) {
-      for (const batch of batchesOf(this.#store, plan)) {
-        const all = batch.job ? candidateSlots(this.#store, batch.job) : candidates;
-        for (const [part, nodes] of splitByVolumes(this.#store, this.#job, batch, all))
-          yield* this.#placeAnywhere(part, nodes, jobNodes);
-      }
-      return;
+    if ("pace" in plan) return yield* this.#systemPlacer(plan, jobNodes).place();
+    for (const batch of batchesOf(this.#store, plan)) {
+      const all = batch.job ? candidateSlots(this.#store, batch.job) : candidates;
+      for (const [part, nodes] of splitByVolumes(this.#store, this.#job, batch, all))
+        yield* this.#placeAnywhere(part, nodes, jobNodes);
     }
-    const replaced = plan.destructive
-      .map((slot) => ({ node: columns.node.get(slot), previous: slot }))
-      .filter(({ node }) => this.#residence.isInReach(node));
-    if (replaced.length === 0 && missing.length === 0) return;
-    const fit = new Fit(this.#job, plan.group, this.#fitContext(plan.group, jobNodes));
-    yield* this.#placeOnNodes(plan, fit, [...missing.map((node) => ({ node })), ...replaced]);
-    this.#noteFeasibility(fit);
+    return plan.group.count;
+  }
+
+  #systemPlacer(plan: SystemGroupPlan, jobNodes: Map<number, number>): SystemPlacer {
+    return new SystemPlacer(this.#job, plan, {
+      context: this.#fitContext(plan.group, jobNodes),
+      preemptions: this.#preemptions,
+      replace: (slot) => this.#stop(stopOf(this.#store, slot, reasons.updated)),
+      keep: (slot) => this.#keep(slot, []),
+      fail: (metricNow) => this.#fail(plan.group.name, metricNow),
+      placementOf: (given, previous) => this.#placementOf(given, previous),
+      add: (placed) => this.#placed.push(placed),
+      noteFeasibility: (fit) => this.#noteFeasibility(fit),
+    });
   }
 
   /**
    * Lets an allocation of an earlier version continue, because the new version has found no place. Otherwise a job that asks
    * for too much would lose what works. The allocation stops all the same if this plan has already used its resources.
    */
-  #keep(slot: number | undefined, counts: readonly Map<number, number>[]): void {
+  #keep(slot: number | undefined, counts: readonly Map<number, number>[]): boolean {
     const { allocations } = this.#store;
     const stop = slot === undefined ? undefined : this.#stopped.get(slot);
-    if (slot === undefined || stop?.description !== reasons.updated || stop.clientStatus !== null) return;
-    if (!allocations.isLiveAt(slot)) return;
+    if (slot === undefined || stop?.description !== reasons.updated || stop.clientStatus !== null) return false;
+    if (!allocations.isLiveAt(slot)) return false;
     const [node, usage] = [allocations.columns.node.get(slot), allocations.usageAt(slot)];
     const isTaken =
       usage.ports.some((port) => this.#changes.isPortTaken(node, port)) ||
       usage.cores?.some((core) => this.#changes.isCoreTaken(node, core));
-    if (isTaken || this.#changes.lacks(node, usage)) return;
+    if (isTaken || this.#changes.lacks(node, usage)) return false;
     this.#changes.take(node, usage);
     for (const count of counts) count.set(node, (count.get(node) ?? 0) + 1);
-    this.#stopped.delete(slot);
+    return this.#stopped.delete(slot);
   }
 
-  /** Remembers which classes of nodes suit the job, for an evaluation that has to wait for room. */
+  /** Remembers which classes of nodes suit any group, for an evaluation that has to wait for room. */
   #noteFeasibility({ feasibility }: Fit): void {
-    for (const [name, isEligible] of feasibility.classes) this.#classes.set(name, isEligible);
+    for (const [name, isEligible] of feasibility.classes)
+      this.#classes.set(name, isEligible || this.#classes.get(name) === true);
     this.#escapes ||= feasibility.escapesClass;
   }
 
@@ -416,41 +431,6 @@ class Scheduling {
     this.#placed.push({ group, job, isCanary, metric, placements: free });
     this.#placed.push({ group, job, isCanary, metric: withoutExhausted(metric), placements: forced });
     this.#noteFeasibility(fit);
-  }
-
-  /**
-   * Places a system job on each of these nodes. A node that can never run the job is skipped; a node without enough
-   * room counts as a failure.
-   */
-  *#placeOnNodes({ group }: GroupPlan, fit: Fit, places: readonly NodePlace[]): Steps<void> {
-    const placements: PlannedPlacement[] = [];
-    let metric: AllocMetric | undefined;
-    for (const [at, { node, previous }] of places.entries()) {
-      if (at % PLACES_PER_STEP === 0) yield;
-      const refusal = fit.refuse(node);
-      if (refusal?.kind === "filtered") continue;
-      const scores = [fit.scores(node)];
-      const possible = refusal ?? fit.give(node);
-      const given = "kind" in possible ? (this.#preemptions?.placeOn(node, fit) ?? possible) : possible;
-      if ("kind" in given) {
-        this.#fail(group.name, () => this.#metricOfNode(fit, node, given));
-        this.#keep(previous, []);
-      } else {
-        metric ??= this.#metricOfNode(fit, node);
-        placements.push({ scores, ...given, node, nameIndex: 0, placement: this.#placementOf(given, previous) });
-      }
-      // Looking for allocations to evict may take long on a node that has many.
-      if ("kind" in possible) yield;
-    }
-    if (metric) this.#placed.push({ group, metric, placements });
-  }
-
-  #metricOfNode(fit: Fit, slot: number, refusal?: Parameters<MetricBuilder["refused"]>[0]): AllocMetric {
-    const builder = new MetricBuilder(this.#job.nodePool);
-    const node = this.#store.nodes.at(slot);
-    builder.available(node?.datacenter ?? "");
-    if (refusal) builder.refused(refusal, node?.nodeClass ?? "");
-    return builder.finish(fit.ask);
   }
 
   #fail(group: string, metricNow: () => AllocMetric): void {

@@ -1,32 +1,166 @@
 import type { Job, TaskGroup } from "#core/model";
 import type { Store } from "#core/store";
-import { type Circumstances, type GroupPlan, reconcileGroup } from "./reconcile.ts";
+import { whereaboutsOf } from "./absence.ts";
+import { Departures } from "./departures.ts";
+import { type Circumstances, type GroupPlan, kindFinder, sortByUpdate, worstFirst } from "./reconcile.ts";
+import { findBroken } from "./reschedule.ts";
+import type { Rollout } from "./rollout.ts";
+import { reasons, type Stop, stopOf } from "./stops.ts";
+import { type SystemPace, systemPaceOf } from "./system-pace.ts";
 
-export interface SystemGroupPlan {
-  readonly plan: GroupPlan;
-  /** The slots of the nodes that should run the group but do not. */
-  readonly missing: readonly number[];
+/** A node on which a system job needs an allocation, and the allocation there that it replaces, if any. */
+export interface NodePlace {
+  readonly node: number;
+  readonly previous?: number | undefined;
+}
+
+/** The changes to a group of a system job, which has one allocation on every node that suits it. */
+export interface SystemGroupPlan extends GroupPlan {
+  readonly pace: SystemPace;
+  /** The nodes that should run the group but do not. They get `pace.earlierVersion` if there is one. */
+  readonly missing: readonly NodePlace[];
+  /** The nodes whose allocation the new version replaces now. */
+  readonly steps: readonly NodePlace[];
+  /** The allocations that are replaced later, or now if the node of a step has no room. */
+  readonly waiting: readonly number[];
+  /** Whether the group runs, but no node suits its new version. */
+  readonly isStranded: boolean;
+  /** The number of healthy allocations with which the rollout is complete. */
+  readonly total: number;
+}
+
+export interface SystemGroup {
+  readonly store: Store;
+  readonly job: Job;
+  readonly group: TaskGroup;
+  /** The slots of all allocations of the group. */
+  readonly slots: readonly number[];
+  /** The slots of the nodes that may get new allocations of the job. */
+  readonly candidates: ReadonlySet<number>;
+  readonly moment: Circumstances;
+  readonly rollout: Rollout | undefined;
 }
 
 /** Plans one allocation of the group on every node that may run it, and stops the allocations on other nodes. */
-export function systemGroupPlan(
-  store: Store,
-  job: Job,
-  group: TaskGroup,
-  slots: readonly number[],
-  candidates: readonly number[],
-  moment: Circumstances,
-): SystemGroupPlan {
-  const { columns } = store.allocations;
-  const covered = new Set(slots.filter((slot) => covers(store, job, slot)).map((slot) => columns.node.get(slot)));
-  const count = group.count === 0 ? 0 : covered.size;
-  const plan = reconcileGroup(store, job, { ...group, count }, slots, moment);
-  const missing = group.count === 0 ? [] : candidates.filter((node) => !covered.has(node));
-  return { plan: { ...plan, group, place: [] }, missing };
+export function systemGroupPlan(input: SystemGroup): SystemGroupPlan {
+  const { store, group, candidates, moment } = input;
+  const nodeOf = (slot: number): number => store.allocations.columns.node.get(slot);
+  const placeOf = (previous: number): NodePlace => ({ node: nodeOf(previous), previous });
+  const { here, away, stop, absent } = residentsOf(input);
+  const { current, inPlace, changed } = compareVersions(input, here);
+  const suits = moment.residence.suitability(group);
+  const { vacant, interrupted } = vacanciesOf(input, new Set([...here, ...away].map(nodeOf)), suits);
+  const misplaced = new Set(changed.filter((slot) => !suits(nodeOf(slot))));
+  const isStranded = here.length > 0 && misplaced.size === here.length && vacant.length + interrupted.length === 0;
+  // An ineligible node gets no new allocation, so it keeps the old one until it is eligible again.
+  const outdated = changed.filter((slot) => (misplaced.has(slot) ? isStranded : candidates.has(nodeOf(slot))));
+  const due = [...interrupted, ...worstFirst(store, outdated)];
+  const pace = systemPaceOf(input, { current, away, inPlace, due });
+  const destructive = due.slice(interrupted.length, pace.replaceable);
+  const unneeded = pace.isProceeding && !isStranded ? [...misplaced] : [];
+  const refilled = [...interrupted.slice(pace.replaceable), ...pace.withdrawn].map(placeOf);
+  const stopped = [...unneeded, ...pace.withdrawn];
+  return {
+    group,
+    place: [],
+    canaries: [],
+    stop: [...stop, ...stopped.map((slot) => notNeeded(store, slot))],
+    inPlace,
+    delayed: [],
+    rescheduled: 0,
+    destructive,
+    ignored: here.length + away.length - inPlace.length - destructive.length - stopped.length,
+    absent,
+    resumed: [],
+    desiredCanaries: pace.canaries,
+    pace,
+    missing: pace.mayGrow ? [...refilled, ...vacant.map((node) => ({ node }))] : [],
+    steps: due.slice(0, pace.replaceable).map(placeOf),
+    waiting: due.slice(interrupted.length + destructive.length),
+    isStranded,
+    total: pace.members + inPlace.length + due.length + vacant.length,
+  };
 }
 
-/** Whether an allocation of a system job is the one that its node should have, so that the node needs no other. */
+/**
+ * Whether an allocation of a system job is the one that its node should have, so that the node needs no other. This includes
+ * a failed one, because its replacement would most likely fail on the same node again, without end.
+ */
 export function covers({ allocations }: Store, job: Job, slot: number): boolean {
   if (allocations.desiredAt(slot) !== "run") return false;
-  return job.type === "sysbatch" ? allocations.clientAt(slot) !== "lost" : allocations.isLiveAt(slot);
+  const client = allocations.clientAt(slot);
+  if (client !== "complete") return client !== "lost";
+  const { version, createIndex } = allocations.jobAt(slot);
+  return job.type === "sysbatch" && version === job.version && createIndex === job.createIndex;
+}
+
+interface Residents {
+  readonly here: readonly number[];
+  /** The allocations that wait for their nodes to come back. */
+  readonly away: readonly number[];
+  /** Those of `away` that are not marked as unknown yet. */
+  readonly absent: readonly number[];
+  readonly stop: readonly Stop[];
+}
+
+/** Finds the allocation of each node, and stops those that cannot stay whichever version they run. */
+function residentsOf({ store, job, group, slots, candidates, moment, rollout }: SystemGroup): Residents {
+  const { allocations } = store;
+  const { node, createIndex } = allocations.columns;
+  const holders = slots.filter((slot) => covers(store, job, slot));
+  holders.sort((left, right) => createIndex.get(left) - createIndex.get(right));
+  const newest = new Map(holders.map((slot) => [node.get(slot), slot]));
+  const departures = new Departures(store, findBroken(store, holders, moment, rollout), moment.nowMs);
+  const [here, away, stop]: [number[], number[], Stop[]] = [[], [], []];
+  for (const slot of holders) {
+    const isLive = allocations.isLiveAt(slot);
+    // A node that was down or ineligible may have been repaired, so it gets a new attempt when it is back.
+    const isForgiven = job.type === "system" && !isLive && !candidates.has(node.get(slot));
+    if (group.count === 0 || isForgiven || newest.get(node.get(slot)) !== slot) stop.push(notNeeded(store, slot));
+    else if (departures.leaves(slot) && !departures.mayReturn(slot)) stop.push(...departures.stops([slot]));
+    else if (isLive && whereaboutsOf(store, slot, moment.nowMs) !== "here") away.push(slot);
+    else here.push(slot);
+  }
+  return { here, away, stop, absent: departures.newlyAbsent(away) };
+}
+
+/** Stops an allocation. One that has ended keeps its status even if its node is lost. */
+function notNeeded(store: Store, slot: number): Stop {
+  const stop = stopOf(store, slot, reasons.notNeeded);
+  return store.allocations.isLiveAt(slot) ? stop : { ...stop, clientStatus: null };
+}
+
+/** A canary of an earlier rollout is never updated in place, because it would remain a canary that nobody can promote. */
+function compareVersions(
+  { store, job, group, moment, rollout }: SystemGroup,
+  here: readonly number[],
+): Readonly<Record<"current" | "inPlace" | "changed", readonly number[]>> {
+  const sorted = moment.residence.sort(group, sortByUpdate(store, job, here, kindFinder(job, group)));
+  const isCanary = (slot: number): boolean => rollout?.canaries.has(slot) ?? false;
+  return {
+    current: sorted.none,
+    inPlace: sorted["in-place"].filter((slot) => !isCanary(slot)),
+    changed: [...sorted["in-place"].filter(isCanary), ...sorted.destructive],
+  };
+}
+
+/**
+ * Finds the suitable nodes that have no allocation. On some, a step of the rollout was interrupted after the old allocation
+ * was stopped, for example by a crash of the leader. `interrupted` lists these allocations, and `vacant` the other nodes.
+ */
+function vacanciesOf(
+  { store, group, slots, candidates }: SystemGroup,
+  covered: ReadonlySet<number>,
+  suits: (node: number) => boolean,
+): Readonly<Record<"vacant" | "interrupted", readonly number[]>> {
+  const { columns } = store.allocations;
+  const vacant = new Set(group.count === 0 ? [] : [...candidates].filter((node) => !covered.has(node) && suits(node)));
+  const interrupted: number[] = [];
+  for (const slot of slots) {
+    if (!vacant.has(columns.node.get(slot)) || columns.isReplaced.get(slot) === 1) continue;
+    if (store.controlAt(slot).desiredDescription !== reasons.updated) continue;
+    vacant.delete(columns.node.get(slot));
+    interrupted.push(slot);
+  }
+  return { vacant: [...vacant], interrupted };
 }

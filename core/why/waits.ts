@@ -91,7 +91,7 @@ function brokenWaits({ store, job, groups, slotsOfGroup, changing }: Situation):
   return groups.flatMap(({ name }) => {
     const ours = (slotsOfGroup.get(name) ?? []).filter((slot) => !changing.has(slot) && isBroken(store, slot));
     const later = ours.flatMap((slot) => replacementMs(store, slot) ?? []);
-    const final = job.type === "system" ? [] : ours.filter((slot) => nextAttemptAt(store, slot) === undefined);
+    const final = ours.filter((slot) => nextAttemptAt(store, slot) === undefined);
     const waits: JobWait[] = [];
     if (later.length > 0) {
       const message = `${allocationsText(later.length)} of group ${JSON.stringify(name)} failed and will be replaced after a delay.`;
@@ -103,7 +103,7 @@ function brokenWaits({ store, job, groups, slotsOfGroup, changing }: Situation):
     if (example !== undefined) {
       const message = `${allocationsText(final.length)} of group ${JSON.stringify(name)} failed, and no attempt is left.`;
       const id = shortId(store.allocations.idAt(example));
-      const remedy = `See why with \`drover alloc status ${id}\`. Change the job to start again; a new value in \`meta\` is enough.`;
+      const remedy = `See why with \`drover alloc status ${id}\`. Correct the job, or try again with ${jobCommand("job eval -force-reschedule", job)}.`;
       waits.push(empty(JobWait, { kind: "failed", group: name, message, remedy }));
     }
     return waits;

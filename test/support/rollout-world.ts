@@ -106,7 +106,7 @@ export class RolloutWorld {
 
   addNode(number: number): void {
     this.apply({ name: "nodeRegister", payload: { node: sampleNode(number), evaluations: [] } });
-    for (const jobId of this.#blocked) this.evaluate(jobId);
+    for (const jobId of [...this.#blocked, ...this.store.systemJobs().map(({ id }) => id)]) this.evaluate(jobId);
     this.#settle();
   }
 

@@ -49,7 +49,7 @@ async function run(context: Context): Promise<number> {
     const pretty = await answerText(encodeJson(JobPlanResponse, answer.value), flags.text("t"));
     if (!pretty.ok) return refuse(context, "Error during plan: ", pretty.failure);
     io.out(`${pretty.value}\n`);
-  } else show(context, path, answer.value);
+  } else show(context, path, answer.value, read.value.job.type === "system");
   return exitCode(answer.value);
 }
 
@@ -76,11 +76,11 @@ function planRequest(
   };
 }
 
-function show(context: Context, path: string, plan: JobPlanResponse): void {
+function show(context: Context, path: string, plan: JobPlanResponse, isSystem: boolean): void {
   const { io, flags } = context;
   if (wantsDiff(context) && plan.diff !== null)
     io.out(`${renderJobDiff(plan.diff, { verbose: flags.bool("verbose"), paint: painter(context) }).trimEnd()}\n\n`);
-  io.out(`Scheduler dry-run:\n${dryRun(context, plan)}\n`);
+  io.out(`Scheduler dry-run:\n${dryRun(context, plan, isSystem)}\n`);
   if (plan.warnings !== "") io.out(`Job Warnings:\n${plan.warnings}\n\n`);
   io.out(advice(context, path, plan.jobModifyIndex));
 }
@@ -93,18 +93,23 @@ function painter({ io, env }: Context): (what: Paint, text: string) => string {
   return (what, text) => `\u001b[${colours[what]}m${text}\u001b[0m`;
 }
 
-function dryRun(context: Context, plan: JobPlanResponse): string {
-  return outcome(context, plan) + (plan.annotations ? preemptionsText(plan.annotations) : "");
+function dryRun(context: Context, plan: JobPlanResponse, isSystem: boolean): string {
+  return outcome(context, plan, isSystem) + (plan.annotations ? preemptionsText(plan.annotations) : "");
 }
 
-function outcome({ nowMs }: Context, { failedTgAllocs, nextPeriodicLaunchMs }: JobPlanResponse): string {
+function outcome(
+  { nowMs }: Context,
+  { failedTgAllocs, nextPeriodicLaunchMs }: JobPlanResponse,
+  isSystem: boolean,
+): string {
   const failures = Object.entries(failedTgAllocs ?? {}).sort(([left], [right]) => (left < right ? -1 : 1));
   const lines = failures.flatMap(([group, metric]) => [
     `  ${failureTitle(group, metric)}`,
     ...failureLines(metric, "    "),
     "",
   ]);
-  if (lines.length > 0) return `- WARNING: Failed to place all allocations.\n${lines.join("\n")}`;
+  const what = isSystem ? "allocations on all nodes" : "all allocations";
+  if (lines.length > 0) return `- WARNING: Failed to place ${what}.\n${lines.join("\n")}`;
   const placed = "- All tasks successfully allocated.\n";
   if (nextPeriodicLaunchMs === null) return placed;
   const fromNow = formatDuration(Math.max(0, Math.round((nextPeriodicLaunchMs - nowMs()) / 1000)) * 1e9);

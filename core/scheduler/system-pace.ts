@@ -1,0 +1,111 @@
+import { isDeploymentActive, type Job, type TaskGroup, type UpdateStrategy } from "#core/model";
+import type { Store } from "#core/store";
+import { hasRollout, type Rollout, stateOf, undecided } from "./rollout.ts";
+
+/** The changes that the rollout of a system job allows in a group now. */
+export interface SystemPace {
+  /** The number of nodes on which the new version may replace an old allocation. */
+  readonly replaceable: number;
+  /** The number of canaries that the group should have. If it is not zero, all replacements are canaries. */
+  readonly canaries: number;
+  /** False while the rollout waits for a promotion, is paused, or has failed. */
+  readonly isProceeding: boolean;
+  /** Whether nodes without an allocation get one. */
+  readonly mayGrow: boolean;
+  /** The version that such nodes get as long as the new one must not spread. */
+  readonly earlierVersion: Job | undefined;
+  /** The canaries of a failed rollout, whose nodes return to `earlierVersion`. */
+  readonly withdrawn: readonly number[];
+  /** The number of allocations that belong to the deployment and count towards its total. */
+  readonly members: number;
+}
+
+interface Subject {
+  readonly store: Store;
+  readonly job: Job;
+  readonly group: TaskGroup;
+  readonly candidates: ReadonlySet<number>;
+  readonly rollout: Rollout | undefined;
+}
+
+/** The slots of a group's allocations, sorted by what the new version means for them. */
+interface Standing {
+  /** They run the new version. */
+  readonly current: readonly number[];
+  /** Their nodes cannot be reached. */
+  readonly away: readonly number[];
+  readonly inPlace: readonly number[];
+  /** The new version has to replace them. */
+  readonly due: readonly number[];
+}
+
+const unlimited: SystemPace = {
+  replaceable: Infinity,
+  canaries: 0,
+  isProceeding: true,
+  mayGrow: true,
+  earlierVersion: undefined,
+  withdrawn: [],
+  members: 0,
+};
+
+export function systemPaceOf({ store, job, group, candidates, rollout }: Subject, now: Standing): SystemPace {
+  if (!rollout || !group.update || !hasRollout(job, group)) return unlimited;
+  const { allocations } = store;
+  const { deployment } = rollout;
+  // The version has proved itself, so nodes that have missed its rollout get it at once.
+  if (deployment?.status === "successful") return unlimited;
+  // The deployment does not follow a group that had no node at first, so nothing would continue after a step.
+  if (deployment?.status === "running" && !stateOf(deployment, group.name)) return unlimited;
+  const isHealthy = (slot: number): boolean => allocations.healthAt(slot) === "healthy";
+  // The rollout does not wait for a node that is away.
+  const members = [...now.current, ...now.away.filter(isHealthy)].filter(
+    (slot) => allocations.columns.deployment.get(slot) === rollout.number,
+  );
+  const placed = members.filter((slot) => rollout.canaries.has(slot));
+  const canaries = deployment
+    ? remainingCanaries(stateOf(deployment, group.name), placed.length + now.due.length)
+    : firstCanaries(group.update, now.due.length, now.inPlace.some(isHealthy));
+  const isOver = deployment !== undefined && !isDeploymentActive(deployment);
+  const isPaused = deployment?.status === "paused";
+  if (canaries === 0 && !isOver && !isPaused) {
+    const busy = undecided(store, rollout, now.current) + now.inPlace.filter((slot) => !isHealthy(slot)).length;
+    return { ...unlimited, members: members.length, replaceable: Math.max(0, group.update.maxParallel - busy) };
+  }
+  const earlierVersion = earlierVersionOf(store, job, now.due, placed.length > 0);
+  const isReachable = (slot: number): boolean => candidates.has(allocations.columns.node.get(slot));
+  return {
+    replaceable: isOver || isPaused ? 0 : Math.max(0, canaries - placed.length),
+    canaries,
+    isProceeding: false,
+    mayGrow: !isPaused || earlierVersion !== undefined,
+    earlierVersion,
+    withdrawn: isOver && earlierVersion ? placed.filter(isReachable) : [],
+    members: members.length,
+  };
+}
+
+/**
+ * For a system job, `canary` is a percentage of the nodes that change. Tasks that are already healthy on other nodes need no
+ * canaries, so an automatic revert does not wait for a promotion.
+ */
+function firstCanaries({ canary, maxParallel }: UpdateStrategy, changing: number, isProven: boolean): number {
+  return isProven ? 0 : Math.min(maxParallel, changing, Math.ceil((canary * changing) / 100));
+}
+
+/** A rollout needs fewer canaries if too few nodes are left for them, but it is never promoted without one. */
+function remainingCanaries(state: ReturnType<typeof stateOf>, nodes: number): number {
+  return !state || state.promoted ? 0 : Math.min(state.desiredCanaries, Math.max(1, nodes));
+}
+
+/**
+ * Chooses among the versions that the old allocations run, and prefers a stable one. If canaries have replaced all of them,
+ * the latest stable version is chosen.
+ */
+function earlierVersionOf(store: Store, job: Job, old: readonly number[], hasCanaries: boolean): Job | undefined {
+  const numbers = new Set(old.map((slot) => store.allocations.jobAt(slot).version));
+  const earlier = store.versionsOf(job.namespace, job.id).filter(({ version, stop }) => version < job.version && !stop);
+  const running = earlier.filter(({ version }) => numbers.has(version));
+  const choices = running.length === 0 && hasCanaries ? earlier : running;
+  return choices.find(({ stable }) => stable) ?? running[0];
+}

@@ -1,0 +1,121 @@
+import type { AllocMetric, Job, TaskGroup } from "#core/model";
+import { groupOf, type Store } from "#core/store";
+import { Candidacy } from "./candidates.ts";
+import { Fit, type FitContext, type Given, type Refusal } from "./fit.ts";
+import { MetricBuilder } from "./metric.ts";
+import type { Preemptions } from "./preemption.ts";
+import type { GroupPlacements, PlannedPlacement } from "./schedule.ts";
+import type { NodePlace, SystemGroupPlan } from "./system.ts";
+
+const NODES_PER_STEP = 50;
+const OUT_OF_REACH: Refusal = { kind: "filtered", reason: "node pool or datacenter" };
+
+type Steps<T> = Generator<undefined, T, undefined>;
+
+/** The plan that is being made, as far as the placements of a system job change it. */
+export interface PlanDraft {
+  readonly context: FitContext;
+  readonly preemptions: Preemptions | undefined;
+  /** Stops an allocation because the new version replaces it. */
+  readonly replace: (slot: number) => void;
+  /** Lets such an allocation continue after all. Returns false if that is not possible. */
+  readonly keep: (slot: number | undefined) => boolean;
+  readonly fail: (metricNow: () => AllocMetric) => void;
+  readonly placementOf: (given: Given, previous: number | undefined) => PlannedPlacement["placement"];
+  readonly add: (placed: GroupPlacements) => void;
+  readonly noteFeasibility: (fit: Fit) => void;
+}
+
+/** Nodes that get the same version of a group. */
+interface Batch {
+  readonly group: TaskGroup;
+  readonly job?: Job | undefined;
+  readonly isCanary?: boolean;
+  readonly places: readonly NodePlace[];
+  /** Allocations that are replaced instead of those whose nodes refuse the new version. */
+  readonly spare: readonly number[];
+}
+
+/** Places one group of a system job on its nodes. */
+export class SystemPlacer {
+  readonly #store: Store;
+  readonly #job: Job;
+  readonly #plan: SystemGroupPlan;
+  readonly #draft: PlanDraft;
+  /** The number of nodes that `distinct_hosts` or `distinct_property` has ruled out. */
+  #skipped = 0;
+
+  constructor(job: Job, plan: SystemGroupPlan, draft: PlanDraft) {
+    this.#store = draft.context.store;
+    this.#job = job;
+    this.#plan = plan;
+    this.#draft = draft;
+  }
+
+  /** Returns the number of healthy allocations with which the rollout of the group is complete. */
+  *place(): Steps<number> {
+    const { group, pace, steps, waiting, missing, total } = this.#plan;
+    yield* this.#placeBatch({ group, isCanary: pace.canaries > 0, places: steps, spare: waiting });
+    const job = pace.earlierVersion;
+    const filling = job ? groupOf(job, group.name) : group;
+    if (filling) yield* this.#placeBatch({ group: filling, job, places: missing, spare: [] });
+    return total - this.#skipped;
+  }
+
+  *#placeBatch({ places, spare, ...batch }: Batch): Steps<void> {
+    if (places.length === 0) return;
+    const draft = this.#draft;
+    const job = batch.job ?? this.#job;
+    const candidacy = new Candidacy(this.#store, job);
+    const fit = new Fit(job, batch.group, draft.context);
+    const [queue, placements]: [NodePlace[], PlannedPlacement[]] = [[...places], []];
+    for (const [at, { node, previous }] of queue.entries()) {
+      if (at % NODES_PER_STEP === 0) yield;
+      const isInReach = candidacy.isInPool(node) && candidacy.isInDatacenter(node);
+      const found = isInReach ? yield* this.#placeOn(fit, node, previous) : OUT_OF_REACH;
+      if (!("kind" in found)) {
+        placements.push(found);
+        continue;
+      }
+      if (found.kind === "exhausted" || this.#plan.isStranded) {
+        draft.fail(() => this.#metricOf(fit, node, found));
+        if (draft.keep(previous)) fit.count(node, 1);
+      } else if (!batch.job) this.#skipped++;
+      // One node that is full must not keep the new version from all the others.
+      const next = spare[queue.length - places.length];
+      if (next !== undefined) queue.push(this.#vacate(fit, next));
+    }
+    if (placements[0]) draft.add({ ...batch, metric: this.#metricOf(fit, placements[0].node), placements });
+    draft.noteFeasibility(fit);
+  }
+
+  *#placeOn(fit: Fit, node: number, previous: number | undefined): Steps<PlannedPlacement | Refusal> {
+    const refusal = fit.refuse(node);
+    if (refusal?.kind === "filtered") return refusal;
+    const scores = [fit.scores(node)];
+    const possible = refusal ?? fit.give(node);
+    const given = "kind" in possible ? (this.#draft.preemptions?.placeOn(node, fit) ?? possible) : possible;
+    // Looking for allocations to evict may take long on a node that has many.
+    if ("kind" in possible) yield;
+    if ("kind" in given) return given;
+    return { scores, ...given, node, nameIndex: 0, placement: this.#draft.placementOf(given, previous) };
+  }
+
+  #vacate(fit: Fit, previous: number): NodePlace {
+    const { allocations } = this.#store;
+    const node = allocations.columns.node.get(previous);
+    this.#draft.replace(previous);
+    if (allocations.isLiveAt(previous)) fit.count(node, -1);
+    return { node, previous };
+  }
+
+  #metricOf(fit: Fit, slot: number, refusal?: Refusal): AllocMetric {
+    const builder = new MetricBuilder(this.#job.nodePool);
+    const node = this.#store.nodes.at(slot);
+    builder.available(node?.datacenter ?? "");
+    if (refusal) builder.refused(refusal, node?.nodeClass ?? "");
+    const metric = builder.finish(fit.ask);
+    // The compatible API leaves out the pool for a node that does not suit a system job.
+    return refusal?.kind === "filtered" ? { ...metric, nodePool: "", nodesInPool: 0, nodesAvailable: null } : metric;
+  }
+}
