@@ -1,13 +1,13 @@
-import { realpathSync } from "node:fs";
 import { lstat, readdir } from "node:fs/promises";
 import { basename, join } from "node:path";
-import { err, ok, type Result } from "#core/base";
+import { ok, type Result } from "#core/base";
 import type { AllocFileInfo } from "#core/model";
-import { insidePath, openInside, systemFailure } from "./confined.ts";
+import { systemFailure } from "#client/confined";
 import { streamFile } from "./follow-file.ts";
 import { streamLogs } from "./follow-logs.ts";
 import { FRAME_BYTES, type StreamFrame, type StreamRequest } from "./frames.ts";
 import { contentTypeOf, fileInfo } from "./info.ts";
+import { findInside, openInside } from "./open.ts";
 
 const SNIFF_BYTES = 512;
 const ENTRIES_MAX = 100_000;
@@ -23,11 +23,12 @@ export class AllocFiles {
   }
 
   async list(path: string): Promise<Result<AllocFileInfo[]>> {
-    const folder = this.#real(path, "open");
-    if (!folder.ok) return folder;
+    const found = findInside(this.#root, path, "open");
+    if (!found.ok) return found;
+    using folder = found.value;
     try {
-      const names = (await readdir(folder.value)).slice(0, ENTRIES_MAX);
-      const infos = await Promise.all(names.map((name) => infoOf(join(folder.value, name))));
+      const names = (await readdir(folder.path)).slice(0, ENTRIES_MAX);
+      const infos = await Promise.all(names.map((name) => infoOf(join(folder.path, name))));
       return ok(infos.filter((info) => info !== undefined));
     } catch (cause) {
       return systemFailure("open", join(this.#root, path), cause);
@@ -35,12 +36,12 @@ export class AllocFiles {
   }
 
   async stat(path: string): Promise<Result<AllocFileInfo>> {
-    const real = this.#real(path, "stat");
-    if (!real.ok) return real;
+    const found = findInside(this.#root, path, "stat");
+    if (!found.ok) return found;
+    using file = found.value;
     try {
-      const stats = await lstat(real.value);
-      const type = stats.isFile() ? await this.#contentType(path) : "";
-      return ok(fileInfo(basename(real.value), stats, type));
+      const type = file.stats.isFile() ? await this.#contentType(path) : "";
+      return ok(fileInfo(basename(join(this.#root, file.within)), file.stats, type));
     } catch (cause) {
       return systemFailure("stat", join(this.#root, path), cause);
     }
@@ -78,20 +79,6 @@ export class AllocFiles {
   /** Reads the log of a task. If it is followed, the stream waits even before the first byte is written. */
   logs(task: string, stream: LogStream, request: StreamRequest, signal: AbortSignal): AsyncIterable<StreamFrame> {
     return streamLogs({ root: this.#root, prefix: `${task}.${stream}` }, request, signal);
-  }
-
-  /** Resolves the symbolic links in a path. The result must be inside the directory of the allocation. */
-  #real(path: string, call: string): Result<string> {
-    const inside = insidePath(this.#root, path);
-    if (!inside.ok) return inside;
-    try {
-      const [root, real] = [realpathSync(this.#root), realpathSync(inside.value)];
-      return real === root || real.startsWith(`${root}/`)
-        ? ok(real)
-        : err("denied", "Path escapes the alloc directory");
-    } catch (cause) {
-      return systemFailure(call, inside.value, cause);
-    }
   }
 
   async #contentType(path: string): Promise<string> {

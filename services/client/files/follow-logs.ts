@@ -1,7 +1,7 @@
 import { stat } from "node:fs/promises";
 import { join } from "node:path";
 import { logFileName, logIndexes } from "#client/log";
-import { openInside } from "./confined.ts";
+import { openInside } from "./open.ts";
 import { FolderWatch } from "./folder-watch.ts";
 import { heartbeat, HEARTBEAT_MS, readFrames, type StreamFrame, type StreamRequest } from "./frames.ts";
 

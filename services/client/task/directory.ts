@@ -13,6 +13,7 @@ import {
 } from "node:fs";
 import { dirname, join } from "node:path";
 import { err, ok, type Result } from "#core/base";
+import { makeNew, type Owner } from "#client/confined";
 
 /** The folders of an allocation. All its tasks share `alloc/data`, `alloc/logs` and `alloc/tmp`. */
 export interface AllocPlaces {
@@ -65,11 +66,6 @@ const SECRET_MODE = 0o700;
 /** Other users may enter the folders inside, but not list them. */
 const ROOT_MODE = 0o711;
 const OTHERS_MAY_WRITE = 0o022;
-
-export interface Owner {
-  readonly uid: number;
-  readonly gid: number;
-}
 
 /**
  * Creates the folders of an allocation. `users` are the users that the tasks run as, without the agent's own user. If
@@ -139,16 +135,6 @@ function make(folder: string, mode: number, owner: Owner = ownUser()): void {
     if (found.uid !== owner.uid) fchownSync(descriptor, owner.uid, owner.gid);
   } finally {
     closeSync(descriptor);
-  }
-}
-
-export function makeNew(folder: string, mode: number): boolean {
-  try {
-    mkdirSync(folder, mode);
-    return true;
-  } catch (cause) {
-    if ((cause as NodeJS.ErrnoException).code === "EEXIST") return false;
-    throw cause;
   }
 }
 

@@ -3,11 +3,13 @@
  * configuration.
  */
 export {
+  type AllocPlaces,
   allocPlaces,
   handOnData,
   isTaskFolder,
   makeAllocDirectory,
   makeTaskDirectory,
+  type TaskPlaces,
   taskPlaces,
 } from "./directory.ts";
 export { droppedByShell, passedOn, taskPorts, taskScope } from "./env.ts";
@@ -15,4 +17,3 @@ export { removeTree } from "./remove-tree.ts";
 export { interpolate, interpolateDeep, type Scope } from "./interpolate.ts";
 export { notActedOn } from "./not-acted-on.ts";
 export { writePayload } from "./payload.ts";
-export { systemFailure, writeInside } from "./write-inside.ts";

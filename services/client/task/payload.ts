@@ -1,6 +1,6 @@
 import { dirname, resolve, sep } from "node:path";
 import { err, ok, type Result } from "#core/base";
-import { writeInside } from "./write-inside.ts";
+import { writeInside } from "#client/confined";
 
 /**
  * Writes the payload of a dispatched job to `file` in the task's folder `local/`. The file must be inside that folder.

@@ -1,4 +1,5 @@
-import { isAbsolute, join, normalize, sep } from "node:path";
+import { isAbsolute, join, normalize } from "node:path";
+import { isWithin } from "#client/confined";
 import type { Sandbox } from "./protocol.ts";
 
 /** Returns the absolute form of a path in a template. */
@@ -14,8 +15,4 @@ export function refusePath(sandbox: Sandbox, path: string): string | undefined {
   const absolute = absolutePath(sandbox, path);
   const isInside = !path.includes("\0") && sandbox.roots.some((root) => isWithin(root, absolute));
   return isInside ? undefined : `'${path}' is outside of sandbox`;
-}
-
-export function isWithin(root: string, path: string): boolean {
-  return path === root || path.startsWith(root.endsWith(sep) ? root : root + sep);
 }

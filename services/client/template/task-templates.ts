@@ -15,10 +15,9 @@ import {
   TemplateSet,
   type TemplateText,
 } from "#core/template";
-import { writeInside } from "#client/task";
+import { type FileAccess, isWithin, writeInside } from "#client/confined";
 import { readInside } from "./files.ts";
 import type { RenderSettings, Sandbox } from "./protocol.ts";
-import { isWithin } from "./sandbox.ts";
 
 /** Renders templates. `TemplateRenderer` implements this with a worker thread. */
 export interface Renderer {
@@ -278,7 +277,7 @@ export class TaskTemplates {
     if (block.envvars) this.#readEnvironment(id, destination, output);
   }
 
-  #put(path: string, content: string, access: Parameters<typeof writeInside>[3]): Result<boolean> {
+  #put(path: string, content: string, access: FileAccess): Result<boolean> {
     const root = this.#sandbox.roots.find((one) => isWithin(one, path));
     return root === undefined
       ? err("denied", `'${path}' is outside of sandbox`)

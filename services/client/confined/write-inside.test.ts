@@ -14,7 +14,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { writeInside } from "#client/task";
+import { writeInside } from "#client/confined";
 
 let directory: string;
 let root: string;

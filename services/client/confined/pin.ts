@@ -1,0 +1,174 @@
+import {
+  chmodSync,
+  chownSync,
+  closeSync,
+  constants,
+  fstatSync,
+  mkdirSync,
+  openSync,
+  readlinkSync,
+  readSync,
+  realpathSync,
+  type Stats,
+} from "node:fs";
+import { isAbsolute, join, sep } from "node:path";
+import { err, ok, type Result } from "#core/base";
+import { codeOf, systemFailure } from "./failure.ts";
+
+const IS_LINUX = process.platform === "linux";
+/** The flag O_PATH, which Node has no name for. It has no effect on devices and pipes, which a real open would have. */
+const PATH_ONLY = 0o10000000;
+const PIN_FLAGS = IS_LINUX ? PATH_ONLY : constants.O_RDONLY | constants.O_NONBLOCK;
+const FOLDER_MODE = 0o755;
+const LINKS_MAX = 40;
+/** The number of names that are looked up for one path, including those in the targets of links. */
+const STEPS_MAX = 256;
+
+export interface Owner {
+  readonly uid: number;
+  readonly gid: number;
+}
+
+/** A file or folder that is known to be inside the root. It holds a descriptor until it is disposed. */
+export interface Pinned extends Disposable {
+  /**
+   * On Linux, this path leads to the same file even if another one takes its name. Other systems have no such paths, so
+   * there it is the ordinary path.
+   */
+  readonly path: string;
+  readonly descriptor: number;
+  /** The path from the root, without links. */
+  readonly within: string;
+  readonly stats: Stats;
+}
+
+export interface PinOptions {
+  /** Whether to follow symbolic links that stay inside the root. By default, every link is refused. */
+  readonly followsLinks?: boolean;
+  /** Whether the path names a folder that is created, with its parents, if it is missing. */
+  readonly createsFolders?: boolean;
+  /** The owner of the folders that are created. */
+  readonly owner?: Owner | undefined;
+}
+
+/**
+ * Finds a path inside `root`, or fails with `denied` if it leads out. The path is relative to the root, or absolute and below
+ * it. Each name is opened in the folder that was opened before, and the kernel never follows a link or `..`. The path of the
+ * root itself is trusted, so tasks must not be able to change it.
+ */
+export function pinInside(root: string, path: string, options: PinOptions = {}): Result<Pinned> {
+  if (path.includes("\0")) return err("bad_request", "a path must not contain a NUL character");
+  const trail: Pinned[] = [];
+  try {
+    trail.push(pin(root, "", constants.O_DIRECTORY));
+    if (walk(root, path, trail, options)) return ok(trail.pop() as Pinned);
+    return err("denied", `'${path}' is outside of sandbox`);
+  } catch (cause) {
+    return systemFailure("open", path, cause);
+  } finally {
+    release(trail);
+  }
+}
+
+/** Extends the trail from the root to the end of the path. Returns false if the path leaves the root. */
+function walk(root: string, path: string, trail: Pinned[], options: PinOptions): boolean {
+  let names = namesOf(root, path);
+  for (let steps = 0, links = 0; names !== undefined; steps++) {
+    const name = names.shift();
+    if (name === undefined) return true;
+    if (steps === STEPS_MAX) throw systemError("ENAMETOOLONG");
+    if (name === "..") {
+      release(trail.splice(-1));
+      if (trail.length === 0) return false;
+      continue;
+    }
+    const folder = trail.at(-1) as Pinned;
+    if (enter(folder, name, trail, options)) continue;
+    if (!options.followsLinks) throw new Error("a symbolic link is in the way");
+    if (++links > LINKS_MAX) throw systemError("ELOOP");
+    const target = readlinkSync(join(folder.path, name));
+    if (isAbsolute(target)) release(trail.splice(1));
+    names = namesOf(root, target)?.concat(names);
+  }
+  return false;
+}
+
+/** Adds an entry of a folder to the trail. Returns false if the entry is a symbolic link. */
+function enter(folder: Pinned, name: string, trail: Pinned[], { createsFolders, owner }: PinOptions): boolean {
+  const path = join(folder.path, name);
+  const isNew = createsFolders === true && makeNew(path, FOLDER_MODE);
+  const entry = pinUnlessLink(path, join(folder.within, name));
+  if (entry === undefined) return false;
+  trail.push(entry);
+  if (createsFolders && !entry.stats.isDirectory()) throw systemError("ENOTDIR");
+  if (isNew) chmodSync(entry.path, FOLDER_MODE);
+  if (isNew && owner) chownSync(entry.path, owner.uid, owner.gid);
+  return true;
+}
+
+function pinUnlessLink(path: string, within: string): Pinned | undefined {
+  try {
+    const entry = pin(path, within, constants.O_NOFOLLOW);
+    if (!entry.stats.isSymbolicLink()) return entry;
+    release([entry]);
+  } catch (cause) {
+    if (codeOf(cause) !== "ELOOP") throw cause;
+  }
+  return undefined;
+}
+
+function pin(path: string, within: string, flags: number): Pinned {
+  const descriptor = openSync(path, PIN_FLAGS | flags);
+  return {
+    path: IS_LINUX ? `/proc/self/fd/${descriptor}` : path,
+    descriptor,
+    within,
+    stats: fstatSync(descriptor),
+    [Symbol.dispose]: () => closeSync(descriptor),
+  };
+}
+
+/** Splits a path into names. Returns undefined for an absolute path that does not begin with the root. */
+function namesOf(root: string, path: string): string[] | undefined {
+  if (!isAbsolute(path)) return path.split(sep).filter((name) => name !== "" && name !== ".");
+  const prefix = isWithin(root, path) ? root : realpathSync(root);
+  return isWithin(prefix, path) ? namesOf(root, `./${path.slice(prefix.length)}`) : undefined;
+}
+
+function release(entries: readonly Pinned[]): void {
+  for (const entry of entries) entry[Symbol.dispose]();
+}
+
+function systemError(code: string): Error {
+  return Object.assign(new Error(code), { code });
+}
+
+/** Compares only the text of two normalized paths. */
+export function isWithin(root: string, path: string): boolean {
+  return path === root || path.startsWith(root.endsWith(sep) ? root : root + sep);
+}
+
+/** Creates a folder. Returns false if something already has its name. */
+export function makeNew(folder: string, mode: number): boolean {
+  try {
+    mkdirSync(folder, mode);
+    return true;
+  } catch (cause) {
+    if (codeOf(cause) === "EEXIST") return false;
+    throw cause;
+  }
+}
+
+/**
+ * Reads a regular file up to the size that it had when it was pinned. The task may have enlarged it since, or may hold a lease
+ * on it, for which a blocking open would wait.
+ */
+export function readPinned({ path, stats }: Pinned): Buffer {
+  const descriptor = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
+  try {
+    const content = Buffer.allocUnsafe(stats.size);
+    return content.subarray(0, readSync(descriptor, content));
+  } finally {
+    closeSync(descriptor);
+  }
+}
