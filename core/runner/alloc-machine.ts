@@ -130,6 +130,15 @@ export class AllocMachine {
     return this.#turn(nowMs, () => this.#feed(name, input, nowMs));
   }
 
+  /** Runs the lifecycle again from the prestart tasks on, unless the allocation is already ending. */
+  restartAll(reason: string, nowMs: number): readonly AllocEffect[] {
+    return this.#turn(nowMs, () => {
+      const isEnding = this.#isStopping || [...this.tasks].some((task) => task.isEnding || task.state.failed);
+      if (isEnding || this.#mains().every((task) => task.isDead)) return;
+      for (const [name, task] of this.#tasks) this.#collect(name, task.rewind(reason, nowMs));
+    });
+  }
+
   timer(timer: AllocTimer, nowMs: number): readonly AllocEffect[] {
     return this.#turn(nowMs, () => {
       if (timer === "group-shutdown-delay") this.#mayKill = true;
@@ -203,6 +212,8 @@ export class AllocMachine {
   }
 
   #beginDue(nowMs: number): boolean {
+    // After a restart of all tasks, a migration must not run beside the old processes.
+    if ([...this.tasks].some((task) => task.isRewound && task.hasProcess)) return false;
     const due = [...this.#tasks.values()].filter((task) => task.phase === "waiting" && this.#isDue(task));
     for (const task of due) this.#feed(task.spec.name, { kind: "begin" }, nowMs);
     return due.length > 0;
@@ -215,7 +226,7 @@ export class AllocMachine {
       case "main":
         return this.#every((other) => other.spec.stage === "prestart", isPrestartDone);
       case "poststart":
-        return this.#every((other) => other.spec.stage === "main", hasBegun);
+        return this.#every((other) => other.spec.stage === "main", isUp);
       case "poststop":
         return this.#every((other) => other.spec.stage !== "poststop");
     }
@@ -278,6 +289,10 @@ function hasBegun(task: TaskMachine): boolean {
   return (task.state.startedAtMs ?? 0) > 0;
 }
 
+function isUp(task: TaskMachine): boolean {
+  return hasBegun(task) && !task.isRewound;
+}
+
 function isPrestartDone(task: TaskMachine): boolean {
-  return task.spec.sidecar ? hasBegun(task) : task.isDead && !task.state.failed;
+  return task.spec.sidecar ? isUp(task) : task.isDead && !task.state.failed;
 }

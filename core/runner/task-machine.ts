@@ -9,7 +9,7 @@ import type { TaskSpec } from "./spec.ts";
 /**
  * The phase of a task.
  * - `waiting`: the stage of the task has not begun.
- * - `preparing`: the directory and the environment of the task are being created.
+ * - `preparing`: the hooks create what the task needs, such as its folders, artifacts and templates.
  * - `starting`: the driver was asked to start the task.
  * - `running`: the process of the task runs.
  * - `delaying`: the process still runs, and `shutdown_delay` has to pass before it is killed.
@@ -31,6 +31,10 @@ export type TaskInput =
   | { readonly kind: "prepare-failed"; readonly event: EventDraft; readonly recoverable: boolean }
   | { readonly kind: "started"; readonly run: number }
   | { readonly kind: "start-failed"; readonly run: number; readonly message: string; readonly recoverable: boolean }
+  /** The last agent died before the driver began the run. The hooks run again, because the machine may have been restarted. */
+  | { readonly kind: "never-started" }
+  /** Stops the task for good and marks it as failed. */
+  | { readonly kind: "fail"; readonly event: EventDraft }
   | { readonly kind: "exited"; readonly exit: Exit }
   | { readonly kind: "timer"; readonly timer: TaskTimer }
   | { readonly kind: "kill"; readonly why?: EventDraft | undefined; readonly skipShutdownDelay?: boolean }
@@ -60,6 +64,7 @@ export interface TaskSnapshot {
   readonly isEnding: boolean;
   readonly isRestartAsked: boolean;
   readonly isFailing?: boolean;
+  readonly isRewound?: boolean;
 }
 
 const FORCE_KILL = "SIGKILL";
@@ -82,6 +87,8 @@ export class TaskMachine {
   #isRestartAsked: boolean;
   /** True if the restart was asked for because the task does not work. */
   #isFailing: boolean;
+  /** True from a restart of all tasks until this task has started again. It waits for its stage as it did at first. */
+  #isRewound: boolean;
   #skipsShutdownDelay = false;
   #effects: TaskEffect[] = [];
 
@@ -96,6 +103,7 @@ export class TaskMachine {
     this.#isEnding = restored?.isEnding ?? false;
     this.#isRestartAsked = restored?.isRestartAsked ?? false;
     this.#isFailing = restored?.isFailing ?? false;
+    this.#isRewound = restored?.isRewound ?? false;
     if (restored === undefined) this.#emit(events.received(), nowMs);
   }
 
@@ -125,6 +133,10 @@ export class TaskMachine {
     return this.#isEnding;
   }
 
+  get isRewound(): boolean {
+    return this.#isRewound;
+  }
+
   get hasProcess(): boolean {
     return this.#phase === "running" || this.#phase === "delaying" || this.#phase === "killing";
   }
@@ -144,6 +156,7 @@ export class TaskMachine {
       isEnding: this.#isEnding,
       isRestartAsked: this.#isRestartAsked,
       isFailing: this.#isFailing,
+      isRewound: this.#isRewound,
     };
   }
 
@@ -180,6 +193,18 @@ export class TaskMachine {
     return this.#effects;
   }
 
+  /** Sends a running or finished task back to the beginning of the lifecycle. Other tasks are about to start anyway. */
+  rewind(reason: string, nowMs: number): readonly TaskEffect[] {
+    this.#effects = [];
+    if (this.#isEnding || (this.#phase !== "running" && !this.isDead)) return this.#effects;
+    this.#isRewound = true;
+    if (!this.isDead) return this.step({ kind: "restart", reason }, nowMs);
+    this.#emit(events.restartSignaled(reason), nowMs);
+    this.#state = { ...this.#state, finishedAtMs: empty(TaskStateNoun).finishedAtMs };
+    this.#restartAsAsked(nowMs);
+    return this.#effects;
+  }
+
   step(input: TaskInput, nowMs: number): readonly TaskEffect[] {
     this.#effects = [];
     if (input.kind === "note") this.#emit(input.event, nowMs);
@@ -199,6 +224,10 @@ export class TaskMachine {
         return input.run === this.#run ? this.#started(nowMs) : undefined;
       case "start-failed":
         return input.run === this.#run ? this.#startFailed(input.message, input.recoverable, nowMs) : undefined;
+      case "never-started":
+        return this.#neverStarted();
+      case "fail":
+        return this.#fail(input.event, nowMs);
       case "exited":
         return this.#exited(input.exit, nowMs);
       case "timer":
@@ -213,7 +242,7 @@ export class TaskMachine {
   #begin(nowMs: number): void {
     if (this.#phase !== "waiting") return;
     this.#phase = "preparing";
-    this.#emit(events.setup("Building Task Directory"), nowMs);
+    if (!this.#isRewound) this.#emit(events.setup("Building Task Directory"), nowMs);
     this.#do({ kind: "prepare" });
   }
 
@@ -236,9 +265,23 @@ export class TaskMachine {
     this.#do({ kind: "start", run: this.#run });
   }
 
+  /** The run keeps its number, so that a driver recognizes what an interrupted start has left. */
+  #neverStarted(): void {
+    if (this.#phase !== "starting") return;
+    this.#run--;
+    this.#launchAgain();
+  }
+
+  #fail(event: EventDraft, nowMs: number): void {
+    if (this.#isEnding) return;
+    this.#state = { ...this.#state, failed: true };
+    this.#kill(event, false, nowMs);
+  }
+
   #started(nowMs: number): void {
     if (this.#phase !== "starting") return;
     this.#phase = "running";
+    this.#isRewound = false;
     this.#state = { ...this.#state, state: "running", startedAtMs: nowMs };
     this.#emit(events.started(), nowMs);
     if (this.#isEnding) this.#beginKill(nowMs);
@@ -289,14 +332,20 @@ export class TaskMachine {
     this.#isRestartAsked = false;
     this.#isFailing = false;
     if (isFailing) return this.#ended("failure", nowMs);
-    this.#backOff("", 0, nowMs);
+    if (!this.#isRewound) return this.#backOff("", 0, nowMs);
+    this.#phase = "waiting";
+    this.#countRestart("", 0, nowMs);
+  }
+
+  #countRestart(reason: string, delayNs: number, nowMs: number): void {
+    const { restarts } = this.#state;
+    this.#state = { ...this.#state, state: "pending", restarts: restarts + 1, lastRestartMs: nowMs };
+    this.#emit(events.restarting(reason, delayNs), nowMs);
   }
 
   #backOff(reason: string, delayNs: number, nowMs: number): void {
-    const { restarts } = this.#state;
     this.#phase = "backoff";
-    this.#state = { ...this.#state, state: "pending", restarts: restarts + 1, lastRestartMs: nowMs };
-    this.#emit(events.restarting(reason, delayNs), nowMs);
+    this.#countRestart(reason, delayNs, nowMs);
     this.#restartDueMs = nowMs + Math.ceil(delayNs / 1e6);
     if (delayNs === 0) this.#launchAgain();
     else this.#arm("restart", delayNs / 1e6);
@@ -369,7 +418,7 @@ export class TaskMachine {
 
   #die(failed: boolean, nowMs: number): void {
     this.#phase = "dead";
-    this.#state = { ...this.#state, state: "dead", failed, finishedAtMs: nowMs };
+    this.#state = { ...this.#state, state: "dead", failed: failed || this.#state.failed, finishedAtMs: nowMs };
   }
 
   #emit(event: EventDraft, nowMs: number): void {

@@ -1,8 +1,18 @@
 import type { Clock, Logger, Random, Timers } from "#core/base";
-import type { Allocation, Node, OfferedService, TaskState } from "#core/model";
+import type { Allocation, Job, Node, OfferedService, Task, TaskGroup, TaskState } from "#core/model";
 import type { DescribedStatus } from "#core/runner";
 import type { Prober } from "#client/checks";
 import type { Driver } from "#client/driver/contract";
+
+/** A task of an allocation, with the job and the group that it belongs to. */
+export interface TaskInJob {
+  readonly allocation: Allocation;
+  readonly job: Job;
+  readonly group: TaskGroup;
+  readonly task: Task;
+}
+
+export type GroupInJob = Omit<TaskInJob, "task">;
 
 /** The environment that all allocations of this client share. */
 export interface AllocEnvironment {

@@ -8,24 +8,13 @@ import {
   interpolate,
   interpolateDeep,
   isTaskFolder,
-  makeAllocDirectory,
-  makeTaskDirectory,
   notActedOn,
   type Scope,
   taskPlaces,
   taskPorts,
   taskScope,
-  writePayload,
 } from "#client/task";
-import type { AllocEnvironment } from "./contract.ts";
-
-/** A task of an allocation, with the job and the group that it belongs to. */
-export interface TaskInJob {
-  readonly allocation: Allocation;
-  readonly job: Job;
-  readonly group: TaskGroup;
-  readonly task: Task;
-}
+import type { AllocEnvironment, GroupInJob, TaskInJob } from "./contract.ts";
 
 const MIB = 1024 * 1024;
 const DEFAULT_LOGS = { maxFiles: 10, maxFileSizeMb: 10, disabled: false };
@@ -40,43 +29,27 @@ export function validate({ job, group, task }: TaskInJob, environment: AllocEnvi
 }
 
 /**
- * Creates the folders of the allocation and of the task. Before the first start, it also writes the payload of a
- * dispatched job.
- */
-export function makeFolders(of: TaskInJob, environment: AllocEnvironment, isFirst: boolean): Result<void> {
-  const alloc = allocPlaces(environment.allocDirectory, of.allocation.id);
-  const places = taskPlaces(alloc, of.task.name);
-  const owner = ownerOf(of, environment);
-  const made = makeAllocDirectory(alloc, ownersOf(of, environment));
-  if (!made.ok) return made;
-  const madeTask = makeTaskDirectory(places, owner);
-  if (!madeTask.ok) return madeTask;
-  const file = of.task.dispatchPayload?.file ?? "";
-  if (!isFirst || file === "" || of.job.payload === null) return ok(undefined);
-  return writePayload(places.local, file, of.job.payload);
-}
-
-/**
  * Returns the user that the task runs as, if it is not the agent's own user. Only root can give folders to another
  * user. A user that does not exist is ignored here, because the driver refuses it with a better message.
  */
-function ownerOf(of: TaskInJob, environment: AllocEnvironment): User | undefined {
+export function ownerOf(of: TaskInJob, environment: AllocEnvironment): User | undefined {
   if (of.task.user === "" || process.getuid?.() !== 0) return undefined;
   const found = findUser(interpolate(of.task.user, scopeOf(of, environment)));
   return found.ok && found.value.uid !== 0 ? found.value : undefined;
 }
 
-function ownersOf(of: TaskInJob, environment: AllocEnvironment): User[] {
+export function ownersOf(of: GroupInJob, environment: AllocEnvironment): User[] {
   const owners = (of.group.tasks ?? []).flatMap((task) => ownerOf({ ...of, task }, environment) ?? []);
   return [...new Map(owners.map((owner) => [owner.uid, owner])).values()];
 }
 
-export function scopeOf(of: TaskInJob, environment: AllocEnvironment): Scope {
+export function scopeOf(of: TaskInJob, environment: AllocEnvironment, hookEnv?: Scope["env"]): Scope {
   const alloc = allocPlaces(environment.allocDirectory, of.allocation.id);
   const places = taskPlaces(alloc, of.task.name);
   const filesystem = environment.drivers.get(of.task.driver)?.capabilities.filesystem ?? "none";
   return taskScope({
     ...of,
+    hookEnv,
     node: environment.node(),
     region: environment.region,
     // The PATH and HOME of the node would hide those of an image.
@@ -88,10 +61,15 @@ export function scopeOf(of: TaskInJob, environment: AllocEnvironment): Scope {
   });
 }
 
-export function launchRequest(of: TaskInJob, environment: AllocEnvironment, runId: string): LaunchRequest {
+export function launchRequest(
+  of: TaskInJob,
+  environment: AllocEnvironment,
+  runId: string,
+  hookEnv?: Scope["env"],
+): LaunchRequest {
   const alloc = allocPlaces(environment.allocDirectory, of.allocation.id);
   const places = taskPlaces(alloc, of.task.name);
-  const scope = scopeOf(of, environment);
+  const scope = scopeOf(of, environment, hookEnv);
   const logs = of.task.logConfig ?? DEFAULT_LOGS;
   const granted = of.allocation.allocatedResources?.tasks?.[of.task.name];
   return {

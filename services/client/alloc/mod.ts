@@ -1,4 +1,5 @@
 /** Runs an allocation: passes events to the state machines of core/runner and carries out their decisions. */
 export type { AllocEnvironment, AllocReport } from "./contract.ts";
+export { undoAbandoned } from "./hooks/abandoned.ts";
 export { AllocRunner } from "./runner.ts";
 export { AllocStore } from "./store.ts";

@@ -1,6 +1,5 @@
-import { createHash } from "node:crypto";
-import { assert, err, failureOf, type Logger, ok, type Result } from "#core/base";
-import type { Allocation, CheckResult, Job, Task, TaskGroup, UpdateStrategy } from "#core/model";
+import { assert, err, type Logger, ok, type Result } from "#core/base";
+import type { Allocation, CheckResult, Job, TaskGroup, UpdateStrategy } from "#core/model";
 import type { Check } from "#core/discovery";
 import {
   type AllocEffect,
@@ -8,27 +7,27 @@ import {
   type AllocRules,
   type AllocSnapshot,
   type EventDraft,
-  events,
-  type Exit,
   judgeHealth,
-  type TaskEffect,
   type TaskInput,
   type TaskMachine,
   type TaskSpec,
   taskSpec,
 } from "#core/runner";
-import type { Driver, RunWatcher, StartResult } from "#client/driver/contract";
+import type { Driver } from "#client/driver/contract";
+import { allocPlaces } from "#client/task";
 import { Ages } from "./ages.ts";
-import type { AllocEnvironment, AllocObserver, AllocReport } from "./contract.ts";
+import type { AllocEnvironment, AllocObserver, AllocReport, GroupInJob } from "./contract.ts";
+import { openHooks } from "./hooks/abandoned.ts";
+import type { HookResult } from "./hooks/contract.ts";
+import type { HookRunner } from "./hooks/hook-runner.ts";
+import { hookList } from "./hooks/list.ts";
+import { SharedRun, type Waiter } from "./hooks/shared-run.ts";
 import { knownHealth } from "./known-health.ts";
-import { groupOf, launchRequest, lostVariables, makeFolders, type TaskInJob, validate } from "./launch.ts";
+import { groupOf } from "./launch.ts";
 import { AllocServices } from "./services.ts";
 import { NamedTimers } from "./named-timers.ts";
 import type { AllocStore } from "./store.ts";
-
-const RECOVER_EVERY_MS = 1_000;
-
-const NO_ROOM = { message: "the disk of the node has no room to record that the task runs", recoverable: true };
+import { type TaskHost, TaskRunner } from "./task-runner.ts";
 
 type Turn = () => readonly AllocEffect[];
 
@@ -50,14 +49,15 @@ export class AllocRunner {
   #machine: AllocMachine;
   readonly #ages: Ages;
   readonly #services: AllocServices;
-  /** Tasks that an earlier agent started. They may have ended since then. */
-  readonly #unsure = new Set<string>();
+  readonly #hooks: HookRunner;
+  readonly #tasks: ReadonlyMap<string, TaskRunner>;
+  #cleanup: "due" | "running" | "over" = "due";
   #isTurning = false;
   #isDetached = false;
 
   private constructor(
     allocation: Allocation,
-    parts: { readonly job: Job; readonly group: TaskGroup },
+    parts: { readonly job: Job; readonly group: TaskGroup; readonly hooks: HookRunner },
     environment: AllocEnvironment,
     store: AllocStore,
     observer: AllocObserver,
@@ -80,6 +80,8 @@ export class AllocRunner {
     this.#group = parts.group;
     this.#logger = environment.logger.child(allocation.id.slice(0, 8));
     this.#machine = new AllocMachine(this.#specs(), this.#rules(), environment.random, this.#nowMs, restored);
+    this.#hooks = parts.hooks;
+    this.#tasks = this.#createTasks();
   }
 
   static create(
@@ -91,15 +93,21 @@ export class AllocRunner {
   ): Result<AllocRunner> {
     const parts = groupOf(allocation);
     if (!parts.ok) return parts;
-    return ok(new AllocRunner(allocation, parts.value, environment, store, observer, restored));
+    const { stateDirectory, logger } = environment;
+    const hooks = openHooks(stateDirectory, { allocId: allocation.id, logger, environment });
+    if (!hooks.ok) return hooks;
+    return ok(
+      new AllocRunner(allocation, { ...parts.value, hooks: hooks.value }, environment, store, observer, restored),
+    );
   }
 
   get allocation(): Allocation {
     return this.#allocation;
   }
 
+  /** Whether all tasks have ended and the hooks have released what a replacement may need, such as ports. */
   get isDone(): boolean {
-    return this.#machine.isDone;
+    return this.#machine.isDone && (this.#cleanup === "over" || !this.#hooks.hasWorkAtEnd);
   }
 
   get isStopping(): boolean {
@@ -113,7 +121,7 @@ export class AllocRunner {
 
   /** Whether a task of an earlier agent may have ended without anybody having noticed. */
   get isUnsure(): boolean {
-    return this.#unsure.size > 0;
+    return [...this.#tasks.values()].some((task) => task.isUnsure);
   }
 
   get report(): AllocReport {
@@ -179,6 +187,11 @@ export class AllocRunner {
     this.#feed(task, { kind: "restart", reason: "User requested task to restart" });
   }
 
+  /** Runs the whole lifecycle again, including the prestart and poststart tasks that have finished. */
+  restartAll(): void {
+    this.#turn(() => this.#machine.restartAll("User requested all tasks to restart", this.#nowMs));
+  }
+
   /** Restarts the tasks of a check that has failed too often, or all main tasks if it names none. */
   #restartFailing({ name, restart }: Check): void {
     const reason = `healthcheck: check ${JSON.stringify(name)} unhealthy`;
@@ -213,14 +226,14 @@ export class AllocRunner {
     return [...this.#machine.tasks].flatMap((machine) => {
       const { name } = machine.spec;
       if (machine.liveRun === undefined) return [];
-      return [{ task: name, runId: this.#runId(name, machine.liveRun), driver: this.#driver(name) }];
+      return [{ task: name, runId: this.#task(name).runId(machine.liveRun), driver: this.#task(name).driver }];
     });
   }
 
   /** The runs of this allocation that may still have a process. */
   claimedRuns(): readonly string[] {
     const open = [...this.#machine.tasks].filter((machine) => !machine.isDead && machine.run > 0);
-    return open.map((machine) => this.#runId(machine.spec.name, machine.run));
+    return open.map((machine) => this.#task(machine.spec.name).runId(machine.run));
   }
 
   async signal(task: string, signal: string): Promise<Result<void>> {
@@ -234,6 +247,12 @@ export class AllocRunner {
     this.#isDetached = true;
     this.#services.stop();
     this.#timers.stop();
+    for (const task of this.#tasks.values()) task.detach();
+  }
+
+  /** Undoes all hooks that are left. The files of the allocation may be removed only if this succeeds. */
+  undoHooks(): Promise<Result<void>> {
+    return this.#hooks.undo("removal");
   }
 
   get #nowMs(): number {
@@ -271,11 +290,13 @@ export class AllocRunner {
     this.#isTurning = true;
     for (let next = this.#turns.shift(); next !== undefined; next = this.#turns.shift()) {
       const effects = next();
-      this.#services.follow({ allocation: this.#allocation, job: this.#job, group: this.#group }, this.#machine);
+      this.#services.follow(this.#inJob(), this.#machine);
       this.#judgeHealth();
       this.#persist();
       this.#observer.changed(this.report);
+      for (const task of this.#tasks.values()) task.follow();
       for (const effect of effects) this.#carryOut(effect);
+      if (this.#cleanup === "due" && this.#machine.isDone && !this.isDone) void this.#cleanUp();
     }
     this.#isTurning = false;
   }
@@ -323,171 +344,58 @@ export class AllocRunner {
   }
 
   #carryOut(effect: AllocEffect): void {
-    if (effect.kind === "task") return this.#carryOutFor(effect.task, effect.effect);
+    if (effect.kind === "task") return this.#task(effect.task).carryOut(effect.effect);
     if (effect.kind === "disarm") return this.#timers.disarm(effect.timer);
     const { timer, delayMs } = effect;
     this.#timers.arm(timer, delayMs, () => this.#turn(() => this.#machine.timer(timer, this.#nowMs)));
   }
 
-  #carryOutFor(task: string, effect: TaskEffect): void {
-    switch (effect.kind) {
-      case "prepare":
-        return this.#prepare(task);
-      case "start":
-        return this.#start(task, effect.run);
-      case "signal":
-        return this.#signalRun(task, effect.run, effect.signal);
-      case "recover":
-        this.#unsure.add(task);
-        return this.#recover(task, effect.run);
-      case "release":
-        return this.#release(task, effect.run);
-      case "arm":
-        return this.#timers.arm(`${task}/${effect.timer}`, effect.delayMs, () =>
-          this.#feed(task, { kind: "timer", timer: effect.timer }),
-        );
-      case "disarm":
-        return this.#timers.disarm(`${task}/${effect.timer}`);
-    }
+  #inJob(): GroupInJob {
+    return { allocation: this.#allocation, job: this.#job, group: this.#group };
   }
 
-  /**
-   * Lets the driver forget a run, but only when its end is on disk. Until then, the next agent would ask for the run, and
-   * start the task again if nobody knew how it ended.
-   */
-  #release(task: string, run: number): void {
-    const runId = this.#runId(task, run);
-    const driver = this.#driver(task);
-    this.#store.afterProgress(this.#allocation.id, () => void driver.release(runId));
-  }
-
-  #prepare(task: string): void {
-    const of = this.#inJob(task);
-    const refusal = validate(of, this.#environment);
-    if (refusal !== undefined) return this.#refuse(task, events.failedValidation(refusal), false);
-    const isFirst = (this.#machine.task(task)?.state.startedAtMs ?? 0) === 0;
-    const made = makeFolders(of, this.#environment, isFirst);
-    if (!made.ok) return this.#refuse(task, events.setupFailure(made.failure.message), made.failure.code === "io");
-    const lost = isFirst ? lostVariables(of) : [];
-    if (lost.length > 0) this.#feed(task, { kind: "note", event: events.driverMessage(lostMessage(lost)) });
-    this.#feed(task, { kind: "prepared" });
-  }
-
-  #refuse(task: string, event: EventDraft, recoverable: boolean): void {
-    this.#feed(task, { kind: "prepare-failed", event, recoverable });
-  }
-
-  #start(task: string, run: number): void {
-    void this.#launch(task, run).then((started) => {
-      if (started.ok) this.#feed(task, { kind: "started", run });
-      else this.#feed(task, { kind: "start-failed", run, ...started.failure });
-      return undefined;
-    });
-  }
-
-  /**
-   * Starts a run. If something in the job makes the driver throw an error, only the task fails. Otherwise, such a job would
-   * end one agent after the other.
-   */
-  async #launch(task: string, run: number): Promise<StartResult> {
-    if (!this.#store.isStored(this.#allocation.id)) return { ok: false, failure: NO_ROOM };
-    try {
-      const request = launchRequest(this.#inJob(task), this.#environment, this.#runId(task, run));
-      return await this.#driver(task).start(request, this.#watch(task, run));
-    } catch (error) {
-      const { message } = failureOf(error);
-      this.#logger.log("error", `task ${task} could not be started: ${message}`, { stack: (error as Error).stack });
-      return { ok: false, failure: { message: `the client cannot start the task: ${message}`, recoverable: false } };
-    }
-  }
-
-  #signalRun(task: string, run: number, signal: string): void {
-    void this.#driver(task)
-      .signal(this.#runId(task, run), signal)
-      .then((sent) => {
-        const isTrouble = !sent.ok && sent.failure.code !== "not_found";
-        if (isTrouble)
-          this.#logger.log("warn", `signal ${signal} could not be sent to task ${task}: ${sent.failure.message}`);
-        return undefined;
-      });
-  }
-
-  #recover(task: string, run: number, isRepeated = false): void {
-    const watch = this.#watch(task, run);
-    void this.#driver(task)
-      .recover(this.#runId(task, run), watch)
-      .then((recovered) => {
-        if (watch.hasExited || this.#isDetached) return undefined;
-        if (recovered.ok) this.#recovered(task);
-        else if (recovered.failure.code === "not_found") this.#notRecovered(task, run, recovered.failure.message);
-        else this.#recoverLater(task, run, isRepeated, recovered.failure.message);
-        return undefined;
-      });
-  }
-
-  #recovered(task: string): void {
-    this.#unsure.delete(task);
-    this.#turn(() => this.#machine.recovered(task, this.#nowMs));
-  }
-
-  /**
-   * Asks again until there is an answer. A task whose supervisor cannot be reached still runs, and would run twice if it
-   * was considered ended.
-   */
-  #recoverLater(task: string, run: number, isRepeated: boolean, message: string): void {
-    if (!isRepeated)
-      this.#logger.log("error", `it is not known whether ${task} still runs: ${message}`, {
-        hint: `the agent asks again until it knows; the reason may be in ${this.#environment.stateDirectory}/supervisor/supervisor.log`,
-      });
-    this.#timers.arm(`${task}/recover`, RECOVER_EVERY_MS, () => this.#recover(task, run, true));
-  }
-
-  /** Handles a run that the supervisor does not know. Either it was never started, or it ended and nobody saw how. */
-  #notRecovered(task: string, run: number, message: string): void {
-    this.#unsure.delete(task);
-    if (this.#machine.task(task)?.phase === "starting") return this.#start(task, run);
-    this.#feed(task, { kind: "note", event: events.failedRestoring(`failed to restore task: ${message}`) });
-    const exit: Exit = { code: -1, signal: 0, oomKilled: false, unknownCause: message };
-    this.#feed(task, { kind: "exited", exit });
-  }
-
-  #watch(task: string, run: number): RunWatcher & { readonly hasExited: boolean } {
-    let hasExited = false;
-    return {
-      get hasExited() {
-        return hasExited;
-      },
-      exited: (exit) => {
-        hasExited = true;
-        this.#unsure.delete(task);
-        if (this.#machine.task(task)?.run === run) this.#feed(task, { kind: "exited", exit });
-      },
-      noticed: (message) => this.#feed(task, { kind: "note", event: events.driverMessage(message) }),
-    };
-  }
-
-  #inJob(name: string): TaskInJob {
-    const task: Task | undefined = (this.#group.tasks ?? []).find((candidate) => candidate.name === name);
+  #task(name: string): TaskRunner {
+    const task = this.#tasks.get(name);
     assert(task, () => `no task ${name}`);
-    return { allocation: this.#allocation, job: this.#job, group: this.#group, task };
+    return task;
   }
 
-  #driver(name: string): Driver {
-    const driver = this.#environment.drivers.get(this.#inJob(name).task.driver);
-    assert(driver, () => `task ${name} got past its validation without a driver`);
-    return driver;
+  #createTasks(): ReadonlyMap<string, TaskRunner> {
+    const host: TaskHost = {
+      environment: this.#environment,
+      store: this.#store,
+      logger: this.#logger,
+      timers: this.#timers,
+      hooks: this.#hooks,
+      allocHooks: new SharedRun((all) => this.#runHooks(all)),
+      inJob: () => this.#inJob(),
+      feed: (task, input) => this.#feed(task, input),
+      recovered: (task) => this.#turn(() => this.#machine.recovered(task, this.#nowMs)),
+    };
+    return new Map([...this.#machine.tasks].map((machine) => [machine.spec.name, new TaskRunner(machine, host)]));
   }
 
-  /**
-   * Returns the id of a run. It contains a hash of the task's name, because that name may be long and may contain
-   * characters that are not allowed in an id.
-   */
-  #runId(task: string, run: number): string {
-    const digest = createHash("sha256").update(task).digest("hex").slice(0, 8);
-    return `${this.#allocation.id}-${digest}-${run}`;
+  #runHooks(all: Waiter): Promise<HookResult> {
+    const environment = this.#environment;
+    const places = allocPlaces(environment.allocDirectory, this.#allocation.id);
+    const needed = hookList.alloc.filter((hook) => hook.isNeeded(this.#inJob(), environment));
+    return this.#hooks.run(needed, "", () => ({
+      ...this.#inJob(),
+      ...all,
+      environment,
+      places,
+      added: this.#hooks.added(),
+    }));
   }
-}
 
-function lostMessage(names: readonly string[]): string {
-  return `env ${names.join(", ")}: the task does not see these, because their names are not identifiers`;
+  /** Undoes the hooks after the last task has ended, and after the drivers have removed the containers that used them. */
+  async #cleanUp(): Promise<void> {
+    this.#cleanup = "running";
+    await Promise.all([...this.#tasks.values()].map((task) => task.released));
+    if (this.#isDetached) return;
+    const undone = await this.#hooks.undo("end");
+    if (!undone.ok) this.#logger.log("warn", undone.failure.message, { hint: "garbage collection will try again" });
+    this.#cleanup = "over";
+    this.#turn(() => []);
+  }
 }

@@ -4,12 +4,10 @@ import type { AllocMachine, ChecksHealth } from "#core/runner";
 import { empty } from "#core/schema";
 import { interpolate, type Scope } from "#client/task";
 import { AllocChecks, type CheckHooks } from "./checks.ts";
-import type { AllocEnvironment } from "./contract.ts";
-import { scopeOf, type TaskInJob } from "./launch.ts";
+import type { AllocEnvironment, GroupInJob } from "./contract.ts";
+import { scopeOf } from "./launch.ts";
 
 const ADDRESS = "unique.network.ip-address";
-
-type GroupInJob = Omit<TaskInJob, "task">;
 
 interface Found {
   readonly allocation: Allocation;

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { type Logger, ok, type Result } from "#core/base";
 import { type Allocation, hasEnded } from "#core/model";
-import { type AllocEnvironment, type AllocReport, AllocRunner, type AllocStore } from "#client/alloc";
+import { type AllocEnvironment, type AllocReport, AllocRunner, type AllocStore, undoAbandoned } from "#client/alloc";
 import { allocPlaces, handOnData, removeTree } from "#client/task";
 import type { AllocationBatch } from "#client/link";
 import type { RegionMemory } from "./region-memory.ts";
@@ -78,9 +78,10 @@ export class Allocations {
     const stored = this.#options.store.readAll();
     if (!stored.ok) return stored;
     const fresh: AllocRunner[] = [];
+    const ended: string[] = [];
     for (const { allocation, progress } of stored.value) {
       if (progress === undefined && hasEnded(allocation.clientStatus)) {
-        this.#removeEnded(allocation.id);
+        ended.push(allocation.id);
         continue;
       }
       const runner = this.#create(allocation, progress);
@@ -91,13 +92,22 @@ export class Allocations {
       else this.#resume(runner);
     }
     for (const runner of fresh) this.#begin(runner);
+    for (const allocId of ended) this.#options.store.remove(allocId);
+    // The servers may send such an allocation again, and its hooks must not run while they are undone.
+    this.#applied = this.#removeAbandoned(ended);
     return ok(undefined);
   }
 
-  /** Removes an allocation whose progress was damaged. The servers know that it has ended, so it must not run again. */
-  #removeEnded(allocId: string): void {
-    this.#options.store.remove(allocId);
-    void this.#removeFiles(allocId);
+  /** Cleans up after allocations whose state was damaged. The servers know of the end of `ended`, so their files can go. */
+  async #removeAbandoned(ended: readonly string[]): Promise<void> {
+    if (await this.undoHooks((allocId) => !this.#runners.has(allocId)))
+      for (const allocId of ended) void this.#removeFiles(allocId);
+  }
+
+  /** Undoes the hooks of allocations that will not run again. Returns false if something is left. */
+  undoHooks(isMeant?: (allocId: string) => boolean): Promise<boolean> {
+    const { environment } = this.#options;
+    return undoAbandoned(environment.stateDirectory, { environment, logger: this.#logger }, isMeant);
   }
 
   async #removeFiles(allocId: string): Promise<void> {
@@ -182,6 +192,12 @@ export class Allocations {
     // A replacement still needs its data.
     if (this.#waiting.has(allocId)) return false;
     this.#destroying.add(allocId);
+    const undone = await runner.undoHooks();
+    if (!undone.ok) {
+      this.#logger.log("warn", `the files of ${allocId} are kept for now, because ${undone.failure.message}`);
+      this.#destroying.delete(allocId);
+      return false;
+    }
     runner.detach();
     await this.#removeFiles(allocId);
     this.#options.store.remove(allocId);

@@ -338,6 +338,7 @@ export class ClientNode {
   }
 
   async #removeFiles(): Promise<void> {
+    if (!(await this.allocations.undoHooks())) return;
     for (const folder of [this.#options.config.allocDirectory, this.#options.config.stateDirectory])
       await removeTree(folder);
   }

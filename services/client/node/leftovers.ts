@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { err, type Logger, ok, type Result, type Timers } from "#core/base";
-import { AllocStore } from "#client/alloc";
+import { AllocStore, undoAbandoned } from "#client/alloc";
 import { isSame } from "#client/process";
 import { type RunStatus, SupervisorLink } from "#client/supervisor";
 import { removeTree } from "#client/task";
@@ -43,6 +43,7 @@ export async function reapLeftovers(options: LeftoverOptions): Promise<boolean> 
     await link.leave();
     link.close();
   }
+  if (!(await undoAbandoned(options.stateDirectory, { logger: options.logger, environment: undefined }))) return false;
   for (const folder of [options.allocDirectory, options.stateDirectory]) await removeTree(folder);
   return true;
 }

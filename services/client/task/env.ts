@@ -43,6 +43,8 @@ export interface TaskContext {
   readonly region: string;
   /** The variables that tasks inherit from the agent's environment. */
   readonly hostEnv: Readonly<Record<string, string>>;
+  /** The variables from hooks, such as those of templates. The `env` block can refer to them, but not replace them. */
+  readonly hookEnv?: Readonly<Record<string, string>> | undefined;
   readonly directories: { readonly alloc: string; readonly task: string; readonly secrets: string };
 }
 
@@ -54,13 +56,13 @@ type Env = Record<string, string>;
  */
 export function taskScope(context: TaskContext): Scope {
   const node = nodeValues(context.node, context.region);
-  const base: Env = { ...context.hostEnv, ...ownVariables(context) };
+  const base: Env = { ...context.hostEnv, ...ownVariables(context), ...context.hookEnv };
   const scope = { node, env: base };
   const added = Object.entries(context.task.env ?? {}).map(([key, value]) => [
     interpolate(key, scope),
     interpolate(value, scope),
   ]);
-  return { node, env: { ...base, ...(Object.fromEntries(added) as Env) } };
+  return { node, env: { ...base, ...(Object.fromEntries(added) as Env), ...context.hookEnv } };
 }
 
 /** Returns the names of variables that `/bin/sh` does not pass on, because they are not identifiers. */

@@ -1,0 +1,102 @@
+import type { Logger, Result } from "#core/base";
+import type { EventDraft } from "#core/runner";
+import type { Owner } from "#client/confined";
+import type { Driver, LaunchRequest } from "#client/driver/contract";
+import type { AllocPlaces, Scope, TaskPlaces } from "#client/task";
+import type { AllocEnvironment, GroupInJob, TaskInJob } from "../contract.ts";
+
+/**
+ * The values that a hook adds to the launch of tasks. Variables and mounts of several hooks are combined. For the other
+ * members, the later hook wins.
+ */
+export type Additions = Partial<LaunchRequest>;
+
+export interface HookFailure {
+  readonly message: string;
+  /** Whether the restart policy may try again. Otherwise, the task fails at once. */
+  readonly recoverable?: boolean;
+  /** The event that the task gets in place of a `Setup Failure` with the message. */
+  readonly event?: EventDraft;
+}
+
+/** Every `Result<Additions>` is also a result of a hook. */
+export type HookResult =
+  | { readonly ok: true; readonly value: Additions }
+  | { readonly ok: false; readonly failure: HookFailure };
+
+export interface AllocContext extends GroupInJob {
+  readonly environment: AllocEnvironment;
+  readonly places: AllocPlaces;
+  /** The additions of the hooks that have run. */
+  readonly added: Additions;
+  /** Aborts when the work is no longer wanted, because the tasks are told to end or the agent stops. */
+  readonly signal: AbortSignal;
+  /** Adds an event to the tasks that wait for the hook. */
+  emit(event: EventDraft): void;
+}
+
+export interface TaskContext extends AllocContext, TaskInJob {
+  readonly taskPlaces: TaskPlaces;
+  readonly driver: Driver;
+  readonly control: TaskControl;
+  /** The values for `${…}`, as the task sees them. */
+  scope(): Scope;
+  /** The user that the task runs as, if it is not the agent's own. */
+  owner(): Owner | undefined;
+}
+
+/** Lets a hook act on its task after the start. */
+export interface TaskControl {
+  readonly hasStarted: boolean;
+  /** Waits until the task runs, and returns the id of the run. Returns undefined if the task will not run again. */
+  running(): Promise<string | undefined>;
+  restart(reason: string): void;
+  /** Stops the task for good and marks it as failed. */
+  fail(event: EventDraft): void;
+}
+
+/** The state of a hook, which survives the agent. JSON must be able to represent it. */
+export interface HookMemory<State> {
+  readonly state: State | undefined;
+  /** Writes the state to disk. A hook saves what `undo` needs before it creates anything. */
+  save(state: State): Result<void>;
+}
+
+export interface UndoContext {
+  readonly allocId: string;
+  readonly logger: Logger;
+  /** Undefined when the leftovers of a killed `-dev` agent are removed, because its configuration is not known. */
+  readonly environment: AllocEnvironment | undefined;
+}
+
+/** One step that prepares an allocation or a task. */
+export interface Hook<Subject, Context, State> {
+  /** The name is stored on disk, so it must not change. */
+  readonly name: string;
+  /**
+   * Says when a hook that has succeeded runs again. Unless it runs before every start, its additions are stored. A hook
+   * that has failed or was interrupted always runs again.
+   */
+  readonly repeats: "never" | "after-reboot" | "every-start";
+  /** By default, a hook is undone when all tasks have ended. With `removal`, it lasts as long as the files do. */
+  readonly undoneAt?: "end" | "removal";
+  isNeeded(subject: Subject, environment: AllocEnvironment): boolean;
+  run(context: Context, memory: HookMemory<State>): HookResult | Promise<HookResult>;
+  /** Checks before each start that the work still exists. If it does not, the hook is undone and runs again. */
+  isIntact?(state: State): boolean;
+  /** Continues the work for a running task that this agent has taken over. Only task hooks are resumed. */
+  resume?(context: Context, memory: HookMemory<State>): void;
+  /**
+   * Removes what the saved state describes, and is not called without such a state. It is also called before unfinished or
+   * lost work is done again. It must accept that things are missing, because an agent can be killed during `run` or `undo`.
+   */
+  undo?(state: State, context: UndoContext): Promise<Result<void>>;
+}
+
+export type AllocHook<State = unknown> = Hook<GroupInJob, AllocContext, State>;
+export type TaskHook<State = unknown> = Hook<TaskInJob, TaskContext, State>;
+
+export interface HookList {
+  readonly alloc: readonly AllocHook[];
+  readonly task: readonly TaskHook[];
+}

@@ -1,0 +1,18 @@
+import type { HookList } from "./contract.ts";
+import { allocFolders, dispatchPayload, taskFolders } from "./folders.ts";
+
+/**
+ * The steps before the start of a task, in their order. The hooks of the allocation come first, and its tasks share their
+ * results. Hooks are undone in the opposite order.
+ */
+export const hookList: HookList = {
+  alloc: [
+    // All other hooks may write into these folders.
+    allocFolders,
+  ],
+  task: [
+    taskFolders,
+    // The following hooks fill the folders. Each one may use or replace the files of those before it.
+    dispatchPayload,
+  ],
+};

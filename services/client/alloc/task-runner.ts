@@ -1,0 +1,302 @@
+import { createHash } from "node:crypto";
+import { assert, failureOf, type Logger } from "#core/base";
+import { type EventDraft, events, type Exit, type TaskEffect, type TaskInput, type TaskMachine } from "#core/runner";
+import type { Driver, RunWatcher, StartResult } from "#client/driver/contract";
+import { allocPlaces, taskPlaces } from "#client/task";
+import type { AllocEnvironment, GroupInJob, TaskInJob } from "./contract.ts";
+import type { HookResult, TaskContext, TaskControl, TaskHook } from "./hooks/contract.ts";
+import { combined, type HookRunner } from "./hooks/hook-runner.ts";
+import { hookList } from "./hooks/list.ts";
+import type { SharedRun } from "./hooks/shared-run.ts";
+import { launchRequest, lostVariables, ownerOf, scopeOf, validate } from "./launch.ts";
+import type { NamedTimers } from "./named-timers.ts";
+import type { AllocStore } from "./store.ts";
+
+const RECOVER_EVERY_MS = 1_000;
+const NO_ROOM = { message: "the disk of the node has no room to record that the task runs", recoverable: true };
+
+/** The parts of an allocation's runner that its tasks use. */
+export interface TaskHost {
+  readonly environment: AllocEnvironment;
+  readonly store: AllocStore;
+  readonly logger: Logger;
+  readonly timers: NamedTimers;
+  readonly hooks: HookRunner;
+  readonly allocHooks: SharedRun;
+  inJob(): GroupInJob;
+  feed(task: string, input: TaskInput): void;
+  recovered(task: string): void;
+}
+
+/** Carries out the decisions about one task with its hooks and its driver. */
+export class TaskRunner implements TaskControl {
+  readonly #machine: TaskMachine;
+  readonly #host: TaskHost;
+  /** Aborts when the task will not be started again by this agent. */
+  #ending = new AbortController();
+  #starting: AbortController | undefined;
+  readonly #waitingForRun: ((runId: string | undefined) => void)[] = [];
+  #released: Promise<void> = Promise.resolve();
+  #isUnsure = false;
+  #isDetached = false;
+
+  constructor(machine: TaskMachine, host: TaskHost) {
+    this.#machine = machine;
+    this.#host = host;
+  }
+
+  get name(): string {
+    return this.#machine.spec.name;
+  }
+
+  get driver(): Driver {
+    const driver = this.#host.environment.drivers.get(this.#inJob().task.driver);
+    assert(driver, () => `task ${this.name} got past its validation without a driver`);
+    return driver;
+  }
+
+  /** Whether an earlier agent started the task, and it is not known yet whether it still runs. */
+  get isUnsure(): boolean {
+    return this.#isUnsure;
+  }
+
+  get hasStarted(): boolean {
+    return (this.#machine.state.startedAtMs ?? 0) > 0;
+  }
+
+  /** Resolves when the driver has removed the last run that it was told to forget. */
+  get released(): Promise<void> {
+    return this.#released;
+  }
+
+  /**
+   * Returns the id of a run. It contains a hash of the task's name, because that name may be long and may contain
+   * characters that are not allowed in an id.
+   */
+  runId(run: number): string {
+    const digest = createHash("sha256").update(this.name).digest("hex").slice(0, 8);
+    return `${this.#allocId}-${digest}-${run}`;
+  }
+
+  running(): Promise<string | undefined> {
+    return new Promise((resolve) => {
+      this.#waitingForRun.push(resolve);
+      this.follow();
+    });
+  }
+
+  restart(reason: string): void {
+    this.#feed({ kind: "restart", reason });
+  }
+
+  fail(event: EventDraft): void {
+    this.#feed({ kind: "fail", event });
+  }
+
+  /** Tells hooks and the driver about the state that the task has reached. */
+  follow(): void {
+    const { isEnding, isDead, phase, run } = this.#machine;
+    const isOver = isEnding || isDead || this.#isDetached;
+    if (isOver) this.#ending.abort();
+    // A finished task runs again when all tasks of the allocation are restarted.
+    else if (this.#ending.signal.aborted) this.#ending = new AbortController();
+    if (isOver) this.#starting?.abort();
+    if (!isOver && phase !== "running") return;
+    for (const resolve of this.#waitingForRun.splice(0)) resolve(isOver ? undefined : this.runId(run));
+  }
+
+  detach(): void {
+    this.#isDetached = true;
+    this.follow();
+  }
+
+  carryOut(effect: TaskEffect): void {
+    const { timers } = this.#host;
+    switch (effect.kind) {
+      case "prepare":
+        return void this.#prepare();
+      case "start":
+        return void this.#start(effect.run);
+      case "signal":
+        return void this.#signal(effect.run, effect.signal);
+      case "recover":
+        this.#isUnsure = true;
+        return void this.#recover(effect.run, false);
+      case "release":
+        return this.#release(effect.run);
+      case "arm":
+        return timers.arm(`${this.name}/${effect.timer}`, effect.delayMs, () =>
+          this.#feed({ kind: "timer", timer: effect.timer }),
+        );
+      case "disarm":
+        return timers.disarm(`${this.name}/${effect.timer}`);
+    }
+  }
+
+  /**
+   * Lets the driver forget a run, but only when its end is on disk. Until then, the next agent would ask for the run, and
+   * start the task again if nobody knew how it ended.
+   */
+  #release(run: number): void {
+    const { driver } = this;
+    this.#host.store.afterProgress(this.#allocId, () => {
+      this.#released = driver.release(this.runId(run));
+    });
+  }
+
+  async #prepare(): Promise<void> {
+    const refusal = validate(this.#inJob(), this.#host.environment);
+    if (refusal !== undefined) return this.#refuse(events.failedValidation(refusal), false);
+    const prepared = await this.#runHooks();
+    if (!prepared.ok && !this.#machine.isEnding) {
+      const { event, message, recoverable = false } = prepared.failure;
+      return this.#refuse(event ?? events.setupFailure(message), recoverable);
+    }
+    const lost = this.hasStarted ? [] : lostVariables(this.#inJob());
+    if (lost.length > 0) this.#note(events.driverMessage(lostMessage(lost)));
+    this.#feed({ kind: "prepared" });
+  }
+
+  #refuse(event: EventDraft, recoverable: boolean): void {
+    this.#feed({ kind: "prepare-failed", event, recoverable });
+  }
+
+  async #runHooks(): Promise<HookResult> {
+    const { hooks, allocHooks } = this.#host;
+    const shared = await allocHooks.join({ signal: this.#ending.signal, emit: (event) => this.#note(event) });
+    return shared.ok ? hooks.run(this.#neededHooks(), this.name, () => this.#hookContext()) : shared;
+  }
+
+  #neededHooks(): TaskHook[] {
+    const of = this.#inJob();
+    return hookList.task.filter((hook) => hook.isNeeded(of, this.#host.environment));
+  }
+
+  #hookContext(): TaskContext {
+    const { environment, hooks } = this.#host;
+    const of = this.#inJob();
+    const places = allocPlaces(environment.allocDirectory, this.#allocId);
+    const added = hooks.added(this.name);
+    return {
+      ...of,
+      environment,
+      places,
+      added,
+      taskPlaces: taskPlaces(places, this.name),
+      driver: this.driver,
+      control: this,
+      signal: this.#ending.signal,
+      emit: (event) => this.#note(event),
+      scope: () => scopeOf(of, environment, added.env),
+      owner: () => ownerOf(of, environment),
+    };
+  }
+
+  async #start(run: number): Promise<void> {
+    this.#starting = new AbortController();
+    const started = await this.#launch(run, this.#starting.signal);
+    if (this.#machine.run === run) this.#starting = undefined;
+    this.#feed(started.ok ? { kind: "started", run } : { kind: "start-failed", run, ...started.failure });
+  }
+
+  /**
+   * Starts a run. If something in the job makes the driver throw an error, only the task fails. Otherwise, such a job would
+   * end one agent after the other.
+   */
+  async #launch(run: number, signal: AbortSignal): Promise<StartResult> {
+    const { environment, store, hooks, logger } = this.#host;
+    if (!store.isStored(this.#allocId)) return { ok: false, failure: NO_ROOM };
+    try {
+      const added = hooks.added(this.name);
+      const request = launchRequest(this.#inJob(), environment, this.runId(run), added.env);
+      return await this.driver.start(combined(request, added), this.#watch(run), signal);
+    } catch (error) {
+      const { message } = failureOf(error);
+      logger.log("error", `task ${this.name} could not be started: ${message}`, { stack: (error as Error).stack });
+      return { ok: false, failure: { message: `the client cannot start the task: ${message}`, recoverable: false } };
+    }
+  }
+
+  async #signal(run: number, signal: string): Promise<void> {
+    const sent = await this.driver.signal(this.runId(run), signal);
+    if (sent.ok || sent.failure.code === "not_found") return;
+    this.#host.logger.log("warn", `signal ${signal} could not be sent to task ${this.name}: ${sent.failure.message}`);
+  }
+
+  async #recover(run: number, isRepeated: boolean): Promise<void> {
+    const watch = this.#watch(run);
+    const recovered = await this.driver.recover(this.runId(run), watch);
+    if (watch.hasExited || this.#isDetached) return;
+    if (recovered.ok) this.#recovered();
+    else if (recovered.failure.code === "not_found") this.#notRecovered(recovered.failure.message);
+    else this.#recoverLater(run, isRepeated, recovered.failure.message);
+  }
+
+  #recovered(): void {
+    this.#isUnsure = false;
+    this.#host.recovered(this.name);
+    if (this.#ending.signal.aborted) return;
+    for (const hook of this.#neededHooks())
+      hook.resume?.(this.#hookContext(), this.#host.hooks.memory({ hook: hook.name, task: this.name }));
+  }
+
+  /**
+   * Asks again until there is an answer. A task whose supervisor cannot be reached still runs, and would run twice if it
+   * was considered ended.
+   */
+  #recoverLater(run: number, isRepeated: boolean, message: string): void {
+    const { logger, environment, timers } = this.#host;
+    if (!isRepeated)
+      logger.log("error", `it is not known whether ${this.name} still runs: ${message}`, {
+        hint: `the agent asks again until it knows; the reason may be in ${environment.stateDirectory}/supervisor/supervisor.log`,
+      });
+    timers.arm(`${this.name}/recover`, RECOVER_EVERY_MS, () => void this.#recover(run, true));
+  }
+
+  /** Handles a run that the driver does not know. Either it was never started, or it ended and nobody saw how. */
+  #notRecovered(message: string): void {
+    this.#isUnsure = false;
+    if (this.#machine.phase === "starting") return this.#feed({ kind: "never-started" });
+    this.#note(events.failedRestoring(`failed to restore task: ${message}`));
+    const exit: Exit = { code: -1, signal: 0, oomKilled: false, unknownCause: message };
+    this.#feed({ kind: "exited", exit });
+  }
+
+  #watch(run: number): RunWatcher & { readonly hasExited: boolean } {
+    let hasExited = false;
+    return {
+      get hasExited() {
+        return hasExited;
+      },
+      exited: (exit) => {
+        hasExited = true;
+        this.#isUnsure = false;
+        if (this.#machine.run === run) this.#feed({ kind: "exited", exit });
+      },
+      noticed: (message) => this.#note(events.driverMessage(message)),
+    };
+  }
+
+  #note(event: EventDraft): void {
+    this.#feed({ kind: "note", event });
+  }
+
+  #feed(input: TaskInput): void {
+    this.#host.feed(this.name, input);
+  }
+
+  get #allocId(): string {
+    return this.#host.inJob().allocation.id;
+  }
+
+  #inJob(): TaskInJob {
+    const of = this.#host.inJob();
+    const task = (of.group.tasks ?? []).find((candidate) => candidate.name === this.name);
+    assert(task, () => `no task ${this.name}`);
+    return { ...of, task };
+  }
+}
+
+function lostMessage(names: readonly string[]): string {
+  return `env ${names.join(", ")}: the task does not see these, because their names are not identifiers`;
+}
