@@ -12,3 +12,10 @@ export function component(name: "chromium" | "consul" | "envoy"): string | undef
   if (process.env["CI"]) throw new Error(`${path} is missing: .ci/components installs it`);
   return undefined;
 }
+
+/** Whether these programs are installed and the tests run as root, which they need. In CI, anything else is an error. */
+export function rootComponents(...paths: readonly string[]): boolean {
+  const isUsable = process.getuid?.() === 0 && paths.every((path) => existsSync(path));
+  if (isUsable || !process.env["CI"]) return isUsable;
+  throw new Error(`these tests need root and ${paths.join(", ")}: .ci/components installs the programs`);
+}

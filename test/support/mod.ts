@@ -11,6 +11,7 @@ export { ManualLeader } from "./manual-leader.ts";
 export { sampleEvaluation, sampleGroup, sampleJob, sampleNode, sampleTask } from "./samples.ts";
 export { type AllocRow, eventLines, scriptJob } from "./script-job.ts";
 export { checkout } from "./checkout.ts";
+export { BUSYBOX_IMAGE, ContainerDaemon } from "./container-daemon.ts";
 export { type CommandResult, drover } from "./drover.ts";
 export {
   firstJobs,
