@@ -19,7 +19,7 @@ const allocationReportFields = {
   /** The deployment of the allocation waits for this value. It is null until the node has decided. */
   isHealthy: bool(3, { nullable: true }),
   /** Holds an `AllocationDetails` in binary form. The servers do not look inside. */
-  details: bytes(4),
+  details: bytes(4, { borrowed: true }),
   /** The services that the allocation offers now. Null means that they have not changed since the last report. */
   services: list(
     5,

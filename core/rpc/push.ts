@@ -54,7 +54,8 @@ class Part {
   }
 
   add(job: Job, allocation: Omit<PushedAllocation, "job">): void {
-    this.changed.push({ ...allocation, job: this.#placeOf(job) });
+    // V8 is several times slower if the new member comes after the copied ones.
+    this.changed.push({ job: this.#placeOf(job), ...allocation });
   }
 
   #placeOf(job: Job): number {
@@ -92,6 +93,7 @@ export function splitPush(batch: PushedChanges, partBytes = PART_BYTES): Allocat
 
 /** Puts the allocations of each job together, in the order in which the jobs first appear. */
 function byJob(changed: PushedChanges["changed"]): PushedChanges["changed"] {
+  if (changed.length < 3) return changed;
   const places = new Map<Job, number>();
   for (const { job } of changed) if (!places.has(job)) places.set(job, places.size);
   if (places.size < 2) return changed;

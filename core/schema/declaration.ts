@@ -19,6 +19,8 @@ export interface FieldOptions {
   readonly omitEmpty?: boolean;
   /** The value never appears in logs, diffs or events. Only a codec call that names its purpose writes it. */
   readonly secret?: boolean;
+  /** The bytes of this field are read as a view of the message instead of a copy. Code that keeps them must copy them. */
+  readonly borrowed?: boolean;
   /**
    * In a draft (a job as its author wrote it), a field that was left out is normally null. With this option it has its
    * zero value instead, because the compatible client's own type cannot express null there.

@@ -6,6 +6,7 @@ import {
   decodeBinary,
   decodeJson,
   encodeBinary,
+  encodeMessage,
   formatTime,
   indentJson,
   parseJson,
@@ -157,4 +158,11 @@ test("times survive formatting and parsing, and zero is the year 1", () => {
     parseTime("2026-04-31T00:00:00Z"),
     formatTime(1_700_000_000_120),
   ]).toEqual(["0001-01-01T00:00:00Z", 0, undefined, undefined, undefined, "2023-11-14T22:13:20.12Z"]);
+});
+
+test("messages that share a buffer do not overwrite each other", () => {
+  const Note = struct("Note", { content: text(1) });
+  const notes = Array.from({ length: 300 }, (_, at) => ({ content: `${at}`.repeat(at * 3) }));
+  const messages = notes.map((note) => encodeMessage(Note, note));
+  expect(messages.map((bytes) => decodeBinary(Note, bytes))).toEqual(notes.map((value) => ({ ok: true, value })));
 });

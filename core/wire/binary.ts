@@ -5,7 +5,7 @@
  */
 import { assert, failure, FailureError, failureOf, ok, type Result, Secret } from "#core/base";
 import { empty, type Field, type FieldType, type Struct } from "#core/schema";
-import { ByteReader, ByteWriter } from "./byte-stream.ts";
+import { ByteReader, ByteWriter, Slab } from "./byte-stream.ts";
 import { encodeValue } from "./json-encode.ts";
 import { parseJson } from "./json-parse.ts";
 import { keyedObject } from "./keyed-object.ts";
@@ -29,14 +29,34 @@ interface Codec {
 }
 
 interface StructCodec {
-  write(writer: ByteWriter, value: unknown): void;
-  read(reader: ByteReader): unknown;
+  readonly write: (writer: ByteWriter, value: unknown) => void;
+  readonly read: (reader: ByteReader) => unknown;
+}
+
+/** A field of a noun, prepared for writing and reading. */
+interface Member {
+  readonly name: string;
+  readonly key: number;
+  readonly isNullable: boolean;
+  readonly codec: Codec;
 }
 
 const codecs = new WeakMap<Struct, StructCodec>();
 
 export function encodeBinary<T>(struct: Struct<T>, value: T): Uint8Array {
   const writer = new ByteWriter();
+  codecOf(struct).write(writer, value);
+  return writer.finish();
+}
+
+const messages = new Slab();
+
+/**
+ * Like `encodeBinary`, but faster for short results, which share larger buffers. Keeping a result keeps its whole buffer in
+ * memory, so use this only for messages that are sent at once.
+ */
+export function encodeMessage<T>(struct: Struct<T>, value: T): Uint8Array {
+  const writer = new ByteWriter(messages);
   codecOf(struct).write(writer, value);
   return writer.finish();
 }
@@ -63,22 +83,28 @@ export function readBinary<T>(struct: Struct<T>, reader: ByteReader): Result<T> 
 function codecOf(struct: Struct): StructCodec {
   const known = codecs.get(struct);
   if (known) return known;
-  const members: [string, Field, Codec][] = [];
-  const byNumber = new Map<number, [string, Codec]>();
+  const members: Member[] = [];
+  const byKey = new Map<number, Member>();
   const codec: StructCodec = {
     write: (writer, value) => writeMembers(members, writer, value as Readonly<Record<string, unknown>>),
-    read: (reader) => readMembers(struct, byNumber, reader),
+    read: (reader) => readMembers(struct, byKey, reader),
   };
   codecs.set(struct, codec);
   for (const [name, field] of struct.entries) {
-    const member = fieldCodec(field);
-    members.push([name, field, member]);
-    byNumber.set(field.number, [name, member]);
+    const member = memberOf(name, field);
+    members.push(member);
+    byKey.set(member.key, member);
   }
   return codec;
 }
 
+function memberOf(name: string, field: Field): Member {
+  const codec = fieldCodec(field);
+  return { name, key: field.number * WIRE_BITS + codec.wire, isNullable: field.nullable === true, codec };
+}
+
 function fieldCodec(field: Field): Codec {
+  if (field.borrowed) return borrowedBytesCodec;
   const codec = field.words ? wordCodec(field.words) : codecOfType(field.type);
   if (!field.secret) return codec;
   return {
@@ -88,15 +114,11 @@ function fieldCodec(field: Field): Codec {
   };
 }
 
-function writeMembers(
-  members: readonly [string, Field, Codec][],
-  writer: ByteWriter,
-  value: Readonly<Record<string, unknown>>,
-): void {
-  for (const [name, field, codec] of members) {
+function writeMembers(members: readonly Member[], writer: ByteWriter, value: Readonly<Record<string, unknown>>): void {
+  for (const { name, key, isNullable, codec } of members) {
     const item = value[name];
-    if (item === null || item === undefined || (!field.nullable && isZero(item))) continue;
-    writer.uint(field.number * WIRE_BITS + codec.wire);
+    if (item === null || item === undefined || (!isNullable && isZero(item))) continue;
+    writer.uint(key);
     codec.write(writer, item);
   }
 }
@@ -105,12 +127,12 @@ function isZero(value: unknown): boolean {
   return value === "" || value === 0 || value === false;
 }
 
-function readMembers(struct: Struct, byNumber: ReadonlyMap<number, [string, Codec]>, reader: ByteReader): unknown {
+function readMembers(struct: Struct, byKey: ReadonlyMap<number, Member>, reader: ByteReader): unknown {
   const result = empty(struct) as Record<string, unknown>;
   while (!reader.isDone) {
     const key = reader.uint();
-    const member = byNumber.get(Math.floor(key / WIRE_BITS));
-    if (member && member[1].wire === key % WIRE_BITS) result[member[0]] = member[1].read(reader);
+    const member = byKey.get(key);
+    if (member) result[member.name] = member.codec.read(reader);
     else skip(reader, key % WIRE_BITS);
   }
   return result;
@@ -131,7 +153,7 @@ function wholeCodec(min: number, max: number): Codec {
   return {
     wire: WIRE_INT,
     write: (writer, value) => {
-      assert(isWithin(value as number), () => `${String(value)} is not between ${min} and ${max}`);
+      if (!isWithin(value as number)) assert(false, `${String(value)} is not between ${min} and ${max}`);
       writer.int(value as number);
     },
     read: (reader) => {
@@ -174,7 +196,7 @@ function wordCodec(words: readonly string[]): Codec {
   return {
     wire: WIRE_BYTES,
     write: (writer, value) => {
-      assert(known.has(value as string), () => `${JSON.stringify(value)} is not one of ${words.join(", ")}`);
+      if (!known.has(value as string)) assert(false, `${JSON.stringify(value)} is not one of ${words.join(", ")}`);
       writer.text(value as string);
     },
     read: (reader) => {
@@ -192,6 +214,8 @@ const bytesCodec: Codec = {
   write: (writer, value) => writer.bytes(value as Uint8Array),
   read: (reader) => reader.bytes().slice(),
 };
+
+const borrowedBytesCodec: Codec = { ...bytesCodec, read: (reader) => reader.bytes() };
 
 const anyCodec: Codec = {
   wire: WIRE_BYTES,
@@ -238,7 +262,7 @@ function readAny(reader: ByteReader): unknown {
 function nested(inner: StructCodec): Codec {
   return {
     wire: WIRE_BYTES,
-    write: (writer, value) => writer.nested((content) => inner.write(content, value)),
+    write: (writer, value) => writer.nestedValue(inner.write, value),
     read: (reader) => inner.read(reader.part()),
   };
 }
@@ -288,17 +312,19 @@ function mapCodec(item: Codec): StructCodec {
  */
 function refCodec(struct: () => Struct, isNullable: boolean): Codec {
   const MARK = 1;
+  // A noun may contain itself, so its codec is looked up when it is first used.
+  let codec: StructCodec | undefined;
   return nested({
     write: (writer, value) => {
       if (value === null) return;
       writer.byte(MARK);
-      codecOf(struct()).write(writer, value);
+      (codec ??= codecOf(struct())).write(writer, value);
     },
     read: (reader) => {
       if (reader.isDone && isNullable) return null;
       if (reader.isDone) throw new FailureError(failure("corrupt", `binary form: ${struct().name} is null`));
       reader.byte();
-      return codecOf(struct()).read(reader);
+      return (codec ??= codecOf(struct())).read(reader);
     },
   });
 }

@@ -4,6 +4,7 @@ const INITIAL_BYTES = 1024;
 const SPARE_MAX = 8;
 const SPARE_BYTES_MAX = 1024 * 1024;
 
+const NO_BYTES = new Uint8Array(0);
 const encoder = new TextEncoder();
 /** Finished writers return their buffers here, because creating a buffer costs more than filling it. */
 const spare: Uint8Array[] = [];
@@ -12,7 +13,8 @@ const SLAB_BYTES = 64 * 1024;
 const SLICE_BYTES_MAX = 2 * 1024;
 /** At seven bits a byte, 2^63 takes ten bytes. */
 const UINT_BYTES_MAX = 10;
-const LOOP_CHARACTERS_MAX = 24;
+/** Texts up to the length of a UUID are copied in a loop. */
+const LOOP_CHARACTERS_MAX = 36;
 const FLOAT_BYTES = 8;
 /** Numbers are converted here, because a `DataView` for each would cost more than the conversion. */
 const floatBytes = new Uint8Array(FLOAT_BYTES);
@@ -74,7 +76,7 @@ export class ByteWriter {
   finish(): Uint8Array {
     const buffer = this.#buffer;
     const end = this.#length;
-    this.#buffer = new Uint8Array(0);
+    this.#buffer = NO_BYTES;
     this.#length = 0;
     if (this.#slab) return this.#slab.keep(buffer, this.#from, end);
     if (spare.length < SPARE_MAX && buffer.length <= SPARE_BYTES_MAX) spare.push(buffer);
@@ -92,7 +94,8 @@ export class ByteWriter {
     this.#reserve(UINT_BYTES_MAX);
     let rest = value;
     while (rest >= 0x80) {
-      this.#buffer[this.#length++] = (rest % 0x80) | 0x80;
+      // Bit operators keep the lowest bits of any whole number, and are much faster than the remainder of a large one.
+      this.#buffer[this.#length++] = (rest & 0x7f) | 0x80;
       rest = Math.floor(rest / 0x80);
     }
     this.#buffer[this.#length++] = rest;
@@ -103,7 +106,7 @@ export class ByteWriter {
     // Durations may exceed 2^53. The arithmetic stays exact, because it only divides by powers of two.
     if (!Number.isInteger(value) || Math.abs(value) > 2 ** 63) refuse("int", value);
     const magnitude = Math.abs(value);
-    const low = ((magnitude % 0x40) << 1) | (value < 0 ? 1 : 0);
+    const low = ((magnitude & 0x3f) << 1) | (value < 0 ? 1 : 0);
     const rest = Math.floor(magnitude / 0x40);
     this.byte(rest > 0 ? low | 0x80 : low);
     if (rest > 0) this.uint(rest);
@@ -156,9 +159,14 @@ export class ByteWriter {
 
   /** Writes the length of what `write` appends, followed by the appended bytes. */
   nested(write: (writer: ByteWriter) => void): void {
+    this.nestedValue(write, undefined);
+  }
+
+  /** Like `nested`, but passes a value on, so that the caller need not create a function for each value. */
+  nestedValue<T>(write: (writer: ByteWriter, value: T) => void, value: T): void {
     this.#reserve(1);
     const start = this.#length++ - this.#from;
-    write(this);
+    write(this, value);
     this.#putLength(start, 1);
   }
 

@@ -9,7 +9,7 @@ import {
   toWireFailure,
 } from "#core/rpc";
 import { empty } from "#core/schema";
-import { decodeBinary, encodeBinary } from "#core/wire";
+import { decodeBinary, encodeBinary, encodeMessage } from "#core/wire";
 import type { ByteStream } from "./byte-stream.ts";
 import type { NodeLease } from "#server/nodes";
 import type { NodesPort } from "./ports.ts";
@@ -187,7 +187,9 @@ export class NodeStream {
       this.end(err("too_many", UNREAD));
       return false;
     }
-    const bytes = encodeBinary(NodeDown, empty(NodeDown, down));
+    // Messages that queue up for a slow node must not keep shared buffers in memory.
+    const encode = this.#stream.writableLength === 0 ? encodeMessage : encodeBinary;
+    const bytes = encode(NodeDown, empty(NodeDown, down));
     assert(bytes.length > 0 || down.callId === 0, "an answer names its call");
     this.#waitingBytes += bytes.length;
     this.#stream.write(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length), () => {
