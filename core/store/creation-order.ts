@@ -101,10 +101,13 @@ export class CreationOrder {
 
   /** Returns the place of the first slot that is not before the wanted one. */
   #find(isBefore: (slot: number) => boolean): Place {
-    const part = countWhile(this.#parts.length, (at) => {
+    const endsBefore = (at: number): boolean => {
       const { slots, length } = this.#parts[at] as Part;
       return isBefore(slots[length - 1] as number);
-    });
+    };
+    // New rows belong into one of the last two parts, so the older parts are usually skipped.
+    const older = this.#parts.length - 2;
+    const part = countWhile(this.#parts.length, endsBefore, older > 0 && endsBefore(older - 1) ? older : 0);
     const found = this.#parts[part];
     return { part, at: found ? countWhile(found.length, (at) => isBefore(found.slots[at] as number)) : 0 };
   }
@@ -136,10 +139,11 @@ export class CreationOrder {
 }
 
 /**
- * Finds the first number below `end` for which `isTrue` is false, or `end`. After that number, it must always be false.
+ * Finds the first number from `start` and below `end` for which `isTrue` is false, or `end`. After that number, it must always be false.
  */
-function countWhile(end: number, isTrue: (at: number) => boolean): number {
-  let [low, high] = [0, end];
+function countWhile(end: number, isTrue: (at: number) => boolean, start = 0): number {
+  let low = start;
+  let high = end;
   while (low < high) {
     const middle = (low + high) >>> 1;
     if (isTrue(middle)) low = middle + 1;

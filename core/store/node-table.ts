@@ -79,7 +79,7 @@ export class NodeTable {
 
   /** Returns the id of the node at a slot, even if the node was deleted. */
   idAt(slot: number): string {
-    return this.#ids.idAt(slot);
+    return this.#rows[slot]?.id ?? this.#ids.idAt(slot);
   }
 
   /** Returns the ids of these nodes as bytes, one after the other. */

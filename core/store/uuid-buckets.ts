@@ -5,6 +5,7 @@ const BUCKETS = 2 ** BUCKET_BITS;
 const BUCKET_HEX_DIGITS = BUCKET_BITS / 4;
 const ENTRY_WORDS = 2;
 const FIRST_ENTRIES = 4;
+const NEARBY_ENTRIES = 16;
 
 interface Bucket {
   /** For each slot its sort key, followed by the slot itself. Keys lie next to each other, so that a search is fast. */
@@ -93,10 +94,18 @@ function keyOf(first: number, second: number): number {
   return ((first << BUCKET_BITS) | (second >>> (32 - BUCKET_BITS))) >>> 0;
 }
 
-/** Returns the position of the first entry whose key is not smaller. */
+/**
+ * Returns the position of the first entry whose key is not smaller. Ids are random, so the key says roughly where that is.
+ * Searching there first touches much less memory than a search of the whole bucket.
+ */
 function lowerBound({ entries, length }: Bucket, key: number): number {
   let low = 0;
   let high = length / ENTRY_WORDS;
+  const guess = Math.floor((key / 2 ** 32) * high);
+  const before = guess - NEARBY_ENTRIES;
+  const after = guess + NEARBY_ENTRIES;
+  if (before > 0 && (entries[before * ENTRY_WORDS] as number) < key) low = before;
+  if (after < high && (entries[after * ENTRY_WORDS] as number) >= key) high = after;
   while (low < high) {
     const middle = (low + high) >> 1;
     if ((entries[middle * ENTRY_WORDS] as number) < key) low = middle + 1;

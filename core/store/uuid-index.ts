@@ -11,7 +11,6 @@ export type UuidWords = readonly [number, number, number, number];
 
 const UUID_CHARACTERS = 36;
 const DASH = "-".charCodeAt(0);
-const HEX_DIGITS_OF_WORD = 8;
 /** The value of each hexadecimal digit by its character code, and -1 for all other characters. */
 const digitValues = Int8Array.from({ length: 128 }, (_, code) => DIGITS.indexOf(charOf(code)));
 
@@ -24,21 +23,27 @@ function charOf(code: number): string {
  * here, so this function creates no texts in between.
  */
 export function uuidWords(id: string): UuidWords | undefined {
-  if (id.length !== UUID_CHARACTERS) return undefined;
-  const words: [number, number, number, number] = [0, 0, 0, 0];
-  let digits = 0;
-  for (let at = 0; at < UUID_CHARACTERS; at++) {
-    const code = id.charCodeAt(at);
-    if (at === 8 || at === 13 || at === 18 || at === 23) {
-      if (code !== DASH) return undefined;
-      continue;
-    }
-    const value = digitValues[code] ?? -1;
-    if (value < 0) return undefined;
-    const word = (digits++ / HEX_DIGITS_OF_WORD) | 0;
-    words[word] = (((words[word] as number) << 4) | value) >>> 0;
-  }
-  return words;
+  if (id.length !== UUID_CHARACTERS || !hasDashes(id)) return undefined;
+  const words = [wordOf(id, 0, 4), wordOf(id, 9, 14), wordOf(id, 19, 24), wordOf(id, 28, 32)] as const;
+  return Math.min(words[0], words[1], words[2], words[3]) < 0 ? undefined : words;
+}
+
+function hasDashes(id: string): boolean {
+  return id[8] === "-" && id[13] === "-" && id[18] === "-" && id[23] === "-";
+}
+
+/** Joins two groups of four hexadecimal digits. Returns -1 if they contain any other character. */
+function wordOf(id: string, highAt: number, lowAt: number): number {
+  const high = fourDigits(id, highAt);
+  const low = fourDigits(id, lowAt);
+  return high < 0 || low < 0 ? -1 : high * 0x10000 + low;
+}
+
+/** The result is negative if one of the characters is not a digit. */
+function fourDigits(id: string, from: number): number {
+  let value = 0;
+  for (let at = from; at < from + 4; at++) value = (value << 4) | (digitValues[id.charCodeAt(at)] ?? -1);
+  return value;
 }
 
 /** Reads a UUID from the 16 bytes at `at`. */
