@@ -33,70 +33,95 @@ export interface ReportsPorts {
   readonly after: (delayMs: number, run: () => void) => void;
 }
 
-interface Waiting {
-  readonly report: NodeReport;
-  readonly size: Size;
-  readonly settle: (result: Result<void>) => void;
-}
+/**
+ * The reports of one log entry. All its nodes wait for the same promise, because thousands of waiting promises would make
+ * the pauses of the garbage collector several times as long.
+ */
+class ReportEntry {
+  readonly nodes: { readonly nodeId: string; readonly reports: AllocationReport[] }[] = [];
+  settle: (result: Result<void>) => void = () => undefined;
+  readonly written = new Promise<Result<void>>((resolve) => (this.settle = resolve));
+  #rows = 0;
+  #bytes = 0;
 
-/** The share of a log entry that something takes. */
-interface Size {
-  readonly rows: number;
-  readonly bytes: number;
+  /** Adds a report, or only the node if it has nothing to report. Returns false if the entry is full. */
+  add(nodeId: string, report: AllocationReport | undefined): boolean {
+    const rows = this.#rows + 1 + (report?.services?.length ?? 0);
+    const bytes = this.#bytes + (report ? reportBytes(report) : 0);
+    if (this.#rows > 0 && (rows > ROWS_PER_ENTRY || bytes > REPORT_BYTES_PER_ENTRY)) return false;
+    this.#rows = rows;
+    this.#bytes = bytes;
+    const last = this.nodes.at(-1);
+    if (last?.nodeId !== nodeId) this.nodes.push({ nodeId, reports: report ? [report] : [] });
+    else if (report) last.reports.push(report);
+    return true;
+  }
 }
 
 /** Collects the reports of all nodes, and writes them in as few log entries as possible. */
 export class Reports {
   readonly #ports: ReportsPorts;
-  #waiting: Waiting[] = [];
-  /** The reports of the entries that are written next, in this order. */
-  readonly #entries: (readonly Waiting[])[] = [];
+  /** The entry that still takes reports. */
+  #open: ReportEntry | undefined;
+  /** The entries that are written next, in this order. */
+  readonly #closed: ReportEntry[] = [];
 
   constructor(ports: ReportsPorts) {
     this.#ports = ports;
   }
 
   /** Resolves when the reports are written. */
-  async add(nodeId: string, reports: readonly AllocationReport[]): Promise<Result<void>> {
-    const parts = partsOf(reports.map(fitting), (report) => sizeOf([report]));
-    const results = await Promise.all(parts.map((part) => this.#addPart(nodeId, part)));
-    return results.find(({ ok: isWritten }) => !isWritten) ?? ok(undefined);
+  add(nodeId: string, reports: readonly AllocationReport[]): Promise<Result<void>> {
+    if (reports.length <= 1) return this.#addOne(nodeId, reports[0] && fitting(reports[0]));
+    return allWritten(new Set(reports.map((report) => this.#addOne(nodeId, fitting(report)))));
   }
 
-  #addPart(nodeId: string, reports: readonly AllocationReport[]): Promise<Result<void>> {
-    return new Promise((settle) => {
-      this.#waiting.push({ report: { nodeId, reports }, size: sizeOf(reports), settle });
-      if (this.#waiting.length === 1) this.#ports.after(GATHER_MS, () => this.#writeAll());
-    });
+  #addOne(nodeId: string, report: AllocationReport | undefined): Promise<Result<void>> {
+    if (this.#open?.add(nodeId, report)) return this.#open.written;
+    const entry = this.#openEntry();
+    entry.add(nodeId, report);
+    return entry.written;
   }
 
-  #writeAll(): void {
-    const isWriting = this.#entries.length > 0;
-    this.#entries.push(...partsOf(this.#waiting, ({ size }) => size));
-    this.#waiting = [];
-    if (!isWriting) this.#writeNext();
+  #openEntry(): ReportEntry {
+    if (this.#open) this.#close(this.#open);
+    const entry = new ReportEntry();
+    this.#open = entry;
+    this.#ports.after(GATHER_MS, () => this.#close(entry));
+    return entry;
+  }
+
+  /** Queues an entry that is full or has waited long enough. */
+  #close(entry: ReportEntry): void {
+    if (entry !== this.#open) return;
+    this.#open = undefined;
+    if (this.#closed.push(entry) === 1) this.#ports.after(0, () => this.#writeNext());
   }
 
   /** Writes one entry in each turn of the event loop. */
   #writeNext(): void {
-    const entry = this.#entries.shift();
-    if (entry) void this.#write(entry);
-    if (this.#entries.length > 0) this.#ports.after(0, () => this.#writeNext());
+    const entry = this.#closed.shift();
+    if (entry) void this.#write(entry.nodes.splice(0)).then(entry.settle);
+    if (this.#closed.length > 0) this.#ports.after(0, () => this.#writeNext());
   }
 
   /**
    * Writes reports together with the evaluations that follow from them. If the evaluations came later, they would be lost if
    * the server ended in between.
    */
-  async #write(entry: readonly Waiting[]): Promise<void> {
-    const nodes = entry.map(({ report }) => report);
+  #write(nodes: readonly NodeReport[]): Promise<Result<void>> {
     const evaluations = evaluationsAfter(this.#ports.store(), nodes, this.#ports);
-    const written = await proposeWith(this.#ports.propose, evaluations, (together) => ({
+    const commandOf = (together: readonly Evaluation[]): Command => ({
       name: "nodeReports",
       payload: { nodes, evaluations: together },
-    }));
-    for (const { settle } of entry) settle(written.ok ? ok(undefined) : written);
+    });
+    return allWritten([proposeWith(this.#ports.propose, evaluations, commandOf)]);
   }
+}
+
+async function allWritten(writes: Iterable<Promise<Result<unknown>>>): Promise<Result<void>> {
+  const results = await Promise.all(writes);
+  return results.find((result) => !result.ok) ?? ok(undefined);
 }
 
 /**
@@ -151,35 +176,12 @@ function jobOfReport(store: Store, nodeId: string, allocId: string): Job | undef
   return current?.stop ? undefined : current;
 }
 
-/** Divides a list into parts that fit into a log entry. There is always at least one part. */
-function partsOf<T>(items: readonly T[], sizeOfItem: (item: T) => Size): T[][] {
-  const parts: T[][] = [[]];
-  let [rows, bytes] = [0, 0];
-  for (const item of items) {
-    const size = sizeOfItem(item);
-    if (rows > 0 && (rows + size.rows > ROWS_PER_ENTRY || bytes + size.bytes > REPORT_BYTES_PER_ENTRY)) {
-      parts.push([]);
-      [rows, bytes] = [0, 0];
-    }
-    parts.at(-1)?.push(item);
-    rows += size.rows;
-    bytes += size.bytes;
-  }
-  return parts;
-}
-
-function sizeOf(reports: readonly AllocationReport[]): Size {
-  return {
-    rows: reports.reduce((sum, { services }) => sum + 1 + (services ?? []).length, 0),
-    bytes: reports.reduce((sum, report) => sum + reportBytes(report), 0),
-  };
-}
-
 /**
  * Leaves out details and services that are too large to be stored. The status must arrive in any case, because the job waits
  * for it.
  */
 function fitting(report: AllocationReport): AllocationReport {
+  if (report.services === null && report.details.length <= RECORD_BYTES_MAX) return report;
   const details = report.details.length > RECORD_BYTES_MAX ? new Uint8Array() : report.details;
   const services = (report.services ?? []).length > SERVICES_PER_GROUP_MAX ? null : report.services;
   const isLong = reportBytes({ details: new Uint8Array(), services }) > RECORD_BYTES_MAX;
