@@ -25,7 +25,7 @@ const MAGIC = "DRVRSNAP";
 const FORMAT_VERSION = 1;
 
 /** The approximate size of a block. Blocks are small enough to be encoded and hashed in one turn of the event loop. */
-const BLOCK_BYTES = 256 * 1024;
+const BLOCK_BYTES = 64 * 1024;
 
 /** A section of a snapshot: its number, the type of its rows, and how to read them from and write them to a store. */
 interface Section {
