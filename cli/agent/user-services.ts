@@ -54,7 +54,7 @@ export function createUserServices(
     nodeChanges: new NodeChanges({ store, propose, nodeEvaluations }),
     nodePools: new NodePools({ propose: proposeUnlessFull, region }),
     namespaces: new Namespaces({ store, propose: proposeUnlessFull }, region),
-    maintenance: new Maintenance({ store, propose }),
+    maintenance: new Maintenance({ ...common, propose }),
     services: new Services({ propose }),
     close: async () => {
       await Promise.all(Object.values(threads).map((thread) => thread.close()));

@@ -5,6 +5,7 @@ import type { Store } from "#core/store";
 import { slotsOf } from "./apply-allocations.ts";
 import { putEvaluation } from "./apply-evaluations.ts";
 import { event, unknownNode, withEvent } from "./apply-nodes.ts";
+import type { AllocationEviction } from "./maintenance-commands.ts";
 import type { AllocationMigration, DrainCompletion, NodeDrain } from "./node-commands.ts";
 import type { Applying, Outcome } from "./outcome.ts";
 
@@ -59,7 +60,8 @@ function cancel({ store, index, timeMs }: Applying, node: Node, { meta, markElig
 function keepAllocations(store: Store, nodeId: string): void {
   const { allocations, nodes } = store;
   for (const slot of allocations.ofNode(nodes.slotOf(nodeId)))
-    if (allocations.isLiveAt(slot) && store.controlAt(slot).desiredTransition?.migrate) setMigrate(store, slot, null);
+    if (allocations.isLiveAt(slot) && store.controlAt(slot).desiredTransition?.migrate)
+      setTransition(store, slot, { migrate: null });
 }
 
 export function applyDrainCompletion(applying: Applying, { nodeId, startedAtMs }: DrainCompletion): Result<Outcome> {
@@ -80,16 +82,28 @@ export function applyAllocationMigration(applying: Applying, migration: Allocati
   const { store } = applying;
   for (const slot of slotsOf(store, migration.ids)) {
     const node = store.nodes.at(store.allocations.columns.node.get(slot));
-    if (node?.drainStrategy && store.allocations.isLiveAt(slot)) setMigrate(store, slot, true);
+    if (node?.drainStrategy && store.allocations.isLiveAt(slot)) setTransition(store, slot, { migrate: true });
   }
   for (const evaluation of migration.evaluations ?? []) putEvaluation(applying, evaluation);
   return ok({});
 }
 
-function setMigrate(store: Store, slot: number, migrate: true | null): void {
+export function applyAllocationEviction(
+  applying: Applying,
+  { id, noShutdownDelay, evaluation }: AllocationEviction,
+): Result<Outcome> {
+  const { store } = applying;
+  const slot = store.allocations.slotOf(id);
+  if (slot === undefined) return err("not_found", "allocation not found");
+  if (store.allocations.isLiveAt(slot)) setTransition(store, slot, { migrate: true, reschedule: false, noShutdownDelay });
+  putEvaluation(applying, evaluation);
+  return ok({});
+}
+
+function setTransition(store: Store, slot: number, change: Partial<DesiredTransition>): void {
   const { allocations } = store;
   const before = store.controlAt(slot).desiredTransition ?? empty(DesiredTransition);
-  store.changeAllocationControl(slot, { desiredTransition: { ...before, migrate } });
+  store.changeAllocationControl(slot, { desiredTransition: { ...before, ...change } });
   const [desired, client] = [allocations.desiredAt(slot), allocations.clientAt(slot)];
   const timeMs = allocations.columns.modifyTimeMs.get(slot);
   store.setAllocationStatuses(slot, "desired", { desired, client, timeMs });

@@ -42,7 +42,7 @@ import {
   NodePoolDelete,
   NodePoolPut,
 } from "./node-commands.ts";
-import { EvaluationsDelete, SummariesRepair } from "./maintenance-commands.ts";
+import { AllocationEviction, EvaluationsDelete, SummariesRepair } from "./maintenance-commands.ts";
 import { NamespaceDelete, NamespacePut } from "./namespace-commands.ts";
 import { ServiceDelete } from "./service-commands.ts";
 import { volumeCommandTypes } from "./volume-commands.ts";
@@ -394,6 +394,7 @@ export const commandTypes = {
   namespaceDelete: { number: 71, payload: NamespaceDelete },
   evaluationsDelete: { number: 72, payload: EvaluationsDelete },
   summariesRepair: { number: 73, payload: SummariesRepair },
+  allocationEviction: { number: 78, payload: AllocationEviction },
   ...volumeCommandTypes,
 } as const;
 

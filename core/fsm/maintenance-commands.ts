@@ -1,4 +1,5 @@
-import { type DraftFields, type InferFields, list, ref, type Struct, struct, text } from "#core/schema";
+import { Evaluation } from "#core/model";
+import { bool, type DraftFields, type InferFields, list, ref, type Struct, struct, text } from "#core/schema";
 
 const evaluationsDeleteFields = { ids: list(1, text) };
 /** Deletes evaluations, even those that nobody has processed. This is only allowed while their processing is paused. */
@@ -26,4 +27,12 @@ export interface SummariesRepair extends InferFields<typeof summariesRepairField
 export const SummariesRepair: Struct<SummariesRepair, DraftFields<typeof summariesRepairFields>> = struct(
   "SummariesRepair",
   summariesRepairFields,
+);
+
+const allocationEvictionFields = { id: text(1), noShutdownDelay: bool(2), evaluation: ref(3, () => Evaluation) };
+/** Marks an allocation that a user wants replaced. The evaluation lets the scheduler stop it and place another. */
+export interface AllocationEviction extends InferFields<typeof allocationEvictionFields> {}
+export const AllocationEviction: Struct<AllocationEviction, DraftFields<typeof allocationEvictionFields>> = struct(
+  "AllocationEviction",
+  allocationEvictionFields,
 );

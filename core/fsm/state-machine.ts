@@ -8,7 +8,12 @@ import { applyDeploymentHealth, applyDeploymentPromotion, applyDeploymentStatus 
 import { applyJobDeregister, applyJobRegister } from "./apply-jobs.ts";
 import { applyJobDispatch, applyPeriodicLaunches } from "./apply-launches.ts";
 import { applyNodeDeregister, applyNodeEligibility, applyNodeRegister, applyNodeStatus } from "./apply-nodes.ts";
-import { applyAllocationMigration, applyDrainCompletion, applyNodeDrain } from "./apply-drain.ts";
+import {
+  applyAllocationEviction,
+  applyAllocationMigration,
+  applyDrainCompletion,
+  applyNodeDrain,
+} from "./apply-drain.ts";
 import { applyNodePoolDelete, applyNodePoolPut, ensurePools } from "./apply-pools.ts";
 import { applyEvaluationsDelete, applySummariesRepair } from "./apply-maintenance.ts";
 import { applyNamespaceDelete, applyNamespacePut } from "./apply-namespaces.ts";
@@ -183,6 +188,8 @@ function dispatch(applying: Applying, command: Command): Result<Outcome> {
       return applyNodeDrain(applying, command.payload);
     case "drainCompletion":
       return applyDrainCompletion(applying, command.payload);
+    case "allocationEviction":
+      return applyAllocationEviction(applying, command.payload);
     case "allocationMigration":
       return applyAllocationMigration(applying, command.payload);
     case "nodePoolPut":

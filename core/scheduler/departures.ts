@@ -3,10 +3,9 @@ import { isReplacedWhileAbsent, whereaboutsOf } from "./absence.ts";
 import type { Broken } from "./reschedule.ts";
 import { isNodeLost, reasons, type Stop, stopOf } from "./stops.ts";
 
-/** Whether an allocation leaves its node because the node is draining. */
-function isMigrating(store: Store, slot: number): boolean {
-  const node = store.nodes.at(store.allocations.columns.node.get(slot));
-  return node?.drainStrategy != null && (store.controlAt(slot).desiredTransition?.migrate ?? false);
+/** Whether an allocation has to be replaced because its node is draining or because a user has stopped it. */
+export function isMigrating(store: Store, slot: number): boolean {
+  return store.controlAt(slot).desiredTransition?.migrate ?? false;
 }
 
 /** Says which allocations of a job cannot go on where they are. */

@@ -1,18 +1,35 @@
-import { err, ok, type Result, slicesOf } from "#core/base";
+import { err, ok, type Result, slicesOf, uuidFrom } from "#core/base";
 import { checkPaused, type SummarizedJob } from "#core/fsm";
+import { newEvaluation } from "#core/model";
 import type { StatePorts } from "./launch.ts";
 
 /** The number of rows that one log entry may change. */
 const ROWS_MAX = 250;
 
-type Ports = Pick<StatePorts, "store" | "propose">;
-
 /** Lets operators correct the state of the region. */
 export class Maintenance {
-  readonly #ports: Ports;
+  readonly #ports: StatePorts;
 
-  constructor(ports: Ports) {
+  constructor(ports: StatePorts) {
     this.#ports = ports;
+  }
+
+  /** Lets the scheduler stop an allocation and place another instead. */
+  async stopAllocation(
+    id: string,
+    noShutdownDelay: boolean,
+  ): Promise<Result<{ readonly evalId: string; readonly index: number }>> {
+    const { clock, random, propose } = this.#ports;
+    const store = this.#ports.store();
+    const slot = store.allocations.slotOf(id);
+    if (slot === undefined) return err("not_found", "allocation not found");
+    const owner = store.allocations.jobAt(slot);
+    const job = store.job(owner.namespace, owner.id);
+    if (!job) return err("not_found", `job "${owner.id}" was purged, which has stopped its allocations already`);
+    const birth = { id: uuidFrom(random), nowMs: clock.nowMs() };
+    const evaluation = newEvaluation(job, "alloc-stop", birth, { jobModifyIndex: job.jobModifyIndex });
+    const written = await propose({ name: "allocationEviction", payload: { id, noShutdownDelay, evaluation } });
+    return written.ok ? ok({ evalId: evaluation.id, index: written.value.index }) : written;
   }
 
   /** Deletes evaluations. Returns the index of the last write. */
