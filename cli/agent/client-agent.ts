@@ -1,11 +1,11 @@
 import { ok, type Result } from "#core/base";
 import { ClientHttp } from "#client/http";
 import { RpcLink } from "#client/link";
-import type { ClientNode } from "#client/node";
-import { leaveOptions, nodeRequests, openClient } from "./client-part.ts";
+import { answerRequest, type ClientNode } from "#client/node";
+import { leaveOptions, openClient } from "./client-part.ts";
 import type { DataDirectory } from "./data-directory.ts";
 import { openDns } from "./dns-part.ts";
-import type { AgentOptions } from "./options.ts";
+import { type AgentOptions, withRpcPort } from "./options.ts";
 import { loadFrom, RemoteServices } from "./remote-services.ts";
 import type { Agent } from "./running-agent.ts";
 import { SelfReport } from "./self.ts";
@@ -22,7 +22,7 @@ export async function startClientAgent(
   const link = new RpcLink({
     servers: options.serverAddresses,
     region: options.region,
-    requests: () => parts.client && nodeRequests(parts.client.commands),
+    requests: () => parts.client && answerRequest.bind(undefined, parts.client),
     timers,
     random,
     logger: logger.child("link"),
@@ -31,6 +31,9 @@ export async function startClientAgent(
   const http = new ClientHttp({
     self: () => self.self(),
     health: () => ({ ok: link.trouble === undefined, message: link.trouble ?? "ok" }),
+    nodeId: () => parts.client?.node.id,
+    servers: () => link.servers,
+    setServers: (addresses) => link.setServers(addresses.map(withRpcPort)),
     toServer: () => link.http(),
     hostNames: options.hostNames,
     connectionsPerAddress: options.connectionsPerAddress,

@@ -1,15 +1,8 @@
 import { join } from "node:path";
 import { err, type Logger, type Result } from "#core/base";
 import type { AgentSettings } from "#core/config";
-import type { NodeRequests, ServerLink } from "#client/link";
-import {
-  type ClientCommands,
-  type ClientConfig,
-  ClientNode,
-  defaultGarbage,
-  type LeaveOptions,
-  stopTasks,
-} from "#client/node";
+import type { ServerLink } from "#client/link";
+import { type ClientConfig, ClientNode, defaultGarbage, type LeaveOptions, stopTasks } from "#client/node";
 import type { DataDirectory } from "./data-directory.ts";
 import type { AgentOptions } from "./options.ts";
 import { systemTimers } from "#cli/platform";
@@ -64,18 +57,6 @@ export function stopTasksOf(
   return stopTasks({ stateDirectory, timers: systemTimers, logger });
 }
 
-/** Answers the requests that a server sends to this node. */
-export function nodeRequests(commands: ClientCommands): NodeRequests {
-  return {
-    logs({ allocId, task, stream, origin, offset, follow }, signal) {
-      const of = { task, stream: stream === "stderr" ? "stderr" : "stdout" } as const;
-      return commands.logs(allocId, of, { origin: origin === "end" ? "end" : "start", offset, follow }, signal);
-    },
-    restart: ({ allocId, task }) => commands.restart(allocId, task, false),
-    checks: (allocId) => commands.checks(allocId),
-  };
-}
-
 function clientConfig(options: AgentOptions, directory: DataDirectory): ClientConfig {
   const { settings, isDev } = options;
   const client = settings.client ?? {};
@@ -105,6 +86,7 @@ function clientConfig(options: AgentOptions, directory: DataDirectory): ClientCo
     options: client.options ?? {},
     plugins: pluginsOf(options),
     maxKillTimeoutMs: client.max_kill_timeout ?? 30_000,
+    disableRemoteExec: client.disable_remote_exec,
     garbage: {
       intervalMs: client.gc_interval ?? defaultGarbage.intervalMs,
       parallelDestroys: client.gc_parallel_destroys ?? defaultGarbage.parallelDestroys,

@@ -1,13 +1,12 @@
 import { CallerQuota } from "#core/api";
 import { err, ok, type Result, type Timers } from "#core/base";
-import type { ClientNode } from "#client/node";
+import { answerRequest, type ClientNode } from "#client/node";
 import type { Consensus } from "#server/consensus";
-import { type AllocationsPort, type HttpPorts, listLengthQuota, type LogRequest, Turns } from "#server/http";
+import { type ClientsPort, type HttpPorts, listLengthQuota, Turns } from "#server/http";
 import type { NodeStreams } from "#server/rpc";
 import type { AgentOptions } from "./options.ts";
 import type { SelfReport } from "./self.ts";
 import type { Machine, ServerPart } from "./server-part.ts";
-import { encodeFrame } from "./stream-frame.ts";
 import { uiPage } from "./ui-page.ts";
 
 const RECONNECT_MS = 5000;
@@ -37,7 +36,7 @@ export function httpPorts(
     namespaces: server.namespaces,
     maintenance: server.maintenance,
     services: server.services,
-    allocations: allocationsPort(server, streams, client, machine.timers),
+    clients: clientsPort(server, streams, client, machine.timers),
     agent: {
       self: () => self.self(),
       members: () => self.members(),
@@ -90,60 +89,25 @@ function healthOf(server: ServerPart, client: ClientNode | undefined): ReturnTyp
   return client ? { server: part, client: { ok: true, message: "ok" } } : { server: part };
 }
 
-/** A piece of a log, as it comes from the client in this process or from the node stream. */
-interface Frame {
-  readonly file: string;
-  readonly offset: number;
-  readonly data?: Uint8Array | null;
-  readonly fileEvent?: string;
-}
-
-/** Asks the client in this process, or the node that runs the allocation. */
-function allocationsPort(
+/** Asks the client in this process, or a node that is connected to this server. */
+function clientsPort(
   server: ServerPart,
   streams: NodeStreams,
   client: () => ClientNode | undefined,
   timers: Timers,
-): AllocationsPort {
-  /** Waits until the node of an allocation can be asked. Returns its id, and the client if it is in this process. */
-  const reach = async (
-    allocId: string,
-    signal: AbortSignal,
-  ): Promise<Result<{ readonly nodeId: string; readonly own: ClientNode | undefined }>> => {
-    const { allocations, nodes } = server.consensus.store;
-    const slot = allocations.slotOf(allocId);
-    if (slot === undefined) return err("not_found", `Unknown allocation "${allocId}"`);
-    const nodeId = nodes.idAt(allocations.columns.node.get(slot));
-    // The connection to a node that has stopped responding breaks only some time after the node counts as down.
-    const isDown = (): boolean => server.consensus.store.nodes.get(nodeId)?.status === "down";
-    const isReached = (): boolean => client()?.node.id === nodeId || (streams.holds(nodeId) && !isDown());
-    if (!(await isTrueWithin(RECONNECT_MS, isReached, timers, signal))) return notConnected(server, nodeId);
-    const own = client();
-    return ok({ nodeId, own: own?.node.id === nodeId ? own : undefined });
-  };
+): ClientsPort {
+  const ownNodeId = (): string | undefined => client()?.node.id;
+  // The connection to a node that has stopped responding breaks only some time after the node counts as down.
+  const isDown = (nodeId: string): boolean => server.consensus.store.nodes.get(nodeId)?.status === "down";
+  const isConnected = (nodeId: string): boolean => ownNodeId() === nodeId || (streams.holds(nodeId) && !isDown(nodeId));
   return {
-    async logs(request, signal) {
-      const reached = await reach(request.allocId, signal);
-      if (!reached.ok) return reached;
-      const { nodeId, own } = reached.value;
-      const frames: Result<AsyncIterable<Frame>> = own
-        ? ownLogs(own, request, signal)
-        : await remoteLogs(streams, nodeId, request, signal);
-      return frames.ok ? ok(chunksOf(frames.value, request.plain)) : frames;
-    },
-    async restart(request, signal) {
-      const reached = await reach(request.allocId, signal);
-      if (!reached.ok) return reached;
-      const { nodeId, own } = reached.value;
-      return own
-        ? own.commands.restart(request.allocId, request.task, false)
-        : streams.restart(nodeId, request, signal);
-    },
-    async checks(allocId, signal) {
-      const reached = await reach(allocId, signal);
-      if (!reached.ok) return reached;
-      const { nodeId, own } = reached.value;
-      return own ? own.commands.checks(allocId) : streams.checks(nodeId, allocId, signal);
+    ownNodeId,
+    isConnected,
+    async ask(nodeId, wish, signal) {
+      if (!(await isTrueWithin(RECONNECT_MS, () => isConnected(nodeId), timers, signal)))
+        return notConnected(server, nodeId);
+      const own = client();
+      return own?.node.id === nodeId ? answerRequest(own, wish, signal) : streams.ask(nodeId, wish, signal);
     },
   };
 }
@@ -170,28 +134,4 @@ function notConnected({ consensus }: ServerPart, nodeId: string): Result<never> 
   return err("unavailable", `node ${JSON.stringify(name)} is not connected`, {
     hint: `see \`drover node status ${nodeId.slice(0, 8)}\`, and whether its agent runs and reaches this server`,
   });
-}
-
-function ownLogs(
-  { commands }: ClientNode,
-  { allocId, task, type, origin, offset, follow }: LogRequest,
-  signal: AbortSignal,
-): Result<AsyncIterable<Frame>> {
-  return commands.logs(allocId, { task, stream: type }, { origin, offset, follow }, signal);
-}
-
-function remoteLogs(
-  streams: NodeStreams,
-  nodeId: string,
-  { allocId, task, type: stream, origin, offset, follow }: LogRequest,
-  signal: AbortSignal,
-): Promise<Result<AsyncIterable<Frame>>> {
-  return streams.logs(nodeId, { allocId, task, stream, origin, offset, follow }, signal);
-}
-
-async function* chunksOf(frames: AsyncIterable<Frame>, plain: boolean): AsyncGenerator<Uint8Array | string> {
-  for await (const frame of frames) {
-    if (!plain) yield encodeFrame(frame);
-    else if (frame.data) yield frame.data;
-  }
 }

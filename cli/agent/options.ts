@@ -122,7 +122,11 @@ function withFlags(files: AgentSettings, flags: AgentFlags): AgentSettings {
 /** Adds the default port to addresses without one. */
 function serverAddresses({ client }: AgentSettings): string[] {
   const named = [...(client?.servers ?? []), ...(client?.server_join?.retry_join ?? [])];
-  return named.map((address) => (/:\d+$/.test(address) ? address : `${address}:${DEFAULT_PORTS.rpc}`));
+  return named.map(withRpcPort);
+}
+
+export function withRpcPort(address: string): string {
+  return /:\d+$/.test(address) ? address : `${address}:${DEFAULT_PORTS.rpc}`;
 }
 
 function hostNamesOf(settings: AgentSettings, hostname: string): HostNames {

@@ -1,4 +1,6 @@
 import { type Failure, failure } from "#core/base";
+import { endpoints } from "./endpoints.ts";
+import { routeOf } from "./router.ts";
 
 /** The parts of a request that show whether a foreign web page caused it. */
 export interface CallerHeaders {
@@ -9,12 +11,15 @@ export interface CallerHeaders {
   readonly site: string | undefined;
   /** `Sec-Fetch-Dest`: `document` when a person follows a link. */
   readonly destination: string | undefined;
+  /** Whether the request changes something although its method is GET. */
+  readonly isHiddenWrite?: boolean;
 }
 
 /** Picks these parts from the headers of a request. */
 export function callerHeaders(
   method: string,
   headers: Readonly<Record<string, string | readonly string[] | undefined>>,
+  url: string,
 ): CallerHeaders {
   const read = (name: string): string | undefined => headers[name]?.toString();
   return {
@@ -23,7 +28,14 @@ export function callerHeaders(
     origin: read("origin"),
     site: read("sec-fetch-site"),
     destination: read("sec-fetch-dest"),
+    isHiddenWrite: (read("origin") ?? read("sec-fetch-site")) !== undefined && isWriteRoute(method, url),
   };
+}
+
+/** Browsers let every page open a WebSocket to any address, and compatible clients collect garbage with GET. */
+function isWriteRoute(method: string, url: string): boolean {
+  const route = routeOf(method, url.split("?", 1)[0] ?? "");
+  return route.kind === "endpoint" && ["write", "websocket"].includes(endpoints[route.name].kind);
 }
 
 /** The host names under which callers may reach this agent, in lower case. */
@@ -54,7 +66,7 @@ export function refuseCaller(caller: CallerHeaders, names: HostNames): Failure |
     return refused(`this agent is not known as ${JSON.stringify(called)}`, nameOf(called));
   if (site === "same-origin") return undefined;
   const from = /^https?:\/\/([^/]+)$/.exec(origin?.toLowerCase() ?? "")?.[1];
-  if (READING.has(method)) return refuseReader(caller, from, names);
+  if (READING.has(method) && !caller.isHiddenWrite) return refuseReader(caller, from, names);
   if (origin === undefined)
     return isForeign(site) ? refused("a page of another site may not change anything here", SITE) : undefined;
   if (from !== undefined && (from === called || names.allowed.includes(from))) return undefined;

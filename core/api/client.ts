@@ -34,14 +34,18 @@ export class ApiClient {
     this.#common = common;
   }
 
+  /** Returns the path and the query of a request, for callers that stream its response. */
+  pathOf(name: EndpointName, { params = {}, query }: { params?: Query; query?: Query }): string {
+    return fillPath(endpoints[name].path, params) + queryString({ ...this.#common, ...given(query) });
+  }
+
   /** Calls an endpoint. If the status is 400 or above, the result is a failure with the text of the response. */
   async call(
     name: EndpointName,
     options: { params?: Query; query?: Query; body?: string | undefined } = {},
   ): Promise<Result<ApiResponse>> {
     const endpoint = endpoints[name];
-    const path =
-      fillPath(endpoint.path, options.params ?? {}) + queryString({ ...this.#common, ...given(options.query) });
+    const path = this.pathOf(name, options);
     const sent = await this.#transport.send({ method: endpoint.methods[0], path, body: options.body });
     if (!sent.ok) return sent;
     return sent.value.status < 400 ? sent : { ok: false, failure: failureOfResponse(sent.value) };
@@ -74,7 +78,7 @@ export class ApiClient {
 }
 
 /** Describes an unsuccessful response with the words of the compatible client. */
-function failureOfResponse(response: ApiResponse): Failure {
+export function failureOfResponse(response: ApiResponse): Failure {
   const hint = response.header("x-drover-hint");
   const message = `Unexpected response code: ${response.status} (${response.body.trim()})`;
   return failure(codeOfStatus(response.status), message, hint === undefined ? {} : { hint });

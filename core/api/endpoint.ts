@@ -16,8 +16,9 @@ export type Access =
  * - `write` goes through the log and answers with the index of the write.
  * - `local` is answered by this agent alone, without the state of the region.
  * - `stream` sends data until the caller hangs up.
+ * - `websocket` exchanges messages in both directions.
  */
-export type EndpointKind = "read" | "write" | "local" | "stream";
+export type EndpointKind = "read" | "write" | "local" | "stream" | "websocket";
 
 /** A query parameter that only some endpoints understand. */
 export interface QueryParameter {

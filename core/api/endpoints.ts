@@ -1,4 +1,5 @@
 import { BODY_BYTES_MAX, type Endpoint, inNamespace, JOB_BYTES_MAX, type Method, READ, WRITE } from "./endpoint.ts";
+import { clientEndpoints } from "./client-endpoints.ts";
 import { nodeEndpoints, nodeRead } from "./node-endpoints.ts";
 import { regionEndpoints } from "./region-endpoints.ts";
 import { operatorEndpoints } from "./operator-endpoints.ts";
@@ -388,28 +389,7 @@ export const endpoints = {
     help: "removes jobs, evaluations, allocations and nodes that have ended",
   },
   ...operatorEndpoints,
-  "client.logs": {
-    methods: READ,
-    path: "/v1/client/fs/logs/:id",
-    kind: "stream",
-    access: inNamespace("read-logs", "read-fs"),
-    query: {
-      task: { type: "text", help: "name of the task" },
-      type: { type: "text", help: "stdout or stderr" },
-      follow: { type: "bool", help: "continue while the log grows" },
-      offset: { type: "int", help: "number of bytes from the origin" },
-      origin: { type: "text", help: "count the offset from the start or the end" },
-      plain: { type: "bool", help: "send the bytes of the log instead of JSON frames" },
-    },
-    help: "reads the log of a task",
-  },
-  "allocation.restart": {
-    methods: WRITE,
-    path: "/v1/client/allocation/:id/restart",
-    kind: "write",
-    access: inNamespace("alloc-lifecycle"),
-    help: "restarts tasks of an allocation",
-  },
+  ...clientEndpoints,
   "acl.token.self": {
     methods: READ,
     path: "/v1/acl/token/self",

@@ -5,4 +5,5 @@ export { callerOf, Connections } from "./connections.ts";
 export { bodyBytesMax, type EndpointName, endpoints } from "./endpoints.ts";
 export { parseBool, parseQueryOptions, parseUnsigned, queryBool, type QueryOptions, type QueryText } from "./query.ts";
 export { type PathParams, type Route, routeOf } from "./router.ts";
-export { ApiClient, type ApiRequest, type ApiResponse, type ApiTransport } from "./client.ts";
+export { ApiClient, type ApiRequest, type ApiResponse, type ApiTransport, failureOfResponse } from "./client.ts";
+export { upgradingOnlyWebSockets } from "./upgrades.ts";

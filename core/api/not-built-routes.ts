@@ -1,11 +1,13 @@
 import { type Method, READ, WRITE } from "./endpoint.ts";
 
 /**
- * These routes of the compatible API are not built yet. They are listed so that Drover can say so. Otherwise
- * `/v1/job/a/action` would look like a job with the id `a/action`. An entry has no effect once its route is built.
+ * These routes of the compatible API are not built yet. They are listed so that Drover can say so.
+ * An entry has no effect once its route is built.
  */
 export const notBuiltRoutes: readonly (readonly [path: string, methods: readonly Method[]])[] = [
-  ["/v1/job/:id+/action", READ],
+  ["/v1/client/allocation/:id/pause", [...READ, ...WRITE]],
+  ["/v1/client/identity", READ],
+  ["/v1/client/identity/renew", WRITE],
   ["/v1/search", WRITE],
   ["/v1/search/fuzzy", WRITE],
   ["/v1/vars", READ],

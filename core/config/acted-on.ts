@@ -62,6 +62,7 @@ const actedOn = new Set([
   "client.gc_disk_usage_threshold",
   "client.gc_inode_usage_threshold",
   "client.gc_max_allocs",
+  "client.disable_remote_exec",
   "client.node_max_allocs",
   "server.enabled",
   "server.encrypt",

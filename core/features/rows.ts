@@ -88,5 +88,4 @@ export const rows: readonly Row[] = [
   { in: "group", path: "preventRescheduleOnLost", ...replacedBy("prevent_reschedule_on_lost", "replace") },
   { in: "job", block: "all_at_once", path: "allAtOnce", effect: "ignored" },
   { in: "task", block: "scaling", path: "scalingPolicies", effect: "ignored" },
-  { in: "task", block: "action", path: "actions", effect: "ignored" },
 ];

@@ -14,7 +14,7 @@ export const methods = {
   nodeStream: { path: "/drover.v1.Node/Stream", purpose: "node stream" },
   /**
    * A node opens such a stream on its second connection to answer an `OpenRequest`. It sends `CallUp` and receives
-   * nothing but the end of the stream.
+   * `CommandInput` if the request is for a command.
    */
   nodeCall: { path: "/drover.v1.Node/Call", purpose: "node call" },
   /** This stream carries the bytes of one HTTP connection. Agents without a server use it to pass requests on. */

@@ -4,7 +4,15 @@
  */
 export { fromWireFailure, toWireFailure, WireFailure } from "./failure.ts";
 export { MESSAGE_BYTES_MAX, REQUEST_BYTES_MAX, type Method, methods, PART_BYTES } from "./methods.ts";
-export { CallUp, type FileFrame, LogsRequest, OpenRequest, type RestartRequest } from "./node-call.ts";
+export { type AnswerFrame, CallUp, type FileFrame, LogsRequest, type NodeAnswer, OpenRequest } from "./node-call.ts";
+export {
+  COMMAND_INPUTS_MAX,
+  commandChannels,
+  CommandInput,
+  type CommandRequest,
+  FileRequest,
+  type MetaRequest,
+} from "./node-requests.ts";
 export {
   AllocationPush,
   NODE_STREAM_VERSION,

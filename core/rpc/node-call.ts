@@ -1,5 +1,13 @@
 import { bool, bytes, int, ref, struct, text, type DraftFields, type InferFields, type Struct } from "#core/schema";
 import { WireFailure } from "./failure.ts";
+import {
+  type CommandInput,
+  CommandRequest,
+  FileRequest,
+  MetaRequest,
+  SignalRequest,
+  TaskRequest,
+} from "./node-requests.ts";
 
 const logsRequestFields = {
   allocId: text(1),
@@ -22,6 +30,8 @@ const restartRequestFields = {
   allocId: text(1),
   /** The task to restart, or the empty text for all running tasks. */
   task: text(2),
+  /** Whether tasks that have finished run again too. */
+  allTasks: bool(3),
 };
 /** Asks for tasks to be restarted. The answer has no frames. */
 export interface RestartRequest extends InferFields<typeof restartRequestFields> {}
@@ -45,6 +55,18 @@ const openRequestFields = {
   logs: ref(3, () => LogsRequest, { nullable: true }),
   restart: ref(4, () => RestartRequest, { nullable: true }),
   checks: ref(5, () => ChecksRequest, { nullable: true }),
+  exec: ref(20, () => CommandRequest, { nullable: true }),
+  signal: ref(21, () => SignalRequest, { nullable: true }),
+  usage: ref(22, () => TaskRequest, { nullable: true }),
+  listFolder: ref(23, () => FileRequest, { nullable: true }),
+  statFile: ref(24, () => FileRequest, { nullable: true }),
+  readFile: ref(25, () => FileRequest, { nullable: true }),
+  streamFile: ref(26, () => FileRequest, { nullable: true }),
+  meta: ref(27, () => MetaRequest, { nullable: true }),
+  /** The id of a finished allocation to remove. */
+  collect: text(28),
+  collectAll: bool(29),
+  hostStats: bool(30),
 };
 /** Asks a node to open a call on its second connection, because a server cannot connect to a node. */
 export interface OpenRequest extends InferFields<typeof openRequestFields> {}
@@ -72,3 +94,13 @@ const callUpFields = {
 /** Carries the answer of a node to a server. The end of the stream is the end of the answer. */
 export interface CallUp extends InferFields<typeof callUpFields> {}
 export const CallUp: Struct<CallUp, DraftFields<typeof callUpFields>> = struct("RpcCallUp", callUpFields);
+
+/** A frame whose empty members may be missing. */
+export type AnswerFrame = Pick<FileFrame, "file" | "offset"> & Partial<FileFrame>;
+
+/** The answer of a node. It is the same whether the node is in this process or at the other end of a call. */
+export interface NodeAnswer {
+  readonly frames: AsyncIterable<AnswerFrame>;
+  /** Passes input to the command, if the request was for one. */
+  readonly send?: (input: CommandInput) => void;
+}

@@ -13,6 +13,9 @@ beforeAll(async () => {
   agent = new ClientHttp({
     self: () => "{}",
     health: () => ({ ok: true, message: "ok" }),
+    nodeId: () => undefined,
+    servers: () => [],
+    setServers: () => undefined,
     toServer: () => connect((server.address() as AddressInfo).port, "127.0.0.1"),
     responseHeaders: {},
     hostNames: { own: [], allowed: [] },

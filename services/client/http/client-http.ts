@@ -2,24 +2,30 @@ import {
   createServer,
   type IncomingHttpHeaders,
   type OutgoingHttpHeaders,
-  type IncomingMessage,
+  IncomingMessage,
   request as httpRequest,
   type Server,
   type ServerResponse,
+  STATUS_CODES,
 } from "node:http";
 import type { Duplex } from "node:stream";
-import { callerHeaders, Connections, type HostNames, refuseCaller } from "#core/api";
-import { err, httpStatus, ok, type Result } from "#core/base";
+import { callerHeaders, Connections, type HostNames, refuseCaller, upgradingOnlyWebSockets } from "#core/api";
+import { err, type Failure, httpStatus, ok, type Result } from "#core/base";
 
 const HEADER_TIMEOUT_MS = 5_000;
 const REQUEST_TIMEOUT_MS = 60_000;
 const KEEP_ALIVE_MS = 72_000;
 const CONNECTIONS_MAX = 1_024;
+const SERVER_ADDRESS = /^([\w.-]+|\[[\da-f:.]+\])(:\d+)?$/i;
 
 export interface ClientHttpPorts {
   /** The body of `/v1/agent/self` as JSON. */
   readonly self: () => string;
   readonly health: () => { readonly ok: boolean; readonly message: string };
+  /** The id of this agent's node, once the client has started. */
+  readonly nodeId: () => string | undefined;
+  readonly servers: () => readonly string[];
+  readonly setServers: (addresses: readonly string[]) => void;
   /** Opens a connection to a server's HTTP API. Returns undefined if there is none. */
   readonly toServer: () => Duplex | undefined;
   readonly responseHeaders: Readonly<Record<string, string>>;
@@ -37,16 +43,23 @@ export class ClientHttp {
   readonly #ports: ClientHttpPorts;
   readonly #server: Server;
   readonly #connections: Connections;
+  readonly #webSockets = new Set<Duplex>();
 
   constructor(ports: ClientHttpPorts) {
     this.#ports = ports;
     this.#server = createServer(
-      { headersTimeout: HEADER_TIMEOUT_MS, requestTimeout: REQUEST_TIMEOUT_MS, keepAliveTimeout: KEEP_ALIVE_MS },
+      {
+        IncomingMessage: upgradingOnlyWebSockets(class extends IncomingMessage {}),
+        headersTimeout: HEADER_TIMEOUT_MS,
+        requestTimeout: REQUEST_TIMEOUT_MS,
+        keepAliveTimeout: KEEP_ALIVE_MS,
+      },
       (request, response) => this.#answer(request, response),
     );
     this.#server.maxConnections = CONNECTIONS_MAX;
     this.#connections = new Connections(ports.connectionsPerAddress);
     this.#server.on("connection", (socket) => this.#connections.opened(socket));
+    this.#server.on("upgrade", (request, socket, head) => this.#upgrade(request, socket, head));
   }
 
   /** Resolves with the port on which the server listens. */
@@ -67,14 +80,12 @@ export class ClientHttp {
   async close(): Promise<void> {
     const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()));
     this.#server.closeAllConnections();
+    for (const socket of this.#webSockets) socket.destroy();
     await closed;
   }
 
   #answer(request: IncomingMessage, response: ServerResponse): void {
-    const { method = "GET", headers } = request;
-    const unwelcome =
-      this.#connections.refusalOf(request.socket) ??
-      refuseCaller(callerHeaders(method, headers), this.#ports.hostNames);
+    const unwelcome = this.#refusalOf(request);
     if (unwelcome !== undefined) {
       response.setHeader("Connection", "close");
       return refuse(response, httpStatus(unwelcome.code), unwelcome.message, unwelcome.hint ?? "");
@@ -85,21 +96,64 @@ export class ClientHttp {
       const client = this.#ports.health();
       return this.#json(response, client.ok ? 200 : 500, JSON.stringify({ client }));
     }
-    this.#forward(request, response);
+    if (path === "/v1/agent/servers") return this.#servers(request, response);
+    if (!path?.startsWith("/v1/client/")) return this.#forward(request, response, request.url ?? "/");
+    // Without the id, the server would answer for its own node.
+    const query = queryOf(request);
+    const nodeId = query.get("node_id") || this.#ports.nodeId();
+    if (nodeId === undefined) return refuse(response, 503, "the client is starting", "try again in a few seconds");
+    query.set("node_id", nodeId);
+    this.#forward(request, response, `${path}?${query.toString()}`);
+  }
+
+  #servers(request: IncomingMessage, response: ServerResponse): void {
+    if (request.method === "GET") return this.#json(response, 200, JSON.stringify(this.#ports.servers().toSorted()));
+    if (request.method !== "PUT" && request.method !== "POST") return refuse(response, 405, "Invalid method", "");
+    const addresses = queryOf(request).getAll("address");
+    const hint = "write each address as HOST or HOST:PORT";
+    if (addresses.length === 0) return refuse(response, 400, "missing server address", hint);
+    const wrong = addresses.find((address) => !SERVER_ADDRESS.test(address) || !URL.canParse(`rpc://${address}`));
+    if (wrong !== undefined) return refuse(response, 400, `${JSON.stringify(wrong)} is not an address`, hint);
+    this.#ports.setServers(addresses);
+    response.writeHead(200, this.#ports.responseHeaders).end();
+  }
+
+  /** Passes a WebSocket on to a server. From here on, this agent only copies bytes. */
+  #upgrade(request: IncomingMessage, caller: Duplex, head: Buffer): void {
+    this.#webSockets.add(caller);
+    caller.on("error", () => undefined).once("close", () => this.#webSockets.delete(caller));
+    const unwelcome = this.#refusalOf(request);
+    if (unwelcome) return refuseUpgrade(caller, httpStatus(unwelcome.code), unwelcome.message);
+    const server = this.#ports.toServer();
+    if (!server) return refuseUpgrade(caller, 500, "No path to region");
+    const headers = { ...forwarded(request.headers), connection: "Upgrade", upgrade: "websocket" };
+    const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`);
+    server.write(`${request.method} ${request.url} HTTP/1.1\r\n${lines.join("")}\r\n`, "latin1");
+    if (head.length > 0) server.write(head);
+    const hangUp = (): void => void caller.end(() => caller.destroy());
+    server.on("error", hangUp).on("end", hangUp);
+    caller.once("close", () => server.destroy());
+    caller.pipe(server).pipe(caller, { end: false });
+  }
+
+  #refusalOf({ method = "GET", headers, url = "/", socket }: IncomingMessage): Failure | undefined {
+    return (
+      this.#connections.refusalOf(socket) ?? refuseCaller(callerHeaders(method, headers, url), this.#ports.hostNames)
+    );
   }
 
   #json(response: ServerResponse, status: number, body: string): void {
     response.writeHead(status, { ...this.#ports.responseHeaders, "Content-Type": "application/json" }).end(body);
   }
 
-  #forward(request: IncomingMessage, response: ServerResponse): void {
+  #forward(request: IncomingMessage, response: ServerResponse, path: string): void {
     const socket = this.#ports.toServer();
     if (!socket) return noPath(response, "no server is known");
-    const { method, url: path, headers } = request;
+    const { method, headers } = request;
     const upstream = httpRequest({
       createConnection: () => socket,
       ...(method !== undefined && { method }),
-      ...(path !== undefined && { path }),
+      path,
       headers: forwarded(headers),
     });
     upstream.on("response", (answer) => {
@@ -139,6 +193,15 @@ function forwarded(headers: IncomingHttpHeaders): OutgoingHttpHeaders {
   const kept: OutgoingHttpHeaders = { ...headers, host: "localhost", connection: "close" };
   for (const name of NOT_FORWARDED) delete kept[name];
   return kept;
+}
+
+function queryOf({ url = "" }: IncomingMessage): URLSearchParams {
+  return new URLSearchParams(url.includes("?") ? url.slice(url.indexOf("?")) : "");
+}
+
+function refuseUpgrade(caller: Duplex, status: number, message: string): void {
+  const headers = `Connection: close\r\nContent-Type: text/plain\r\nContent-Length: ${Buffer.byteLength(message)}`;
+  caller.end(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n${headers}\r\n\r\n${message}`, () => caller.destroy());
 }
 
 function noPath(response: ServerResponse, reason: string): void {

@@ -43,7 +43,7 @@ interface Watch {
 /** A connection to one of several servers over the node stream. If a server fails, the next one is used. */
 export class RpcLink implements ServerLink {
   readonly #options: RpcLinkOptions;
-  readonly #servers: Servers;
+  #servers: Servers;
   readonly #leaving = new AbortController();
   #connections: Connections | undefined;
   #stream: ServerStream | undefined;
@@ -63,6 +63,13 @@ export class RpcLink implements ServerLink {
   /** The known servers. The one in use is first. */
   get servers(): readonly string[] {
     return this.#servers.all;
+  }
+
+  /** Replaces the known servers. If the one in use is not among them, the link moves to another. */
+  setServers(addresses: readonly string[]): void {
+    const inUse = this.#connections?.address;
+    this.#servers = new Servers(addresses, this.#options.random);
+    if (inUse !== undefined && !this.#servers.prefer(inUse)) this.#stream?.close();
   }
 
   /** The reason why no server can be reached, or undefined if one can. */

@@ -18,6 +18,13 @@ export class Servers {
     return this.#addresses;
   }
 
+  /** Makes a server the current one. Returns false if it is not in the list. */
+  prefer(address: string): boolean {
+    const at = this.#addresses.indexOf(address);
+    if (at !== -1) this.#swap(0, at);
+    return at !== -1;
+  }
+
   failed(address: string): void {
     if (this.#addresses[0] !== address) return;
     this.#addresses.shift();

@@ -1,5 +1,5 @@
 import { mkdirSync } from "node:fs";
-import { uptime } from "node:os";
+import { cpus, uptime } from "node:os";
 import { join } from "node:path";
 import { type Clock, err, failureOf, type Logger, ok, type Random, type Result, type Timers } from "#core/base";
 import type { Node } from "#core/model";
@@ -23,6 +23,7 @@ import { type NodeMeta, nodeMeta, nodeRecord, withForgotten } from "./node-recor
 import { Presence } from "./presence.ts";
 import { RegionMemory } from "./region-memory.ts";
 import { StatusReporter } from "./reporter.ts";
+import { TaskCommands } from "./task-commands.ts";
 import type { Lease, NodeCredentials, ServerLink } from "#client/link";
 
 export interface ClientNodeOptions {
@@ -107,8 +108,7 @@ export class ClientNode {
       timers,
       logger,
     });
-    const { allocations, garbage } = this;
-    this.commands = new ClientCommands({ allocations, garbage, allocDirectory: config.allocDirectory, clock });
+    this.commands = this.#createCommands();
     this.#presence = new Presence({
       link,
       credentials: this.#credentials,
@@ -281,6 +281,19 @@ export class ClientNode {
       hostEnv: passedOn(config.hostEnv, config.options),
       node: () => this.#node,
     };
+  }
+
+  #createCommands(): ClientCommands {
+    const { config, clock, timers, logger } = this.#options;
+    return new ClientCommands({
+      allocations: this.allocations,
+      garbage: this.garbage,
+      allocDirectory: config.allocDirectory,
+      coreMhz: (this.#node.nodeResources?.cpu.cpuShares ?? 0) / Math.max(1, cpus().length),
+      taskCommands: new TaskCommands({ isDisabled: config.disableRemoteExec ?? false, timers, logger }),
+      clock,
+      timers,
+    });
   }
 
   #registered(lease: Lease): void {

@@ -1,19 +1,28 @@
 import { join } from "node:path";
-import { type Clock, err, ok, ownMember, type Result } from "#core/base";
+import { type Clock, err, ok, ownMember, type Result, type Timers } from "#core/base";
 import { type AllocResourceUsage, CheckResult, type HostStats } from "#core/model";
+import type { CommandRequest, NodeAnswer } from "#core/rpc";
 import { encodeJson, jsonText } from "#core/wire";
 import type { AllocRunner } from "#client/alloc";
 import { AllocFiles, type LogStream, type StreamFrame, type StreamRequest } from "#client/files";
 import type { Allocations } from "./allocations.ts";
 import type { GarbageCollector } from "./garbage.ts";
 import { HostSampler } from "./host-stats.ts";
+import type { TaskCommands } from "./task-commands.ts";
 import { UsageSampler } from "./usage.ts";
+
+/** The use of the processor is measured over this time. */
+const MEASURE_MS = 200;
 
 export interface CommandsOptions {
   readonly allocations: Allocations;
   readonly garbage: GarbageCollector;
   readonly allocDirectory: string;
+  /** The speed of one core, as the scheduler counts it. */
+  readonly coreMhz: number;
+  readonly taskCommands: TaskCommands;
   readonly clock: Clock;
+  readonly timers: Timers;
 }
 
 /**
@@ -22,12 +31,9 @@ export interface CommandsOptions {
  */
 export class ClientCommands {
   readonly #options: CommandsOptions;
-  readonly #usage = new UsageSampler();
-  readonly #host: HostSampler;
 
   constructor(options: CommandsOptions) {
     this.#options = options;
-    this.#host = new HostSampler(options.allocDirectory);
   }
 
   files(allocId: string): Result<AllocFiles> {
@@ -49,6 +55,11 @@ export class ClientCommands {
       return err("not_found", `task "${of.task}" not started yet. No logs available`);
     const files = new AllocFiles(join(this.#options.allocDirectory, allocId));
     return ok(files.logs(of.task, of.stream, request, signal));
+  }
+
+  async exec(request: CommandRequest, signal: AbortSignal): Promise<Result<NodeAnswer>> {
+    const runner = this.#runner(request.allocId);
+    return runner.ok ? this.#options.taskCommands.start(runner.value, request, signal) : runner;
   }
 
   /** Restarts one task, or all running tasks if `task` is empty. */
@@ -104,11 +115,21 @@ export class ClientCommands {
 
   async usage(allocId: string, task = ""): Promise<Result<AllocResourceUsage>> {
     const runner = this.#runner(allocId);
-    return runner.ok ? ok(await this.#usage.usage(runner.value, task, this.#options.clock.nowMs())) : runner;
+    if (!runner.ok) return runner;
+    const sampler = new UsageSampler(this.#options.coreMhz);
+    await sampler.usage(runner.value, task, this.#options.clock.nowMs());
+    await this.#measuringTime();
+    return ok(await sampler.usage(runner.value, task, this.#options.clock.nowMs()));
   }
 
-  hostStats(): HostStats {
-    return this.#host.sample(this.#options.clock.nowMs());
+  async hostStats(): Promise<HostStats> {
+    const sampler = new HostSampler(this.#options.allocDirectory, this.#options.coreMhz);
+    await this.#measuringTime();
+    return sampler.sample(this.#options.clock.nowMs());
+  }
+
+  #measuringTime(): Promise<void> {
+    return new Promise((resolve) => void this.#options.timers.after(MEASURE_MS, resolve));
   }
 
   #runner(allocId: string): Result<AllocRunner> {

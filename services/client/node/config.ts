@@ -16,6 +16,7 @@ export interface ClientConfig {
   /** The `config` blocks of the agent's `plugin` blocks, by the names of their drivers. */
   readonly plugins: Readonly<Record<string, Readonly<Record<string, unknown>>>>;
   readonly maxKillTimeoutMs: number;
+  readonly disableRemoteExec?: boolean | undefined;
   readonly garbage: GarbageConfig;
   readonly nodeMaxAllocs: number;
   readonly hostEnv: Readonly<Record<string, string | undefined>>;

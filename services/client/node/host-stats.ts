@@ -5,15 +5,17 @@ import type { HostCpuStats, DiskStats, HostMemoryStats, HostStats } from "#core/
 /** Measures what the machine uses now. Processor times are shares of the time since the last call. */
 export class HostSampler {
   readonly #allocDirectory: string;
+  readonly #coreMhz: number;
   #before: readonly CpuInfo[] = cpus();
 
-  constructor(allocDirectory: string) {
+  constructor(allocDirectory: string, coreMhz: number) {
+    this.#coreMhz = coreMhz;
     this.#allocDirectory = allocDirectory;
   }
 
   sample(nowMs: number): HostStats {
     const now = cpus();
-    const cpu = now.map((core, index) => coreStats(index, core, this.#before[index] ?? core));
+    const cpu = now.map((core, index) => coreStats(index, core, this.#before[index] ?? core, this.#coreMhz));
     this.#before = now;
     return {
       memory: memoryStats(),
@@ -28,7 +30,7 @@ export class HostSampler {
   }
 }
 
-function coreStats(index: number, now: CpuInfo, before: CpuInfo): HostCpuStats {
+function coreStats(index: number, now: CpuInfo, before: CpuInfo, coreMhz: number): HostCpuStats {
   const spent = (kind: keyof CpuInfo["times"]): number => now.times[kind] - before.times[kind];
   const total = spent("user") + spent("nice") + spent("sys") + spent("idle") + spent("irq");
   const share = (part: number): number => (total <= 0 ? 0 : (100 * part) / total);
@@ -39,7 +41,7 @@ function coreStats(index: number, now: CpuInfo, before: CpuInfo): HostCpuStats {
     system: share(spent("sys") + spent("irq")),
     idle: share(spent("idle")),
     totalPercent: busy,
-    totalTicks: (busy / 100) * now.speed,
+    totalTicks: (busy / 100) * coreMhz,
   };
 }
 

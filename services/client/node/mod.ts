@@ -1,5 +1,5 @@
 /** The client of an agent. It makes this machine a node, and runs the allocations that the servers place on it. */
 export { ClientNode, type LeaveOptions } from "./client-node.ts";
-export { ClientCommands } from "./commands.ts";
 export { type ClientConfig, defaultGarbage } from "./config.ts";
 export { reapLeftovers, stopTasks } from "./leftovers.ts";
+export { answerRequest } from "./requests.ts";

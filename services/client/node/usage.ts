@@ -1,4 +1,3 @@
-import { cpus } from "node:os";
 import type { AllocResourceUsage, CpuStats, MemoryStats, ResourceUsage, TaskResourceUsage } from "#core/model";
 import type { AllocRunner } from "#client/alloc";
 import type { TaskUsage } from "#client/driver/contract";
@@ -8,11 +7,14 @@ interface Sample {
   readonly usage: TaskUsage;
 }
 
-const SAMPLES_MAX = 10_000;
-
 /** Measures the resources that allocations use. Processor times are shares of the time since the last call. */
 export class UsageSampler {
   readonly #last = new Map<string, Sample>();
+  readonly #coreMhz: number;
+
+  constructor(coreMhz: number) {
+    this.#coreMhz = coreMhz;
+  }
 
   /** Returns the usage of all running tasks, or only of `task` if it is not empty. */
   async usage(runner: AllocRunner, task: string, nowMs: number): Promise<AllocResourceUsage> {
@@ -30,7 +32,6 @@ export class UsageSampler {
 
   #measured(runId: string, usage: TaskUsage, atMs: number): ResourceUsage {
     const before = this.#last.get(runId);
-    if (this.#last.size >= SAMPLES_MAX) this.#last.clear();
     this.#last.set(runId, { atMs, usage });
     const seconds = before === undefined ? 0 : (atMs - before.atMs) / 1000;
     const share = (now: number, then: number | undefined): number =>
@@ -42,7 +43,7 @@ export class UsageSampler {
       userMode,
       systemMode,
       percent: userMode + systemMode,
-      totalTicks: ((userMode + systemMode) / 100) * (cpus()[0]?.speed ?? 0),
+      totalTicks: ((userMode + systemMode) / 100) * this.#coreMhz,
       measured: ["System Mode", "User Mode", "Percent"],
     };
     const memoryStats: MemoryStats = {

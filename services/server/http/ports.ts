@@ -1,29 +1,18 @@
 import type { CallerQuota, HostNames } from "#core/api";
 import type { Failure, Result, Timers } from "#core/base";
+import type { NodeAnswer, OpenRequest } from "#core/rpc";
 import type { Store, Watches } from "#core/store";
 import type { Deployments, Jobs, Maintenance, Namespaces, Services } from "#server/jobs";
 import type { NodeChanges, NodePools } from "#server/nodes";
 import type { Turns } from "./json-list.ts";
 
-/** The part of a task's log that a caller wants. */
-export interface LogRequest {
-  readonly allocId: string;
-  readonly task: string;
-  readonly type: "stdout" | "stderr";
-  readonly follow: boolean;
-  readonly offset: number;
-  readonly origin: "start" | "end";
-  readonly plain: boolean;
-}
-
-/** Asks the nodes that run allocations. */
-export interface AllocationsPort {
-  /** Returns a log in chunks, as they go to the caller: JSON frames, or plain bytes. It ends when `signal` aborts. */
-  logs(request: LogRequest, signal: AbortSignal): Promise<Result<AsyncIterable<Uint8Array | string>>>;
-  /** Restarts a task, or all running tasks if `task` is empty. */
-  restart(request: { readonly allocId: string; readonly task: string }, signal: AbortSignal): Promise<Result<void>>;
-  /** Returns the results of the service checks of an allocation as JSON. */
-  checks(allocId: string, signal: AbortSignal): Promise<Result<string>>;
+/** Asks the clients that run on the nodes. */
+export interface ClientsPort {
+  /** The id of the node in this agent, if it has one. */
+  ownNodeId(): string | undefined;
+  isConnected(nodeId: string): boolean;
+  /** Waits a few seconds for a node that is not connected. The answer ends when `signal` aborts. */
+  ask(nodeId: string, wish: Partial<OpenRequest>, signal: AbortSignal): Promise<Result<NodeAnswer>>;
 }
 
 export interface HealthPart {
@@ -60,7 +49,7 @@ export interface HttpPorts {
   readonly namespaces: Namespaces;
   readonly maintenance: Maintenance;
   readonly services: Services;
-  readonly allocations: AllocationsPort;
+  readonly clients: ClientsPort;
   readonly agent: AgentPort;
   readonly collectGarbage: () => Promise<Result<unknown>>;
   readonly timers: Timers;

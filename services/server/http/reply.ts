@@ -1,3 +1,4 @@
+import type { WebSocket } from "ws";
 import { type Failure, httpStatus } from "#core/base";
 
 /** The answer of a handler, before the server turns it into headers and bytes. */
@@ -14,6 +15,12 @@ export type Reply =
       readonly chunks: AsyncIterable<Uint8Array | string>;
       readonly headers?: Headers;
     };
+
+/** Accepts a WebSocket. */
+export interface Upgrade {
+  readonly kind: "upgrade";
+  readonly serve: (socket: WebSocket) => void;
+}
 
 export type Headers = Readonly<Record<string, string>>;
 

@@ -1,5 +1,5 @@
 import { setMaxListeners } from "node:events";
-import type { IncomingMessage } from "node:http";
+import { IncomingMessage } from "node:http";
 import { type Duplex, Readable } from "node:stream";
 import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from "fastify";
 import {
@@ -13,6 +13,7 @@ import {
   refuseCaller,
   type Route,
   routeOf,
+  upgradingOnlyWebSockets,
 } from "#core/api";
 import { assert, err, type Failure, failureOf, ok, type Result } from "#core/base";
 import { AnswerMemory } from "./answer-memory.ts";
@@ -20,9 +21,10 @@ import { Bodies } from "./body.ts";
 import { redirect } from "./handlers/agent.ts";
 import { handlers } from "./handlers/table.ts";
 import type { HttpPorts } from "./ports.ts";
-import { failed, type Reply, text } from "./reply.ts";
+import { failed, type Reply, text, type Upgrade } from "./reply.ts";
 import { type ApiRequest, readRequest } from "./request.ts";
 import { respond } from "./respond.ts";
+import { WebSockets } from "./websockets.ts";
 
 const HEADER_TIMEOUT_MS = 5000;
 const REQUEST_TIMEOUT_MS = 60_000;
@@ -45,6 +47,7 @@ export class HttpServer {
   readonly #stopping = new AbortController();
   readonly #connections: Connections;
   readonly #bodies: Bodies;
+  readonly #webSockets = new WebSockets();
   #isCurrent = false;
   readonly #targets = new WeakMap<IncomingMessage, Target>();
 
@@ -83,12 +86,14 @@ export class HttpServer {
   /** Ends streams and waiting queries, and then closes the server. */
   async close(): Promise<void> {
     this.#stopping.abort();
+    this.#webSockets.close();
     this.#app.server.closeAllConnections();
     await this.#app.close();
   }
 
   #build(): FastifyInstance {
     const app = fastify({
+      http: { IncomingMessage: upgradingOnlyWebSockets(class extends IncomingMessage {}) },
       requestTimeout: REQUEST_TIMEOUT_MS,
       keepAliveTimeout: KEEP_ALIVE_MS,
       connectionTimeout: 0,
@@ -100,6 +105,10 @@ export class HttpServer {
     app.server.headersTimeout = HEADER_TIMEOUT_MS;
     app.server.maxConnections = CONNECTIONS_MAX;
     app.server.on("connection", (socket) => this.#connections.opened(socket));
+    app.server.on("upgrade", (request, socket, head) => {
+      const response = this.#webSockets.adopt(request, socket, head);
+      if (response) app.routing(request, response);
+    });
     app.addHook("onRequest", async (request, reply) => {
       const answer = this.#answerAtOnce(request);
       return answer === undefined ? undefined : this.#send(request, reply, answer);
@@ -117,7 +126,10 @@ export class HttpServer {
     app.route({
       method: ["GET", "PUT", "POST", "DELETE", "PATCH", "HEAD", "OPTIONS"],
       url: "/",
-      handler: async (request, reply) => this.#send(request, reply, await this.#handle(request, reply)),
+      handler: async (request, reply) => {
+        const answer = await this.#handle(request, reply);
+        return answer.kind === "upgrade" ? this.#upgrade(request, reply, answer) : this.#send(request, reply, answer);
+      },
     });
     app.setNotFoundHandler((request, reply) => this.#send(request, reply, text("Invalid method", 405)));
     return app;
@@ -135,12 +147,14 @@ export class HttpServer {
     const { method, headers } = request;
     const crowded = this.#connections.refusalOf(request.raw.socket);
     if (crowded !== undefined) return unwelcome(crowded);
-    const foreign = refuseCaller(callerHeaders(method, headers), this.#ports.hostNames);
+    const foreign = refuseCaller(callerHeaders(method, headers, request.originalUrl), this.#ports.hostNames);
     if (foreign !== undefined) return unwelcome(foreign);
     const url = splitUrl(request.originalUrl);
     if (url.rawPath.includes("//")) return redirect(url.rawPath.replace(/\/{2,}/g, "/") + url.search);
     const route = routeOf(method, url.rawPath);
     if (route.kind !== "endpoint") return this.#withoutEndpoint(route.kind, `${method} ${url.path}`);
+    if (this.#webSockets.isAskedBy(request.raw) && endpoints[route.name].kind !== "websocket")
+      return text(`${url.path} does not offer a WebSocket`, 400);
     this.#targets.set(request.raw, { endpoint: route.name, params: route.params, url });
     return undefined;
   }
@@ -155,7 +169,7 @@ export class HttpServer {
       : text("ACL support disabled", 400);
   }
 
-  async #handle(request: FastifyRequest, reply: FastifyReply): Promise<Reply> {
+  async #handle(request: FastifyRequest, reply: FastifyReply): Promise<Reply | Upgrade> {
     const target = this.#targets.get(request.raw);
     assert(target !== undefined, "a request without an endpoint was answered at once");
     const body = (request.body ?? Buffer.alloc(0)) as Buffer | Reply;
@@ -206,6 +220,14 @@ export class HttpServer {
     if (raw.socket.destroyed) memory.close();
     else reply.raw.once("close", () => memory.close());
     return memory;
+  }
+
+  async #upgrade(request: FastifyRequest, reply: FastifyReply, upgrade: Upgrade): Promise<FastifyReply | undefined> {
+    if (!this.#webSockets.isAskedBy(request.raw))
+      return this.#send(request, reply, text("websocket connection not found in context", 500));
+    reply.hijack();
+    await this.#webSockets.accept(request.raw, upgrade);
+    return undefined;
   }
 
   async #send(request: FastifyRequest, reply: FastifyReply, answer: Reply): Promise<FastifyReply> {

@@ -114,7 +114,11 @@ export class ByteStream extends Duplex {
   #limitTime(isNewMessage: boolean): void {
     if (isNewMessage || !this.#reader.isWaiting) this.#stopTime();
     if (!this.#reader.isWaiting) return;
-    this.#deadline ??= this.#timers.after(MESSAGE_MS, () => this.#call.close(constants.NGHTTP2_CANCEL));
+    this.#deadline ??= this.#timers.after(MESSAGE_MS, () => {
+      // While the reader is behind, the caller cannot send the rest. The reader may be a person with a pager.
+      if (this.#call.isPaused()) this.#limitTime(true);
+      else this.#call.close(constants.NGHTTP2_CANCEL);
+    });
   }
 
   #stopTime(): void {

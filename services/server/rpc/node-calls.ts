@@ -1,7 +1,7 @@
 import { err, failure, FailureError, ok, type Random, type Result, type Timers, uuidFrom } from "#core/base";
-import { CallUp, type FileFrame, fromWireFailure, OpenRequest } from "#core/rpc";
+import { CallUp, CommandInput, type FileFrame, fromWireFailure, type NodeAnswer, OpenRequest } from "#core/rpc";
 import { empty } from "#core/schema";
-import { decodeBinary } from "#core/wire";
+import { decodeBinary, encodeBinary } from "#core/wire";
 import type { ByteStream } from "./byte-stream.ts";
 
 /** The time within which a node must answer a request by calling back. */
@@ -9,8 +9,8 @@ const CALL_BACK_TIMEOUT_MS = 10_000;
 /** The largest number of requests that may wait for a node. */
 const OWED_MAX = 4_096;
 
-type Answer = Result<AsyncIterable<FileFrame>>;
-type Settle = (answer: Answer) => void;
+type Answer = Result<NodeAnswer>;
+type Settle = (call: Result<ByteStream>) => void;
 
 interface Limits {
   /** Aborted when the caller gives up. */
@@ -37,6 +37,7 @@ export class NodeCalls {
   ask(send: (open: OpenRequest) => boolean, wish: Partial<OpenRequest>, { signal, ended }: Limits): Promise<Answer> {
     if (this.#owed.size >= OWED_MAX)
       return Promise.resolve(err("too_many", "too many requests wait for nodes", { hint: "try again in a moment" }));
+    if (signal.aborted) return Promise.resolve(err("cancelled", "the caller hung up"));
     const requestId = uuidFrom(this.#random);
     return new Promise((resolve) => {
       const timeout = this.#timers.after(CALL_BACK_TIMEOUT_MS, () =>
@@ -44,11 +45,11 @@ export class NodeCalls {
       );
       const onAbort = (): void => settle(err("cancelled", "the caller hung up"));
       const onEnd = (): void => settle(err("no_path", "No path to node"));
-      const settle: Settle = (answer) => {
+      const settle: Settle = (call) => {
         timeout.cancel();
         signal.removeEventListener("abort", onAbort);
         ended.removeEventListener("abort", onEnd);
-        if (this.#owed.delete(requestId)) resolve(answer);
+        if (this.#owed.delete(requestId)) resolve(call.ok ? ok(answerOn(call.value, signal)) : call);
       };
       this.#owed.set(requestId, settle);
       signal.addEventListener("abort", onAbort, { once: true });
@@ -63,32 +64,44 @@ export class NodeCalls {
    * the call is ended.
    */
   accept(stream: ByteStream): void {
-    const endless = new AbortController();
-    stream.on("error", () => endless.abort());
-    stream.on("cancelled", () => endless.abort());
+    stream.on("error", () => undefined);
     stream.once("data", (bytes: Buffer) => {
       stream.pause();
       const first = decodeBinary(CallUp, bytes);
       const settle = first.ok ? this.#owed.get(first.value.requestId) : undefined;
       if (!first.ok || !settle) return void stream.end();
-      if (!first.value.failure) return settle(ok(framesOf(stream, endless.signal)));
+      if (!first.value.failure) return settle(ok(stream));
       settle({ ok: false, failure: fromWireFailure(first.value.failure) });
       stream.end();
     });
   }
 }
 
+/** The call ends as soon as the caller gives up, because a silent command would otherwise run for ever. */
+function answerOn(stream: ByteStream, signal: AbortSignal): NodeAnswer {
+  const cancel = (): void => void stream.destroy();
+  signal.addEventListener("abort", cancel, { once: true });
+  stream.once("close", () => signal.removeEventListener("abort", cancel));
+  const send = (input: CommandInput): void => {
+    if (stream.writable) stream.write(Buffer.from(encodeBinary(CommandInput, input)));
+  };
+  return { frames: framesOf(stream, signal), send };
+}
+
 /** Reads the frames that a node sends, until the node ends the stream or the reader stops. */
-async function* framesOf(stream: ByteStream, broken: AbortSignal): AsyncGenerator<FileFrame> {
+async function* framesOf(stream: ByteStream, signal: AbortSignal): AsyncGenerator<FileFrame> {
   try {
-    for await (const bytes of stream as AsyncIterable<Buffer>) {
+    for await (const bytes of stream.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
       const message = decodeBinary(CallUp, bytes);
       if (!message.ok) throw new FailureError(message.failure);
       if (message.value.failure) throw new FailureError(fromWireFailure(message.value.failure));
       if (message.value.frame) yield message.value.frame;
     }
-    if (broken.aborted) throw new FailureError(failure("unavailable", "the connection to the node broke"));
+  } catch (error) {
+    if (error instanceof FailureError) throw error;
+    if (!signal.aborted) throw new FailureError(failure("unavailable", "the connection to the node broke"));
   } finally {
-    stream.end();
+    if (stream.readableEnded) stream.end();
+    else stream.destroy();
   }
 }

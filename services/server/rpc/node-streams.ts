@@ -1,11 +1,9 @@
 import { err, type Logger, ok, type Random, type Result, type Timers } from "#core/base";
-import type { FileFrame, LogsRequest, OpenRequest, RestartRequest } from "#core/rpc";
+import type { NodeAnswer, OpenRequest } from "#core/rpc";
 import type { ByteStream } from "./byte-stream.ts";
 import { NodeCalls } from "./node-calls.ts";
 import { NodeStream } from "./node-stream.ts";
 import type { NodesPort } from "./ports.ts";
-
-const CHECKS_BYTES_MAX = 4 * 1024 * 1024;
 
 export interface NodeStreamsOptions {
   readonly nodes: NodesPort;
@@ -41,35 +39,8 @@ export class NodeStreams {
     return this.#byNode.has(nodeId);
   }
 
-  /** Returns frames of a task's log from the node that runs it. */
-  logs(nodeId: string, logs: LogsRequest, signal: AbortSignal): Promise<Result<AsyncIterable<FileFrame>>> {
-    return this.#ask(nodeId, { logs }, signal);
-  }
-
-  /** Lets the node of an allocation restart tasks. */
-  async restart(nodeId: string, restart: RestartRequest, signal: AbortSignal): Promise<Result<void>> {
-    const answer = await this.#ask(nodeId, { restart }, signal);
-    if (!answer.ok) return answer;
-    for await (const _ of answer.value) break;
-    return ok(undefined);
-  }
-
-  /** Returns the results of an allocation's service checks as JSON. */
-  async checks(nodeId: string, allocId: string, signal: AbortSignal): Promise<Result<string>> {
-    const answer = await this.#ask(nodeId, { checks: { allocId } }, signal);
-    if (!answer.ok) return answer;
-    const chunks: Uint8Array[] = [];
-    let length = 0;
-    for await (const { data } of answer.value) {
-      length += data?.length ?? 0;
-      if (length > CHECKS_BYTES_MAX) return err("too_large", "the results of the checks are longer than 4 MiB");
-      if (data) chunks.push(data);
-    }
-    return ok(Buffer.concat(chunks).toString("utf8"));
-  }
-
   /** Fails with `no_path` if the node is not connected to this server. */
-  #ask(nodeId: string, wish: Partial<OpenRequest>, signal: AbortSignal): Promise<Result<AsyncIterable<FileFrame>>> {
+  ask(nodeId: string, wish: Partial<OpenRequest>, signal: AbortSignal): Promise<Result<NodeAnswer>> {
     const stream = this.#byNode.get(nodeId);
     if (!stream)
       return Promise.resolve(

@@ -1,12 +1,8 @@
-import { parseBool } from "#core/api";
-import { err, ok, type Result } from "#core/base";
-import { bool, empty, struct, text as textField } from "#core/schema";
 import { jsonText } from "#core/wire";
-import type { HealthPart, HttpPorts, LogRequest } from "../ports.ts";
+import type { HealthPart, HttpPorts } from "../ports.ts";
 import { indexHeaders } from "../read.ts";
 import { failed, json, type Reply, text } from "../reply.ts";
-import { type ApiRequest, decodeBody } from "../request.ts";
-import { type Handler, type Handlers, required } from "./handler.ts";
+import type { Handler, Handlers } from "./handler.ts";
 
 const self: Handler = (_, ports) => json(ports.agent.self());
 const members: Handler = (_, ports) => json(ports.agent.members());
@@ -35,57 +31,6 @@ const collectGarbage: Handler = async (_, ports) => {
   const done = await ports.collectGarbage();
   return done.ok ? { kind: "empty", status: 200 } : failed(done.failure);
 };
-
-const logs: Handler = async (request, ports) => {
-  const wanted = logRequest(request, ports);
-  if (!wanted.ok) return failed(wanted.failure);
-  const opened = await ports.allocations.logs(wanted.value, request.signal);
-  if (!opened.ok) return failed(opened.failure);
-  return { kind: "stream", contentType: wanted.value.plain ? "text/plain" : "application/json", chunks: opened.value };
-};
-
-const RestartBody = struct("AllocationRestartRequest", { taskName: textField(1), allTasks: bool(2) });
-
-const restart: Handler = async (request, ports) => {
-  const allocId = request.params["id"] ?? "";
-  const body = request.body === "" ? ok(empty(RestartBody)) : decodeBody(RestartBody, request.body);
-  if (!body.ok) return failed(body.failure);
-  const { taskName: task, allTasks } = body.value;
-  if (task !== "" && allTasks)
-    return failed(err("invalid", "task name cannot be set when restarting all tasks", { field: "TaskName" }).failure);
-  const restarted = await ports.allocations.restart({ allocId, task }, request.signal);
-  return restarted.ok ? json('{"Index":0}') : failed(restarted.failure);
-};
-
-function logRequest({ params, query }: ApiRequest, ports: HttpPorts): Result<LogRequest> {
-  const allocId = required(params["id"], "must provide a valid alloc id", "alloc");
-  if (!allocId.ok) return allocId;
-  const task = required(query("task"), "must provide task name", "task");
-  if (!task.ok) return task;
-  const [follow, plain] = [flag(query("follow")), flag(query("plain"))];
-  if (follow === undefined || plain === undefined)
-    return err("bad_request", "failed to parse follow field to boolean", { field: "follow" });
-  const type = query("type") ?? "";
-  if (type !== "stdout" && type !== "stderr")
-    return err("bad_request", "must provide log type (stdout/stderr)", { field: "type" });
-  const offset = Number(query("offset") || "0");
-  if (!Number.isSafeInteger(offset))
-    return err(
-      "bad_request",
-      `error parsing offset: strconv.ParseInt: parsing ${jsonText(query("offset") ?? "")}: invalid syntax`,
-      { field: "offset" },
-    );
-  const origin = query("origin") || "start";
-  if (origin !== "start" && origin !== "end")
-    return err("bad_request", "origin must be start or end", { field: "origin" });
-  if (ports.state.store().allocations.slotOf(allocId.value) === undefined)
-    return err("not_found", `Unknown allocation ${jsonText(allocId.value)}`);
-  return ok({ allocId: allocId.value, task: task.value, type, follow, offset, origin, plain });
-}
-
-function flag(value: string | undefined): boolean | undefined {
-  return value === undefined || value === "" ? false : parseBool(value);
-}
 
 /** The token that every caller has while access control is off. */
 const ownToken: Handler = (_, ports) => {
@@ -137,8 +82,6 @@ export const agentHandlers = {
   "status.peers": peers,
   "regions.list": regions,
   "system.gc": collectGarbage,
-  "client.logs": logs,
-  "allocation.restart": restart,
   "acl.token.self": ownToken,
   "openid.configuration": openId,
   "ui.root": uiRoot,

@@ -1,4 +1,4 @@
-import type { EndpointName } from "#core/api";
+import type { EndpointName, endpoints } from "#core/api";
 import { err, ok, type Result } from "#core/base";
 import { compileFilter } from "#core/filter";
 import type { Struct } from "#core/schema";
@@ -7,13 +7,17 @@ import { encodeJson, encodeValue } from "#core/wire";
 import { type EncodedList, encodeList } from "../json-list.ts";
 import type { HttpPorts } from "../ports.ts";
 import { answer, type Found } from "../read.ts";
-import { failed, type Reply } from "../reply.ts";
+import { failed, type Reply, type Upgrade } from "../reply.ts";
 import type { ApiRequest } from "../request.ts";
 
 export type Handler = (request: ApiRequest, ports: HttpPorts) => Promise<Reply> | Reply;
 
+export type SocketHandler = (request: ApiRequest, ports: HttpPorts) => Reply | Upgrade;
+
 /** The handlers, by the names of their endpoints. The compiler checks that the table of all handlers is complete. */
-export type Handlers<N extends EndpointName = EndpointName> = { readonly [K in N]: Handler };
+export type Handlers<N extends EndpointName = EndpointName> = {
+  readonly [K in N]: (typeof endpoints)[K]["kind"] extends "websocket" ? SocketHandler : Handler;
+};
 
 /**
  * Creates a handler that returns one object by name. The index of the answer is that of the object, or that of the

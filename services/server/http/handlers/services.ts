@@ -161,18 +161,10 @@ const ofAllocation: Handler = (request, ports) => {
   );
 };
 
-/** The node that runs the allocation knows the results. */
-const checks: Handler = async (request, ports) => {
-  const results = await ports.allocations.checks(idOf(request), request.signal);
-  return results.ok ? json(results.value) : failed(results.failure);
-};
-
 export const serviceHandlers = {
   "services.list": listServices,
   "service.read": readService,
   "service.delete": deleteInstance,
   "job.services": ofJob,
   "allocation.services": ofAllocation,
-  "allocation.checks": checks,
-  "allocation.checks.short": checks,
 } satisfies Partial<Handlers>;

@@ -1,5 +1,9 @@
 import { agentHandlers } from "./agent.ts";
+import { allocationActions } from "./allocation-actions.ts";
+import { allocationFiles } from "./allocation-files.ts";
 import { allocationReads } from "./allocations.ts";
+import { clientHandlers } from "./clients.ts";
+import { commandHandlers } from "./commands.ts";
 import { deploymentWrites } from "./deployments.ts";
 import { evaluationReads } from "./evaluations.ts";
 import type { Handlers } from "./handler.ts";
@@ -32,6 +36,10 @@ export const handlers: Handlers = {
   ...scalingHandlers,
   ...versionWrites,
   ...allocationReads,
+  ...allocationActions,
+  ...allocationFiles,
+  ...commandHandlers,
+  ...clientHandlers,
   ...evaluationReads,
   ...deploymentWrites,
   ...nodeReads,

@@ -1,14 +1,8 @@
+import type { AnswerFrame } from "#core/rpc";
 import { jsonText } from "#core/wire";
 
-interface Frame {
-  readonly file: string;
-  readonly offset: number;
-  readonly data?: Uint8Array | null;
-  readonly fileEvent?: string;
-}
-
 /** Encodes a frame as Nomad's API does. Empty fields are left out, so a heartbeat is `{}`. */
-export function encodeFrame({ file, offset, data, fileEvent }: Frame): string {
+export function encodeFrame({ file, offset, data, fileEvent }: AnswerFrame): string {
   const members: string[] = [];
   if (offset !== 0) members.push(`"Offset":${offset}`);
   if (data && data.length > 0) members.push(`"Data":"${Buffer.from(data).toString("base64")}"`);

@@ -1,0 +1,100 @@
+import {
+  bool,
+  bytes,
+  type DraftFields,
+  type InferFields,
+  int,
+  list,
+  map,
+  ref,
+  type Struct,
+  struct,
+  text,
+} from "#core/schema";
+
+const taskRequestFields = { allocId: text(1), task: text(2) };
+/** Names a task of an allocation. An empty name stands for all of its tasks. */
+export interface TaskRequest extends InferFields<typeof taskRequestFields> {}
+export const TaskRequest: Struct<TaskRequest, DraftFields<typeof taskRequestFields>> = struct(
+  "RpcTaskRequest",
+  taskRequestFields,
+);
+
+const signalRequestFields = { allocId: text(1), task: text(2), signal: text(3) };
+/** Asks for a signal to be sent to a task, or to all running tasks if `task` is empty. */
+export interface SignalRequest extends InferFields<typeof signalRequestFields> {}
+export const SignalRequest: Struct<SignalRequest, DraftFields<typeof signalRequestFields>> = struct(
+  "RpcSignalRequest",
+  signalRequestFields,
+);
+
+const fileRequestFields = {
+  allocId: text(1),
+  path: text(2),
+  /** The offset counts from here. The value is `start` or `end`. */
+  origin: text(3),
+  offset: int(4),
+  /** The largest number of bytes to read. 0 means that there is no limit. */
+  limitBytes: int(5),
+  follow: bool(6),
+};
+/** Asks for a file or a folder of an allocation. */
+export interface FileRequest extends InferFields<typeof fileRequestFields> {}
+export const FileRequest: Struct<FileRequest, DraftFields<typeof fileRequestFields>> = struct(
+  "RpcFileRequest",
+  fileRequestFields,
+);
+
+const metaRequestFields = { set: map(1, text), unset: list(2, text) };
+/** Changes the metadata of a node. A request without changes only reads it. */
+export interface MetaRequest extends InferFields<typeof metaRequestFields> {}
+export const MetaRequest: Struct<MetaRequest, DraftFields<typeof metaRequestFields>> = struct(
+  "RpcMetaRequest",
+  metaRequestFields,
+);
+
+const windowSizeFields = { rows: int(1), columns: int(2) };
+/** The size of a terminal. */
+export interface WindowSize extends InferFields<typeof windowSizeFields> {}
+const WindowSize: Struct<WindowSize, DraftFields<typeof windowSizeFields>> = struct("RpcWindowSize", windowSizeFields);
+
+const commandRequestFields = {
+  allocId: text(1),
+  task: text(2),
+  command: list(3, text),
+  terminal: ref(4, () => WindowSize, { nullable: true }),
+};
+/** Asks for a command to be run inside a task. `commandChannels` describes the frames of the answer. */
+export interface CommandRequest extends InferFields<typeof commandRequestFields> {}
+export const CommandRequest: Struct<CommandRequest, DraftFields<typeof commandRequestFields>> = struct(
+  "RpcCommandRequest",
+  commandRequestFields,
+);
+
+const commandInputFields = {
+  data: bytes(1, { nullable: true }),
+  isLast: bool(2),
+  size: ref(3, () => WindowSize, { nullable: true }),
+};
+/** What a server sends to a running command. */
+export interface CommandInput extends InferFields<typeof commandInputFields> {}
+export const CommandInput: Struct<CommandInput, DraftFields<typeof commandInputFields>> = struct(
+  "RpcCommandInput",
+  commandInputFields,
+);
+
+/** The values of `file` in the frames of a command. */
+export const commandChannels = {
+  stdout: "stdout",
+  stderr: "stderr",
+  /** The command has taken one `CommandInput`. */
+  taken: "taken",
+  /** The command has ended, and `offset` is its exit code. This is the last frame. */
+  exit: "exit",
+} as const;
+
+/**
+ * A server sends at most this many inputs that the command has not taken yet. So a node never has to stop reading the
+ * call, and notices at once when the caller is gone.
+ */
+export const COMMAND_INPUTS_MAX = 8;

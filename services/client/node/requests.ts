@@ -1,0 +1,92 @@
+import { err, ok, type Result } from "#core/base";
+import { AllocFileInfo, AllocResourceUsage, HostStats } from "#core/model";
+import type { AnswerFrame, FileRequest, LogsRequest, MetaRequest, NodeAnswer, OpenRequest } from "#core/rpc";
+import { encodeJson } from "#core/wire";
+import type { AllocFiles, StreamRequest } from "#client/files";
+import type { ClientNode } from "./client-node.ts";
+
+const FRAME_BYTES = 64 * 1024;
+/** The metadata is part of every registration of the node, so it must stay small. */
+const DYNAMIC_META_BYTES_MAX = 64 * 1024;
+
+type Answer = Result<NodeAnswer>;
+
+/** Answers a request from a server, whether that server is in this process or not. */
+export async function answerRequest(
+  node: ClientNode,
+  open: Partial<OpenRequest>,
+  signal: AbortSignal,
+): Promise<Answer> {
+  const { commands } = node;
+  if (open.exec) return commands.exec(open.exec, signal);
+  if (open.logs) return answerLogs(node, open.logs, signal);
+  if (open.restart) return done(commands.restart(open.restart.allocId, open.restart.task, open.restart.allTasks));
+  if (open.signal) return done(await commands.signal(open.signal.allocId, open.signal.task, open.signal.signal));
+  if (open.checks) return asText(commands.checks(open.checks.allocId), (json) => json);
+  if (open.usage)
+    return asText(await commands.usage(open.usage.allocId, open.usage.task), (used) =>
+      encodeJson(AllocResourceUsage, used),
+    );
+  if (open.collect) return done(await commands.collect(open.collect));
+  if (open.collectAll) return done(ok(await commands.collectAll()));
+  if (open.hostStats) return asText(ok(await commands.hostStats()), (stats) => encodeJson(HostStats, stats));
+  if (open.meta) return answerMeta(node, open.meta);
+  const file = open.listFolder ?? open.statFile ?? open.readFile ?? open.streamFile;
+  if (!file) return err("not_built", "this client does not know the server's request", { hint: "upgrade its agent" });
+  const files = commands.files(file.allocId);
+  return files.ok ? answerFile(files.value, open, file, signal) : files;
+}
+
+function answerLogs({ commands }: ClientNode, request: LogsRequest, signal: AbortSignal): Answer {
+  const log = { task: request.task, stream: request.stream === "stderr" ? "stderr" : "stdout" } as const;
+  const frames = commands.logs(request.allocId, log, streamRequest(request), signal);
+  return frames.ok ? ok({ frames: frames.value }) : frames;
+}
+
+async function answerFile(
+  files: AllocFiles,
+  open: Partial<OpenRequest>,
+  request: FileRequest,
+  signal: AbortSignal,
+): Promise<Answer> {
+  const { path, offset, limitBytes } = request;
+  const encode = (info: AllocFileInfo): string => encodeJson(AllocFileInfo, info);
+  if (open.listFolder) return asText(await files.list(path), (infos) => `[${infos.map(encode).join(",")}]`);
+  if (open.statFile) return asText(await files.stat(path), encode);
+  if (open.readFile) {
+    const chunks = await files.read(path, offset, limitBytes || undefined);
+    return chunks.ok ? ok({ frames: framesOf(chunks.value) }) : chunks;
+  }
+  const frames = await files.stream(path, streamRequest(request), signal);
+  return frames.ok ? ok({ frames: frames.value }) : frames;
+}
+
+function streamRequest({ origin, offset, follow }: LogsRequest | FileRequest): StreamRequest {
+  return { origin: origin === "end" ? "end" : "start", offset, follow };
+}
+
+function answerMeta(node: ClientNode, { set, unset }: MetaRequest): Answer {
+  const changes = { ...Object.fromEntries((unset ?? []).map((key) => [key, null])), ...set };
+  const remaining = Object.entries({ ...node.meta.dynamic, ...changes }).filter(([, value]) => value !== null);
+  if (Buffer.byteLength(JSON.stringify(remaining)) > DYNAMIC_META_BYTES_MAX)
+    return err("too_large", `the dynamic metadata of a node may have ${DYNAMIC_META_BYTES_MAX} bytes`, {
+      hint: "remove keys with `drover node meta apply -unset KEY`",
+    });
+  const changed = Object.keys(changes).length === 0 ? ok(node.meta) : node.setMeta(changes);
+  return asText(changed, (all) => JSON.stringify({ Dynamic: all.dynamic, Meta: all.meta, Static: all.static }));
+}
+
+/** The answer to a request that only asks for something to be done. */
+function done(result: Result<unknown>): Answer {
+  return asText(result, () => "");
+}
+
+function asText<T>(result: Result<T>, encode: (value: T) => string): Answer {
+  return result.ok ? ok({ frames: framesOf([Buffer.from(encode(result.value))]) }) : result;
+}
+
+async function* framesOf(chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>): AsyncGenerator<AnswerFrame> {
+  for await (const chunk of chunks)
+    for (let at = 0; at < chunk.length; at += FRAME_BYTES)
+      yield { file: "", offset: 0, data: chunk.subarray(at, at + FRAME_BYTES) };
+}

@@ -1,0 +1,54 @@
+import { err, failureOf, ok, type Result } from "#core/base";
+import type { NodeAnswer, OpenRequest } from "#core/rpc";
+import type { HttpPorts } from "./ports.ts";
+import { failed, json, type Reply } from "./reply.ts";
+import type { ApiRequest } from "./request.ts";
+
+/** The limit for an answer of a node that is not a stream. */
+const ANSWER_BYTES_MAX = 16 * 1024 * 1024;
+
+export function allocIdOf({ params }: ApiRequest): string {
+  return params["id"] ?? "";
+}
+
+export function nodeOfAllocation(allocId: string, ports: HttpPorts): Result<string> {
+  if (allocId === "") return err("bad_request", "must provide a valid alloc id", { field: "alloc" });
+  const { allocations, nodes } = ports.state.store();
+  const slot = allocations.slotOf(allocId);
+  if (slot === undefined) return err("not_found", `Unknown allocation ${JSON.stringify(allocId)}`);
+  return ok(nodes.idAt(allocations.columns.node.get(slot)));
+}
+
+/** Asks the node that runs the allocation in the path of the request. */
+export async function askAllocation(
+  wish: Partial<OpenRequest>,
+  request: ApiRequest,
+  ports: HttpPorts,
+): Promise<Result<NodeAnswer>> {
+  const nodeId = nodeOfAllocation(allocIdOf(request), ports);
+  return nodeId.ok ? ports.clients.ask(nodeId.value, wish, request.signal) : nodeId;
+}
+
+/** Reads the whole answer of a node. */
+export async function textOf(answer: Result<NodeAnswer>): Promise<Result<string>> {
+  if (!answer.ok) return answer;
+  const chunks: Uint8Array[] = [];
+  let length = 0;
+  try {
+    for await (const { data } of answer.value.frames) {
+      length += data?.length ?? 0;
+      if (length > ANSWER_BYTES_MAX)
+        return err("too_large", `the answer of the node exceeds ${ANSWER_BYTES_MAX} bytes`);
+      if (data) chunks.push(data);
+    }
+  } catch (error) {
+    return { ok: false, failure: failureOf(error) };
+  }
+  return ok(Buffer.concat(chunks).toString("utf8"));
+}
+
+/** Replies with the JSON that a node has sent, or with `success` if the node only had to do something. */
+export async function relay(answer: Promise<Result<NodeAnswer>>, success?: Reply): Promise<Reply> {
+  const text = await textOf(await answer);
+  return text.ok ? (success ?? json(text.value)) : failed(text.failure);
+}

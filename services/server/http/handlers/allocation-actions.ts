@@ -1,0 +1,54 @@
+import { queryBool } from "#core/api";
+import { ok } from "#core/base";
+import { bool, empty, struct, text } from "#core/schema";
+import { allocIdOf, askAllocation, relay } from "../ask-node.ts";
+import { failed, json } from "../reply.ts";
+import { decodeBody } from "../request.ts";
+import type { Handler, Handlers } from "./handler.ts";
+
+const RestartBody = struct("AllocationRestartRequest", { taskName: text(1), allTasks: bool(2) });
+const SignalBody = struct("AllocationSignalRequest", { task: text(1), signal: text(2) });
+/** What a node does is not written to the log, so it has no index. */
+const DONE = json('{"Index":0}');
+
+const restart: Handler = (request, ports) => {
+  const body = request.body === "" ? ok(empty(RestartBody)) : decodeBody(RestartBody, request.body);
+  if (!body.ok) return failed(body.failure);
+  const { taskName: task, allTasks } = body.value;
+  return relay(askAllocation({ restart: { allocId: allocIdOf(request), task, allTasks } }, request, ports), DONE);
+};
+
+const signal: Handler = (request, ports) => {
+  const body = decodeBody(SignalBody, request.body);
+  if (!body.ok) return failed({ ...body.failure, message: `Failed to decode body: ${body.failure.message}` });
+  const wish = { allocId: allocIdOf(request), task: body.value.task, signal: body.value.signal || "SIGKILL" };
+  return relay(askAllocation({ signal: wish }, request, ports), DONE);
+};
+
+const stop: Handler = async (request, ports) => {
+  const noShutdownDelay = queryBool(request.query, "no_shutdown_delay");
+  if (!noShutdownDelay.ok) return failed(noShutdownDelay.failure);
+  const stopped = await ports.maintenance.stopAllocation(allocIdOf(request), noShutdownDelay.value);
+  if (!stopped.ok) return failed(stopped.failure);
+  const { evalId, index } = stopped.value;
+  return json(JSON.stringify({ EvalID: evalId, Index: index }), { "X-Nomad-Index": String(index) });
+};
+
+const checks: Handler = (request, ports) =>
+  relay(askAllocation({ checks: { allocId: allocIdOf(request) } }, request, ports));
+
+const stats: Handler = (request, ports) =>
+  relay(askAllocation({ usage: { allocId: allocIdOf(request), task: request.query("task") ?? "" } }, request, ports));
+
+const collect: Handler = (request, ports) =>
+  relay(askAllocation({ collect: allocIdOf(request) }, request, ports), { kind: "empty", status: 200 });
+
+export const allocationActions = {
+  "allocation.restart": restart,
+  "allocation.signal": signal,
+  "allocation.stop": stop,
+  "allocation.checks": checks,
+  "allocation.checks.short": checks,
+  "allocation.stats": stats,
+  "allocation.gc": collect,
+} satisfies Partial<Handlers>;

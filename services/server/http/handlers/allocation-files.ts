@@ -1,0 +1,140 @@
+import { parseBool } from "#core/api";
+import { err, type Failure, ok, type Result } from "#core/base";
+import { FileRequest, type LogsRequest, type NodeAnswer } from "#core/rpc";
+import { empty } from "#core/schema";
+import { jsonText } from "#core/wire";
+import { allocIdOf, askAllocation, relay } from "../ask-node.ts";
+import type { HttpPorts } from "../ports.ts";
+import { failed, type Reply, text } from "../reply.ts";
+import type { ApiRequest } from "../request.ts";
+import { encodeFrame } from "../stream-frame.ts";
+import { type Handler, type Handlers, required } from "./handler.ts";
+
+const TEXT = "text/plain; charset=utf-8";
+
+type Position = Pick<FileRequest, "origin" | "offset" | "follow">;
+
+const list: Handler = (request, ports) => {
+  const listFolder = empty(FileRequest, { allocId: allocIdOf(request), path: request.query("path") || "/" });
+  return relay(askAllocation({ listFolder }, request, ports));
+};
+
+const stat: Handler = (request, ports) => {
+  const file = fileOf(request);
+  return file.ok ? relay(askAllocation({ statFile: file.value }, request, ports)) : failed(file.failure);
+};
+
+const cat: Handler = (request, ports) => read(fileOf(request), request, ports);
+const readAt: Handler = (request, ports) => read(partOf(request), request, ports);
+
+async function read(file: Result<FileRequest>, request: ApiRequest, ports: HttpPorts): Promise<Reply> {
+  const answer = file.ok ? await askAllocation({ readFile: file.value }, request, ports) : file;
+  return answer.ok ? streamed(answer.value, TEXT, true) : failedToRead(answer.failure);
+}
+
+/**
+ * The compatible API answers a wrong request for a file with status 200 and the error as the content. The header lets
+ * callers tell that from a file. Other failures, such as a node that is down, have their proper status.
+ */
+function failedToRead(reason: Failure): Reply {
+  if (reason.code !== "bad_request" && reason.code !== "denied") return failed(reason);
+  return text(reason.message, 200, { "X-Drover-Error": reason.code });
+}
+
+const stream: Handler = async (request, ports) => {
+  const file = fileOf(request);
+  if (!file.ok) return failed(file.failure);
+  const position = positionOf(request, true);
+  if (!position.ok) return failed(position.failure);
+  const answer = await askAllocation({ streamFile: { ...file.value, ...position.value } }, request, ports);
+  return answer.ok ? streamed(answer.value, TEXT, false) : failed(answer.failure);
+};
+
+const logs: Handler = async (request, ports) => {
+  const wanted = logOf(request);
+  if (!wanted.ok) return failed(wanted.failure);
+  const plain = flagOf(request, "plain", false);
+  if (!plain.ok) return failed(plain.failure);
+  const answer = await askAllocation({ logs: wanted.value }, request, ports);
+  if (!answer.ok) return failed(answer.failure);
+  return streamed(answer.value, plain.value ? "text/plain" : "application/json", plain.value);
+};
+
+/** Tasks write these bytes, so a browser must never take them for a page of this agent. */
+function streamed(answer: NodeAnswer, contentType: string, isPlain: boolean): Reply {
+  return {
+    kind: "stream",
+    contentType,
+    chunks: chunksOf(answer, isPlain),
+    headers: { "X-Content-Type-Options": "nosniff" },
+  };
+}
+
+async function* chunksOf({ frames }: NodeAnswer, isPlain: boolean): AsyncGenerator<Uint8Array | string> {
+  for await (const frame of frames) {
+    if (!isPlain) yield encodeFrame(frame);
+    else if (frame.data) yield frame.data;
+  }
+}
+
+function fileOf(request: ApiRequest): Result<FileRequest> {
+  const path = required(request.query("path"), "must provide a file name", "path");
+  return path.ok ? ok(empty(FileRequest, { allocId: allocIdOf(request), path: path.value })) : path;
+}
+
+function partOf(request: ApiRequest): Result<FileRequest> {
+  const file = fileOf(request);
+  if (!file.ok) return file;
+  const offset = byteCount("offset", request.query("offset") ?? "");
+  if (!offset.ok) return offset;
+  const limit = byteCount("limit", request.query("limit") || "0");
+  return limit.ok ? ok({ ...file.value, offset: offset.value, limitBytes: limit.value }) : limit;
+}
+
+function logOf(request: ApiRequest): Result<LogsRequest> {
+  const task = required(request.query("task"), "must provide task name", "task");
+  if (!task.ok) return task;
+  const type = request.query("type");
+  if (type !== "stdout" && type !== "stderr")
+    return err("bad_request", "must provide log type (stdout/stderr)", { field: "type" });
+  const position = positionOf(request, false);
+  if (!position.ok) return position;
+  return ok({ allocId: allocIdOf(request), task: task.value, stream: type, ...position.value });
+}
+
+function positionOf(request: ApiRequest, followsByDefault: boolean): Result<Position> {
+  const follow = flagOf(request, "follow", followsByDefault);
+  if (!follow.ok) return follow;
+  const offset = byteCount("offset", request.query("offset") || "0");
+  if (!offset.ok) return offset;
+  const origin = request.query("origin") || "start";
+  if (origin !== "start" && origin !== "end")
+    return err("bad_request", "origin must be start or end", { field: "origin" });
+  return ok({ origin, offset: offset.value, follow: follow.value });
+}
+
+/** A negative number counts as zero. */
+function byteCount(field: string, value: string): Result<number> {
+  if (/^[+-]?\d+$/.test(value)) return ok(Math.min(Math.max(0, Number(value)), Number.MAX_SAFE_INTEGER));
+  return err("bad_request", `error parsing ${field}: strconv.ParseInt: parsing ${jsonText(value)}: invalid syntax`, {
+    field,
+  });
+}
+
+function flagOf({ query }: ApiRequest, field: string, byDefault: boolean): Result<boolean> {
+  const value = query(field) ?? "";
+  const flag = value === "" ? byDefault : parseBool(value);
+  if (flag !== undefined) return ok(flag);
+  const cause = `strconv.ParseBool: parsing ${jsonText(value)}: invalid syntax`;
+  return err("bad_request", `failed to parse ${field} field to boolean: ${cause}`, { field });
+}
+
+export const allocationFiles = {
+  "files.list": list,
+  "files.stat": stat,
+  "files.cat": cat,
+  "files.readAt": readAt,
+  "files.stream": stream,
+  "files.unknown": () => text("Invalid method", 404),
+  "client.logs": logs,
+} satisfies Partial<Handlers>;

@@ -1,0 +1,88 @@
+import { err, type FailureCode, ok, type Result } from "#core/base";
+import type { MetaRequest, NodeAnswer, OpenRequest } from "#core/rpc";
+import { any, map, struct, text as textField } from "#core/schema";
+import { relay } from "../ask-node.ts";
+import { checkId } from "../pages.ts";
+import type { HttpPorts } from "../ports.ts";
+import { failed, json, text } from "../reply.ts";
+import { type ApiRequest, decodeBody } from "../request.ts";
+import type { Handler, Handlers } from "./handler.ts";
+
+const MetaBody = struct("NodeMetaApplyRequest", { nodeId: textField(1), meta: map(2, any) });
+/** Jobs refer to metadata as `${meta.KEY}`, so every part of a key must be an identifier of HCL. */
+const IDENTIFIER = /^[\p{ID_Start}_][\p{ID_Continue}-]*$/u;
+const NO_CLIENT = text("this agent runs no client", 501);
+
+interface Choice {
+  /** A node that the body names. */
+  readonly nodeId?: string;
+  /** The endpoints of the compatible API differ in their status for an unknown node. */
+  readonly unknown?: FailureCode;
+}
+
+/** Asks the node that the request names, or else the node of this agent. */
+async function ask(
+  wish: Partial<OpenRequest>,
+  request: ApiRequest,
+  ports: HttpPorts,
+  choice: Choice = {},
+): Promise<Result<NodeAnswer>> {
+  const nodeId = choice.nodeId || request.query("node_id") || ports.clients.ownNodeId();
+  if (nodeId === undefined)
+    return err("bad_request", "No local Node and node_id not provided", {
+      hint: "this agent runs no client, so name a node",
+    });
+  const checked = checkId(nodeId, "node");
+  if (!checked.ok) return checked;
+  if (!ports.state.store().nodes.get(nodeId)) return err(choice.unknown ?? "invalid", `Unknown node ${nodeId}`);
+  return ports.clients.ask(nodeId, wish, request.signal);
+}
+
+const stats: Handler = (request, ports) => relay(ask({ hostStats: true }, request, ports, { unknown: "not_found" }));
+
+const collect: Handler = (request, ports) =>
+  relay(ask({ collectAll: true }, request, ports), { kind: "empty", status: 200 });
+
+const readMeta: Handler = (request, ports) => relay(ask({ meta: { set: {}, unset: [] } }, request, ports));
+
+const applyMeta: Handler = (request, ports) => {
+  const body = decodeBody(MetaBody, request.body);
+  if (!body.ok) return failed(body.failure);
+  const changes = changesOf(Object.entries(body.value.meta ?? {}));
+  if (!changes.ok) return failed(changes.failure);
+  return relay(ask({ meta: changes.value }, request, ports, { nodeId: body.value.nodeId }));
+};
+
+function changesOf(entries: readonly [string, unknown][]): Result<MetaRequest> {
+  if (entries.length === 0) return err("bad_request", "missing required Meta object");
+  const [set, unset] = [new Map<string, string>(), [] as string[]];
+  for (const [key, value] of entries) {
+    if (!key.split(".").every((part) => IDENTIFIER.test(part)))
+      return err(
+        "bad_request",
+        `${JSON.stringify(key)} is invalid; metadata keys must be valid dotted hcl identifiers`,
+      );
+    if (typeof value === "string") set.set(key, value);
+    else if (value === null) unset.push(key);
+    else return err("bad_request", `the value of ${JSON.stringify(key)} must be a string, or null to remove the key`);
+  }
+  return ok({ set: Object.fromEntries(set), unset });
+}
+
+/** An agent without a server answers the requests about its servers itself (services/client/http). */
+const servers: Handler = (_, { clients, agent }) =>
+  clients.ownNodeId() === undefined ? NO_CLIENT : json(JSON.stringify(agent.peerAddresses()));
+
+const updateServers: Handler = (_, { clients }) =>
+  clients.ownNodeId() === undefined
+    ? NO_CLIENT
+    : text("this agent runs a server, and its client always uses that one", 400);
+
+export const clientHandlers = {
+  "client.stats": stats,
+  "client.gc": collect,
+  "client.meta.read": readMeta,
+  "client.meta.apply": applyMeta,
+  "agent.servers": servers,
+  "agent.servers.update": updateServers,
+} satisfies Partial<Handlers>;
