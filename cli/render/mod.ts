@@ -9,3 +9,4 @@ export { answerText } from "./json.ts";
 export { failureLines, failureTitle } from "./metrics.ts";
 export { futureReschedules, rescheduleState } from "./reschedule.ts";
 export { ago, timestamp } from "./times.ts";
+export { percentText, sizeText } from "./sizes.ts";

@@ -16,6 +16,8 @@ export interface Command {
   readonly usesApi: boolean;
   /** Allows options after the arguments. */
   readonly takesLateOptions?: boolean;
+  /** Says that the arguments belong to another program, so that `-h` among them does not ask for this help. */
+  readonly passesArgumentsOn?: boolean;
   /** Says whether the command handles signals itself. Others learn of the first Ctrl-C, and the second ends them. */
   readonly handlesSignals?: boolean;
   /** Runs the command and returns the exit code. */

@@ -1,3 +1,4 @@
+import type { WebSocket } from "ws";
 import type { ApiClient, ApiResponse } from "#core/api";
 import { type Failure, product, type Result } from "#core/base";
 import type { Flags } from "./flags.ts";
@@ -27,6 +28,8 @@ export interface Context {
   readonly io: Io;
   readonly api: ApiClient;
   readonly stream: StreamCall;
+  /** Opens a WebSocket. It is paused, so that the caller can add its listeners first. */
+  readonly openSocket: (path: string) => Promise<Result<WebSocket>>;
   /** Sends any request. The command `operator api` needs this. */
   readonly send: (method: string, path: string, body: string | undefined) => Promise<Result<ApiResponse>>;
   readonly address: string;

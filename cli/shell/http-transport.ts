@@ -1,7 +1,9 @@
 import { Agent, type IncomingMessage, request as httpRequest } from "node:http";
 import { request as httpsRequest } from "node:https";
 import type { Socket } from "node:net";
-import type { ApiRequest, ApiResponse, ApiTransport } from "#core/api";
+import { text } from "node:stream/consumers";
+import type { WebSocket } from "ws";
+import { type ApiRequest, type ApiResponse, type ApiTransport, failureOfResponse } from "#core/api";
 import { err, failureOf, ok, type Result } from "#core/base";
 import { defaultPatience, type Patience, silenceAllowed } from "./patience.ts";
 
@@ -48,6 +50,27 @@ export class HttpTransport implements ApiTransport {
     });
     if (!answer.ok && signal.aborted) return ok({ status: 0, header: () => undefined, body: "" });
     return answer.ok ? ok(responseOf(answer.value, Buffer.concat(refused).toString("utf8"))) : answer;
+  }
+
+  async openSocket(path: string): Promise<Result<WebSocket>> {
+    const target = this.#target(path);
+    if (!target.ok) return target;
+    const { WebSocket } = await import("ws");
+    const url = this.#address.startsWith("unix://") ? `ws+${this.#address}:${path}` : this.#address + path;
+    const headers = this.#token === "" ? {} : { "X-Nomad-Token": this.#token };
+    const socket = new WebSocket(url, { headers, handshakeTimeout: this.#patience.silenceMs });
+    return new Promise((resolve) => {
+      const refused = async (message: IncomingMessage): Promise<void> => {
+        resolve({ ok: false, failure: failureOfResponse(responseOf(message, await text(message).catch(() => ""))) });
+        socket.terminate();
+      };
+      socket.on("error", (error) => resolve(this.#unreachable({ method: "GET", path }, error)));
+      socket.once("unexpected-response", (_request, message) => void refused(message));
+      socket.once("open", () => {
+        socket.pause();
+        resolve(ok(socket));
+      });
+    });
   }
 
   close(): void {

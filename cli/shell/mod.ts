@@ -8,3 +8,4 @@ export { runCommand } from "./run.ts";
 export { readTextFile } from "./text-file.ts";
 export { untilAnswered } from "./until-answered.ts";
 export { listFlags, nextPageHint, pageQuery } from "./pages.ts";
+export { commandFlags, runRemoteCommand } from "./remote-command.ts";

@@ -18,12 +18,13 @@ export interface Shell {
 
 /** Runs a command with its arguments and returns the exit code. */
 export async function runCommand(command: Command, argv: readonly string[], shell: Shell): Promise<number> {
-  if (argv.some((word) => word === "-h" || word === "-help" || word === "--help")) {
+  const known = command.usesApi ? [...apiFlags, ...command.flags] : command.flags;
+  const parsed = parseFlags(argv, known, command.takesLateOptions);
+  const own = command.passesArgumentsOn && parsed.ok ? argv.slice(0, argv.length - parsed.value.args.length) : argv;
+  if (own.some((word) => word === "-h" || word === "-help" || word === "--help")) {
     shell.io.out(helpText(command, shell.program));
     return 0;
   }
-  const known = command.usesApi ? [...apiFlags, ...command.flags] : command.flags;
-  const parsed = parseFlags(argv, known, command.takesLateOptions);
   if (!parsed.ok) {
     const { message, hint } = parsed.failure;
     const isHinted = hint !== undefined && shell.program !== product.compatibleName;
@@ -78,6 +79,7 @@ function contextOf(
     io: shell.io,
     api: new ApiClient(transport, { region, namespace }),
     stream: (path, signal, onChunk) => transport.stream(path, signal, onChunk),
+    openSocket: (path) => transport.openSocket(path),
     send: (method, path, body) => transport.send({ method, path, body }),
     address: addressOf(flags, shell).replace(/\/$/, ""),
     namespace,

@@ -1,7 +1,8 @@
-import { err, product, type Result } from "#core/base";
+import { err, ok, product, type Result } from "#core/base";
 import { Allocation, AllocListStub } from "#core/model";
+import { findJob } from "#cli/commands/job";
 import { allocationTable, canBeginId, searchablePrefix } from "#cli/render";
-import type { Context } from "#cli/shell";
+import type { Context, Flag } from "#cli/shell";
 
 /** Finds the only allocation whose id begins with the given text. */
 export async function findAllocation(context: Context, wanted: string): Promise<Result<Allocation>> {
@@ -33,4 +34,65 @@ function notFound(wanted: string): Result<never> {
 
 export function isTooShort(wanted: string): boolean {
   return wanted.length < 2;
+}
+
+/** The options with which `chooseAllocation` takes any allocation of a job. */
+export const byJobFlags: readonly Flag[] = [
+  { name: "group", type: "text", value: "name", help: "With -job: chooses an allocation of this group." },
+  { name: "job", type: "bool", help: "The argument is a job. One of its allocations is chosen." },
+];
+
+export function missingArgument({ flags }: Context): string {
+  return flags.bool("job") ? "A job ID is required" : "An allocation ID is required";
+}
+
+/** Finds the allocation that the argument of a command means. */
+export async function chooseAllocation(context: Context, wanted: string): Promise<Result<Allocation>> {
+  if (context.flags.bool("job")) return allocationOfJob(context, wanted);
+  return isTooShort(wanted)
+    ? err("invalid", "Alloc ID must contain at least two characters.")
+    : findAllocation(context, wanted);
+}
+
+/** Chooses an allocation of a job, and prefers one that is running. */
+export async function allocationOfJob(context: Context, wanted: string): Promise<Result<Allocation>> {
+  const job = await findJob(context, wanted);
+  if (!job.ok) return job;
+  const { id, namespace } = job.value;
+  const found = await context.api.list("job.allocations", AllocListStub, { params: { id }, query: { namespace } });
+  if (!found.ok) return found;
+  if (found.value.length === 0)
+    return err("not_found", `No allocations for job ${JSON.stringify(id)} found`, {
+      hint: `\`drover job status ${id}\` shows what it waits for, and the jobs that it has launched`,
+    });
+  const group = context.flags.text("group");
+  const fitting = found.value.filter((alloc) => group === undefined || alloc.taskGroup === group);
+  const chosen = fitting.find((alloc) => alloc.clientStatus === "running") ?? fitting.at(-1);
+  if (!chosen)
+    return err("not_found", `No allocations for job ${JSON.stringify(wanted)} and group ${JSON.stringify(group)}`);
+  return findAllocation(context, chosen.id);
+}
+
+export function taskOf(alloc: Allocation, named: string | undefined): Result<string> {
+  if (named !== undefined) return ok(named);
+  const names = Object.keys(alloc.taskStates ?? {});
+  if (names.length === 1) return ok(names[0] as string);
+  const declared = declaredTasks(alloc);
+  if (declared.length === 1) return ok(declared[0] as string);
+  return err(
+    "invalid",
+    `Allocation ${JSON.stringify(alloc.id.slice(0, 8))} is running the following tasks:\n${declared.map((name) => `  * ${name}`).join("\n")}\n\nPlease specify the task.`,
+  );
+}
+
+/** Like `taskOf`, but refuses a name that the allocation does not have. */
+export function existingTask(alloc: Allocation, named: string | undefined): Result<string> {
+  const declared = declaredTasks(alloc);
+  if (named === undefined || declared.includes(named)) return taskOf(alloc, named);
+  return err("not_found", `Could not find task named: ${named}, found:\n${declared.join("\n")}`);
+}
+
+function declaredTasks({ job, taskGroup, taskStates }: Allocation): string[] {
+  const group = job?.taskGroups?.find(({ name }) => name === taskGroup);
+  return group?.tasks?.map(({ name }) => name) ?? Object.keys(taskStates ?? {});
 }

@@ -1,8 +1,9 @@
 import { type Allocation, type AllocatedTaskResources, Evaluation, type TaskState } from "#core/model";
-import { ago, columns, idShower, keyValues, rescheduleState, timestamp } from "#cli/render";
+import { ago, columns, idShower, keyValues, rescheduleState, sizeText, timestamp } from "#cli/render";
 import { answerFlags, type Command, type Context, fail, failUsage, showAnswer, uiHint, wantsAnswer } from "#cli/shell";
 import { checkTable } from "./checks.ts";
 import { findAllocation, isTooShort } from "./find.ts";
+import { readUsage, type UsageByTask, usageDetails } from "./usage.ts";
 
 export const command: Command = {
   path: ["alloc", "status"],
@@ -89,7 +90,8 @@ async function full(context: Context, alloc: Allocation): Promise<string> {
   const verbose = context.flags.bool("verbose");
   const parts = [basics(alloc, await followUpOf(context, alloc), verbose, context.nowMs())];
   for (const table of [portTable(alloc), await checkTable(context, alloc)]) if (table !== undefined) parts.push(table);
-  for (const name of taskNames(alloc)) parts.push(taskPart(alloc, name));
+  const usage = await readUsage(context, alloc);
+  for (const name of taskNames(alloc)) parts.push(taskPart(alloc, name, usage, context.flags.bool("stats")));
   if (verbose) parts.push(...placement(alloc));
   return parts.join("\n\n");
 }
@@ -163,17 +165,26 @@ function columnsWithBlanks(rows: readonly (readonly string[])[]): string {
   return columns(rows.map((row) => row.map((cell) => (cell === "" ? " " : cell))));
 }
 
-function taskPart(alloc: Allocation, name: string): string {
+function taskPart(alloc: Allocation, name: string, usage: UsageByTask | undefined, isDetailed: boolean): string {
   const state = alloc.taskStates?.[name];
   const given = alloc.allocatedResources?.tasks?.[name];
   const parts = [`Task ${JSON.stringify(name)} is ${JSON.stringify(state?.state ?? "")}`];
-  if (given) parts.push(`Task Resources:\n${resourceTable(alloc, given)}`);
+  if (given) parts.push(`Task Resources:\n${resourceTable(alloc, given, name, usage)}`);
+  const used = usage?.get(name);
+  if (used && isDetailed) parts.push(`\n${usageDetails(used)}`);
   return `${parts.join("\n")}\n\n${state ? events(state) : ""}`.trimEnd();
 }
 
-function resourceTable(alloc: Allocation, given: AllocatedTaskResources): string {
+function resourceTable(
+  alloc: Allocation,
+  given: AllocatedTaskResources,
+  task: string,
+  usage: UsageByTask | undefined,
+): string {
   const disk = alloc.allocatedResources?.shared.diskMb ?? 0;
-  const row = [`0/${given.cpu.cpuShares} MHz`, `0 B/${given.memory.memoryMb} MiB`, `${disk} MiB`, " "];
+  const cpu = usage ? `${Math.floor(usage.get(task)?.cpuStats?.totalTicks ?? 0)}/` : "";
+  const memory = usage ? `${sizeText(usage.get(task)?.memoryStats?.rss ?? 0)}/` : "";
+  const row = [`${cpu}${given.cpu.cpuShares} MHz`, `${memory}${given.memory.memoryMb} MiB`, `${disk} MiB`, " "];
   return columns([["CPU", "Memory", "Disk", "Addresses"], row])
     .split("\n")
     .map((line) => line.trimEnd())

@@ -12,3 +12,4 @@ export { command as runJobPlan } from "./plan.ts";
 export { command as runJob } from "./run.ts";
 export { jobTable, runStatus } from "./status.ts";
 export { hintAtWhy } from "./why-hint.ts";
+export { monitorEvaluation } from "./monitor.ts";

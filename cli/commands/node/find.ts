@@ -1,7 +1,7 @@
 import { err, ok, product, type Result } from "#core/base";
 import { NodeListStub } from "#core/model";
 import { canBeginId, searchablePrefix } from "#cli/render";
-import type { Context } from "#cli/shell";
+import type { Context, Flag } from "#cli/shell";
 import { nodeTable } from "./table.ts";
 
 /** Returns the id of the node that runs in the agent that answers, or an empty text if the agent runs none. */
@@ -60,4 +60,19 @@ export async function findChosenNode(context: Context): Promise<Result<NodeListS
   const own = await ownNodeId(context);
   if (own === "") return err("not_found", "The agent runs no node", { hint: "give the id of a node instead of -self" });
   return findNodeStub(context, own, "prefix or id");
+}
+
+export const nodeIdFlag: Flag = {
+  name: "node-id",
+  type: "text",
+  value: "node",
+  help: "The node. By default, it is that of the agent that answers.",
+};
+
+/** Returns the id of the node that `-node-id` names, or undefined without that option. */
+export async function findNodeId(context: Context): Promise<Result<string | undefined>> {
+  const wanted = context.flags.text("node-id");
+  if (wanted === undefined) return ok(undefined);
+  const found = await findNodeStub(context, wanted, "prefix or id");
+  return found.ok ? ok(found.value.id) : found;
 }

@@ -3,6 +3,7 @@ import { product, type Result } from "#core/base";
 import { allocationTable, columns, keyValues, timestamp } from "#cli/render";
 import { answerFlags, type Command, type Context, fail, failUsage, showAnswer, uiHint, wantsAnswer } from "#cli/shell";
 import { explained, findNodeStub, ownNodeId } from "./find.ts";
+import { hostUsage } from "./host-usage.ts";
 import { nodeTable } from "./table.ts";
 
 export const command: Command = {
@@ -96,7 +97,8 @@ async function show(context: Context, wanted: string): Promise<number> {
   const allocs = await context.api.list("node.allocations", Allocation, { params: { id: node.id } });
   if (!allocs.ok) return fail(context, "Error querying node allocations: ", allocs.failure);
   const parts = [basics(node, context.program !== product.compatibleName)];
-  if (!flags.bool("short")) parts.push(...details(node, allocs.value, flags.bool("verbose")));
+  if (!flags.bool("short"))
+    parts.push(...details(node, allocs.value, flags.bool("verbose")), ...(await hostUsage(context, node)));
   parts.push(`Allocations\n${allocationsOf(allocs.value, flags.bool("verbose"), context.nowMs())}`);
   if (flags.bool("verbose")) parts.push(`Attributes\n${mapTable(node.attributes)}`, `Meta\n${mapTable(node.meta)}`);
   io.out(`${parts.join("\n\n")}\n`);

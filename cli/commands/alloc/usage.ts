@@ -1,0 +1,25 @@
+import { type Allocation, AllocResourceUsage, type ResourceUsage } from "#core/model";
+import { columns, percentText, sizeText } from "#cli/render";
+import type { Context } from "#cli/shell";
+
+export type UsageByTask = ReadonlyMap<string, ResourceUsage | null>;
+
+/** Asks the node what the tasks of an allocation use. Returns undefined, and says why, if the node does not answer. */
+export async function readUsage(
+  { api, io }: Context,
+  { id, namespace, clientStatus }: Allocation,
+): Promise<UsageByTask | undefined> {
+  if (clientStatus === "unknown") return undefined;
+  if (clientStatus !== "running") return new Map();
+  const used = await api.read("allocation.stats", AllocResourceUsage, { params: { id }, query: { namespace } });
+  if (used.ok) return new Map(Object.entries(used.value.tasks ?? {}).map(([name, task]) => [name, task.resourceUsage]));
+  io.err(`Couldn't retrieve stats: ${used.failure.message}\n`);
+  return undefined;
+}
+
+export function usageDetails({ memoryStats: memory, cpuStats: cpu }: ResourceUsage): string {
+  const sizes = [memory?.rss, memory?.usage].map((bytes) => sizeText(bytes ?? 0));
+  const shares = [cpu?.percent, cpu?.userMode, cpu?.systemMode].map((percent) => percentText(percent ?? 0));
+  const memoryTable = columns([["RSS", "Usage"], sizes]);
+  return `Memory Stats\n${memoryTable}\n\nCPU Stats\n${columns([["Percent", "User Mode", "System Mode"], shares])}`;
+}
