@@ -1,3 +1,4 @@
+import { spawnSync } from "node:child_process";
 import { isatty } from "node:tty";
 import type { WebSocket } from "ws";
 import { err, ok, type Result } from "#core/base";
@@ -70,6 +71,8 @@ class RemoteCommand {
     if (!stdin.isTTY) return;
     this.#escapes = escapes;
     stdin.setRawMode(true);
+    // The raw mode of Node still adds a carriage return to each line feed, which garbles full-screen programs.
+    spawnSync("stty", ["-opost"], { stdio: ["inherit", "ignore", "ignore"] });
     this.#socket.once("close", () => stdin.setRawMode(false));
   }
 

@@ -28,8 +28,8 @@ test("a wrong method is told apart from an unknown path", () => {
 });
 
 test("a route that is not built is told apart from a wrong method", () => {
-  expect(named("GET", "/v1/job/a/action")).toBe("not-built");
-  expect(named("PUT", "/v1/job/a/action")).toBe("wrong-method");
+  expect(named("GET", "/v1/metrics")).toBe("not-built");
+  expect(named("PUT", "/v1/metrics")).toBe("wrong-method");
   expect(named("POST", "/v1/search")).toBe("not-built");
 });
 

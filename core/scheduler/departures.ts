@@ -4,7 +4,9 @@ import type { Broken } from "./reschedule.ts";
 import { isNodeLost, reasons, type Stop, stopOf } from "./stops.ts";
 
 /** Whether an allocation has to be replaced because its node is draining or because a user has stopped it. */
-export function isMigrating(store: Store, slot: number): boolean {
+function isMigrating(store: Store, slot: number): boolean {
+  // Most allocations have no such part, which saves decoding it.
+  if (store.allocations.columns.control.get(slot) === 0) return false;
   return store.controlAt(slot).desiredTransition?.migrate ?? false;
 }
 

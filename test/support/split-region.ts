@@ -33,9 +33,9 @@ export class SplitRegion {
     this.client = client;
   }
 
-  static async start(folder: string): Promise<SplitRegion> {
+  static async start(folder: string, heartbeats = HEARTBEATS): Promise<SplitRegion> {
     const ports = await freePorts();
-    writeFileSync(join(folder, "server.hcl"), `server {\n  enabled = true\n  ${HEARTBEATS}\n}\n`);
+    writeFileSync(join(folder, "server.hcl"), `server {\n  enabled = true\n  ${heartbeats}\n}\n`);
     const servers = `servers = ["127.0.0.1:${ports.rpc}"]`;
     writeFileSync(join(folder, "client.hcl"), `client {\n  enabled = true\n  ${servers}\n}\n${RAW_EXEC}`);
     const server = await startServer(folder, ports, "server");

@@ -69,6 +69,10 @@ export class ClientCommands {
     if (task !== "" && allTasks) return err("invalid", "task name cannot be set when restarting all tasks");
     if (runner.value.isDone || runner.value.isStopping)
       return err("invalid", "restart of an alloc that should not run");
+    if (allTasks) {
+      runner.value.restartAll();
+      return ok(undefined);
+    }
     if (task === "") {
       for (const live of runner.value.liveTasks()) runner.value.restart(live.task);
       return ok(undefined);
