@@ -23,7 +23,7 @@ export interface AllocEnvironment {
   /** All drivers. A task that runs needs its driver even after an operator has switched that driver off. */
   readonly drivers: ReadonlyMap<string, Driver>;
   /** The drivers that may start tasks. */
-  readonly usableDrivers: ReadonlySet<string>;
+  readonly usableDrivers: Pick<ReadonlySet<string>, "has">;
   /** Asks services whether they work. */
   readonly prober: Prober;
   readonly allocDirectory: string;

@@ -10,6 +10,7 @@ import {
 } from "#core/model";
 import type { Driver } from "#client/driver/contract";
 import { type FingerprintConfig, isAllowed } from "./config.ts";
+import { examineDriver } from "./drivers.ts";
 import { type HostNetwork, measureNetwork } from "./network.ts";
 import { measureProcessor, type Processor, topologyOf, usableCores } from "./processor.ts";
 import { diskSpace, memoryBytes, systemAttributes } from "./system.ts";
@@ -87,15 +88,9 @@ async function fingerprintDrivers(
   const infos: Record<string, DriverInfo> = {};
   for (const driver of drivers) {
     if (!isAllowed(config.options, "driver", driver.name)) continue;
-    const found = await driver.fingerprint();
+    const found = await examineDriver(driver, nowMs);
     Object.assign(attributes, found.attributes);
-    infos[driver.name] = {
-      attributes: found.attributes,
-      detected: found.detected,
-      healthy: found.healthy,
-      healthDescription: found.description,
-      updateTimeMs: nowMs,
-    };
+    infos[driver.name] = found;
   }
   return { attributes, drivers: infos };
 }

@@ -1,3 +1,4 @@
+import { setMaxListeners } from "node:events";
 import { mkdirSync } from "node:fs";
 import { cpus, uptime } from "node:os";
 import { join } from "node:path";
@@ -6,7 +7,7 @@ import type { Node } from "#core/model";
 import { type AllocEnvironment, AllocStore } from "#client/alloc";
 import { Prober } from "#client/checks";
 import type { Driver } from "#client/driver/contract";
-import { fingerprintMachine } from "#client/fingerprint";
+import { fingerprintMachine, watchDriver } from "#client/fingerprint";
 import { SupervisorLink } from "#client/supervisor";
 import { passedOn, removeTree } from "#client/task";
 import { Allocations } from "./allocations.ts";
@@ -68,6 +69,7 @@ export class ClientNode {
   readonly commands: ClientCommands;
   readonly #options: ClientNodeOptions;
   readonly #supervisor: SupervisorLink;
+  readonly #drivers: readonly Driver[];
   readonly #presence: Presence;
   readonly #reporter: StatusReporter;
   readonly #abort: AbortController;
@@ -86,6 +88,7 @@ export class ClientNode {
     const { signal } = this.#abort;
     this.#options = options;
     this.#supervisor = parts.supervisor;
+    this.#drivers = [...parts.drivers.values()];
     this.#lock = parts.lock;
     this.#identity = parts.identity;
     this.#region = parts.region;
@@ -162,6 +165,8 @@ export class ClientNode {
     const directory = join(config.stateDirectory, "supervisor");
     const supervisor = new SupervisorLink({ directory, timers, logger, entry: options.supervisorEntry });
     const abort = new AbortController();
+    // Every driver listens to this signal, and Node would warn of a leak.
+    setMaxListeners(0, abort.signal);
     const shared = {
       nodeId: identity.value.id,
       supervisor,
@@ -179,7 +184,7 @@ export class ClientNode {
       options.clock.nowMs(),
     );
     if (!fingerprint.ok) return fingerprint;
-    const detected = Object.entries(fingerprint.value.drivers).filter(([, driver]) => driver.detected);
+
     const node = nodeRecord(config, identity.value, fingerprint.value);
     const client = new ClientNode(options, {
       abort,
@@ -190,7 +195,6 @@ export class ClientNode {
       contact: contact.value,
       node,
       drivers,
-      usableDrivers: new Set(detected.map(([name]) => name)),
     });
     const restored = client.allocations.restore();
     if (!restored.ok) return restored;
@@ -207,6 +211,12 @@ export class ClientNode {
   start(): void {
     this.#presence.start();
     this.garbage.start();
+    const changed = (node: Node): void => {
+      this.#node = node;
+      this.#presence.changed();
+    };
+    const watch = { ...this.#options, signal: this.#abort.signal, node: () => this.#node, changed };
+    for (const driver of this.#drivers) watchDriver(driver, watch);
   }
 
   get meta(): NodeMeta {
@@ -243,6 +253,7 @@ export class ClientNode {
     this.#reporter.stop();
     if (!options.stopTasks) this.#logRunning(options.stopCommand);
     this.allocations.detachAll();
+    if (options.stopTasks) for (const driver of this.#drivers) await driver.settle?.();
     if (options.stopTasks) await this.#supervisor.leave();
     this.#supervisor.close();
     this.#lock[Symbol.dispose]();
@@ -264,7 +275,7 @@ export class ClientNode {
     return { nodeId: this.#identity.id, secretId: this.#identity.secretId };
   }
 
-  #environment({ drivers, usableDrivers }: Parts): AllocEnvironment {
+  #environment({ drivers }: Parts): AllocEnvironment {
     const { config, clock, timers, random, logger } = this.#options;
     return {
       clock,
@@ -272,7 +283,7 @@ export class ClientNode {
       random,
       logger: logger.child("alloc"),
       drivers,
-      usableDrivers,
+      usableDrivers: { has: (name) => this.#node.drivers?.[name]?.detected === true },
       prober: new Prober(timers),
       allocDirectory: config.allocDirectory,
       stateDirectory: config.stateDirectory,
@@ -366,7 +377,6 @@ interface Parts {
   readonly contact: ServerContact;
   readonly node: Node;
   readonly drivers: ReadonlyMap<string, Driver>;
-  readonly usableDrivers: ReadonlySet<string>;
 }
 
 function makeFolders(config: ClientConfig): Result<void> {

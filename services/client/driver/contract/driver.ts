@@ -58,7 +58,7 @@ export type ExecSession = Omit<ProcessSession, "pid">;
 
 /** Creates the network namespace of a group for a driver whose tasks cannot join any other. Both calls may be repeated. */
 export interface NetworkOwner {
-  /** Returns the path of a namespace that has only a loopback interface. It outlives the agent. */
+  /** Returns `/proc/PID/ns/net` of a namespace that has only a loopback interface. It outlives the agent. */
   create(allocId: string, hostname: string, signal: AbortSignal): Promise<Result<{ readonly namespacePath: string }>>;
   remove(allocId: string): Promise<Result<void>>;
 }
@@ -84,6 +84,8 @@ export interface Driver {
   signal(runId: string, signal: string): Promise<Result<void>>;
   /** Forgets a run whose end has been recorded on disk. */
   release(runId: string): Promise<void>;
+  /** Waits for releases that are under way, because no later agent will finish them. */
+  settle?(): Promise<void>;
   /** Ends and forgets every run that is not in `claimed`. The previous agent may have died before it could do that. */
   forgetOthers(claimed: ReadonlySet<string>): Promise<void>;
   usage(runId: string): Promise<Result<TaskUsage>>;
