@@ -75,9 +75,9 @@ test("a known key without an effect is reported with its line", () => {
 
 test("the plugin block of a driver that Drover does not have is reported", () => {
   const { keys } = read(
-    'plugin "raw_exec" {\n  config { enabled = true }\n}\nplugin "docker" {\n  config { gc = true }\n}\n',
+    'plugin "raw_exec" {\n  config { enabled = true }\n}\nplugin "lxc" {\n  config { gc = true }\n}\n',
   );
-  expect(inertKeys(keys)).toEqual(['agent.hcl:4: plugin "docker" has no effect in this version']);
+  expect(inertKeys(keys)).toEqual(['agent.hcl:4: plugin "lxc" has no effect in this version']);
 });
 
 test("sizes may have a unit", () => {

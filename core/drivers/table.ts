@@ -1,8 +1,13 @@
 import { ownMember } from "#core/base";
+import { containerTask } from "./containers.ts";
 import { rawExecTask } from "./raw-exec.ts";
 import { type DeclaredSettings, unknownSetting } from "./settings.ts";
 
-const taskSettings = new Map<string, DeclaredSettings>([["raw_exec", rawExecTask]]);
+const taskSettings = new Map<string, DeclaredSettings>([
+  ["docker", containerTask],
+  ["podman", containerTask],
+  ["raw_exec", rawExecTask],
+]);
 
 /** These drivers are part of this version. */
 export const builtInDrivers: readonly string[] = [...taskSettings.keys()];

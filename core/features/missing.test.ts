@@ -13,7 +13,7 @@ test("an ordinary job needs no missing feature", () => {
 });
 
 test("each missing block is listed once, with its place in the job and in the API", () => {
-  const task = sampleTask({ driver: "docker", templates: [empty(Template), empty(Template)] });
+  const task = sampleTask({ driver: "lxc", templates: [empty(Template), empty(Template)] });
   const group = sampleGroup({
     tasks: [sampleTask(), task],
     volumes: { data: empty(VolumeRequest) },
@@ -25,7 +25,7 @@ test("each missing block is listed once, with its place in the job and in the AP
   expect(missing.filter(({ effect }) => effect === "fails").map(({ field, title }) => `${field}: ${title}`)).toEqual([
     'Job.TaskGroups[0].Volumes["data"]: volume "data"',
     'Job.TaskGroups[0].Networks[0].Mode: network.mode = "bridge"',
-    'Job.TaskGroups[0].Tasks[1].Driver: driver = "docker"',
+    'Job.TaskGroups[0].Tasks[1].Driver: driver = "lxc"',
     "Job.TaskGroups[0].Tasks[1].Templates[0]: template",
   ]);
   expect(describeMissing(missing.at(-1)!, "web")).toBe(
@@ -54,8 +54,8 @@ test("a service can only have the address of its node", () => {
 test("a driver is missing if neither this version nor a node has it; periodic and parameterized jobs are supported", () => {
   const job = decodeJson(Job, { ID: "x", Periodic: { Enabled: true }, ParameterizedJob: {} });
   expect(job.ok && missingFeatures(job.value, noDriver)).toEqual([]);
-  const docker = sampleJob({ taskGroups: [sampleGroup({ tasks: [sampleTask({ driver: "docker" })] })] });
-  expect(missingFeatures(docker, noDriver).map(({ driver }) => driver)).toContain("docker");
+  const lxc = sampleJob({ taskGroups: [sampleGroup({ tasks: [sampleTask({ driver: "lxc" })] })] });
+  expect(missingFeatures(lxc, noDriver).map(({ driver }) => driver)).toContain("lxc");
 });
 
 test("the settings that the disconnect block has replaced are ignored, and the explanation names the new ones", () => {

@@ -12,6 +12,7 @@ export { sampleEvaluation, sampleGroup, sampleJob, sampleNode, sampleTask } from
 export { type AllocRow, eventLines, scriptJob } from "./script-job.ts";
 export { checkout } from "./checkout.ts";
 export { BUSYBOX_IMAGE, ContainerDaemon } from "./container-daemon.ts";
+export { ContainerNode } from "./container-node.ts";
 export { type CommandResult, drover } from "./drover.ts";
 export {
   firstJobs,

@@ -38,6 +38,10 @@ export function ownerOf(of: TaskInJob, environment: AllocEnvironment): User | un
   return found.ok && found.value.uid !== 0 ? found.value : undefined;
 }
 
+export function runsImage(task: Task, environment: AllocEnvironment): boolean {
+  return environment.drivers.get(task.driver)?.capabilities.filesystem === "image";
+}
+
 export function ownersOf(of: GroupInJob, environment: AllocEnvironment): User[] {
   const owners = (of.group.tasks ?? []).flatMap((task) => ownerOf({ ...of, task }, environment) ?? []);
   return [...new Map(owners.map((owner) => [owner.uid, owner])).values()];
@@ -71,6 +75,7 @@ export function launchRequest(
   const places = taskPlaces(alloc, of.task.name);
   const scope = scopeOf(of, environment, hookEnv);
   const logs = of.task.logConfig ?? DEFAULT_LOGS;
+  const cpu = environment.node().nodeResources?.cpu;
   const granted = of.allocation.allocatedResources?.tasks?.[of.task.name];
   return {
     runId,
@@ -95,6 +100,7 @@ export function launchRequest(
     cores: granted?.cpu.reservedCores ?? [],
     resources: {
       cpuMhz: granted?.cpu.cpuShares ?? 0,
+      coreMhz: cpu?.totalCpuCores ? cpu.cpuShares / cpu.totalCpuCores : undefined,
       memoryMb: granted?.memory.memoryMb ?? 0,
       memoryMaxMb: granted?.memory.memoryMaxMb ?? 0,
     },
@@ -106,8 +112,8 @@ export function launchRequest(
 }
 
 /** Names the variables of the job that the task will not see, so that the author of the job can be told. */
-export function lostVariables(of: TaskInJob): string[] {
-  return droppedByShell(of.task.env ?? {});
+export function lostVariables(of: TaskInJob, environment: AllocEnvironment): string[] {
+  return runsImage(of.task, environment) ? [] : droppedByShell(of.task.env ?? {});
 }
 
 /** Returns the job, the group and the tasks of an allocation that the servers have sent. */

@@ -152,7 +152,7 @@ export class TaskRunner implements TaskControl {
       const { event, message, recoverable = false } = prepared.failure;
       return this.#refuse(event ?? events.setupFailure(message), recoverable);
     }
-    const lost = this.hasStarted ? [] : lostVariables(this.#inJob());
+    const lost = this.hasStarted ? [] : lostVariables(this.#inJob(), this.#host.environment);
     if (lost.length > 0) this.#note(events.driverMessage(lostMessage(lost)));
     this.#feed({ kind: "prepared" });
   }

@@ -56,6 +56,12 @@ export class RotatingLog {
     this.#descriptor = openSync(this.#path(this.#index), FILE_FLAGS, 0o644);
   }
 
+  /** The number of bytes in the log, including files that have been removed. Errors of the file system are thrown. */
+  get positionBytes(): number {
+    this.open();
+    return this.#index * this.#rules.maxFileSizeBytes + fstatSync(this.#descriptor as number).size;
+  }
+
   /** Lets `put` write to the current file. */
   append(put: Put): Appended {
     try {

@@ -1,10 +1,11 @@
 import { join } from "node:path";
 import { ok, ownMember, type Result } from "#core/base";
 import type { Driver, DriverContext, DriverPlugin } from "#client/driver/contract";
+import { docker, podman } from "#client/driver/docker";
 import { rawExec } from "#client/driver/raw-exec";
 import type { ClientConfig } from "./config.ts";
 
-const plugins: readonly DriverPlugin[] = [rawExec];
+const plugins: readonly DriverPlugin[] = [docker, podman, rawExec];
 
 type Shared = Omit<DriverContext, "nodeName" | "stateDirectory" | "hostEnv" | "ownUid">;
 

@@ -2,6 +2,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { err, type Logger, ok, type Result, type Timers } from "#core/base";
 import { AllocStore, undoAbandoned } from "#client/alloc";
+import { endContainers } from "#client/driver/docker";
 import { isSame } from "#client/process";
 import { type RunStatus, SupervisorLink } from "#client/supervisor";
 import { removeTree } from "#client/task";
@@ -43,6 +44,7 @@ export async function reapLeftovers(options: LeftoverOptions): Promise<boolean> 
     await link.leave();
     link.close();
   }
+  if (!(await endContainers(join(options.stateDirectory, "drivers"), "remove", options.timers)).ok) return false;
   if (!(await undoAbandoned(options.stateDirectory, { logger: options.logger, environment: undefined }))) return false;
   for (const folder of [options.allocDirectory, options.stateDirectory]) await removeTree(folder);
   return true;
@@ -64,6 +66,14 @@ export async function stopTasks(options: StopOptions): Promise<Result<number>> {
   using _ = lock.value;
   const ended = endForgotten(options);
   if (!ended.ok) return ended;
+  const processes = await stopProcesses(options);
+  const containers = await endContainers(join(stateDirectory, "drivers"), "stop", timers);
+  if (!processes.ok) return processes;
+  return containers.ok ? ok(processes.value + containers.value) : containers;
+}
+
+async function stopProcesses(options: StopOptions): Promise<Result<number>> {
+  const { timers } = options;
   const link = linkTo(options);
   if (!link.hasRuns) return ok(0);
   const found = await liveRuns(link);

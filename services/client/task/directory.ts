@@ -1,4 +1,5 @@
 import {
+  chmodSync,
   closeSync,
   constants,
   existsSync,
@@ -75,9 +76,34 @@ export function makeAllocDirectory(places: AllocPlaces, users: readonly Owner[] 
   const mode = users.length > 1 ? COMMON_MODE : FOLDER_MODE;
   return attempt(`the allocation's directory ${places.root}`, () => {
     makeRoot(places);
-    for (const folder of [places.shared, join(places.shared, "data"), places.logs, join(places.shared, "tmp")])
-      make(folder, mode, users.length === 1 ? users[0] : undefined);
+    for (const folder of sharedFolders(places)) make(folder, mode, users.length === 1 ? users[0] : undefined);
   });
+}
+
+/**
+ * Creates the folders of an allocation with containers. An image may run as any user, so everybody may write to the shared
+ * folders. Containers reach them through mounts, so the folder above them can keep the users of the node out, unless a task
+ * without isolation runs as one of those.
+ */
+export function makeContainerAllocDirectory(places: AllocPlaces, hasUserOfNode: boolean): Result<void> {
+  return attempt(`the allocation's directory ${places.root}`, () => {
+    makeRoot(places);
+    if (!hasUserOfNode) chmodSync(places.root, SECRET_MODE);
+    for (const folder of sharedFolders(places)) make(folder, COMMON_MODE);
+  });
+}
+
+/** Creates the folders of a task that are open to every user in its container, and closed to the users of the node. */
+export function makeContainerDirectory(places: TaskPlaces): Result<void> {
+  return attempt(`the task's directory ${places.root}`, () => {
+    for (const folder of [places.root, places.private]) make(folder, SECRET_MODE);
+    chmodSync(places.root, SECRET_MODE);
+    for (const folder of [places.local, places.secrets, places.tmp]) make(folder, COMMON_MODE);
+  });
+}
+
+function sharedFolders({ shared, logs }: AllocPlaces): string[] {
+  return [shared, join(shared, "data"), logs, join(shared, "tmp")];
 }
 
 /**

@@ -8,6 +8,8 @@ export {
   handOnData,
   isTaskFolder,
   makeAllocDirectory,
+  makeContainerAllocDirectory,
+  makeContainerDirectory,
   makeTaskDirectory,
   type TaskPlaces,
   taskPlaces,

@@ -50,7 +50,7 @@ const files: readonly (readonly [what: string, text: string, line: number, says:
     7,
     'With provider = "nomad" in the service block',
   ],
-  ["a driver that is missing", job({ driver: "docker" }), 6, 'has no driver "docker"'],
+  ["a driver that is missing", job({ driver: "lxc" }), 6, 'has no driver "lxc"'],
   [
     "a misspelt setting of its driver",
     job({}).replace("command =", "comand ="),

@@ -1,6 +1,12 @@
 import { ok, type Result } from "#core/base";
-import { makeAllocDirectory, makeTaskDirectory, writePayload } from "#client/task";
-import { ownersOf } from "../launch.ts";
+import {
+  makeAllocDirectory,
+  makeContainerAllocDirectory,
+  makeContainerDirectory,
+  makeTaskDirectory,
+  writePayload,
+} from "#client/task";
+import { ownerOf, ownersOf, runsImage } from "../launch.ts";
 import type { AllocHook, HookResult, TaskHook } from "./contract.ts";
 
 /** The folders are checked before every start, because the last run may have damaged them. */
@@ -8,14 +14,31 @@ export const allocFolders: AllocHook = {
   name: "alloc-folders",
   repeats: "every-start",
   isNeeded: () => true,
-  run: (context) => resultOf(makeAllocDirectory(context.places, ownersOf(context, context.environment))),
+  run(context) {
+    const { environment, places } = context;
+    const tasks = context.group.tasks ?? [];
+    if (!tasks.some((task) => runsImage(task, environment)))
+      return resultOf(makeAllocDirectory(places, ownersOf(context, environment)));
+    const plain = tasks.filter(({ driver }) => environment.drivers.get(driver)?.capabilities.filesystem === "none");
+    return resultOf(
+      makeContainerAllocDirectory(
+        places,
+        plain.some((task) => ownerOf({ ...context, task }, environment) !== undefined),
+      ),
+    );
+  },
 };
 
 export const taskFolders: TaskHook = {
   name: "task-folders",
   repeats: "every-start",
   isNeeded: () => true,
-  run: (context) => resultOf(makeTaskDirectory(context.taskPlaces, context.owner())),
+  run: (context) =>
+    resultOf(
+      runsImage(context.task, context.environment)
+        ? makeContainerDirectory(context.taskPlaces)
+        : makeTaskDirectory(context.taskPlaces, context.owner()),
+    ),
 };
 
 export const dispatchPayload: TaskHook = {

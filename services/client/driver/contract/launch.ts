@@ -59,7 +59,13 @@ export interface LaunchRequest {
   /** The processor cores that the task must run on, or an empty list if it may run on all of them. */
   readonly cores: readonly number[];
   /** `memoryMaxMb` is 0 if `memoryMb` is the hard limit, and -1 if there is no hard limit. */
-  readonly resources: { readonly cpuMhz: number; readonly memoryMb: number; readonly memoryMaxMb: number };
+  readonly resources: {
+    readonly cpuMhz: number;
+    readonly memoryMb: number;
+    readonly memoryMaxMb: number;
+    /** The value of `cpuMhz` that stands for one whole core of this node. */
+    readonly coreMhz?: number | undefined;
+  };
   readonly mounts: readonly TaskMount[];
   readonly ports: readonly TaskPort[];
   /** It is undefined if the group uses the network of the node. */

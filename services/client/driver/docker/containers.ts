@@ -1,0 +1,282 @@
+import { mkdirSync } from "node:fs";
+import type Docker from "dockerode";
+import { err, failureOf, ok, type Result } from "#core/base";
+import { containerTask } from "#core/drivers";
+import {
+  type LaunchRequest,
+  readTaskConfig,
+  type RunWatcher,
+  type TaskAddress,
+  type TaskPort,
+} from "#client/driver/contract";
+import { bootId, isSame } from "#client/process";
+import { Daemon } from "./daemon.ts";
+import { removeDangling } from "./dangling.ts";
+import { endpointOf } from "./endpoint.ts";
+import { Images } from "./images.ts";
+import { mountsOf } from "./mounts.ts";
+import { pauseName, publishedPorts } from "./network.ts";
+import { refuseWishes } from "./policy.ts";
+import { Records, type RunRecord } from "./records.ts";
+import { ContainerRun, isAlive } from "./run.ts";
+import type { Launch, Setup } from "./setup.ts";
+import { containerName, ownerOf, pauseContainer, taskContainer } from "./specification.ts";
+import { Staging } from "./staging.ts";
+
+const TIDY_EVERY_MS = 2_000;
+const NAME_RETRY_MS = 200;
+const PAUSE_ATTEMPTS = 5;
+/** Trying again cannot help if the program or the user does not exist, or the group's pause container has ended. */
+const FINAL =
+  /executable file .*not found|unable to find user|exec: .*(?:no such file|permission denied)|cannot join network/i;
+
+type Started = Result<{ readonly pid: number }>;
+
+/** The containers that one driver runs on this node. */
+export class Containers {
+  readonly #setup: Setup;
+  readonly #daemon: Daemon;
+  readonly #records: Records;
+  readonly #images: Images;
+  readonly #runs = new Map<string, ContainerRun>();
+  /** The runs that an earlier agent has left, and that this one has not yet started again. */
+  readonly #inherited: Set<string>;
+  /** The runs and allocations that may have a container. Every other container of this driver is dangling. */
+  readonly #holders: Set<string>;
+  readonly #removals = new Set<Promise<unknown>>();
+  #sweepAtMs = 0;
+
+  constructor(setup: Setup) {
+    const { stateDirectory, timers, closed } = setup.context;
+    mkdirSync(stateDirectory, { recursive: true, mode: 0o700 });
+    this.#setup = setup;
+    this.#daemon = new Daemon(endpointOf(setup), timers);
+    this.#records = new Records(stateDirectory);
+    this.#records.write("node", ownerOf(setup), endpointOf(setup));
+    this.#images = new Images(this.#daemon, setup, this.#records);
+    this.#inherited = new Set(this.#records.ids("run"));
+    this.#holders = new Set([...this.#inherited, ...this.#records.ids("network")]);
+    closed.addEventListener("abort", () => {
+      this.#images.cancelPulls();
+      for (const run of this.#runs.values()) run.detach();
+    });
+    void this.#keepTidy();
+  }
+
+  async start(request: LaunchRequest, watcher: RunWatcher, signal: AbortSignal): Promise<Started> {
+    const config = readTaskConfig(this.#setup.name, containerTask, request.config);
+    if (!config.ok) return config;
+    const launch = { ...this.#setup, request, config: config.value };
+    const refusal = refuseWishes(launch);
+    if (refusal !== undefined) return err("denied", refusal);
+    this.#inherited.delete(request.runId);
+    this.#holders.add(request.runId);
+    const record = await this.#createTask(launch, watcher, signal);
+    const started = record.ok ? await this.#startTask(request.runId, record.value, watcher) : record;
+    if (!started.ok) await this.release(request.runId);
+    return started;
+  }
+
+  async recover(runId: string, watcher: RunWatcher): Promise<Started> {
+    const record = this.#records.read("run", runId);
+    if (record === undefined) return err("not_found", "the task has no container");
+    const seen = await this.#daemon.inspect(record.containerId);
+    if (!seen.ok) {
+      // The node must not wait for a stopped daemon if it can see for itself what has become of the task.
+      const isKnown = record.boot !== bootId() || (record.process !== undefined && isSame(record.process));
+      if (!isKnown) return seen;
+      void this.#watch(runId, record, watcher, undefined);
+      return ok({ pid: record.process?.pid ?? 0 });
+    }
+    const { State: state, Image: image } = seen.value;
+    if (record.process === undefined && ["created", "configured", "initialized"].includes(state.Status))
+      return err("not_found", "the container was never started");
+    this.#images.hold(runId, image);
+    const ended = this.#watch(runId, record, watcher, seen.value);
+    if (!isAlive(seen.value)) await ended;
+    return ok({ pid: state.Pid });
+  }
+
+  withRun<T>(runId: string, act: (run: ContainerRun) => Promise<Result<T>>): Promise<Result<T>> {
+    const run = this.#runs.get(runId);
+    return run === undefined ? Promise.resolve(err("not_found", `no run ${runId}`)) : act(run);
+  }
+
+  address(runId: string): TaskAddress | undefined {
+    return this.#runs.get(runId)?.address;
+  }
+
+  release(runId: string): Promise<Result<void>> {
+    this.#runs.get(runId)?.detach();
+    this.#runs.delete(runId);
+    const removal = this.#removeTask(runId).finally(() => this.#removals.delete(removal));
+    this.#removals.add(removal);
+    return removal;
+  }
+
+  async forgetOthers(claimed: ReadonlySet<string>): Promise<Result<void>> {
+    const staged = await Staging.runIds(this.#setup.context.stateDirectory);
+    const left = [...this.#inherited, ...staged.filter((runId) => !this.#holders.has(runId))];
+    for (const runId of left) if (!claimed.has(runId)) await this.release(runId);
+    return ok(undefined);
+  }
+
+  async settle(): Promise<void> {
+    await Promise.all(this.#removals);
+  }
+
+  async createNetwork(
+    allocId: string,
+    hostname: string,
+    signal: AbortSignal,
+  ): Promise<Result<{ namespacePath: string }>> {
+    const recorded = this.#records.write("network", allocId, true);
+    if (!recorded.ok) return recorded;
+    this.#holders.add(allocId);
+    const found = await this.#daemon.inspect(pauseName(allocId));
+    const seen = found.ok && isAlive(found.value) ? found : await this.#startPause(allocId, hostname, signal);
+    if (!seen.ok)
+      return err(seen.failure.code, `the group's network needs a container of infra_image: ${seen.failure.message}`);
+    if (!isAlive(seen.value))
+      return err("invalid", "the container of infra_image has ended; it must run until it is killed");
+    return ok({ namespacePath: `/proc/${seen.value.State.Pid}/ns/net` });
+  }
+
+  async removeNetwork(allocId: string): Promise<Result<void>> {
+    const removed = await this.#daemon.remove(pauseName(allocId));
+    this.#forget("network", allocId, removed.ok);
+    return removed;
+  }
+
+  async #startPause(
+    allocId: string,
+    hostname: string,
+    signal: AbortSignal,
+  ): Promise<Result<Docker.ContainerInspectInfo>> {
+    const { options, context } = this.#setup;
+    const noticed = (message: string): void => context.logger.log("info", message);
+    const image = await this.#images.acquire(allocId, options.infra_image, {
+      timeoutMs: options.infra_image_pull_timeout,
+      signal,
+      noticed,
+    });
+    if (!image.ok) return image;
+    const body = { ...pauseContainer(this.#setup, allocId, hostname), Image: image.value };
+    const id = await this.#create(pauseName(allocId), body, PAUSE_ATTEMPTS, signal);
+    return id.ok ? this.#daemon.start(id.value) : id;
+  }
+
+  async #createTask(launch: Launch, watcher: RunWatcher, signal: AbortSignal): Promise<Result<RunRecord>> {
+    const { request, config, options, context } = launch;
+    const ports = publishedPorts(launch);
+    if (!ports.ok) return ports;
+    const container = taskContainer(launch, ports.value);
+    if (!container.ok) return container;
+    const staging = new Staging(context.stateDirectory, request.runId);
+    await staging.clear();
+    const mounts = await mountsOf(launch, staging);
+    if (!mounts.ok) return mounts;
+    const timeoutMs = config.image_pull_timeout || options.image_pull_timeout;
+    const waiter = { timeoutMs, signal, noticed: (message: string) => watcher.noticed(message) };
+    const image = await this.#images.acquire(request.runId, config.image, waiter, launch);
+    if (!image.ok) return image;
+    const body = {
+      ...container.value,
+      Image: image.value,
+      HostConfig: { ...container.value.HostConfig, ...mounts.value },
+    };
+    const id = await this.#create(containerName(request), body, config.container_exists_attempts, signal);
+    return id.ok ? ok(recordOf(launch, id.value, ports.value)) : id;
+  }
+
+  async #startTask(runId: string, record: RunRecord, watcher: RunWatcher): Promise<Started> {
+    const recorded = this.#records.write("run", runId, record);
+    const seen = recorded.ok ? await this.#daemon.start(record.containerId) : recorded;
+    if (!seen.ok) return FINAL.test(seen.failure.message) ? err("invalid", seen.failure.message) : seen;
+    void this.#watch(runId, record, watcher, seen.value);
+    return ok({ pid: seen.value.State.Pid });
+  }
+
+  /** A container with the same name belongs to an earlier run of the same task, or to a start that was interrupted. */
+  async #create(
+    name: string,
+    body: Docker.ContainerCreateOptions,
+    retries: number,
+    signal: AbortSignal,
+  ): Promise<Result<string>> {
+    for (let attempt = 0; !signal.aborted; attempt++) {
+      const created = await this.#daemon.create(name, body);
+      if (created.ok || attempt === retries || !created.failure.message.includes("already in use")) return created;
+      await this.#daemon.remove(name);
+      await this.#daemon.pause(attempt * NAME_RETRY_MS, signal);
+    }
+    return err("cancelled", "the task was stopped before its container was created");
+  }
+
+  async #watch(
+    runId: string,
+    record: RunRecord,
+    watcher: RunWatcher,
+    seen: Docker.ContainerInspectInfo | undefined,
+  ): Promise<void> {
+    if (this.#setup.context.closed.aborted) return;
+    const save = (changed: RunRecord): Result<void> => this.#records.write("run", runId, changed);
+    const run = new ContainerRun(record, { daemon: this.#daemon, watcher, save });
+    this.#runs.get(runId)?.detach();
+    this.#runs.set(runId, run);
+    await run.watch(seen);
+  }
+
+  async #removeTask(runId: string): Promise<Result<void>> {
+    const { options, context } = this.#setup;
+    const record = options.gc.container ? this.#records.read("run", runId) : undefined;
+    const removed = record === undefined ? undefined : await this.#daemon.remove(record.containerId);
+    await new Staging(context.stateDirectory, runId).clear();
+    this.#forget("run", runId, removed?.ok === true);
+    return removed ?? ok(undefined);
+  }
+
+  /** A container that may still exist is dangling from now on, and is removed as soon as the daemon answers. */
+  #forget(kind: "run" | "network", holder: string, isRemoved: boolean): void {
+    this.#records.remove(kind, holder);
+    this.#holders.delete(holder);
+    this.#images.release(holder);
+    if (!isRemoved) this.#sweepAtMs = 0;
+  }
+
+  async #keepTidy(): Promise<void> {
+    const { closed, logger } = this.#setup.context;
+    while (!closed.aborted) {
+      await this.#tidy().catch((cause: unknown) =>
+        logger.log("error", `cannot remove unused containers and images: ${failureOf(cause).message}`),
+      );
+      await this.#daemon.pause(TIDY_EVERY_MS, closed);
+    }
+  }
+
+  async #tidy(): Promise<void> {
+    const nowMs = this.#setup.context.clock.monotonicMs();
+    if (nowMs >= this.#sweepAtMs) {
+      this.#sweepAtMs = nowMs + this.#setup.options.gc.dangling_containers.period;
+      if (!(await removeDangling(this.#daemon, this.#setup, (holder) => this.#holders.has(holder))))
+        this.#sweepAtMs = 0;
+    }
+    await this.#images.collect();
+  }
+}
+
+function recordOf(
+  { request, config, options }: Launch,
+  containerId: string,
+  published: readonly TaskPort[],
+): RunRecord {
+  const hasNoLog = (config.logging.type || config.logging.driver || options.logging.type) === "none";
+  return {
+    containerId,
+    boot: bootId(),
+    logs: { ...request.logs, disabled: request.logs.disabled || options.disable_log_collection || hasNoLog },
+    hasTerminal: config.tty,
+    ports: Object.fromEntries([...request.ports, ...published].map(({ label, to }) => [label, to])),
+    prefersIpv6: config.advertise_ipv6_address,
+  };
+}

@@ -1,0 +1,105 @@
+import type { Readable } from "node:stream";
+import Docker from "dockerode";
+import { err, type FailureCode, ok, type Result, type Timers } from "#core/base";
+import { connectionTo, type Endpoint } from "./endpoint.ts";
+
+/** A daemon under load can need minutes to create a container from a large image. */
+const ANSWER_MS = 300_000;
+const MESSAGE_MAX = 1_000;
+const CODES = new Map<number | undefined, FailureCode>([
+  [undefined, "unavailable"],
+  [400, "invalid"],
+  [404, "not_found"],
+  [409, "conflict"],
+]);
+
+/** The connection to dockerd or Podman. Every request has a time limit, and its errors become failures. */
+export class Daemon {
+  readonly api: Docker;
+  readonly #timers: Timers;
+
+  constructor(endpoint: Endpoint, timers: Timers) {
+    const connection = connectionTo(endpoint);
+    this.api = new Docker({ ...connection, protocol: connection.cert ? "https" : "http" });
+    this.#timers = timers;
+  }
+
+  /** `what` continues "failed to …". Fails with `unavailable` if the daemon does not answer. */
+  call<T>(what: string, request: (api: Docker, abortSignal: AbortSignal) => Promise<T>): Promise<Result<T>> {
+    return new Promise((resolve) => {
+      const abort = new AbortController();
+      const timer = this.#timers.after(ANSWER_MS, () => {
+        resolve(err("unavailable", `failed to ${what}: the daemon does not answer`));
+        abort.abort();
+      });
+      void request(this.api, abort.signal)
+        .then(ok, (cause: unknown) => daemonFailure(what, cause))
+        .then(resolve)
+        .finally(() => timer.cancel());
+    });
+  }
+
+  inspect(id: string): Promise<Result<Docker.ContainerInspectInfo>> {
+    return this.call("inspect the container", (api, abortSignal) => api.getContainer(id).inspect({ abortSignal }));
+  }
+
+  /** By default, dockerode would repeat the whole body in the address, where the secrets of a task could be logged. */
+  async create(name: string, body: Docker.ContainerCreateOptions): Promise<Result<string>> {
+    const parts = { _query: { name }, _body: body };
+    const created = await this.call("create the container", (api, abortSignal) =>
+      api.createContainer({ ...parts, abortSignal }),
+    );
+    return created.ok ? ok(created.value.id) : created;
+  }
+
+  async start(id: string): Promise<Result<Docker.ContainerInspectInfo>> {
+    const started = await this.call("start the container", (api, abortSignal) =>
+      api.getContainer(id).start({ abortSignal }),
+    );
+    return started.ok ? this.inspect(id) : started;
+  }
+
+  kill(id: string, signal: string): Promise<Result<unknown>> {
+    return this.call(`send ${signal}`, (api, abortSignal) => api.getContainer(id).kill({ signal, abortSignal }));
+  }
+
+  /** Removes a container and its anonymous volumes, even if it runs. It may be gone already. */
+  async remove(id: string): Promise<Result<void>> {
+    const removed = await this.call("remove the container", (api) =>
+      api.getContainer(id).remove({ force: true, v: true }),
+    );
+    return removed.ok || removed.failure.code === "not_found" ? ok(undefined) : removed;
+  }
+
+  /**
+   * Opens an answer that may take any time, and throws its errors. The methods `wait` and `logs` of dockerode collect
+   * such answers in memory, and never return if the daemon dies in the middle of one.
+   */
+  stream(method: "GET" | "POST", path: string, query: object, abortSignal: AbortSignal): Promise<Readable> {
+    const options = { _query: query, _body: {} };
+    const request = { method, path: `${path}?`, options, isStream: true, statusCodes: { 200: true }, abortSignal };
+    return new Promise((resolve, reject) => {
+      this.api.modem.dial(request, (error, answer) => (error ? reject(error) : resolve(answer as Readable)));
+    });
+  }
+
+  /** Waits before the next attempt, but no longer than until `signal` aborts. */
+  pause(delayMs: number, signal: AbortSignal): Promise<void> {
+    return new Promise((resolve) => {
+      const end = (): void => {
+        timer.cancel();
+        signal.removeEventListener("abort", end);
+        resolve();
+      };
+      const timer = this.#timers.after(delayMs, end);
+      if (signal.aborted) end();
+      else signal.addEventListener("abort", end);
+    });
+  }
+}
+
+export function daemonFailure(what: string, cause: unknown): Result<never> {
+  const { statusCode, message } = cause as Error & { readonly statusCode?: number };
+  const reason = message.replace(/^\(HTTP code \d+\) .*? - /, "").trim();
+  return err(CODES.get(statusCode) ?? "io", `failed to ${what}: ${reason.slice(0, MESSAGE_MAX)}`);
+}

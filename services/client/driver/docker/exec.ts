@@ -1,0 +1,101 @@
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { constants } from "node:os";
+import { addAbortSignal, type Duplex, PassThrough } from "node:stream";
+import type Docker from "dockerode";
+import { ok, type Result } from "#core/base";
+import type { ExecRequest, ExecSession } from "#client/driver/contract";
+import { identify, sendSignal, sendToGroup } from "#client/process";
+import type { Daemon } from "./daemon.ts";
+import { framesOf } from "./frames.ts";
+import { environmentList } from "./specification.ts";
+
+const EXIT_POLL_MS = 100;
+const { SIGKILL } = constants.signals;
+const KILLED = 128 + SIGKILL;
+
+type Outputs = Readonly<Record<"stdout" | "stderr", PassThrough>>;
+
+export async function execIn(
+  daemon: Daemon,
+  containerId: string,
+  request: ExecRequest,
+  signal: AbortSignal,
+): Promise<Result<ExecSession>> {
+  const { terminal } = request;
+  const started = await daemon.call("run the command", (api) => begin(api.getContainer(containerId), request));
+  if (!started.ok) return started;
+  const { exec, socket } = started.value;
+  const streams = { stdin: new PassThrough(), stdout: new PassThrough(), stderr: new PassThrough() };
+  // Podman's answer to a successful resize is an error for dockerode, and the command may also have ended.
+  const resize = (rows: number, columns: number) =>
+    daemon.call("resize the terminal", () => exec.resize({ h: rows, w: columns }));
+  const exited = copyOutput(addAbortSignal(signal, socket), streams, terminal !== undefined, signal)
+    .catch(() => undefined)
+    .then(() => awaitExit(daemon, exec, containerId, signal));
+  if (terminal) await resize(terminal.rows, terminal.columns);
+  // With a terminal, the daemon would close the output too when the input ends.
+  streams.stdin.pipe(socket, { end: terminal === undefined });
+  return ok({ ...streams, resize: (rows, columns) => void resize(rows, columns), exited });
+}
+
+async function begin(container: Docker.Container, { command, env, terminal }: ExecRequest) {
+  const mode = {
+    Tty: terminal !== undefined,
+    ...(terminal && { ConsoleSize: [terminal.rows, terminal.columns] as [number, number] }),
+  };
+  const attached = { AttachStdin: true, AttachStdout: true, AttachStderr: true };
+  const exec = await container.exec({ Cmd: [...command], Env: environmentList(env ?? {}), ...attached, ...mode });
+  const socket = await exec.start({ hijack: true, stdin: true, ...mode });
+  // Input that arrives after the end of the command fails, which must not end the agent.
+  socket.on("error", () => undefined);
+  return { exec, socket };
+}
+
+async function copyOutput(
+  socket: Duplex,
+  { stdout, stderr }: Outputs,
+  hasTerminal: boolean,
+  signal: AbortSignal,
+): Promise<void> {
+  const write = async (target: PassThrough, bytes: Buffer): Promise<void> => {
+    if (!target.write(bytes)) await once(target, "drain", { signal });
+  };
+  try {
+    if (hasTerminal) for await (const chunk of socket) await write(stdout, chunk as Buffer);
+    else
+      for await (const frames of framesOf(socket))
+        for (const { isStderr, bytes } of frames) await write(isStderr ? stderr : stdout, bytes);
+  } finally {
+    stdout.end();
+    stderr.end();
+  }
+}
+
+async function awaitExit(daemon: Daemon, exec: Docker.Exec, containerId: string, signal: AbortSignal): Promise<number> {
+  for (;;) {
+    const seen = await daemon.call("inspect the command", (_, abortSignal) => exec.inspect({ abortSignal }));
+    if (!seen.ok) return KILLED;
+    if (!seen.value.Running) return seen.value.ExitCode ?? KILLED;
+    if (signal.aborted) {
+      killInside(containerId, seen.value.Pid);
+      return KILLED;
+    }
+    await daemon.pause(EXIT_POLL_MS, signal);
+  }
+}
+
+/** The API cannot end a command. Its pid may be one of another machine, so the process must be in the container's cgroup. */
+function killInside(containerId: string, pid: number): void {
+  const target = identify(pid);
+  if (target === undefined || !cgroupsOf(pid).includes(containerId)) return;
+  if (!sendToGroup(target, SIGKILL).ok) sendSignal(target, SIGKILL);
+}
+
+function cgroupsOf(pid: number): string {
+  try {
+    return readFileSync(`/proc/${pid}/cgroup`, "utf8");
+  } catch {
+    return "";
+  }
+}

@@ -1,0 +1,62 @@
+import { FailureError, type Result } from "#core/base";
+import type { RotatingLog } from "#client/log";
+import type { LogMessage } from "./frames.ts";
+import type { LogMark } from "./records.ts";
+
+export interface MarkKeeper {
+  save(mark: LogMark): Result<void>;
+  /** Is called if the daemon has discarded the output at the mark, and perhaps more. */
+  missed(): void;
+}
+
+/**
+ * Appends one reading of a container's log to the task's log, without the bytes that are there already.
+ *
+ * A mark is saved before the first byte of each second is written. Everything in the task's log after the mark therefore
+ * belongs to that second, and the size of the log says how much of it to skip. This holds wherever an agent was killed.
+ */
+export class LogCopy {
+  readonly #log: RotatingLog;
+  readonly #keeper: MarkKeeper;
+  #second: number;
+  #skipBytes: number;
+  #hasReachedMark = false;
+
+  constructor(log: RotatingLog, mark: LogMark | undefined, keeper: MarkKeeper) {
+    this.#log = log;
+    this.#keeper = keeper;
+    this.#second = mark?.second ?? 0;
+    const { positionBytes } = log;
+    this.#skipBytes = Math.max(0, positionBytes - (mark?.positionBytes ?? positionBytes));
+  }
+
+  /** Throws if the disk refuses a write. A new copy can then continue from the last mark. */
+  append(messages: readonly LogMessage[]): void {
+    const pieces: Buffer[] = [];
+    for (const { second, bytes } of messages) {
+      // After the mark, an earlier time only means that the clock was set back.
+      if (second < this.#second && !this.#hasReachedMark) continue;
+      if (second > this.#second) {
+        this.#write(pieces.splice(0));
+        this.#begin(second);
+      }
+      this.#hasReachedMark = true;
+      pieces.push(bytes.subarray(this.#skipBytes));
+      this.#skipBytes = Math.max(0, this.#skipBytes - bytes.length);
+    }
+    this.#write(pieces);
+  }
+
+  #begin(second: number): void {
+    const saved = this.#keeper.save({ second, positionBytes: this.#log.positionBytes });
+    if (!saved.ok) throw new FailureError(saved.failure);
+    if (this.#skipBytes > 0) this.#keeper.missed();
+    this.#second = second;
+    this.#skipBytes = 0;
+  }
+
+  #write(pieces: readonly Buffer[]): void {
+    const { error } = this.#log.write(Buffer.concat(pieces));
+    if (error) throw error;
+  }
+}

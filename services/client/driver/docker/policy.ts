@@ -1,0 +1,55 @@
+import { usualCapabilities } from "#core/drivers";
+import type { ContainerConfig, Launch } from "./setup.ts";
+
+type Wishes = Pick<Launch, "name" | "options" | "config">;
+
+const PRIVATE_MODES = ["", "private", "none", "shareable"];
+
+/** Says which wish of a task the operator of the node has not allowed, or returns undefined if there is none. */
+export function refuseWishes({ name, options, config }: Wishes): string | undefined {
+  const refuse = (wish: string, option: string): string =>
+    `${wish} is not allowed on this node; see ${option} in the agent's plugin "${name}"`;
+  const privilege = options.allow_privileged ? undefined : privilegeIn(config);
+  if (privilege !== undefined) return refuse(privilege, "allow_privileged");
+  const allowed = spelled(options.allow_caps);
+  const capability = spelled(config.cap_add).find((each) => !covers(allowed, each));
+  if (capability !== undefined) return refuse(`the capability ${capability}`, "allow_caps");
+  if (config.runtime !== "" && !options.allow_runtimes.includes(config.runtime))
+    return refuse(`the runtime "${config.runtime}"`, "allow_runtimes");
+  if (options.pids_limit > 0 && config.pids_limit > options.pids_limit)
+    return refuse(`pids_limit = ${config.pids_limit}`, "pids_limit");
+  // The options of a volume can name any folder of the node.
+  const hasVolume =
+    config.volume_driver !== "" || [...config.mount, ...config.mounts].some(({ type }) => type === "volume");
+  return hasVolume && !options.volumes.enabled ? refuse("a named volume", "volumes.enabled") : undefined;
+}
+
+/** Names a setting with which a task could take over the node or another task. */
+function privilegeIn(config: ContainerConfig): string | undefined {
+  if (config.privileged) return "privileged mode";
+  if (config.devices.length > 0) return "the use of devices";
+  for (const key of ["pid_mode", "ipc_mode", "uts_mode", "userns_mode", "cgroupns"] as const)
+    if (!PRIVATE_MODES.includes(config[key])) return `${key} = "${config[key]}"`;
+  if (config.network_mode.includes(":")) return `network_mode = "${config.network_mode}"`;
+  // Podman writes the log to any file that this option names.
+  if (Object.keys({ ...config.logging.config, ...config.logging.options }).some((key) => /^path\b/i.test(key)))
+    return "a path for logging";
+  const option = config.security_opt.find((each) => !/^no-new-privileges(?:[:=]true)?$/.test(each));
+  return option === undefined ? undefined : `security_opt "${option}"`;
+}
+
+/** Lists every capability of the container, so that the defaults of the daemon do not matter. */
+export function capabilitiesOf({ options, config }: Wishes): { CapAdd: string[]; CapDrop: string[] } {
+  const [allowed, added, dropped] = [spelled(options.allow_caps), spelled(config.cap_add), spelled(config.cap_drop)];
+  if (added.includes("ALL") || config.privileged) return { CapAdd: added, CapDrop: dropped };
+  const kept = spelled(usualCapabilities).filter((each) => covers(allowed, each) && !covers(dropped, each));
+  return { CapAdd: [...new Set([...kept, ...added])], CapDrop: ["ALL"] };
+}
+
+function spelled(names: readonly string[]): string[] {
+  return names.map((name) => name.toUpperCase().replace(/^CAP_/, ""));
+}
+
+function covers(names: readonly string[], name: string): boolean {
+  return names.includes("ALL") || names.includes(name);
+}

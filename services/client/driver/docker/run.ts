@@ -1,0 +1,185 @@
+import type Docker from "dockerode";
+import { err, ok, type Result } from "#core/base";
+import type { Exit } from "#core/runner";
+import type { ExecRequest, ExecSession, RunWatcher, TaskAddress, TaskUsage } from "#client/driver/contract";
+import { RotatingLog } from "#client/log";
+import { bootId, identify, signalNumber } from "#client/process";
+import { type Daemon, daemonFailure } from "./daemon.ts";
+import { execIn } from "./exec.ts";
+import { framedMessages, terminalMessages } from "./frames.ts";
+import { LogCopy } from "./log-copy.ts";
+import type { RunRecord } from "./records.ts";
+
+const RETRY_MS = 1_000;
+const HEALTH_EVERY_MS = 5_000;
+const HEALTH_OUTPUT_MAX = 200;
+
+type Stream = "stdout" | "stderr";
+type Inspected = Docker.ContainerInspectInfo;
+
+export interface RunParts {
+  readonly daemon: Daemon;
+  readonly watcher: RunWatcher;
+  readonly save: (record: RunRecord) => Result<void>;
+}
+
+/** Watches one container and copies its output, across any number of restarts of the daemon. */
+export class ContainerRun {
+  readonly #parts: RunParts;
+  /** Aborts when nobody is interested in the container any more. */
+  readonly #detached = new AbortController();
+  /** Also aborts when the container has ended. */
+  readonly #following = new AbortController();
+  #record: RunRecord;
+  #owesKill = false;
+
+  constructor(record: RunRecord, parts: RunParts) {
+    this.#record = record;
+    this.#parts = parts;
+  }
+
+  get address(): TaskAddress | undefined {
+    const { ip, ports } = this.#record;
+    return ip === undefined ? undefined : { ip, ports };
+  }
+
+  /** Resolves after the end of the container has been reported. `seen` is missing while the daemon does not answer. */
+  async watch(seen: Inspected | undefined): Promise<void> {
+    if (seen?.State.Running)
+      this.#save({ process: identify(seen.State.Pid), ip: ipOf(seen, this.#record.prefersIpv6) });
+    if (seen === undefined || seen.State.Health?.Status) void this.#watchHealth();
+    const streams: Stream[] = this.#record.logs.disabled ? [] : ["stdout", "stderr"];
+    const copies = streams.map((stream) => this.#keepCopying(stream));
+    const exit = await this.#awaitExit();
+    this.#following.abort();
+    await Promise.all(copies);
+    if (exit !== undefined && !this.#detached.signal.aborted) this.#parts.watcher.exited(exit);
+  }
+
+  detach(): void {
+    this.#detached.abort();
+    this.#following.abort();
+  }
+
+  async signal(signal: string): Promise<Result<void>> {
+    if (signalNumber(signal) === undefined) return err("invalid", `failed to parse signal: unknown signal "${signal}"`);
+    // The runner sends SIGKILL only once, so it must reach the container even if the daemon is away now.
+    this.#owesKill ||= signal === "SIGKILL";
+    const sent = await this.#parts.daemon.kill(this.#record.containerId, signal);
+    if (sent.ok) return ok(undefined);
+    return sent.failure.code === "conflict" ? err("not_found", "the container has ended") : sent;
+  }
+
+  async usage(): Promise<Result<TaskUsage>> {
+    const stats = await this.#parts.daemon.call("measure the container", (api) =>
+      api.getContainer(this.#record.containerId).stats({ stream: false, "one-shot": true }),
+    );
+    return stats.ok ? ok(usageOf(stats.value)) : stats;
+  }
+
+  exec(request: ExecRequest, signal: AbortSignal): Promise<Result<ExecSession>> {
+    return execIn(this.#parts.daemon, this.#record.containerId, request, signal);
+  }
+
+  #save(changes: Partial<RunRecord>): Result<void> {
+    const changed = { ...this.#record, ...changes };
+    const saved = this.#detached.signal.aborted ? err("cancelled", "the run is released") : this.#parts.save(changed);
+    if (saved.ok) this.#record = changed;
+    return saved;
+  }
+
+  async #awaitExit(): Promise<Exit | undefined> {
+    const { daemon } = this.#parts;
+    const { containerId, boot } = this.#record;
+    const { signal } = this.#detached;
+    if (boot !== bootId()) return { ...unknownExit("the machine was restarted"), isReboot: true };
+    while (!signal.aborted) {
+      if (this.#owesKill) await daemon.kill(containerId, "SIGKILL");
+      // Whatever ends the wait, the inspection shows what has happened.
+      const waiting = daemon.stream("POST", `/containers/${containerId}/wait`, {}, signal);
+      await waiting.then((answer) => answer.toArray()).catch(() => undefined);
+      if (signal.aborted) break;
+      const seen = await daemon.inspect(containerId);
+      if (seen.ok && !isAlive(seen.value)) return exitOf(seen.value);
+      if (!seen.ok && seen.failure.code === "not_found") return unknownExit("somebody has removed the container");
+      await daemon.pause(RETRY_MS, signal);
+    }
+    return undefined;
+  }
+
+  /** A daemon may end a followed log before its last bytes, so the log is read once more after the container has ended. */
+  async #keepCopying(stream: Stream): Promise<void> {
+    const { daemon, watcher } = this.#parts;
+    const { signal } = this.#following;
+    while (!signal.aborted) {
+      await this.#copy(stream, true, signal);
+      await daemon.pause(RETRY_MS, signal);
+    }
+    if (this.#detached.signal.aborted) return;
+    const copied = await this.#copy(stream, false, this.#detached.signal);
+    if (!copied.ok && !this.#detached.signal.aborted) watcher.noticed(copied.failure.message);
+  }
+
+  async #copy(stream: Stream, follow: boolean, signal: AbortSignal): Promise<Result<void>> {
+    const { daemon, watcher } = this.#parts;
+    const { containerId, logs, hasTerminal, [stream]: mark } = this.#record;
+    const log = new RotatingLog({ ...logs, prefix: `${logs.prefix}.${stream}` });
+    try {
+      const copy = new LogCopy(log, mark, {
+        save: (next) => this.#save({ [stream]: next }),
+        missed: () =>
+          watcher.noticed(`The daemon may have discarded a part of ${stream} before the agent could read it`),
+      });
+      const query = { [stream]: true, follow, timestamps: true, ...(mark && { since: mark.second - 1 }) };
+      const answer = await daemon.stream("GET", `/containers/${containerId}/logs`, query, signal);
+      for await (const messages of (hasTerminal ? terminalMessages : framedMessages)(answer)) copy.append(messages);
+      return ok(undefined);
+    } catch (cause) {
+      return daemonFailure(`copy the end of ${stream}`, cause);
+    } finally {
+      log.close();
+    }
+  }
+
+  /** Reports the results of the image's HEALTHCHECK whenever they change. */
+  async #watchHealth(): Promise<void> {
+    const { daemon, watcher } = this.#parts;
+    const { signal } = this.#following;
+    for (let last = "starting"; !signal.aborted; await daemon.pause(HEALTH_EVERY_MS, signal)) {
+      const seen = await daemon.inspect(this.#record.containerId);
+      if (!seen.ok) continue;
+      const { Health: health, Running: isRunning } = seen.value.State;
+      if (!isRunning || !health?.Status) return;
+      const output = health.Log?.at(-1)?.Output.trim().slice(0, HEALTH_OUTPUT_MAX);
+      if (health.Status !== last) watcher.noticed(`The container is ${health.Status}${output ? `: ${output}` : ""}`);
+      last = health.Status;
+    }
+  }
+}
+
+export function isAlive({ State: state }: Inspected): boolean {
+  return state.Running || state.Paused;
+}
+
+function exitOf({ State: state }: Inspected): Exit {
+  return { code: state.ExitCode, signal: 0, oomKilled: state.OOMKilled && state.ExitCode !== 0 };
+}
+
+function unknownExit(unknownCause: string): Exit {
+  return { code: -1, signal: 0, oomKilled: false, unknownCause };
+}
+
+function ipOf({ NetworkSettings: settings }: Inspected, prefersIpv6: boolean): string | undefined {
+  const networks = Object.values(settings.Networks ?? {});
+  return networks.map((network) => (prefersIpv6 && network.GlobalIPv6Address) || network.IPAddress).find(Boolean);
+}
+
+/** Resident memory is called `rss` under cgroups v1 and `anon` under v2. Podman reports only the total. */
+function usageOf({ memory_stats: memory, cpu_stats: cpu }: Partial<Docker.ContainerStats>): TaskUsage {
+  const details = memory?.stats as { readonly rss?: number; readonly anon?: number } | undefined;
+  return {
+    rssBytes: details?.rss || details?.anon || (memory?.usage ?? 0),
+    userSeconds: (cpu?.cpu_usage.usage_in_usermode ?? 0) / 1e9,
+    systemSeconds: (cpu?.cpu_usage.usage_in_kernelmode ?? 0) / 1e9,
+  };
+}

@@ -1,0 +1,118 @@
+import { randomUUID } from "node:crypto";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { Logger, Result } from "#core/base";
+import type { Exit } from "#core/runner";
+import { systemClock, systemTimers } from "#cli/platform";
+import type { Driver, LaunchRequest, StartResult } from "#client/driver/contract";
+import { docker, podman } from "#client/driver/docker";
+import { SupervisorLink } from "#client/supervisor";
+import { allocPlaces, makeContainerAllocDirectory, makeContainerDirectory, taskPlaces } from "#client/task";
+import { BUSYBOX_IMAGE, type ContainerDaemon, until } from "#test/support";
+
+const quiet: Logger = { log: () => undefined, child: () => quiet };
+
+export function must<T>(result: Result<T> | undefined): T {
+  if (!result?.ok) throw new Error(result?.failure.message);
+  return result.value;
+}
+
+/** A task whose folders exist. It collects what its driver reports. */
+export class RigTask {
+  readonly request: LaunchRequest;
+  readonly notices: string[] = [];
+  onNotice = (notice: string): void => void this.notices.push(notice);
+  readonly #driver: Driver;
+  #exit: Exit | undefined;
+
+  constructor(driver: Driver, request: LaunchRequest) {
+    this.#driver = driver;
+    this.request = request;
+  }
+
+  attempt(signal?: AbortSignal): Promise<StartResult> {
+    const watcher = { exited: (exit: Exit) => (this.#exit = exit), noticed: this.onNotice };
+    return this.#driver.start(this.request, watcher, signal);
+  }
+
+  async start(): Promise<this> {
+    const started = await this.attempt();
+    if (!started.ok) throw new Error(started.failure.message);
+    return this;
+  }
+
+  /** Waits for the end of the task, and releases it. */
+  async ended(): Promise<Exit & { stdout: string; stderr: string }> {
+    const exit = await until("the task ends", () => this.#exit);
+    await this.#driver.release(this.request.runId);
+    return { ...exit, stdout: this.log("stdout"), stderr: this.log("stderr") };
+  }
+
+  async run(): ReturnType<RigTask["ended"]> {
+    return (await this.start()).ended();
+  }
+
+  log(stream: string): string {
+    return readFileSync(join(this.request.logs.directory, `main.${stream}.0`), "utf8");
+  }
+}
+
+/** A real driver with a real daemon, but without an agent. */
+export class DriverRig implements Disposable {
+  readonly driver: Driver;
+  readonly nodeId = randomUUID();
+  readonly folder = mkdtempSync(join(tmpdir(), "drover-rig-"));
+  readonly #closed = new AbortController();
+
+  constructor({ kind, endpoint }: ContainerDaemon, options: object = {}) {
+    const services = { clock: systemClock, timers: systemTimers, logger: quiet };
+    const context = {
+      ...services,
+      nodeId: this.nodeId,
+      nodeName: "rig",
+      stateDirectory: join(this.folder, "state"),
+      supervisor: new SupervisorLink({ ...services, directory: join(this.folder, "supervisor") }),
+      hostEnv: {},
+      ownUid: 0,
+      closed: this.#closed.signal,
+    };
+    this.driver = must({ docker, podman }[kind].create({ endpoint, infra_image: BUSYBOX_IMAGE, ...options }, context));
+  }
+
+  /** Prepares a task that runs a script. By default it has no network, which saves time. */
+  task(script: string, config: object = {}, more: Partial<LaunchRequest> = {}): RigTask {
+    const allocId = more.allocId ?? randomUUID();
+    const alloc = allocPlaces(this.folder, allocId);
+    const places = taskPlaces(alloc, "main");
+    must(makeContainerAllocDirectory(alloc, false));
+    must(makeContainerDirectory(places));
+    return new RigTask(this.driver, {
+      runId: `${allocId}-1`,
+      allocId,
+      taskName: "main",
+      groupName: "group",
+      jobId: "job",
+      jobName: "job",
+      namespace: "default",
+      taskDirectory: places.root,
+      allocDirectory: alloc.shared,
+      env: {},
+      user: "",
+      config: { image: BUSYBOX_IMAGE, command: "sh", args: ["-c", script], network_mode: "none", ...config },
+      logs: { directory: alloc.logs, prefix: "main", maxFiles: 2, maxFileSizeBytes: 10_000_000, disabled: false },
+      cores: [],
+      resources: { cpuMhz: 500, coreMhz: 1000, memoryMb: 64, memoryMaxMb: 0 },
+      mounts: [],
+      ports: [],
+      network: undefined,
+      resolvFile: undefined,
+      ...more,
+    });
+  }
+
+  [Symbol.dispose](): void {
+    this.#closed.abort();
+    rmSync(this.folder, { recursive: true });
+  }
+}

@@ -1,0 +1,191 @@
+import { randomUUID } from "node:crypto";
+import { readFileSync, readlinkSync, renameSync, symlinkSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { BUSYBOX_IMAGE, ContainerDaemon, freeTcpPorts, until } from "#test/support";
+import { DriverRig, must } from "./driver-rig.ts";
+
+const kinds = ["docker", "podman"] as const;
+const daemons = new Map<string, ContainerDaemon>();
+const daemonOf = (kind: string) => daemons.get(kind) as ContainerDaemon;
+const isAvailable = kinds.every((kind) => ContainerDaemon.isAvailable(kind));
+const withBoth = test.skipIf(!isAvailable).concurrent.each(kinds);
+
+beforeAll(async () => {
+  if (isAvailable) await Promise.all(kinds.map(async (kind) => daemons.set(kind, await ContainerDaemon.start(kind))));
+});
+afterAll(() => Promise.all([...daemons.values()].map((daemon) => daemon.stop())));
+
+withBoth("%s keeps the output and the exit code, and removes the container", async (kind) => {
+  using rig = new DriverRig(daemonOf(kind));
+  const task = rig.task("printf '%040000d\\n\\nü' 0; echo oops >&2; exit 3");
+  expect(await task.run()).toMatchObject({ code: 3, stdout: `${"0".repeat(40_000)}\n\nü`, stderr: "oops\n" });
+  expect(await daemonOf(kind).containers(task.request.allocId)).toEqual([]);
+  expect(await rig.task("tty; printf end", { tty: true }).run()).toMatchObject({
+    stdout: "/dev/pts/0\r\nend",
+    stderr: "",
+  });
+});
+
+withBoth("%s applies the settings and limits of a task", async (kind) => {
+  using rig = new DriverRig(daemonOf(kind));
+  const script = `pwd; id -u; hostname; ulimit -n; grep CapBnd /proc/self/status; strings /proc/1/environ | grep dotted
+    touch /local/a /secrets/a /alloc/data/a /scratch/a /a; cd /sys/fs/cgroup
+    cat memory.max memory/memory.limit_in_bytes pids.max pids/pids.max cpu.max cpu/cpu.cfs_quota_us 2>/dev/null | cut -d' ' -f1`;
+  const config = {
+    work_dir: "/etc",
+    hostname: "box",
+    ulimit: [{ nofile: "100:200", nproc: 1000 }],
+    cap_drop: ["all"],
+    cap_add: ["kill"],
+    readonly_rootfs: true,
+    mount: [{ type: "tmpfs", target: "/scratch" }],
+    pids_limit: 50,
+    cpu_hard_limit: true,
+  };
+  const { stdout, stderr } = await rig.task(script, config, { user: "1234", env: { "dotted.name": "x" } }).run();
+  expect(stdout).toBe("/etc\n1234\nbox\n100\nCapBnd:\t0000000000000020\ndotted.name=x\n67108864\n50\n50000\n");
+  expect(stderr).toBe("touch: /a: Read-only file system\n");
+});
+
+withBoth("%s enforces the memory limit, and reports a missing program", async (kind) => {
+  using rig = new DriverRig(daemonOf(kind));
+  const task = await rig
+    .task(
+      "until [ -e /local/go ]; do sleep 0.1; done; dd if=/dev/zero of=/dev/null bs=200M count=1; code=$?; sleep 1; exit $code",
+    )
+    .start();
+  writeFileSync(join(task.request.taskDirectory, "local/go"), "");
+  // Podman 4.3 does not say that a container was killed for its memory.
+  expect(await task.ended()).toMatchObject({ code: 137, ...(kind === "docker" && { oomKilled: true }) });
+  const missing = rig.task("", { command: "nothing" });
+  expect(await missing.attempt()).toMatchObject({ failure: { recoverable: false } });
+  expect(await daemonOf(kind).containers(missing.request.allocId)).toEqual([]);
+});
+
+withBoth("%s publishes ports, measures a task and signals it", async (kind) => {
+  using rig = new DriverRig(daemonOf(kind));
+  const [hostPort] = (await freeTcpPorts(1)) as [number];
+  const ports = [{ label: "http", hostIp: "127.0.0.1", hostPort, to: 80 }];
+  const script = "trap 'exit 7' HUP; echo hello >/local/index.html; httpd -f -h /local & wait";
+  const task = await rig.task(script, { network_mode: "", ports: ["http"] }, { ports }).start();
+  const { runId } = task.request;
+  const address = rig.driver.address?.(runId);
+  for (const place of [`127.0.0.1:${hostPort}`, `${address?.ip}:${address?.ports["http"]}`])
+    expect(await (await until(place, () => fetch(`http://${place}`).catch(() => undefined))).text()).toBe("hello\n");
+  expect(must(await rig.driver.usage(runId)).rssBytes).toBeGreaterThan(0);
+  must(await rig.driver.signal(runId, "SIGHUP"));
+  expect(await task.ended()).toMatchObject({ code: 7 });
+});
+
+withBoth("%s runs commands by pipes and on a terminal, and kills an abandoned one", async (kind) => {
+  using rig = new DriverRig(daemonOf(kind));
+  const { request } = await rig.task("sleep 900").start();
+  const exec = async (script: string, terminal?: { rows: number; columns: number }, abort = new AbortController()) =>
+    must(
+      await rig.driver.exec?.(
+        request.runId,
+        { command: ["sh", "-c", script], env: { A: "b" }, terminal },
+        abort.signal,
+      ),
+    );
+  const piped = await exec("wc -c; echo $A >&2; exit 4");
+  piped.stdin.end(Buffer.alloc(300_000));
+  expect(await Promise.all([text(piped.stdout), text(piped.stderr), piped.exited])).toEqual(["300000\n", "b\n", 4]);
+
+  const abort = new AbortController();
+  const shell = await exec("while sleep 0.1; do stty size; done", { rows: 20, columns: 90 }, abort);
+  let screen = "";
+  shell.stdout.on("data", (chunk: Buffer) => (screen += chunk.toString()));
+  await until("the first size", () => screen.includes("20 90"));
+  shell.resize(30, 100);
+  await until("the second size", () => screen.includes("30 100"));
+  abort.abort();
+  await shell.exited;
+  expect(await text((await exec("ps")).stdout)).not.toContain("stty size;");
+});
+
+withBoth("%s mounts files of the allocation, but none of the node", async (kind) => {
+  using rig = new DriverRig(daemonOf(kind));
+  const volumes = ["local/conf:/etc/conf:ro", "../alloc/data/new:/data"];
+  const task = rig.task("cp /etc/conf /data; cat /alloc/data/new/conf; echo >/etc/conf", { volumes });
+  writeFileSync(join(task.request.taskDirectory, "local/conf"), "set");
+  expect(await task.run()).toMatchObject({ stdout: "set", code: 1 });
+  expect(readFileSync("/proc/self/mounts", "utf8")).not.toContain(rig.folder);
+  for (const source of [
+    "/etc",
+    ".",
+    "..",
+    "../other/local",
+    "private",
+    "local/link",
+    "local/link/ssl",
+    "../alloc/link",
+  ]) {
+    const hostile = rig.task("true", { volumes: [`${source}:/x`] });
+    for (const link of ["local/link", "../alloc/link"]) symlinkSync("/etc", join(hostile.request.taskDirectory, link));
+    expect(await hostile.attempt(), source).toMatchObject({
+      failure: { message: expect.stringContaining("cannot mount") as string },
+    });
+  }
+  using open = new DriverRig(daemonOf(kind), { volumes: { enabled: true } });
+  const mount = [
+    { type: "bind", source: task.request.taskDirectory, target: "/x" },
+    { source: "named", target: "/named" },
+  ];
+  expect(await open.task("cat /x/local/conf; ls -d /named", { mount }).run()).toMatchObject({ stdout: "set/named\n" });
+});
+
+withBoth("%s removes dangling containers of its own node only", async (kind) => {
+  const daemon = daemonOf(kind);
+  using rig = new DriverRig(daemon);
+  const create = (name: string) =>
+    daemon.command("create", "--name", name, `--label=drover.owner=${name}-${kind}`, BUSYBOX_IMAGE);
+  await Promise.all([create(rig.nodeId), create("foreign")]);
+  await rig.driver.release("unknown");
+  await until("the container is gone", async () => (await daemon.containers(rig.nodeId)).length === 0);
+  expect(await daemon.containers("foreign")).toHaveLength(1);
+});
+
+describe.skipIf(!isAvailable).concurrent("with dockerd", () => {
+  test("tasks of both drivers join the network of a pause container", async () => {
+    using rig = new DriverRig(daemonOf("docker"));
+    using other = new DriverRig(daemonOf("podman"));
+    const allocId = randomUUID();
+    const create = async () =>
+      must(await rig.driver.groupNetwork?.create(allocId, "shop", new AbortController().signal));
+    const { namespacePath } = await create();
+    expect(await create()).toEqual({ namespacePath });
+    const network = { namespacePath, hostname: "shop", hostsFile: undefined, resolvFile: undefined };
+    for (const each of [rig, other]) {
+      const task = each.task("hostname; readlink /proc/self/ns/net", { network_mode: "" }, { allocId, network });
+      expect((await task.run()).stdout).toBe(`shop\n${readlinkSync(namespacePath)}\n`);
+    }
+    must(await rig.driver.groupNetwork?.remove(allocId));
+    expect(await daemonOf("docker").containers(allocId)).toEqual([]);
+  });
+
+  test("a shared folder that becomes a link after it was checked does not lead to the node", async () => {
+    using rig = new DriverRig(daemonOf("docker"));
+    const image = "127.0.0.1:1/swap:latest";
+    await daemonOf("docker").command("tag", BUSYBOX_IMAGE, image);
+    const task = rig.task("ls /data", { image, volumes: ["../alloc/data:/data"] });
+    const data = join(task.request.allocDirectory, "data");
+    writeFileSync(join(data, "own"), "");
+    task.onNotice = (notice) => {
+      if (!notice.startsWith("Downloading")) return;
+      renameSync(data, `${data}.old`);
+      symlinkSync("/etc", data);
+    };
+    expect([(await task.run()).stdout, readlinkSync(data)]).toEqual(["own\n", "/etc"]);
+  });
+
+  test("the health check of an image becomes an event", async () => {
+    using rig = new DriverRig(daemonOf("docker"));
+    await daemonOf("docker").importImage("sick:1", "HEALTHCHECK --interval=1s --retries=1 CMD echo no database; false");
+    const task = await rig.task("sleep 900", { image: "sick:1" }).start();
+    expect(await until("an event", () => task.notices[0])).toBe("The container is unhealthy: no database");
+    await rig.driver.release(task.request.runId);
+  });
+});
