@@ -1,4 +1,4 @@
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { err, type Logger, type Result } from "#core/base";
 import type { AgentSettings } from "#core/config";
 import type { ServerLink } from "#client/link";
@@ -94,6 +94,7 @@ function clientConfig(options: AgentOptions, directory: DataDirectory): ClientCo
       inodeUsagePercent: client.gc_inode_usage_threshold ?? defaultGarbage.inodeUsagePercent,
       maxAllocs: client.gc_max_allocs ?? defaultGarbage.maxAllocs,
     },
+    volumes: volumesConfig(options, directory),
     nodeMaxAllocs: client.node_max_allocs ?? 0,
     hostEnv: process.env,
     ownUid: process.getuid?.() ?? 0,
@@ -109,6 +110,21 @@ function pluginsOf({ settings, isDev }: AgentOptions): ClientConfig["plugins"] {
   const byOption = settings.client?.options?.["driver.raw_exec.enable"];
   const enabled = byOption === undefined ? isDev : byOption === "1" || byOption === "true";
   return { ...plugins, raw_exec: { enabled, ...plugins["raw_exec"] } };
+}
+
+function volumesConfig({ settings }: AgentOptions, { root }: DataDirectory): ClientConfig["volumes"] {
+  const { host_volume: blocks = {}, ...client } = settings.client ?? {};
+  return {
+    configured: Object.entries(blocks).map(([name, { path = "", read_only: readOnly = false }]) => ({
+      name,
+      path,
+      readOnly,
+      id: "",
+    })),
+    volumesDirectory: resolve(client.host_volumes_dir || join(root, "host_volumes")),
+    pluginDirectory: resolve(client.host_volume_plugin_dir || join(root, "host_volume_plugins")),
+    isCollectedWithNode: client.gc_volumes_on_node_gc ?? false,
+  };
 }
 
 function reservedOf(

@@ -20,7 +20,7 @@ export function httpPorts(
   client: () => ClientNode | undefined,
   self: SelfReport,
   machine: Machine,
-): HttpPorts {
+): Omit<HttpPorts, "volumes"> {
   const { consensus, watches, jobs, deployments, nodeChanges, nodePools } = server;
   return {
     state: {

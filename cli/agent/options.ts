@@ -1,4 +1,5 @@
-import { type AgentSettings, parseBytes } from "#core/config";
+import type { AgentSettings } from "#core/config";
+import { parseBytes } from "#core/values";
 import type { HostNames } from "#core/api";
 import { err, ok, type Result } from "#core/base";
 

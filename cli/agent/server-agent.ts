@@ -2,6 +2,7 @@ import { rmSync } from "node:fs";
 import { ok, type Result } from "#core/base";
 import type { ClientNode } from "#client/node";
 import { HttpServer } from "#server/http";
+import type { HostVolumes } from "#server/volumes";
 import { leaveOptions, openClient } from "./client-part.ts";
 import { type DataDirectory, serverIdentity } from "./data-directory.ts";
 import { type DnsPart, openDns } from "./dns-part.ts";
@@ -13,6 +14,7 @@ import type { Agent } from "./running-agent.ts";
 import { SelfReport } from "./self.ts";
 import { inProcessLink } from "./server-link.ts";
 import { type Machine, openServer, type ServerPart } from "./server-part.ts";
+import { openVolumes } from "./volumes-part.ts";
 
 const LEADER_WAIT_MS = 5000;
 
@@ -20,6 +22,7 @@ interface Parts {
   readonly server: ServerPart;
   rpc?: RpcPart;
   http?: HttpServer;
+  volumes?: HostVolumes;
   dns?: DnsPart;
   client?: ClientNode;
 }
@@ -51,7 +54,9 @@ async function startParts(
   const rpc = await openRpc(options, server.nodes, machine, (socket) => parts.http?.connected(socket));
   if (!rpc.ok) return rpc;
   parts.rpc = rpc.value;
-  const http = new HttpServer(httpPorts(options, server, rpc.value.streams, () => parts.client, self, machine));
+  const ports = httpPorts(options, server, rpc.value.streams, () => parts.client, self, machine);
+  parts.volumes = openVolumes(server, ports.clients, machine);
+  const http = new HttpServer({ ...ports, volumes: parts.volumes });
   parts.http = http;
   const bound = await http.listen(options.httpAddress, options.ports.http);
   if (!bound.ok) return bound;
@@ -110,6 +115,7 @@ async function leaveAll(
 
 async function closeParts(options: AgentOptions, directory: DataDirectory, parts: Parts): Promise<void> {
   await parts.dns?.close();
+  parts.volumes?.close();
   parts.rpc?.close();
   await parts.http?.close();
   await parts.server.close();

@@ -24,6 +24,7 @@ const groups: Readonly<Record<string, string>> = {
   service: "Interact with registered services",
   system: "Interact with the system API",
   template: "Render and check templates",
+  volume: "Interact with volumes",
 };
 
 interface Entry {

@@ -10,3 +10,4 @@ export { failureLines, failureTitle } from "./metrics.ts";
 export { futureReschedules, rescheduleState } from "./reschedule.ts";
 export { ago, timestamp } from "./times.ts";
 export { percentText, sizeText } from "./sizes.ts";
+export { nodeVolumeParts, taskVolumeParts } from "./volumes.ts";

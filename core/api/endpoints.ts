@@ -4,6 +4,7 @@ import { nodeEndpoints, nodeRead } from "./node-endpoints.ts";
 import { regionEndpoints } from "./region-endpoints.ts";
 import { operatorEndpoints } from "./operator-endpoints.ts";
 import { serviceEndpoints } from "./service-endpoints.ts";
+import { volumeEndpoints } from "./volume-endpoints.ts";
 
 const readJob = inNamespace("read-job");
 const agentRead = { scope: "agent", level: "read" } as const;
@@ -344,6 +345,7 @@ export const endpoints = {
   },
   ...nodeEndpoints,
   ...serviceEndpoints,
+  ...volumeEndpoints,
   "agent.self": {
     methods: READ,
     path: "/v1/agent/self",

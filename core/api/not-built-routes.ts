@@ -12,7 +12,9 @@ export const notBuiltRoutes: readonly (readonly [path: string, methods: readonly
   ["/v1/search/fuzzy", WRITE],
   ["/v1/vars", READ],
   ["/v1/plugins", READ],
-  ["/v1/volumes", READ],
+  ["/v1/volume/csi/:id+", [...READ, ...WRITE, "DELETE"]],
+  ["/v1/volumes/external", READ],
+  ["/v1/volumes/snapshot", [...READ, ...WRITE, "DELETE"]],
   ["/v1/event/stream", READ],
   ["/v1/metrics", READ],
 ];

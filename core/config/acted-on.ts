@@ -65,6 +65,12 @@ const actedOn = new Set([
   "client.gc_disk_usage_threshold",
   "client.gc_inode_usage_threshold",
   "client.gc_max_allocs",
+  "client.gc_volumes_on_node_gc",
+  "client.host_volume",
+  "client.host_volume.path",
+  "client.host_volume.read_only",
+  "client.host_volumes_dir",
+  "client.host_volume_plugin_dir",
   "client.disable_remote_exec",
   "client.node_max_allocs",
   "server.enabled",
@@ -88,7 +94,8 @@ const actedOn = new Set([
 
 /** Returns one warning for each key that was set and has no effect. */
 export function inertKeys(keys: readonly SetKey[]): string[] {
-  const inert = keys.filter(({ path }) => !actedOn.has(path));
+  // An entry without a label stands for the blocks with any label.
+  const inert = keys.filter(({ path }) => !actedOn.has(path) && !actedOn.has(path.replace(/ ".*/, "")));
   const seen = new Map(inert.map((key) => [key.path, key]));
   return [...seen.values()].map(({ path, file, line }) => `${file}:${line}: ${path} has no effect in this version`);
 }

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
-import { inertKeys, mergeFiles, parseBytes, readConfigFile } from "#core/config";
+import { inertKeys, mergeFiles, readConfigFile } from "#core/config";
+import { parseBytes } from "#core/values";
 import { renderDiagnostic } from "#core/hcl";
 
 const read = (text: string, file = "agent.hcl") => readConfigFile(text, file);

@@ -2,4 +2,3 @@
 export { inertKeys } from "./acted-on.ts";
 export { type AgentSettings, mergeFiles } from "./settings.ts";
 export { type ConfigFile, readConfigFile } from "./read.ts";
-export { parseBytes } from "./bytes.ts";

@@ -1,4 +1,4 @@
-import type { NetworkResource, Service, WorkloadIdentity } from "#core/model";
+import type { NetworkResource, Service, VolumeRequest, WorkloadIdentity } from "#core/model";
 
 /** A feature that a job may ask for and that this version lacks. */
 export interface Row {
@@ -52,7 +52,14 @@ const replacedBy = (block: string, name: string) =>
   }) as const;
 
 export const rows: readonly Row[] = [
-  { in: "group", block: "volume", path: "volumes", effect: "fails" },
+  {
+    in: "group",
+    block: "volume",
+    path: "volumes",
+    effect: "fails",
+    isWanted: ({ type }: VolumeRequest) => type !== "host",
+    explanation: 'does not support CSI volumes yet. Use a volume with type = "host"',
+  },
   { in: "group", block: "network.mode", path: "networks.mode", effect: "fails", isWanted: isNamespaced },
   { in: "group", block: "network.dns", path: "networks.dns.servers", effect: "fails" },
   { in: "group", block: "consul.namespace", path: "consul.namespace", effect: "fails" },
@@ -64,7 +71,6 @@ export const rows: readonly Row[] = [
   { in: "group", block: "check.address_mode", path: "services.checks.addressMode", ...allocationAddresses },
   { in: "task", block: "template", path: "templates", effect: "fails" },
   { in: "task", block: "artifact", path: "artifacts", effect: "fails" },
-  { in: "task", block: "volume_mount", path: "volumeMounts", effect: "fails" },
   { in: "task", block: "vault", path: "vault", effect: "fails" },
   { in: "task", block: "consul", path: "consul", effect: "fails" },
   { in: "task", block: "secret", path: "secrets", effect: "fails" },
@@ -87,5 +93,6 @@ export const rows: readonly Row[] = [
   },
   { in: "group", path: "preventRescheduleOnLost", ...replacedBy("prevent_reschedule_on_lost", "replace") },
   { in: "job", block: "all_at_once", path: "allAtOnce", effect: "ignored" },
+  { in: "task", block: "volume_mount.selinux_label", path: "volumeMounts.seLinuxLabel", effect: "ignored" },
   { in: "task", block: "scaling", path: "scalingPolicies", effect: "ignored" },
 ];

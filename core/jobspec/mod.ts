@@ -14,3 +14,4 @@ export { nameFaults } from "./names.ts";
 export { type ParsedJob, parseJobFile, type ParseOptions } from "./parse-job.ts";
 export { JOB_COUNT_MAX, type JobValidation, validateJob, type ValidateOptions } from "./validate.ts";
 export { warningText } from "./warnings.ts";
+export { csiNotBuilt, parseVolumeFile, volumeSpecFaults } from "./volume-spec.ts";

@@ -1,4 +1,4 @@
-import type { NetworkResource, Port, TaskGroup, VolumeRequest } from "#core/model";
+import { hostAccessModes, type NetworkResource, type Port, type TaskGroup, type VolumeRequest } from "#core/model";
 import { failed, type Problems, quoted, when } from "./problems.ts";
 
 const PORT_MAX = 65_535;
@@ -74,13 +74,7 @@ function volumeFaults(volume: VolumeRequest, group: TaskGroup, jobType: string):
   ];
 }
 
-const hostModes = [
-  "",
-  "single-node-reader-only",
-  "single-node-writer",
-  "single-node-single-writer",
-  "single-node-multi-writer",
-];
+const hostModes = ["", ...hostAccessModes];
 
 function hostFaults({ mountOptions, accessMode, attachmentMode, readOnly }: VolumeRequest): Problems {
   return when(

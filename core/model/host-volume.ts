@@ -12,6 +12,7 @@ import {
   type Struct,
   struct,
   text,
+  word,
 } from "#core/schema";
 import { AllocListStub } from "./allocation.ts";
 import { Constraint } from "./constraint.ts";
@@ -65,8 +66,8 @@ const volumeFields = {
     ref.of(() => AllocListStub),
     { omitEmpty: true },
   ),
-  /** The value is `create` or `delete` until the node has confirmed that operation, and empty otherwise. */
-  operation: text(20, { omitEmpty: true }),
+  /** The operation that the node has not confirmed yet, if any. */
+  operation: word(20, ["", "create", "delete"], { omitEmpty: true }),
 };
 export interface HostVolume extends InferFields<typeof volumeFields> {}
 export const HostVolume: Struct<HostVolume, DraftFields<typeof volumeFields>> = struct("HostVolume", volumeFields);
@@ -107,3 +108,10 @@ export const HostVolumeClaim: Struct<HostVolumeClaim, DraftFields<typeof claimFi
   "TaskGroupHostVolumeClaim",
   claimFields,
 );
+
+export const VOLUME_PLUGIN_PREFIX = "plugins.host_volume.";
+
+/** Returns the name of the attribute with which a node says that it has a plugin. */
+export function volumePluginAttribute(pluginId: string): string {
+  return `${VOLUME_PLUGIN_PREFIX}${pluginId}.version`;
+}

@@ -425,6 +425,8 @@ export {
   HostVolumeRequest,
   HostVolumeResponse,
   HostVolumeStub,
+  VOLUME_PLUGIN_PREFIX,
+  volumePluginAttribute,
 } from "./host-volume.ts";
 export {
   areRivalUses,

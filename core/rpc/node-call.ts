@@ -1,3 +1,4 @@
+import { HostVolume } from "#core/model";
 import { bool, bytes, int, ref, struct, text, type DraftFields, type InferFields, type Struct } from "#core/schema";
 import { WireFailure } from "./failure.ts";
 import {
@@ -55,6 +56,8 @@ const openRequestFields = {
   logs: ref(3, () => LogsRequest, { nullable: true }),
   restart: ref(4, () => RestartRequest, { nullable: true }),
   checks: ref(5, () => ChecksRequest, { nullable: true }),
+  /** Asks for the `operation` of this volume. The answer is the volume as JSON, with its path and capacity. */
+  volume: ref(10, () => HostVolume, { nullable: true }),
   exec: ref(20, () => CommandRequest, { nullable: true }),
   signal: ref(21, () => SignalRequest, { nullable: true }),
   usage: ref(22, () => TaskRequest, { nullable: true }),

@@ -24,3 +24,4 @@ export {
   satisfies,
   type Version,
 } from "./version.ts";
+export { parseBytes } from "./sizes.ts";

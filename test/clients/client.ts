@@ -158,6 +158,12 @@ export function clientConfig(directory = mkdtempSync(join(tmpdir(), "drover-clie
     maxKillTimeoutMs: 30_000,
     garbage: defaultGarbage,
     nodeMaxAllocs: 0,
+    volumes: {
+      configured: [],
+      volumesDirectory: join(directory, "volumes"),
+      pluginDirectory: join(directory, "plugins"),
+      isCollectedWithNode: false,
+    },
     hostEnv: { PATH: "/usr/local/bin:/usr/bin:/bin", GITHUB_TOKEN: "hidden" },
     ownUid: process.getuid?.() ?? 0,
   };

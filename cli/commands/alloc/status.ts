@@ -1,5 +1,5 @@
 import { type Allocation, type AllocatedTaskResources, Evaluation, type TaskState } from "#core/model";
-import { ago, columns, idShower, keyValues, rescheduleState, sizeText, timestamp } from "#cli/render";
+import { ago, columns, idShower, keyValues, rescheduleState, sizeText, taskVolumeParts, timestamp } from "#cli/render";
 import { answerFlags, type Command, type Context, fail, failUsage, showAnswer, uiHint, wantsAnswer } from "#cli/shell";
 import { checkTable } from "./checks.ts";
 import { findAllocation, isTooShort } from "./find.ts";
@@ -172,6 +172,7 @@ function taskPart(alloc: Allocation, name: string, usage: UsageByTask | undefine
   if (given) parts.push(`Task Resources:\n${resourceTable(alloc, given, name, usage)}`);
   const used = usage?.get(name);
   if (used && isDetailed) parts.push(`\n${usageDetails(used)}`);
+  parts.push(...taskVolumeParts(alloc, name));
   return `${parts.join("\n")}\n\n${state ? events(state) : ""}`.trimEnd();
 }
 

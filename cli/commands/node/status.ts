@@ -1,6 +1,6 @@
 import { Allocation, Node, NodeListStub } from "#core/model";
 import { product, type Result } from "#core/base";
-import { allocationTable, columns, keyValues, timestamp } from "#cli/render";
+import { allocationTable, columns, keyValues, nodeVolumeParts, timestamp } from "#cli/render";
 import { answerFlags, type Command, type Context, fail, failUsage, showAnswer, uiHint, wantsAnswer } from "#cli/shell";
 import { explained, findNodeStub, ownNodeId } from "./find.ts";
 import { hostUsage } from "./host-usage.ts";
@@ -151,6 +151,7 @@ function details(node: Node, allocs: readonly Allocation[], verbose: boolean): s
   ];
   if (verbose)
     parts.unshift(`Drivers\n${columns([["Driver", "Detected", "Healthy", "Message", "Time"], ...driverRows])}`);
+  if (verbose) parts.unshift(...nodeVolumeParts(node));
   return parts;
 }
 

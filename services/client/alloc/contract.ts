@@ -3,6 +3,7 @@ import type { Allocation, Job, Node, OfferedService, Task, TaskGroup, TaskState 
 import type { DescribedStatus } from "#core/runner";
 import type { Prober } from "#client/checks";
 import type { Driver } from "#client/driver/contract";
+import type { NodeVolumes } from "#client/volume";
 
 /** A task of an allocation, with the job and the group that it belongs to. */
 export interface TaskInJob {
@@ -26,6 +27,7 @@ export interface AllocEnvironment {
   readonly usableDrivers: Pick<ReadonlySet<string>, "has">;
   /** Asks services whether they work. */
   readonly prober: Prober;
+  readonly volumes: NodeVolumes;
   readonly allocDirectory: string;
   readonly stateDirectory: string;
   readonly region: string;

@@ -8,6 +8,7 @@ import { empty } from "#core/schema";
 import { AllocRunner, AllocStore } from "#client/alloc";
 import { Prober } from "#client/checks";
 import type { Driver } from "#client/driver/contract";
+import { NodeVolumes } from "#client/volume";
 import { ManualTime } from "#test/clients";
 import { sampleJob, sampleNode } from "#test/support";
 
@@ -27,6 +28,13 @@ function runWith(driver: Partial<Driver>, time: ManualTime): AllocRunner {
     drivers: new Map([["raw_exec", { capabilities: { filesystem: "none", canMount: false }, ...driver } as Driver]]),
     usableDrivers: new Set(["raw_exec"]),
     prober: new Prober(time),
+    volumes: new NodeVolumes({
+      config: { configured: [], volumesDirectory: folder, pluginDirectory: folder, isCollectedWithNode: false },
+      stateDirectory: folder,
+      hostEnv: {},
+      timers: time,
+      logger: quiet,
+    }),
     allocDirectory: folder,
     stateDirectory: folder,
     region: "global",

@@ -10,6 +10,7 @@ import type { Driver } from "#client/driver/contract";
 import { fingerprintMachine, watchDriver } from "#client/fingerprint";
 import { SupervisorLink } from "#client/supervisor";
 import { passedOn, removeTree } from "#client/task";
+import { NodeVolumes } from "#client/volume";
 import { Allocations } from "./allocations.ts";
 import { bootId } from "#client/process";
 import { ClientCommands } from "./commands.ts";
@@ -67,6 +68,7 @@ export class ClientNode {
   readonly allocations: Allocations;
   readonly garbage: GarbageCollector;
   readonly commands: ClientCommands;
+  readonly volumes: NodeVolumes;
   readonly #options: ClientNodeOptions;
   readonly #supervisor: SupervisorLink;
   readonly #drivers: readonly Driver[];
@@ -90,10 +92,11 @@ export class ClientNode {
     this.#supervisor = parts.supervisor;
     this.#drivers = [...parts.drivers.values()];
     this.#lock = parts.lock;
+    this.volumes = parts.volumes;
     this.#identity = parts.identity;
     this.#region = parts.region;
     this.#contact = parts.contact;
-    this.#node = withForgotten(parts.node, this.#region.forgottenCount);
+    this.#node = withForgotten(parts.volumes.describe(parts.node), this.#region.forgottenCount);
     this.#maxKillTimeoutMs = config.maxKillTimeoutMs;
     this.#reporter = new StatusReporter({ link, nodeId: this.#node.id, clock, timers, logger, signal });
     this.allocations = new Allocations({
@@ -162,6 +165,8 @@ export class ClientNode {
       boot: bootId(),
     });
     if (!contact.ok) return contact;
+    const volumes = await NodeVolumes.open({ ...config, config: config.volumes, timers, logger });
+    if (!volumes.ok) return volumes;
     const directory = join(config.stateDirectory, "supervisor");
     const supervisor = new SupervisorLink({ directory, timers, logger, entry: options.supervisorEntry });
     const abort = new AbortController();
@@ -193,6 +198,7 @@ export class ClientNode {
       identity: identity.value,
       region: region.value,
       contact: contact.value,
+      volumes: volumes.value,
       node,
       drivers,
     });
@@ -217,6 +223,8 @@ export class ClientNode {
     };
     const watch = { ...this.#options, signal: this.#abort.signal, node: () => this.#node, changed };
     for (const driver of this.#drivers) watchDriver(driver, watch);
+    this.volumes.holders.keepOnly([...this.allocations.all].map(({ allocation }) => allocation.id));
+    this.volumes.start(() => changed(this.volumes.describe(this.#node)));
   }
 
   get meta(): NodeMeta {
@@ -244,6 +252,7 @@ export class ClientNode {
   /** Closes the client. Fails with `timeout` if tasks that had to end still run at the deadline. */
   async leave(options: LeaveOptions): Promise<Result<void>> {
     this.garbage.stop();
+    this.volumes.close();
     const stopped = options.stopTasks ? await this.#stopTasks(options) : ok(undefined);
     await this.#flushReports(options.hurry);
     this.#watch?.[Symbol.dispose]();
@@ -285,6 +294,7 @@ export class ClientNode {
       drivers,
       usableDrivers: { has: (name) => this.#node.drivers?.[name]?.detected === true },
       prober: new Prober(timers),
+      volumes: this.volumes,
       allocDirectory: config.allocDirectory,
       stateDirectory: config.stateDirectory,
       region: config.region,
@@ -375,6 +385,7 @@ interface Parts {
   readonly identity: NodeIdentity;
   readonly region: RegionMemory;
   readonly contact: ServerContact;
+  readonly volumes: NodeVolumes;
   readonly node: Node;
   readonly drivers: ReadonlyMap<string, Driver>;
 }

@@ -1,4 +1,5 @@
 import type { FingerprintConfig } from "#client/fingerprint";
+import type { VolumesConfig } from "#client/volume";
 
 /** The client's part of the agent's configuration, with all defaults. */
 export interface ClientConfig {
@@ -18,6 +19,7 @@ export interface ClientConfig {
   readonly maxKillTimeoutMs: number;
   readonly disableRemoteExec?: boolean | undefined;
   readonly garbage: GarbageConfig;
+  readonly volumes: VolumesConfig;
   readonly nodeMaxAllocs: number;
   readonly hostEnv: Readonly<Record<string, string | undefined>>;
   /** The user id of the agent. It is 0 for root, and on systems that have no user ids. */

@@ -1,5 +1,5 @@
-import { err, ok, type Result } from "#core/base";
-import { AllocFileInfo, AllocResourceUsage, HostStats } from "#core/model";
+import { err, FailureError, ok, type Result } from "#core/base";
+import { AllocFileInfo, AllocResourceUsage, HostStats, HostVolume } from "#core/model";
 import type { AnswerFrame, FileRequest, LogsRequest, MetaRequest, NodeAnswer, OpenRequest } from "#core/rpc";
 import { encodeJson } from "#core/wire";
 import type { AllocFiles, StreamRequest } from "#client/files";
@@ -30,6 +30,7 @@ export async function answerRequest(
   if (open.collect) return done(await commands.collect(open.collect));
   if (open.collectAll) return done(ok(await commands.collectAll()));
   if (open.hostStats) return asText(ok(await commands.hostStats()), (stats) => encodeJson(HostStats, stats));
+  if (open.volume) return ok({ frames: volumeFrames(node, open.volume) });
   if (open.meta) return answerMeta(node, open.meta);
   const file = open.listFolder ?? open.statFile ?? open.readFile ?? open.streamFile;
   if (!file) return err("not_built", "this client does not know the server's request", { hint: "upgrade its agent" });
@@ -59,6 +60,13 @@ async function answerFile(
   }
   const frames = await files.stream(path, streamRequest(request), signal);
   return frames.ok ? ok({ frames: frames.value }) : frames;
+}
+
+/** A plugin may take longer than a server waits for an answer to begin, so it runs while the answer is read. */
+async function* volumeFrames({ volumes }: ClientNode, volume: HostVolume): AsyncGenerator<AnswerFrame> {
+  const applied = await volumes.apply(volume);
+  if (!applied.ok) throw new FailureError(applied.failure);
+  yield* framesOf([Buffer.from(encodeJson(HostVolume, applied.value))]);
 }
 
 function streamRequest({ origin, offset, follow }: LogsRequest | FileRequest): StreamRequest {

@@ -115,7 +115,7 @@ function identityVariables({ allocation, job, task, region, node }: TaskContext)
 }
 
 /** Returns the index in the name of an allocation, such as the 3 in `job.group[3]`. */
-function allocationIndex(name: string): string {
+export function allocationIndex(name: string): string {
   return /\[(\d+)\]$/.exec(name)?.[1] ?? "";
 }
 

@@ -14,7 +14,7 @@ export {
   type TaskPlaces,
   taskPlaces,
 } from "./directory.ts";
-export { droppedByShell, passedOn, taskPorts, taskScope } from "./env.ts";
+export { allocationIndex, droppedByShell, passedOn, taskPorts, taskScope } from "./env.ts";
 export { removeTree } from "./remove-tree.ts";
 export { interpolate, interpolateDeep, type Scope } from "./interpolate.ts";
 export { notActedOn } from "./not-acted-on.ts";

@@ -1,5 +1,5 @@
 import { err, ok, type Result } from "#core/base";
-import type { SequencedTable } from "#core/store";
+import { rowKey, type RowTable, type SequencedTable } from "#core/store";
 import { ALL_NAMESPACES, type ApiRequest } from "./request.ts";
 
 const UUID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
@@ -62,6 +62,19 @@ export function rowsFrom<T extends Created>(
   const start = startByCreation(request);
   if (!start.ok) return start;
   return ok(prefix === "" ? table.sequence(start.value) : table.clone().values(prefix, start.value));
+}
+
+/** Walks through a table that is ordered by namespace and id. In all namespaces, the caller must check the prefix. */
+export function namespacedRows<T>(
+  table: Pick<RowTable<T>, "clone">,
+  { namespace, options }: ApiRequest,
+): Result<Iterable<T>> {
+  const { nextToken, prefix, reverse } = options;
+  const dot = nextToken.indexOf(".");
+  if (nextToken !== "" && dot < 1) return wrongToken(nextToken);
+  const from = nextToken === "" ? undefined : rowKey(nextToken.slice(0, dot), nextToken.slice(dot + 1));
+  const start = namespace === ALL_NAMESPACES ? "" : rowKey(namespace, prefix);
+  return ok(table.clone().values(start, { from, isReversed: reverse }));
 }
 
 /** Returns the tokens for `rowsFrom`. */

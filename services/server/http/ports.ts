@@ -4,6 +4,7 @@ import type { NodeAnswer, OpenRequest } from "#core/rpc";
 import type { Store, Watches } from "#core/store";
 import type { Deployments, Jobs, Maintenance, Namespaces, Services } from "#server/jobs";
 import type { NodeChanges, NodePools } from "#server/nodes";
+import type { HostVolumes } from "#server/volumes";
 import type { Turns } from "./json-list.ts";
 
 /** Asks the clients that run on the nodes. */
@@ -46,6 +47,7 @@ export interface HttpPorts {
   readonly deployments: Deployments;
   readonly nodes: NodeChanges;
   readonly nodePools: NodePools;
+  readonly volumes: HostVolumes;
   readonly namespaces: Namespaces;
   readonly maintenance: Maintenance;
   readonly services: Services;

@@ -15,7 +15,7 @@ function describe(node: Node): string {
     attributesOfDriver,
   ]);
   const identity = [name, datacenter, nodeClass, nodePool, attributes, meta, drivers, hostVolumes, httpAddr];
-  return JSON.stringify([...identity, nodeResources, reservedResources, links]);
+  return JSON.stringify([...identity, nodeResources, reservedResources, links, node.gcVolumesOnNodeGc]);
 }
 
 /**

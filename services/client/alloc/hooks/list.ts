@@ -1,5 +1,6 @@
 import type { HookList } from "./contract.ts";
 import { allocFolders, dispatchPayload, taskFolders } from "./folders.ts";
+import { holdVolumes, mountVolumes } from "./volumes.ts";
 
 /**
  * The steps before the start of a task, in their order. The hooks of the allocation come first, and its tasks share their
@@ -9,9 +10,11 @@ export const hookList: HookList = {
   alloc: [
     // All other hooks may write into these folders.
     allocFolders,
+    holdVolumes,
   ],
   task: [
     taskFolders,
+    mountVolumes,
     // The following hooks fill the folders. Each one may use or replace the files of those before it.
     dispatchPayload,
   ],

@@ -3,7 +3,7 @@ import { err, ok, type Result } from "#core/base";
 import { Deployment, Evaluation, Job, JobListStub, JobSubmission, JobSummary } from "#core/model";
 import { rowKey, type Store, watchKey } from "#core/store";
 import { encodeJson } from "#core/wire";
-import { byCreation, creationToken, fromToken, wrongToken } from "../pages.ts";
+import { byCreation, creationToken, fromToken, namespacedRows } from "../pages.ts";
 import { answer } from "../read.ts";
 import { ALL_NAMESPACES, type ApiRequest } from "../request.ts";
 import { jobStub } from "../stubs.ts";
@@ -15,13 +15,8 @@ const idOf = (request: ApiRequest): string => request.params["id"] ?? "";
 const jobIndex = (store: Store): number => store.tableIndex("jobs");
 
 /** Returns the jobs in the order of their namespaces and ids. A token has the form `namespace.id`. */
-export function jobsIn(store: Store, { namespace, options }: ApiRequest): Result<Iterable<Job>> {
-  const { nextToken, prefix, reverse } = options;
-  const dot = nextToken.indexOf(".");
-  if (nextToken !== "" && dot < 1) return wrongToken(nextToken);
-  const from = nextToken === "" ? undefined : rowKey(nextToken.slice(0, dot), nextToken.slice(dot + 1));
-  const start = namespace === ALL_NAMESPACES ? "" : rowKey(namespace, prefix);
-  return ok(store.jobs.clone().values(start, { from, isReversed: reverse }));
+export function jobsIn(store: Store, request: ApiRequest): Result<Iterable<Job>> {
+  return namespacedRows(store.jobs, request);
 }
 
 const list = withFlags(

@@ -23,6 +23,7 @@ import { operatorHandlers } from "./operator.ts";
 import { scalingHandlers } from "./scaling.ts";
 import { serviceHandlers } from "./services.ts";
 import { versionWrites } from "./version-writes.ts";
+import { volumeHandlers } from "./volumes.ts";
 
 /** The handlers of all endpoints. If one is missing, this does not compile. */
 export const handlers: Handlers = {
@@ -49,5 +50,6 @@ export const handlers: Handlers = {
   ...maintenanceHandlers,
   ...operatorHandlers,
   ...serviceHandlers,
+  ...volumeHandlers,
   ...agentHandlers,
 };

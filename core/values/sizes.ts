@@ -11,6 +11,9 @@ const UNITS: ReadonlyMap<string, number> = new Map(
     g: 1e9,
     gb: 1e9,
     gib: 1024 ** 3,
+    t: 1e12,
+    tb: 1e12,
+    tib: 1024 ** 4,
   }),
 );
 

@@ -1,0 +1,54 @@
+import { failure, shortId } from "#core/base";
+import { HostVolume } from "#core/model";
+import { idShower, timestamp } from "#cli/render";
+import { type Command, type Context, fail, failUsage } from "#cli/shell";
+import { sendFlags, sendVolume } from "./send.ts";
+
+const READY_WITHIN_MS = 60_000;
+
+export const command: Command = {
+  path: ["volume", "create"],
+  summary: "Create or update a volume with a plugin",
+  usage: "[options] <input>",
+  help: "Chooses a node, lets a plugin create a host volume there, and waits until jobs can use it.\nThe input is a file, or - for the standard input. `volume init` writes an example.",
+  usesApi: true,
+  flags: [
+    { name: "detach", type: "bool", help: "Does not wait until the volume is ready." },
+    ...sendFlags,
+    { name: "verbose", type: "bool", help: "Shows ids in full." },
+  ],
+  run,
+};
+
+async function run(context: Context): Promise<number> {
+  const { args, flags, io } = context;
+  const path = args[0];
+  if (path === undefined || args.length > 1) return failUsage(context, "This command takes one argument: <input>");
+  const volume = await sendVolume(context, path, "volume.create");
+  if (!volume.ok) return fail(context, "", volume.failure);
+  const { name, id, createIndex } = volume.value;
+  io.out(`==> ${createIndex === 0 ? "Created" : "Updated"} host volume ${name} with ID ${id}\n`);
+  return flags.bool("detach") ? 0 : monitor(context, volume.value);
+}
+
+async function monitor(context: Context, { namespace, id, name, nodeId }: HostVolume): Promise<number> {
+  const { api, flags, io, nowMs, program, signal } = context;
+  const say = (text: string): void => io.out(`==> ${timestamp(nowMs())}: ${text}\n`);
+  say(`Monitoring volume "${idShower(flags.bool("verbose"))(id)}"...`);
+  const deadlineMs = nowMs() + READY_WITHIN_MS;
+  let index = 0;
+  while (nowMs() < deadlineMs && !signal.aborted) {
+    const volume = await api.read("volume.read", HostVolume, {
+      params: { id },
+      query: { namespace, index, wait: "1s" },
+    });
+    if (!volume.ok) return fail(context, "Error monitoring volume: ", volume.failure);
+    if (volume.value.state === "ready") {
+      say(`Volume ${JSON.stringify(name)} ready`);
+      return 0;
+    }
+    index = volume.value.modifyIndex;
+  }
+  const hint = `\`${program} node status ${shortId(nodeId)}\` shows whether its node is ready`;
+  return fail(context, "", failure("timeout", `Volume ${JSON.stringify(name)} is not ready yet`, { hint }));
+}

@@ -1,0 +1,72 @@
+import { writeFileSync } from "node:fs";
+import { failure, failureOf } from "#core/base";
+import { csiNotBuilt } from "#core/jobspec";
+import { type Command, type Context, fail, failUsage } from "#cli/shell";
+import { typeFlag, typeOf } from "./find.ts";
+
+export const command: Command = {
+  path: ["volume", "init"],
+  summary: "Create an example volume specification file",
+  usage: "[options] <filename>",
+  help: "Writes an example file for `volume create`. The default name is volume.hcl.",
+  usesApi: false,
+  flags: [
+    { name: "json", type: "bool", help: "Writes JSON instead of HCL." },
+    { name: "quiet", type: "bool", help: "Prints nothing." },
+    typeFlag,
+  ],
+  run,
+};
+
+const HCL = `type = "host"
+
+# Jobs ask for the volume by this name, with source = "data" in a volume block.
+name = "data"
+
+# The built-in plugin mkdir creates a folder. Other plugins can also obey capacity_min and capacity_max.
+plugin_id = "mkdir"
+
+# The folder belongs to the user of the agent. Set uid and gid if the task runs as another user.
+parameters {
+  mode = "0755"
+}
+
+# With single-node-single-writer, only one allocation at a time may write.
+capability {
+  access_mode     = "single-node-writer"
+  attachment_mode = "file-system"
+}
+
+# The servers choose a node. To limit their choice, set node_id or node_pool, or add constraints:
+#
+# constraint {
+#   attribute = "\${meta.disk}"
+#   value     = "ssd"
+# }
+`;
+
+const JSON_FORM = {
+  type: "host",
+  name: "data",
+  plugin_id: "mkdir",
+  parameters: { mode: "0755" },
+  capability: [{ access_mode: "single-node-writer", attachment_mode: "file-system" }],
+};
+
+async function run(context: Context): Promise<number> {
+  const { args, flags, io } = context;
+  if (args.length > 1) return failUsage(context, "This command takes no arguments or one: <filename>");
+  const type = typeOf(context);
+  if (!type.ok) return fail(context, "", type.failure);
+  if (type.value === "csi") return fail(context, "", csiNotBuilt().failure);
+  const isJson = flags.bool("json");
+  const path = args[0] ?? (isJson ? "volume.json" : "volume.hcl");
+  try {
+    writeFileSync(path, isJson ? `${JSON.stringify(JSON_FORM, null, 2)}\n` : HCL, { flag: "wx" });
+  } catch (error) {
+    const reason = failure("io", failureOf(error).message, { hint: "name another file" });
+    return fail(context, `Failed to write ${JSON.stringify(path)}: `, reason);
+  }
+  if (!flags.bool("quiet")) io.out(`Example volume specification written to ${path}\n`);
+  return 0;
+}

@@ -1,0 +1,50 @@
+import { type Endpoint, inNamespace, READ, WRITE } from "./endpoint.ts";
+
+const reading = { methods: READ, kind: "read", access: inNamespace("host-volume-read") } as const;
+const creating = { methods: WRITE, kind: "write", access: inNamespace("host-volume-create") } as const;
+const deleting = { methods: ["DELETE"], kind: "write", access: inNamespace("host-volume-delete") } as const;
+const force = { type: "bool", help: "forgets the volume even if its node does not delete it" } as const;
+
+/** The endpoints of dynamic host volumes, and of the claims on sticky ones. */
+export const volumeEndpoints = {
+  "volumes.list": {
+    ...reading,
+    path: "/v1/volumes",
+    query: {
+      type: { type: "text", help: "`host` or `csi`" },
+      node_id: { type: "text", help: "only the volumes of this node" },
+      node_pool: { type: "text", help: "only the volumes in this node pool" },
+    },
+    help: "lists volumes",
+  },
+  "volume.create": {
+    ...creating,
+    path: "/v1/volume/host/create",
+    help: "lets a plugin create or change a host volume",
+  },
+  "volume.register": {
+    ...creating,
+    path: "/v1/volume/host/register",
+    access: inNamespace("host-volume-register"),
+    help: "makes an existing path of a node a host volume",
+  },
+  "volume.read": { ...reading, path: "/v1/volume/host/:id", help: "shows a host volume and its allocations" },
+  "volume.delete": { ...deleting, path: "/v1/volume/host/:id", query: { force }, help: "deletes a host volume" },
+  "volume.delete.long": {
+    ...deleting,
+    path: "/v1/volume/host/:id/delete",
+    query: { force },
+    help: "is another path for deleting a host volume",
+  },
+  "claims.list": {
+    ...reading,
+    path: "/v1/volumes/claims",
+    query: {
+      job_id: { type: "text", help: "only the claims of this job" },
+      task_group: { type: "text", help: "only the claims of groups with this name" },
+      volume_name: { type: "text", help: "only the claims on volumes with this name" },
+    },
+    help: "lists the claims on sticky volumes",
+  },
+  "claim.delete": { ...deleting, path: "/v1/volumes/claim/:id", help: "deletes a claim on a sticky volume" },
+} as const satisfies Readonly<Record<string, Endpoint>>;

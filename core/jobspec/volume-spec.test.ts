@@ -1,0 +1,30 @@
+import { expect, test } from "vitest";
+import { HostVolume } from "#core/model";
+import { empty } from "#core/schema";
+import { parseVolumeFile, volumeSpecFaults } from "./mod.ts";
+
+test.each([
+  'type = "host"\ncapacity_min = "2TiB"\nparameters { uid = 7 }\nconstraint {\nattribute = "${meta.disk}"\nvalue = "ssd"\n}',
+  '{"type": "host", "capacity_min": "2TiB", "parameters": {"uid": 7}, "constraint": [{"attribute": "${meta.disk}", "value": "ssd"}]}',
+])("a volume file has sizes, parameters and constraints (%#)", (text) => {
+  const constraints = [{ lTarget: "${meta.disk}", operand: "=", rTarget: "ssd" }];
+  expect(parseVolumeFile(text, "stdin")).toMatchObject({
+    value: { requestedCapacityMinBytes: 2 ** 41, parameters: { uid: "7" }, constraints },
+  });
+});
+
+test.each([
+  ['type = "csi"\nmount_options {}', "does not support CSI"],
+  ['name = "data"', 'must contain type = "host"'],
+  ['type = "host"\ncapacity = "lots"', "volume.hcl line 2"],
+])("the file %j is refused", (text, reason) => {
+  expect(parseVolumeFile(text, "volume.hcl")).toMatchObject({ failure: { message: expect.stringContaining(reason) } });
+});
+
+test("a name cannot smuggle a path or a command into a plugin", () => {
+  const names = ["data", "data-1.a[12]", "..", "a/b", "-rf", "a b", "$(id)", "a\n", "x".repeat(129)];
+  expect(names.filter((name) => volumeSpecFaults(empty(HostVolume, { name })).length === 0)).toEqual([
+    "data",
+    "data-1.a[12]",
+  ]);
+});

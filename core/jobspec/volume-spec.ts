@@ -1,0 +1,116 @@
+/** Reads and checks the specification of a dynamic host volume, which shares its constraints with job files. */
+import { err, ok, type Result } from "#core/base";
+import { Diagnostics, emptyScope, Evaluator, hasErrors, parseHcl, renderDiagnostic } from "#core/hcl";
+import { hostAccessModes, HostVolume, HostVolumeCapability } from "#core/model";
+import { storedForm } from "#core/schema";
+import { parseBytes } from "#core/values";
+import { block, type Draft, type Extras, list, type Report, texts } from "./block.ts";
+import { decodeBlock } from "./decode.ts";
+import { type Problems, quoted, when } from "./problems.ts";
+import { constraint } from "./schema-placement.ts";
+import { constraintProblems } from "./validate-placement.ts";
+
+/** Plugins run as root and put the name into paths and commands. The ending is that of a `per_alloc` volume. */
+const NAME = /^\w[\w.-]{0,127}(\[\d{1,9}\])?$/;
+const PATH_LENGTH_MAX = 1024;
+const CONSTRAINTS_MAX = 32;
+const CAPABILITIES_MAX = 8;
+
+const sizeFields: ReadonlyMap<string, string> = new Map([
+  ["capacity", "capacityBytes"],
+  ["capacity_min", "requestedCapacityMinBytes"],
+  ["capacity_max", "requestedCapacityMaxBytes"],
+]);
+
+const volumeFile = block(HostVolume, "id name namespace plugin_id node_id node_pool host_path", {
+  extras: { type: "text", capacity: "text", capacity_min: "text", capacity_max: "text" },
+  blocks: {
+    capability: list("requestedCapabilities", block(HostVolumeCapability, "access_mode attachment_mode")),
+    constraint: list("constraints", constraint),
+    parameters: texts("parameters"),
+  },
+  finish: finishVolume,
+});
+
+function finishVolume(draft: Draft, extras: Extras, report: Report): Draft {
+  const result: Draft = { ...draft, type: extras["type"] };
+  if (extras["type"] !== "host") report("Invalid volume type", 'The file must contain type = "host".', "type");
+  for (const [name, field] of sizeFields) {
+    const text = extras[name];
+    if (typeof text !== "string") continue;
+    result[field] = parseBytes(text);
+    if (result[field] === undefined) report("Invalid size", `${quoted(text)} is not a size such as "10GiB".`, name);
+  }
+  return result;
+}
+
+/** Reads a volume file in HCL or its JSON form. Fails with `not_built` if it describes a CSI volume. */
+export function parseVolumeFile(text: string, file: string): Result<HostVolume> {
+  const { body, source, diagnostics: syntax } = parseHcl(text, file);
+  if (hasErrors(syntax)) return err("invalid", syntax.map(renderDiagnostic).join("\n"));
+  const diagnostics = new Diagnostics(source);
+  const span = { start: 0, end: 0 };
+  const root = { type: "volume", typeSpan: span, labels: [], body, scope: emptyScope, span };
+  const draft = decodeBlock(volumeFile, root, new Evaluator(source, { diagnostics, keepsUnknownReferences: true }), []);
+  if (draft["type"] === "csi") return csiNotBuilt();
+  if (diagnostics.hasErrors) return err("invalid", diagnostics.sorted().map(renderDiagnostic).join("\n"));
+  return ok(storedForm(HostVolume, draft as never));
+}
+
+export function csiNotBuilt(): ReturnType<typeof err> {
+  return err("not_built", "this version does not support CSI volumes yet", {
+    hint: "use a host volume; `drover volume init` writes an example",
+  });
+}
+
+export function volumeSpecFaults(volume: HostVolume): Problems {
+  const { name, hostPath, constraints, requestedCapabilities: capabilities } = volume;
+  if ((constraints ?? []).length > CONSTRAINTS_MAX) return [`a volume may have at most ${CONSTRAINTS_MAX} constraints`];
+  if ((capabilities ?? []).length > CAPABILITIES_MAX)
+    return [`a volume may have at most ${CAPABILITIES_MAX} capabilities`];
+  return [
+    ...when(
+      [name === "", "missing name"],
+      [
+        name !== "" && !NAME.test(name),
+        `the name ${quoted(name)} must consist of at most 128 letters, digits, "_", "." and "-", and must not begin with "." or "-"`,
+      ],
+      [hostPath.length > PATH_LENGTH_MAX, `the host path is longer than ${PATH_LENGTH_MAX} characters`],
+      [
+        (constraints ?? []).some(({ operand }) => operand.startsWith("distinct_")),
+        "distinct_hosts and distinct_property apply only to jobs",
+      ],
+    ),
+    ...capacityFaults(volume),
+    ...(capabilities ?? []).flatMap(capabilityFaults),
+    ...constraintProblems(constraints),
+  ];
+}
+
+function capacityFaults({
+  capacityBytes,
+  requestedCapacityMinBytes: min,
+  requestedCapacityMaxBytes: max,
+}: HostVolume): Problems {
+  return when(
+    [Math.min(capacityBytes, min, max) < 0, "a capacity cannot be negative"],
+    [max > 0 && max < min, `capacity_max (${max}) must not be less than capacity_min (${min})`],
+    [
+      max > 0 && max < capacityBytes,
+      `capacity_max (${max}) must not be less than the volume's capacity (${capacityBytes})`,
+    ],
+  );
+}
+
+function capabilityFaults({ accessMode, attachmentMode }: HostVolumeCapability): Problems {
+  return when(
+    [
+      !hostAccessModes.includes(accessMode),
+      `access mode ${quoted(accessMode)} is not one of ${hostAccessModes.join(", ")}`,
+    ],
+    [
+      !["file-system", "block-device"].includes(attachmentMode),
+      `attachment mode ${quoted(attachmentMode)} is neither file-system nor block-device`,
+    ],
+  );
+}

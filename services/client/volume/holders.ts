@@ -1,0 +1,64 @@
+import { EventEmitter, once } from "node:events";
+import { join } from "node:path";
+import { type Logger, ok, type Result } from "#core/base";
+import { areRivalUses, type VolumeUse } from "#core/model";
+import { readOrSetAside, writeChecked } from "#client/state";
+
+const VERSIONS = { current: 1, oldest: 1 };
+
+type Holding = readonly [allocId: string, uses: readonly VolumeUse[]];
+
+/**
+ * Knows which allocations use which volumes of this node, also across restarts of the agent. The servers count a volume as
+ * free as soon as they tell its writer to stop. Only the node knows when that writer has really ended.
+ */
+export class VolumeHolders {
+  readonly #path: string;
+  readonly #uses = new Map<string, readonly VolumeUse[]>();
+  readonly #events = new EventEmitter().setMaxListeners(0);
+
+  constructor(stateDirectory: string) {
+    this.#path = join(stateDirectory, "volume-holders.json");
+  }
+
+  load(logger: Logger): Result<void> {
+    const read = readOrSetAside(this.#path, VERSIONS, logger);
+    if (!read.ok) return read;
+    for (const [allocId, uses] of (read.value ?? []) as readonly Holding[]) this.#uses.set(allocId, uses);
+    return ok(undefined);
+  }
+
+  /** Frees the volumes of allocations whose state was lost, because nobody else would. */
+  keepOnly(allocIds: readonly string[]): void {
+    const known = new Set(allocIds);
+    for (const allocId of this.#uses.keys()) if (!known.has(allocId)) this.release(allocId);
+  }
+
+  /** Returns the id of an allocation that uses the volume. */
+  holderOf(name: string): string | undefined {
+    return [...this.#uses].find(([, uses]) => uses.some((use) => use.name === name))?.[0];
+  }
+
+  /** Returns the id of another allocation that must end before this one may use its volumes. */
+  rivalOf(allocId: string, wanted: readonly VolumeUse[]): string | undefined {
+    const isRival = (use: VolumeUse): boolean => wanted.some((each) => areRivalUses(each, use));
+    return [...this.#uses].find(([id, uses]) => id !== allocId && uses.some(isRival))?.[0];
+  }
+
+  /** Takes all volumes at once as soon as no rival is left. Rejects if the signal aborts first. */
+  async acquire(allocId: string, uses: readonly VolumeUse[], signal: AbortSignal): Promise<Result<void>> {
+    while (this.rivalOf(allocId, uses) !== undefined) await once(this.#events, "released", { signal });
+    this.#uses.set(allocId, uses);
+    return this.#save();
+  }
+
+  release(allocId: string): Result<void> {
+    this.#uses.delete(allocId);
+    this.#events.emit("released");
+    return this.#save();
+  }
+
+  #save(): Result<void> {
+    return writeChecked(this.#path, VERSIONS.current, [...this.#uses]);
+  }
+}

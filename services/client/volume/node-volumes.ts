@@ -1,0 +1,228 @@
+import { existsSync } from "node:fs";
+import { err, failureOf, isUuid, ok, type Result, shortId, type TimerHandle } from "#core/base";
+import { type ClientHostVolumeConfig, type HostVolume, type Node, VOLUME_PLUGIN_PREFIX } from "#core/model";
+import { checkHostPath } from "./config.ts";
+import { VolumeHolders } from "./holders.ts";
+import { BUILT_IN, type PluginsOptions, VolumePlugins } from "./plugins.ts";
+import { VolumeRecords } from "./records.ts";
+
+/** The time between two searches for new plugins, and between two attempts to restore a volume. */
+const REVIEW_INTERVAL_MS = 30_000;
+
+interface NodeVolumesOptions extends PluginsOptions {
+  readonly stateDirectory: string;
+}
+
+/** The host volumes of this node. */
+export class NodeVolumes {
+  readonly holders: VolumeHolders;
+  readonly #options: NodeVolumesOptions;
+  readonly #plugins: VolumePlugins;
+  readonly #records: VolumeRecords;
+  /** The ids of the dynamic volumes that were created or restored since the agent started. */
+  readonly #usable = new Set<string>();
+  /** The latest operation for each name. A server that has restarted repeats a request which may still be running. */
+  readonly #operations = new Map<string, Promise<unknown>>();
+  /** It is undefined before `start` and after `close`. */
+  #onChange: (() => void) | undefined;
+  #timer: TimerHandle | undefined;
+
+  /** Creates a node without dynamic volumes and external plugins. `open` also looks for those on the disk. */
+  constructor(options: NodeVolumesOptions) {
+    this.#options = options;
+    this.holders = new VolumeHolders(options.stateDirectory);
+    this.#plugins = new VolumePlugins(options);
+    this.#records = new VolumeRecords(options.stateDirectory);
+  }
+
+  static async open(options: NodeVolumesOptions): Promise<Result<NodeVolumes>> {
+    const volumes = new NodeVolumes(options);
+    for (const part of [volumes.#records, volumes.holders]) {
+      const loaded = part.load(options.logger);
+      if (!loaded.ok) return loaded;
+    }
+    for (const { name, path } of options.config.configured) {
+      const checked = checkHostPath(name, path);
+      if (!checked.ok) return checked;
+      if (volumes.#records.named(name))
+        return err("invalid", `host_volume ${JSON.stringify(name)} has the name of a dynamic volume of this node`, {
+          hint: "rename the block in the agent's configuration",
+        });
+    }
+    for (const volume of volumes.#records.all)
+      if (isPlainPath(volume) && existsSync(volume.hostPath)) volumes.#usable.add(volume.id);
+    await volumes.#plugins.scan();
+    return ok(volumes);
+  }
+
+  /** Restores the volumes of external plugins in the background. `onChange` is called when `describe` has news. */
+  start(onChange: () => void): void {
+    this.#onChange = onChange;
+    void this.#review();
+  }
+
+  close(): void {
+    this.#onChange = undefined;
+    this.#timer?.cancel();
+  }
+
+  /** Adds the usable volumes and the plugins to the record with which the node registers. */
+  describe(node: Node): Node {
+    const { configured, isCollectedWithNode } = this.#options.config;
+    const dynamic = this.#records.all.filter(({ id }) => this.#usable.has(id)).map(offerOf);
+    const others = Object.entries(node.attributes ?? {}).filter(([name]) => !name.startsWith(VOLUME_PLUGIN_PREFIX));
+    return {
+      ...node,
+      attributes: { ...Object.fromEntries(others), ...this.#plugins.attributes },
+      hostVolumes: Object.fromEntries([...configured, ...dynamic].map((volume) => [volume.name, volume])),
+      gcVolumesOnNodeGc: isCollectedWithNode,
+    };
+  }
+
+  /** Finds a volume for a task. After a reboot, this waits until the plugin has restored the volume. */
+  async find(namespace: string, name: string): Promise<Result<ClientHostVolumeConfig>> {
+    const configured = this.#configured(name);
+    const found = configured ? ok(configured) : await this.#restore(namespace, name);
+    const checked = found.ok ? checkHostPath(name, found.value.path) : found;
+    return checked.ok ? found : checked;
+  }
+
+  /** Carries out the `operation` that a server asks for. The code `invalid` tells the server that a failure is final. */
+  async apply(volume: HostVolume): Promise<Result<HostVolume>> {
+    const { id, name, nodeId, operation } = volume;
+    const done = await this.#inTurn(name, async () => {
+      if (!isUuid(id)) return err("invalid", `its id ${JSON.stringify(id)} is not a UUID`);
+      // The built-in plugin never gets its path from a request, because it would delete whatever is there.
+      const known = this.#records.named(name);
+      const own =
+        volume.pluginId === BUILT_IN ? { ...volume, hostPath: known?.id === id ? known.hostPath : "" } : volume;
+      return operation === "delete" ? this.#delete(own) : this.#create(own);
+    });
+    this.#onChange?.();
+    if (done.ok) return done;
+    const { message, hint } = done.failure;
+    return err("invalid", `node ${shortId(nodeId)} could not ${operation} volume ${JSON.stringify(name)}: ${message}`, {
+      hint,
+    });
+  }
+
+  #configured(name: string): ClientHostVolumeConfig | undefined {
+    return this.#options.config.configured.find((volume) => volume.name === name);
+  }
+
+  async #inTurn<T>(name: string, work: () => Promise<Result<T>>): Promise<Result<T>> {
+    const earlier = this.#operations.get(name) ?? Promise.resolve();
+    const running = earlier.then(work).catch((thrown: unknown) => err("io", failureOf(thrown).message));
+    this.#operations.set(name, running);
+    const result = await running;
+    if (this.#operations.get(name) === running) this.#operations.delete(name);
+    return result;
+  }
+
+  async #create(wanted: HostVolume): Promise<Result<HostVolume>> {
+    const { id, name } = wanted;
+    if (this.#configured(name)) return err("invalid", "the node's configuration has a volume of this name");
+    const known = this.#records.named(name);
+    const freed = known && known.id !== id ? await this.#abandon(known) : ok(undefined);
+    const made = freed.ok ? await this.#provide(wanted) : freed;
+    if (!made.ok) return made;
+    const saved = await this.#records.put(made.value);
+    if (saved.ok) this.#usable.add(id);
+    else if (!known) await this.#destroy(made.value);
+    return saved.ok ? made : saved;
+  }
+
+  /** Frees the name of a volume that the servers were forced to forget while this node was away. */
+  async #abandon(volume: HostVolume): Promise<Result<void>> {
+    const forgotten = await this.#forget(volume);
+    if (forgotten.ok)
+      this.#options.logger.log(
+        "warn",
+        `the servers no longer know volume ${volume.id}; its data stays in ${volume.hostPath}`,
+      );
+    return forgotten;
+  }
+
+  async #forget(volume: HostVolume): Promise<Result<void>> {
+    const holder = this.holders.holderOf(volume.name);
+    if (holder === undefined) return ok(await this.#records.remove(volume));
+    return err("invalid", `allocation ${shortId(holder)} still uses it`, {
+      hint: "try again when its tasks have ended",
+    });
+  }
+
+  /** Removes the record first, so that an agent that restarts in between does not restore a half-deleted volume. */
+  async #delete(volume: HostVolume): Promise<Result<HostVolume>> {
+    const named = this.#records.named(volume.name);
+    const known = named?.id === volume.id ? named : undefined;
+    const forgotten = known ? await this.#forget(known) : ok(undefined);
+    if (!forgotten.ok) return forgotten;
+    const destroyed = await this.#destroy(known ?? volume);
+    if (destroyed.ok) this.#usable.delete(volume.id);
+    else if (known) await this.#records.put(known);
+    return destroyed.ok ? ok(volume) : destroyed;
+  }
+
+  async #provide(volume: HostVolume): Promise<Result<HostVolume>> {
+    if (volume.pluginId === "") return existing(volume);
+    const plugin = this.#plugins.find(volume.pluginId);
+    const provided = plugin.ok ? await plugin.value.create(volume) : plugin;
+    return provided.ok ? existing({ ...volume, ...provided.value }) : provided;
+  }
+
+  /** The data of a registered volume stays, because somebody else has created it. */
+  async #destroy(volume: HostVolume): Promise<Result<unknown>> {
+    if (volume.pluginId === "") return ok(undefined);
+    const plugin = this.#plugins.find(volume.pluginId);
+    return plugin.ok ? plugin.value.delete(volume) : plugin;
+  }
+
+  #restore(namespace: string, name: string): Promise<Result<ClientHostVolumeConfig>> {
+    return this.#inTurn(name, async () => {
+      const volume = this.#records.named(name);
+      if (volume?.namespace !== namespace)
+        return err("not_found", `this node has no host volume ${JSON.stringify(name)} in namespace ${namespace}`, {
+          hint: "`drover volume status` lists the volumes",
+        });
+      if (this.#usable.has(volume.id)) return ok(offerOf(volume));
+      const restored = isPlainPath(volume) ? existing(volume) : await this.#provide(volume);
+      if (!restored.ok) return restored;
+      const saved =
+        restored.value.hostPath === volume.hostPath ? ok(undefined) : await this.#records.put(restored.value);
+      if (!saved.ok) return saved;
+      this.#usable.add(volume.id);
+      this.#onChange?.();
+      return ok(offerOf(restored.value));
+    });
+  }
+
+  async #review(): Promise<void> {
+    const { logger, timers } = this.#options;
+    const before = JSON.stringify(this.#plugins.attributes);
+    await this.#plugins.scan();
+    if (JSON.stringify(this.#plugins.attributes) !== before) this.#onChange?.();
+    for (const { namespace, name, id } of this.#records.all) {
+      if (this.#usable.has(id) || !this.#onChange) continue;
+      const restored = await this.#restore(namespace, name);
+      if (!restored.ok)
+        logger.log("warn", `host volume ${name} is unavailable: ${restored.failure.message}`, {
+          hint: restored.failure.hint,
+        });
+    }
+    if (this.#onChange) this.#timer = timers.after(REVIEW_INTERVAL_MS, () => void this.#review());
+  }
+}
+
+/** Such a volume needs no restoring. If its folder is missing, an empty one must not take its place unnoticed. */
+function isPlainPath({ pluginId }: HostVolume): boolean {
+  return pluginId === "" || pluginId === BUILT_IN;
+}
+
+function existing(volume: HostVolume): Result<HostVolume> {
+  const checked = checkHostPath(volume.name, volume.hostPath);
+  return checked.ok ? ok(volume) : checked;
+}
+
+function offerOf({ id, name, hostPath }: HostVolume): ClientHostVolumeConfig {
+  return { name, path: hostPath, readOnly: false, id };
+}
