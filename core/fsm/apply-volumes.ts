@@ -1,33 +1,21 @@
-import { crc32c, err, ok, ownMember, type Result, shortId, unreachable, utf8Encode } from "#core/base";
+import { crc32c, err, ok, ownMember, type Result, shortId, utf8Encode } from "#core/base";
 import { type HostVolume, hostVolumeRequests, isSystemJob, type Node } from "#core/model";
 import { rowKey, type Store, volumeUsers } from "#core/store";
 import { putEvaluations } from "./apply-evaluations.ts";
-import type { Command } from "./commands.ts";
 import type { Applying, Outcome } from "./outcome.ts";
-import type { volumeCommandTypes, VolumeKey, VolumePut } from "./volume-commands.ts";
+import type { VolumeKey, VolumePut } from "./volume-commands.ts";
 
 /** A node lists all its volumes in its registration, which must fit into a log entry. */
 export const NODE_VOLUMES_MAX = 500;
 const USERS_NAMED_MAX = 20;
 
-type VolumeCommand = Extract<Command, { readonly name: keyof typeof volumeCommandTypes }>;
-
-export function applyVolumeCommand(applying: Applying, command: VolumeCommand): Result<Outcome> {
-  switch (command.name) {
-    case "volumeReserve":
-      return reserve(applying, command.payload.volume);
-    case "volumeConfirm":
-      return confirm(applying, command.payload);
-    case "volumeRetire":
-      return retire(applying, command.payload);
-    case "volumeRemove":
-      return remove(applying.store, command.payload);
-    case "volumeClaimDelete":
-      return deleteClaim(applying.store, command.payload);
-    default:
-      return err("internal", `no rule for ${String(unreachable(command))}`);
-  }
-}
+export const volumeRules = {
+  volumeReserve: reserve,
+  volumeConfirm: confirm,
+  volumeRetire: retire,
+  volumeRemove: remove,
+  volumeClaimDelete: deleteClaim,
+};
 
 /** Whether a node has a dynamic volume of this name in any namespace, or one in its configuration. */
 export function hasVolumeNamed({ volumes }: Store, node: Node, name: string): boolean {
@@ -38,7 +26,7 @@ export function unknownVolume(id: string): Result<never> {
   return err("invalid", `no such volume: ${id}`, { hint: "`drover volume status -namespace '*'` lists all volumes" });
 }
 
-function reserve(applying: Applying, volume: HostVolume): Result<Outcome> {
+function reserve(applying: Applying, { volume }: VolumePut): Result<Outcome> {
   const { store, index, timeMs } = applying;
   const { namespace, nodeId, name } = volume;
   const node = store.nodes.get(nodeId);
@@ -82,13 +70,13 @@ function retire(applying: Applying, { namespace, id }: VolumeKey): Result<Outcom
   return ok({});
 }
 
-function remove({ volumes }: Store, { namespace, id }: VolumeKey): Result<Outcome> {
+function remove({ store: { volumes } }: Applying, { namespace, id }: VolumeKey): Result<Outcome> {
   const volume = volumes.get(namespace, id);
   if (volume) volumes.delete(volume);
   return ok({});
 }
 
-function deleteClaim({ volumes }: Store, { namespace, id }: VolumeKey): Result<Outcome> {
+function deleteClaim({ store: { volumes } }: Applying, { namespace, id }: VolumeKey): Result<Outcome> {
   const claim = volumes.claims.get(rowKey(namespace, id));
   if (!claim)
     return err("invalid", "task group volume claim does not exist", {

@@ -22,7 +22,7 @@ import { applyJobScale } from "./apply-scale.ts";
 import { applySchedulerConfigure } from "./apply-scheduler.ts";
 import { applyServiceDelete } from "./apply-services.ts";
 import { applyJobStability, applyVersionTagging } from "./apply-versions.ts";
-import { applyVolumeCommand } from "./apply-volumes.ts";
+import { volumeRules } from "./apply-volumes.ts";
 import { countChild } from "./children.ts";
 import { type Command, type CommandName, commandTypes } from "./commands.ts";
 import { decodeEntry, encodeEntry, FLAG_IGNORABLE, type LogEntry, type ReadEntry } from "./entry.ts";
@@ -91,7 +91,7 @@ export class StateMachine {
     const payload = readBinary(commandTypes[name].payload as never, entry.content);
     if (!payload.ok) return { changes: this.store.finish(), outcome: payload };
     const applying = new AppliedEntry(this.store, index, entry.timeMs);
-    const outcome = dispatch(applying, { name, payload: payload.value } as Command);
+    const outcome = rules[name](applying, payload.value as never);
     applying.settle();
     return { changes: this.store.finish(), outcome };
   }
@@ -139,77 +139,53 @@ class AppliedEntry implements Applying {
   }
 }
 
-function dispatch(applying: Applying, command: Command): Result<Outcome> {
-  switch (command.name) {
-    case "jobRegister":
-      return applyJobRegister(applying, command.payload);
-    case "jobDeregister":
-      return applyJobDeregister(applying, command.payload);
-    case "evaluationUpdate":
-      putEvaluations(applying, command.payload.evaluations);
-      return ok({});
-    case "planResult":
-      return applyPlanResult(applying, command.payload);
-    case "nodeRegister":
-      return applyNodeRegister(applying, command.payload);
-    case "nodeStatusUpdate":
-      return applyNodeStatus(applying, command.payload);
-    case "nodeReports":
-      return applyNodeReports(applying, command.payload);
-    case "reap":
-      return applyReap(applying, command.payload);
-    case "schedulerConfigure":
-      return applySchedulerConfigure(applying, command.payload);
-    case "jobStability":
-      return applyJobStability(applying, command.payload);
-    case "jobVersionTagging":
-      return applyVersionTagging(applying, command.payload);
-    case "deploymentStatus":
-      return applyDeploymentStatus(applying, command.payload);
-    case "deploymentPromotion":
-      return applyDeploymentPromotion(applying, command.payload);
-    case "deploymentHealth":
-      return applyDeploymentHealth(applying, command.payload);
-    case "regionFound":
-      applying.store.foundRegion(command.payload.regionId);
-      ensurePools(applying);
-      return ok({});
-    case "periodicLaunches":
-      return applyPeriodicLaunches(applying, command.payload);
-    case "jobDispatch":
-      return applyJobDispatch(applying, command.payload);
-    case "jobScale":
-      return applyJobScale(applying, command.payload);
-    case "nodeEligibility":
-      return applyNodeEligibility(applying, command.payload);
-    case "nodeDeregister":
-      return applyNodeDeregister(applying, command.payload);
-    case "nodeDrain":
-      return applyNodeDrain(applying, command.payload);
-    case "drainCompletion":
-      return applyDrainCompletion(applying, command.payload);
-    case "allocationEviction":
-      return applyAllocationEviction(applying, command.payload);
-    case "allocationMigration":
-      return applyAllocationMigration(applying, command.payload);
-    case "nodePoolPut":
-      return applyNodePoolPut(applying, command.payload);
-    case "nodePoolDelete":
-      return applyNodePoolDelete(applying, command.payload);
-    case "serviceDelete":
-      return applyServiceDelete(applying, command.payload);
-    case "namespacePut":
-      return applyNamespacePut(applying, command.payload.namespace);
-    case "namespaceDelete":
-      return applyNamespaceDelete(applying, command.payload);
-    case "evaluationsDelete":
-      return applyEvaluationsDelete(applying, command.payload);
-    case "summariesRepair":
-      return applySummariesRepair(applying, command.payload);
-    default:
-      return applyVolumeCommand(applying, command);
-  }
-}
+type Rule<N extends CommandName> = (
+  applying: Applying,
+  payload: Extract<Command, { name: N }>["payload"],
+) => Result<Outcome>;
+
+/** The rule for each command. If one is missing, this does not compile. */
+const rules: { readonly [N in CommandName]: Rule<N> } = {
+  jobRegister: applyJobRegister,
+  jobDeregister: applyJobDeregister,
+  evaluationUpdate(applying, payload) {
+    putEvaluations(applying, payload.evaluations);
+    return ok({});
+  },
+  planResult: applyPlanResult,
+  nodeRegister: applyNodeRegister,
+  nodeStatusUpdate: applyNodeStatus,
+  nodeReports: applyNodeReports,
+  reap: applyReap,
+  schedulerConfigure: applySchedulerConfigure,
+  jobStability: applyJobStability,
+  jobVersionTagging: applyVersionTagging,
+  deploymentStatus: applyDeploymentStatus,
+  deploymentPromotion: applyDeploymentPromotion,
+  deploymentHealth: applyDeploymentHealth,
+  regionFound(applying, payload) {
+    applying.store.foundRegion(payload.regionId);
+    ensurePools(applying);
+    return ok({});
+  },
+  periodicLaunches: applyPeriodicLaunches,
+  jobDispatch: applyJobDispatch,
+  jobScale: applyJobScale,
+  nodeEligibility: applyNodeEligibility,
+  nodeDeregister: applyNodeDeregister,
+  nodeDrain: applyNodeDrain,
+  drainCompletion: applyDrainCompletion,
+  allocationEviction: applyAllocationEviction,
+  allocationMigration: applyAllocationMigration,
+  nodePoolPut: applyNodePoolPut,
+  nodePoolDelete: applyNodePoolDelete,
+  serviceDelete: applyServiceDelete,
+  namespacePut: (applying, payload) => applyNamespacePut(applying, payload.namespace),
+  namespaceDelete: applyNamespaceDelete,
+  evaluationsDelete: applyEvaluationsDelete,
+  summariesRepair: applySummariesRepair,
+  ...volumeRules,
+};
 
 function updateStatus(applying: Applying, namespace: string, jobId: string): void {
   const { store, index } = applying;
