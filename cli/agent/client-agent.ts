@@ -9,6 +9,7 @@ import { type AgentOptions, withRpcPort } from "./options.ts";
 import { loadFrom, RemoteServices } from "./remote-services.ts";
 import type { Agent } from "./running-agent.ts";
 import { SelfReport } from "./self.ts";
+import { apiReader } from "./server-api.ts";
 import type { Machine } from "./server-part.ts";
 
 /** Starts an agent without a server. It is a node of the servers that its configuration names. */
@@ -39,10 +40,8 @@ export async function startClientAgent(
     connectionsPerAddress: options.connectionsPerAddress,
     responseHeaders: options.settings.http_api_response_headers ?? {},
   });
-  const services = new RemoteServices(
-    loadFrom(() => link.http(), random),
-    clock,
-  );
+  const readApi = apiReader(() => link.http());
+  const services = new RemoteServices(loadFrom(readApi, random), clock);
   const dns = await openDns(options, machine, (namespace, service) => services.instances(namespace, service));
   if (!dns.ok) return dns;
   const close = async (): Promise<void> => {
@@ -55,7 +54,7 @@ export async function startClientAgent(
     await close();
     return bound;
   }
-  const client = await openClient(options, directory, link, machine);
+  const client = await openClient(options, directory, link, readApi, machine);
   if (!client.ok) {
     await close();
     return client;

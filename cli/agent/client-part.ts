@@ -3,7 +3,9 @@ import { err, type Logger, type Result } from "#core/base";
 import type { AgentSettings } from "#core/config";
 import type { ServerLink } from "#client/link";
 import { type ClientConfig, ClientNode, defaultGarbage, type LeaveOptions, stopTasks } from "#client/node";
+import type { ReadApi } from "#client/template";
 import type { DataDirectory } from "./data-directory.ts";
+import { templateSettings } from "./hook-settings.ts";
 import type { AgentOptions } from "./options.ts";
 import { systemTimers } from "#cli/platform";
 import type { Machine } from "./server-part.ts";
@@ -15,10 +17,11 @@ export function openClient(
   options: AgentOptions,
   directory: DataDirectory,
   link: ServerLink,
+  readApi: ReadApi,
   { clock, timers, random, logger }: Machine,
 ): Promise<Result<ClientNode>> {
   const config = clientConfig(options, directory);
-  return ClientNode.open({ config, clock, timers, random, logger: logger.child("client"), link });
+  return ClientNode.open({ config, clock, timers, random, logger: logger.child("client"), link, readApi });
 }
 
 /**
@@ -85,6 +88,7 @@ function clientConfig(options: AgentOptions, directory: DataDirectory): ClientCo
     },
     options: client.options ?? {},
     plugins: pluginsOf(options),
+    template: templateSettings(client),
     maxKillTimeoutMs: client.max_kill_timeout ?? 30_000,
     disableRemoteExec: client.disable_remote_exec,
     garbage: {

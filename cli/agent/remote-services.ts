@@ -1,9 +1,8 @@
-import { request } from "node:http";
-import type { Duplex } from "node:stream";
-import { type Clock, err, ok, type Random, type Result } from "#core/base";
+import type { Clock, Random, Result } from "#core/base";
 import { DNS_INSTANCES_MAX } from "#core/discovery";
 import { ServiceRegistration } from "#core/model";
 import { jsonReaderOfType, parseJson } from "#core/wire";
+import type { ReadApi } from "#client/template";
 
 /** The time for which an answer of the servers is used again. */
 const FRESH_MS = 1_000;
@@ -65,36 +64,14 @@ const read = jsonReaderOfType<Instances>("services", {
   of: { kind: "ref", struct: () => ServiceRegistration },
 });
 
-/** Asks the HTTP API of a server for the instances of a service. `connect` returns undefined if there is no server. */
-export function loadFrom(connect: () => Duplex | undefined, random: Random): Load {
+/** Asks the HTTP API of a server for the instances of a service. */
+export function loadFrom(readApi: ReadApi, random: Random): Load {
   return async (namespace, service) => {
-    const socket = connect();
-    if (!socket) return err("no_path", "no server is known");
     const choose = `${DNS_INSTANCES_MAX}|${random.below(2 ** 32)}`;
     const query = new URLSearchParams({ namespace, choose, stale: "" });
     const path = `/v1/service/${encodeURIComponent(service)}?${query.toString()}`;
-    const body = await get(socket, path).finally(() => socket.destroy());
-    const parsed = body.ok ? parseJson(body.value) : body;
+    const body = await readApi(path, ANSWER_BYTES_MAX, AbortSignal.timeout(TIMEOUT_MS));
+    const parsed = body.ok ? parseJson(body.value.text) : body;
     return parsed.ok ? read(parsed.value) : parsed;
   };
-}
-
-function get(socket: Duplex, path: string): Promise<Result<string>> {
-  return new Promise((resolve) => {
-    const fail = (error: Error): void => resolve(err("unavailable", error.message));
-    const signal = AbortSignal.timeout(TIMEOUT_MS);
-    const headers = { host: "localhost", connection: "close" };
-    const sent = request({ createConnection: () => socket, path, headers, signal }, (answer) => {
-      let text = "";
-      answer.setEncoding("utf8");
-      answer.on("error", fail);
-      answer.on("data", (chunk: string) => {
-        text += chunk;
-        if (text.length > ANSWER_BYTES_MAX) answer.destroy(new Error("the answer is too long"));
-      });
-      answer.on("end", () => resolve(answer.statusCode === 200 ? ok(text) : err("unavailable", text)));
-    });
-    sent.on("error", fail);
-    sent.end();
-  });
 }

@@ -12,6 +12,7 @@ import type { AgentOptions } from "./options.ts";
 import { openRpc, type RpcPart } from "./rpc-part.ts";
 import type { Agent } from "./running-agent.ts";
 import { SelfReport } from "./self.ts";
+import { apiReader, connectInProcess } from "./server-api.ts";
 import { inProcessLink } from "./server-link.ts";
 import { type Machine, openServer, type ServerPart } from "./server-part.ts";
 import { openVolumes } from "./volumes-part.ts";
@@ -82,7 +83,8 @@ async function startClient(
   machine: Machine,
 ): Promise<Result<void>> {
   if (!options.clientEnabled) return ok(undefined);
-  const client = await openClient(options, directory, inProcessLink(parts.server.nodes), machine);
+  const readApi = apiReader(() => parts.http && connectInProcess(parts.http));
+  const client = await openClient(options, directory, inProcessLink(parts.server.nodes), readApi, machine);
   if (!client.ok) return client;
   parts.client = client.value;
   client.value.start();

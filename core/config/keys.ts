@@ -13,14 +13,16 @@ const resourcesKeys = {
   cores: { kind: "cores" },
 } as const satisfies Keys;
 
+const waitKeys = { min: { kind: "duration" }, max: { kind: "duration" } } as const satisfies Keys;
+
 const templateKeys = {
   function_denylist: { kind: "list" },
   function_blacklist: { kind: "list" },
   disable_file_sandbox: { kind: "bool" },
   max_stale: { kind: "duration" },
   block_query_wait: { kind: "duration" },
-  wait: { kind: "any" },
-  wait_bounds: { kind: "any" },
+  wait: { kind: "block", keys: waitKeys },
+  wait_bounds: { kind: "block", keys: waitKeys },
   consul_retry: { kind: "any" },
   vault_default_lease_duration: { kind: "duration" },
   vault_retry: { kind: "any" },

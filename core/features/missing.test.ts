@@ -13,7 +13,10 @@ test("an ordinary job needs no missing feature", () => {
 });
 
 test("each missing block is listed once, with its place in the job and in the API", () => {
-  const task = sampleTask({ driver: "lxc", templates: [empty(Template), empty(Template)] });
+  const task = sampleTask({
+    driver: "lxc",
+    templates: [empty(Template, { embeddedTmpl: '{{ key "a" }}' }), empty(Template, { embeddedTmpl: '{{ key "a" }}' })],
+  });
   const group = sampleGroup({
     tasks: [sampleTask(), task],
     volumes: { data: empty(VolumeRequest) },

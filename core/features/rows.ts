@@ -1,4 +1,5 @@
 import type { NetworkResource, Service, VolumeRequest, WorkloadIdentity } from "#core/model";
+import { readsConsul, readsVariables, readsVault } from "./template-calls.ts";
 
 /** A feature that a job may ask for and that this version lacks. */
 export interface Row {
@@ -51,6 +52,15 @@ const replacedBy = (block: string, name: string) =>
     explanation: `ignores this old setting. Set ${name} in a disconnect block instead`,
   }) as const;
 
+const templateThat = (isWanted: typeof readsConsul, what: string): Row => ({
+  in: "task",
+  block: "template",
+  path: "templates",
+  effect: "fails",
+  isWanted,
+  explanation: `cannot read ${what} in templates yet. They can use nomadService, nomadServices, file and env`,
+});
+
 export const rows: readonly Row[] = [
   {
     in: "group",
@@ -69,7 +79,9 @@ export const rows: readonly Row[] = [
   { in: "group", ...consulServices },
   { in: "group", block: "service.address_mode", path: "services.addressMode", ...allocationAddresses },
   { in: "group", block: "check.address_mode", path: "services.checks.addressMode", ...allocationAddresses },
-  { in: "task", block: "template", path: "templates", effect: "fails" },
+  templateThat(readsConsul, "from Consul"),
+  templateThat(readsVault, "from Vault"),
+  templateThat(readsVariables, "variables"),
   { in: "task", block: "artifact", path: "artifacts", effect: "fails" },
   { in: "task", block: "vault", path: "vault", effect: "fails" },
   { in: "task", block: "consul", path: "consul", effect: "fails" },

@@ -56,6 +56,16 @@ export const events = {
     draft("Driver Failure", driverError, { driverError, details: { driver_error: driverError } }),
   driverMessage: (driverMessage: string) =>
     draft("Driver", driverMessage, { driverMessage, details: { driver_message: driverMessage } }),
+  template: (message: string) => draft("Template", message),
+  hookMessage: (message: string) => draft("Task hook message", message),
+  hookFailed: (message: string) => draft("Task hook failed", message, { message, details: { message } }),
+  killingFailed: (reason: string) => draft("Killing", reason, { failsTask: true, details: { fails_task: "true" } }),
+  signaling: (taskSignal: string, taskSignalReason: string) =>
+    draft("Signaling", `Task being sent signal ${taskSignal}: ${taskSignalReason}`, {
+      taskSignal,
+      taskSignalReason,
+      details: { task_signal: taskSignal, task_signal_reason: taskSignalReason },
+    }),
   started: () => draft("Started", "Task started by client"),
   terminated,
   restarting: (reason: string, delayNs: number) =>

@@ -24,10 +24,12 @@ export { renderTemplate } from "./rendering/render-answer.ts";
 export type { Dependency } from "./data/dependency.ts";
 export { type Answer, snapshotOf } from "./data/snapshot.ts";
 export { decodeAnswer, type EncodedAnswer, encodeAnswer } from "./data/codec.ts";
+export { type RegistrationData, serviceAnswer, serviceNamesAnswer } from "./world/nomad.ts";
 export { type WorldData, worldOf } from "./world/world.ts";
 
 // The machine that a template sees, and the limits of one rendering.
 export type { CommandOutcome, Cryptography, Host, NetworkAddress } from "./session/host.ts";
+export { addressesOfInterfaces } from "./session/host.ts";
 export { cryptographyOf } from "./certificates/platform.ts";
 
 // The functions that templates can call.

@@ -22,7 +22,8 @@ export function openClient({
   logger = new MemoryLogger(),
   clock = realClock,
 }: ClientParts): Promise<Result<ClientNode>> {
-  return ClientNode.open({ config, clock, timers: realTimers, random: realRandom, logger, link });
+  const readApi = () => Promise.reject(new Error("the simulated server has no HTTP API"));
+  return ClientNode.open({ config, readApi, clock, timers: realTimers, random: realRandom, logger, link });
 }
 
 /** Opens a client and starts it. */
@@ -155,6 +156,7 @@ export function clientConfig(directory = mkdtempSync(join(tmpdir(), "drover-clie
     },
     options: { "driver.allowlist": "raw_exec" },
     plugins: { raw_exec: { enabled: true } },
+    template: {},
     maxKillTimeoutMs: 30_000,
     garbage: defaultGarbage,
     nodeMaxAllocs: 0,

@@ -24,6 +24,7 @@ export {
   registerLargeJob,
 } from "./lone-server.ts";
 export { SmallDisk } from "./small-disk.ts";
+export { WatchedJob } from "./watched-job.ts";
 export { runLastingTask, SplitRegion, startWholeAgent } from "./split-region.ts";
 export { killStrays } from "./stray.ts";
 export { contiguousLines, NUMBERED_LINES } from "./numbered-lines.ts";

@@ -1,19 +1,9 @@
 import { spawnSync } from "node:child_process";
 import * as platform from "node:crypto";
 import { networkInterfaces } from "node:os";
-import { cryptographyOf, type Host, type NetworkAddress, type WorldData } from "#core/template";
+import { addressesOfInterfaces, cryptographyOf, type Host, type WorldData } from "#core/template";
 
 const PLUGIN_LIMIT_MS = 30_000;
-
-function addresses(): NetworkAddress[] {
-  return Object.entries(networkInterfaces()).flatMap(([name, list]) =>
-    (list ?? []).map(({ cidr, internal }) => ({
-      name,
-      cidr: cidr ?? "",
-      flags: internal ? ["up", "loopback"] : ["up", "default"],
-    })),
-  );
-}
 
 /**
  * Describes this machine to templates. The environment comes from the data file and, if `usesProcessEnv` is set, also
@@ -36,7 +26,7 @@ export function localHost(
       bytes: (length) => platform.randomBytes(length),
     },
     environment: new Map([...own, ...Object.entries(data.env ?? {})]),
-    addresses: addresses(),
+    addresses: addressesOfInterfaces(networkInterfaces()),
     refusePath: () => undefined,
     refuseOwner: () => undefined,
     runPlugin: (command, args) => {

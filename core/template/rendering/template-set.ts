@@ -77,9 +77,12 @@ export class TemplateSet {
   readonly #states: readonly MemberState[];
   readonly #answers = new Map<string, Answer>();
   readonly #watched = new Map<string, Dependency>();
+  readonly #hasChanged: ((id: string) => boolean) | undefined;
   #isReady = false;
 
-  constructor(members: readonly SetMember[]) {
+  /** `hasChanged` is given for a task that already runs. It says whether a first output differs from what the task knows. */
+  constructor(members: readonly SetMember[], hasChanged?: (id: string) => boolean) {
+    this.#hasChanged = hasChanged;
     assert(
       new Set(members.map(({ id }) => id)).size === members.length,
       "the templates of a set have ids of their own",
@@ -159,7 +162,10 @@ export class TemplateSet {
     if (this.#isReady) return [...effects, ...foldChanges(changed)];
     if (this.#states.some(({ output }) => output === undefined)) return effects;
     this.#isReady = true;
-    return [...effects, { kind: "ready" }, ...firstScripts(this.#states.map(({ member }) => member))];
+    const members = this.#states.map(({ member }) => member);
+    const hasChanged = this.#hasChanged;
+    const first = hasChanged ? foldChanges(members.filter(({ id }) => hasChanged(id))) : firstScripts(members);
+    return [...effects, { kind: "ready" }, ...first];
   }
 
   /** Whether a template must be rendered now. Until every template has been rendered once, changes are not delayed. */

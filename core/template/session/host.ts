@@ -8,6 +8,21 @@ export interface NetworkAddress {
   readonly flags: readonly string[];
 }
 
+type Interfaces = Readonly<
+  Record<string, readonly { readonly cidr: string | null; readonly internal: boolean }[] | undefined>
+>;
+
+/** Converts the network interfaces of a machine, as Node lists them. */
+export function addressesOfInterfaces(interfaces: Interfaces): NetworkAddress[] {
+  return Object.entries(interfaces).flatMap(([name, list]) =>
+    (list ?? []).map(({ cidr, internal }) => ({
+      name,
+      cidr: cidr ?? "",
+      flags: internal ? ["up", "loopback"] : ["up", "default"],
+    })),
+  );
+}
+
 export interface Certificate {
   readonly certPem: string;
   readonly keyPem: string;

@@ -12,7 +12,7 @@ interface VariableData {
   readonly items: Readonly<Record<string, string>>;
 }
 
-interface RegistrationData extends Weighable {
+export interface RegistrationData extends Weighable {
   readonly NodeID: string;
   readonly Datacenter: string;
   readonly JobID: string;
@@ -42,9 +42,9 @@ export class NomadWorld {
   answerTo(dependency: Dependency): Answer | undefined {
     switch (dependency.kind) {
       case "nomadService":
-        return this.#service(dependency);
+        return serviceAnswer(this.#services, dependency);
       case "nomadServices":
-        return this.#names();
+        return serviceNamesAnswer(this.#services);
       case "variable":
         return this.#variable(dependency);
       case "variableList":
@@ -52,25 +52,6 @@ export class NomadWorld {
       default:
         return unsupported;
     }
-  }
-
-  #service({ service, tag, choose: wanted }: DependencyOf<"nomadService">): Answer | undefined {
-    const instances = this.#services.filter(
-      (one) => one.ServiceName === service && (tag === "" || one.Tags?.includes(tag) === true),
-    );
-    // A real agent rejects an empty hash key, so the template would wait forever.
-    if (wanted?.key === "") return undefined;
-    const kept = wanted === undefined ? instances : choose(instances, wanted.count, wanted.key);
-    return listAnswer(kept.map(registrationValue), "*dependency.NomadService");
-  }
-
-  #names(): Answer {
-    const names = [...new Set(this.#services.map((one) => one.ServiceName))].sort(compareText);
-    const snippets = names.map((name) => {
-      const tags = this.#services.filter((one) => one.ServiceName === name).flatMap((one) => one.Tags ?? []);
-      return new Struct(nomadServiceSnippetType, { Name: name, Tags: sortedTags(new Set(tags)) });
-    });
-    return listAnswer(snippets, "*dependency.NomadServicesSnippet");
   }
 
   #variable({ path, namespace }: DependencyOf<"variable">): Answer {
@@ -85,6 +66,29 @@ export class NomadWorld {
     );
     return listAnswer(listed.map(metaOf), "*dependency.NomadVarMeta");
   }
+}
+
+export function serviceAnswer(
+  services: readonly RegistrationData[],
+  { service, tag, choose: wanted }: DependencyOf<"nomadService">,
+): Answer | undefined {
+  const instances = services.filter(
+    (one) => one.ServiceName === service && (tag === "" || one.Tags?.includes(tag) === true),
+  );
+  // A real agent rejects an empty hash key, so the template would wait forever.
+  if (wanted?.key === "") return undefined;
+  const kept = wanted === undefined ? instances : choose(instances, wanted.count, wanted.key);
+  return listAnswer(kept.map(registrationValue), "*dependency.NomadService");
+}
+
+export function serviceNamesAnswer(services: readonly Pick<RegistrationData, "ServiceName" | "Tags">[]): Answer {
+  const tags = new Map<string, string[]>();
+  for (const { ServiceName, Tags } of services)
+    tags.set(ServiceName, [...(tags.get(ServiceName) ?? []), ...(Tags ?? [])]);
+  const snippets = [...tags.keys()]
+    .sort(compareText)
+    .map((name) => new Struct(nomadServiceSnippetType, { Name: name, Tags: sortedTags(new Set(tags.get(name))) }));
+  return listAnswer(snippets, "*dependency.NomadServicesSnippet");
 }
 
 function metaOf({ path, namespace = "default" }: VariableData): Struct {

@@ -3,6 +3,7 @@ import type { Allocation, Job, Node, OfferedService, Task, TaskGroup, TaskState 
 import type { DescribedStatus } from "#core/runner";
 import type { Prober } from "#client/checks";
 import type { Driver } from "#client/driver/contract";
+import type { NodeTemplates } from "#client/template";
 import type { NodeVolumes } from "#client/volume";
 
 /** A task of an allocation, with the job and the group that it belongs to. */
@@ -31,6 +32,7 @@ export interface AllocEnvironment {
   readonly allocDirectory: string;
   readonly stateDirectory: string;
   readonly region: string;
+  readonly templates: () => Promise<NodeTemplates>;
   /** The current `max_kill_timeout`. A `-dev` agent lowers it when it stops. */
   readonly maxKillTimeoutNs: () => number;
   /** The variables that tasks inherit from the agent's environment. */

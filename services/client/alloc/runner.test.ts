@@ -38,6 +38,7 @@ function runWith(driver: Partial<Driver>, time: ManualTime): AllocRunner {
     allocDirectory: folder,
     stateDirectory: folder,
     region: "global",
+    templates: () => Promise.reject(new Error("the job has no templates")),
     maxKillTimeoutNs: () => 0,
     hostEnv: {},
     node: () => sampleNode(1),

@@ -10,6 +10,7 @@ import type { Driver } from "#client/driver/contract";
 import { fingerprintMachine, watchDriver } from "#client/fingerprint";
 import { SupervisorLink } from "#client/supervisor";
 import { passedOn, removeTree } from "#client/task";
+import type { ReadApi } from "#client/template";
 import { NodeVolumes } from "#client/volume";
 import { Allocations } from "./allocations.ts";
 import { bootId } from "#client/process";
@@ -20,6 +21,7 @@ import { createDrivers } from "./drivers.ts";
 import { refuseForeign } from "./foreign.ts";
 import { GarbageCollector } from "./garbage.ts";
 import { loadIdentity, type NodeIdentity, saveIdentity } from "./identity.ts";
+import { lazyTemplates } from "./lazy-templates.ts";
 import { lockDirectory } from "./lock.ts";
 import { type NodeMeta, nodeMeta, nodeRecord, withForgotten } from "./node-record.ts";
 import { Presence } from "./presence.ts";
@@ -35,6 +37,8 @@ export interface ClientNodeOptions {
   readonly random: Random;
   readonly logger: Logger;
   readonly link: ServerLink;
+  /** Reads the services that templates ask for. */
+  readonly readApi: ReadApi;
   /** The built program of the supervisor. Only tests set it. */
   readonly supervisorEntry?: string | undefined;
 }
@@ -298,6 +302,7 @@ export class ClientNode {
       allocDirectory: config.allocDirectory,
       stateDirectory: config.stateDirectory,
       region: config.region,
+      templates: lazyTemplates({ ...this.#options, settings: config.template, region: config.region }),
       maxKillTimeoutNs: () => this.#maxKillTimeoutMs * 1e6,
       hostEnv: passedOn(config.hostEnv, config.options),
       node: () => this.#node,

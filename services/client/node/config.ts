@@ -1,4 +1,5 @@
 import type { FingerprintConfig } from "#client/fingerprint";
+import type { TemplateSettings } from "#client/template";
 import type { VolumesConfig } from "#client/volume";
 
 /** The client's part of the agent's configuration, with all defaults. */
@@ -16,6 +17,7 @@ export interface ClientConfig {
   readonly options: Readonly<Record<string, string>>;
   /** The `config` blocks of the agent's `plugin` blocks, by the names of their drivers. */
   readonly plugins: Readonly<Record<string, Readonly<Record<string, unknown>>>>;
+  readonly template: TemplateSettings;
   readonly maxKillTimeoutMs: number;
   readonly disableRemoteExec?: boolean | undefined;
   readonly garbage: GarbageConfig;

@@ -193,7 +193,9 @@ describe("features that are missing", () => {
   });
 
   test("are named with their places in the job", () => {
-    expect(refusals({ templates: [empty(Template)] }, { volumes: { data: {} } })).toEqual([
+    expect(
+      refusals({ templates: [empty(Template, { embeddedTmpl: '{{ key "a" }}' })] }, { volumes: { data: {} } }),
+    ).toEqual([
       'this version does not act on volume "data" (job "web", group "web")',
       'this version does not act on template (job "web", group "web", task "main")',
     ]);

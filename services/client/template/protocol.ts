@@ -28,6 +28,9 @@ export interface Sandbox {
   /** The folder to which relative paths refer. */
   readonly base: string;
   readonly roots: readonly string[];
+  /** Whether `/local`, `/secrets` and `/alloc` mean the folders that the task sees under these names. */
+  readonly isIsolated?: boolean | undefined;
+  readonly readsAllFiles?: boolean | undefined;
 }
 
 export interface RenderReply {

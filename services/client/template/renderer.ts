@@ -18,7 +18,9 @@ export interface RendererLimits {
  */
 export const rendererLimits: RendererLimits = { timeMs: 900, memoryMib: 256 };
 const QUEUE_MAX = 1000;
-const START_LIMIT_MS = 10_000;
+const START_LIMIT_MS = 30_000;
+/** The time after which a thread without work ends, which frees its memory. */
+const IDLE_MS = 60_000;
 /** The additional time for templates that may run commands with the function `plugin`. */
 const PLUGIN_LIMIT_MS = 30_000;
 const YOUNG_MIB = 32;
@@ -37,6 +39,7 @@ export class TemplateRenderer {
   #worker: Worker | undefined;
   #current: Waiting | undefined;
   #deadline: NodeJS.Timeout | undefined;
+  #idle: NodeJS.Timeout | undefined;
   #parses = 0;
   #isReady = false;
   #isClosed = false;
@@ -73,6 +76,11 @@ export class TemplateRenderer {
 
   #next(): void {
     if (this.#current !== undefined || this.#isClosed) return;
+    clearTimeout(this.#idle);
+    if (this.#queue.length === 0) {
+      this.#idle = setTimeout(() => void this.#stopWorker(), IDLE_MS).unref();
+      return;
+    }
     const worker = (this.#worker ??= this.#start());
     if (!this.#isReady) return;
     this.#current = this.#queue.shift();
@@ -96,11 +104,11 @@ export class TemplateRenderer {
         stackSizeMb: STACK_MIB,
       },
     });
-    // The worker must not keep the process running when everything else has ended.
-    worker.unref();
     worker.on("message", (message: RenderReply | "ready") => this.#received(worker, message));
     worker.on("error", (error) => this.#failed(worker, error));
     worker.on("exit", () => this.#failed(worker, new Error("the worker ended")));
+    // The worker must not keep the process running. This comes last, because a new listener for messages would undo it.
+    worker.unref();
     this.#deadline = setTimeout(() => void this.#giveUp(START_LIMIT_MS), START_LIMIT_MS);
     return worker;
   }

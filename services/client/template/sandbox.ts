@@ -1,10 +1,13 @@
-import { isAbsolute, join, normalize } from "node:path";
+import { dirname, isAbsolute, join, normalize } from "node:path";
 import { isWithin } from "#client/confined";
 import type { Sandbox } from "./protocol.ts";
 
 /** Returns the absolute form of a path in a template. */
-export function absolutePath({ base }: Sandbox, path: string): string {
-  return normalize(isAbsolute(path) ? path : join(base, path));
+export function absolutePath({ base, isIsolated }: Sandbox, path: string): string {
+  const absolute = normalize(isAbsolute(path) ? path : join(base, path));
+  if (!isIsolated || isWithin(dirname(base), absolute)) return absolute;
+  if (isWithin("/alloc", absolute)) return join(dirname(base), absolute);
+  return isWithin("/local", absolute) || isWithin("/secrets", absolute) ? join(base, absolute) : absolute;
 }
 
 /**
@@ -13,6 +16,7 @@ export function absolutePath({ base }: Sandbox, path: string): string {
  */
 export function refusePath(sandbox: Sandbox, path: string): string | undefined {
   const absolute = absolutePath(sandbox, path);
-  const isInside = !path.includes("\0") && sandbox.roots.some((root) => isWithin(root, absolute));
+  const isInside =
+    !path.includes("\0") && (sandbox.readsAllFiles || sandbox.roots.some((root) => isWithin(root, absolute)));
   return isInside ? undefined : `'${path}' is outside of sandbox`;
 }

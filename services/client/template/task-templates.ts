@@ -1,4 +1,3 @@
-import { isAbsolute, join, normalize } from "node:path";
 import { type Clock, err, ok, type Random, type Result, type TimerHandle, type Timers } from "#core/base";
 import type { Template } from "#core/model";
 import {
@@ -15,9 +14,13 @@ import {
   TemplateSet,
   type TemplateText,
 } from "#core/template";
-import { type FileAccess, isWithin, writeInside } from "#client/confined";
+import { type FileAccess, isWithin, type Owner, writeInside } from "#client/confined";
+import { FileWatches } from "./file-watches.ts";
 import { readInside } from "./files.ts";
+import { TemplateHistory, type TemplateMarks } from "./history.ts";
 import type { RenderSettings, Sandbox } from "./protocol.ts";
+import { absolutePath, refusePath } from "./sandbox.ts";
+import { type TemplateSettings, waitOf } from "./settings.ts";
 
 /** Renders templates. `TemplateRenderer` implements this with a worker thread. */
 export interface Renderer {
@@ -38,35 +41,42 @@ export interface TemplateObserver {
   ready(environment: ReadonlyMap<string, string>): void;
   /** The task is still waiting for values. The message lists them, for example `Missing: kv.block(a)`. */
   missing(message: string): void;
-  restart(environment: ReadonlyMap<string, string>): void;
-  signal(signal: string): void;
-  runScript(script: ChangeCommand): void;
+  restart(environment: ReadonlyMap<string, string>): void | Promise<void>;
+  signal(signal: string): void | Promise<void>;
+  runScript(script: ChangeCommand): void | Promise<void>;
+  /** The task has been told of all changes. The next agent needs these marks to continue from here. */
+  delivered?(marks: TemplateMarks): void;
   /** The task must be stopped because a template failed. No other method is called afterwards. */
   failed(message: string): void;
 }
 
-export interface TaskTemplatesOptions {
+export interface TemplatesOfTask {
   /** The `template` blocks of the task. References in their paths have already been replaced. */
   readonly templates: readonly Template[];
   readonly taskDirectory: string;
   /** The folder that all tasks of the allocation share. */
   readonly sharedDirectory: string;
   readonly environment: Readonly<Record<string, string>>;
+  /** Whether the task sees its folders as `/local`, `/secrets` and `/alloc`. */
+  readonly isIsolated?: boolean;
+  /** The owner of files whose template names none. */
+  readonly owner?: Owner | undefined;
+  /** The marks that an earlier agent has stored. */
+  readonly earlier?: TemplateMarks | undefined;
+  /** Whether the task already runs, and must be told of what has changed since the earlier marks. */
+  readonly isRunning?: boolean;
+  readonly observer: TemplateObserver;
+}
+
+export interface TaskTemplatesOptions extends TemplatesOfTask {
   readonly addresses: readonly NetworkAddress[];
   readonly denied: readonly string[];
-  /** The `wait` setting for templates that do not have one. */
-  readonly defaultWait?: Wait;
+  readonly settings?: TemplateSettings;
   readonly renderer: Renderer;
   readonly sources: DependencySources;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly random: Random;
-  readonly observer: TemplateObserver;
-}
-
-export interface Wait {
-  readonly minMs: number;
-  readonly maxMs: number;
 }
 
 interface Item {
@@ -77,10 +87,13 @@ interface Item {
 }
 
 const MISSING_INTERVAL_MS = 3000;
-const FILE_INTERVAL_MS = 2000;
-const DEFAULT_WAIT: Wait = { minMs: 5000, maxMs: 240_000 };
-/** If `wait` has no maximum, the maximum is this many times the minimum. */
-const WAIT_FACTOR = 4;
+/** The number of services and files that the templates of one task may use. */
+const WATCHES_MAX = 256;
+/** A job must not be able to create a program that runs with the rights of its owner. */
+const PERMISSIONS = 0o777;
+/** The agent keeps the sources and the results of all templates in memory. The limit applies to each of the two. */
+const TASK_BYTES_MAX = 32 * 1024 * 1024;
+const TOO_LARGE = `the templates of the task are together longer than ${TASK_BYTES_MAX} bytes`;
 const NS_PER_MS = 1_000_000;
 
 /** Manages the templates of one task: reads their sources, renders them, writes the results, and tells the observer. */
@@ -92,6 +105,10 @@ export class TaskTemplates {
   readonly #watches = new Map<string, { stop(): void }>();
   readonly #environments = new Map<string, ReadonlyMap<string, string>>();
   readonly #timers = new Set<TimerHandle>();
+  readonly #lengths = new Map<string, number>();
+  readonly #history: TemplateHistory;
+  readonly #files: FileWatches;
+  #undelivered = 0;
   #wake: TimerHandle | undefined;
   #lastMissing = "";
   #isRendering = false;
@@ -101,17 +118,28 @@ export class TaskTemplates {
     this.#options = options;
     this.#sandbox = sandbox;
     this.#items = new Map(items.map((item) => [item.id, item]));
-    this.#set = new TemplateSet(items.map((item) => memberOf(item, options.defaultWait ?? DEFAULT_WAIT)));
+    this.#history = new TemplateHistory(options.earlier ?? {});
+    this.#files = new FileWatches(sandbox, options.timers);
+    const members = items.map((item) => memberOf(item, options.settings ?? {}));
+    this.#set = new TemplateSet(members, options.isRunning ? (id) => this.#history.hasChanged(id) : undefined);
   }
 
   /** Reads the sources of the templates. Fails if a source cannot be read, or if a path is outside the allocation. */
   static prepare(options: TaskTemplatesOptions): Result<TaskTemplates> {
     const roots = [options.taskDirectory, options.sharedDirectory];
-    const sandbox: Sandbox = { base: options.taskDirectory, roots };
+    const sandbox: Sandbox = {
+      base: options.taskDirectory,
+      roots,
+      isIsolated: options.isIsolated,
+      readsAllFiles: options.settings?.readsAllFiles,
+    };
     const items: Item[] = [];
+    let length = 0;
     for (const [index, block] of options.templates.entries()) {
       const item = itemOf(block, String(index), sandbox);
       if (!item.ok) return item;
+      length += item.value.text.source.length;
+      if (length > TASK_BYTES_MAX) return err("too_large", `template: ${TOO_LARGE}`);
       items.push(item.value);
     }
     return ok(new TaskTemplates(options, sandbox, items));
@@ -169,18 +197,45 @@ export class TaskTemplates {
       this.#isRendering = false;
       if (this.#hasEnded) return;
       this.#carryOut(this.#set.settle(passes));
+      this.#tellDelivered();
       this.#step();
     });
   }
 
+  /** Renders one template after the other, so that a task with many of them cannot fill the queue of the node. */
   async #renderAll(ids: readonly string[]): Promise<ReadonlyMap<string, Result<Pass>>> {
-    const passes = ids.map(async (id) => [id, await this.#render(this.#items.get(id) as Item)] as const);
-    return new Map(await Promise.all(passes));
+    const answers = new Map(this.#set.answers);
+    const passes = new Map<string, Result<Pass>>();
+    for (const id of ids) {
+      const pass = this.#withinBudget(id, await this.#renderOrKeep(this.#items.get(id) as Item, answers));
+      passes.set(id, pass);
+      if (!pass.ok || this.#hasEnded) break;
+    }
+    return passes;
   }
 
-  #render({ text, block }: Item): Promise<Result<Pass>> {
+  #withinBudget(id: string, pass: Result<Pass>): Result<Pass> {
+    if (!pass.ok || pass.value.output === undefined) return pass;
+    this.#lengths.set(id, pass.value.output.length);
+    const total = [...this.#lengths.values()].reduce((sum, length) => sum + length, 0);
+    return total <= TASK_BYTES_MAX ? pass : err("too_large", TOO_LARGE);
+  }
+
+  async #renderOrKeep(item: Item, answers: ReadonlyMap<string, Answer>): Promise<Result<Pass>> {
+    const readFile = (): string | undefined => {
+      const content = readInside(this.#sandbox, item.destination);
+      return content.ok ? content.value : undefined;
+    };
+    const output = item.block.once && this.#history.wasRendered(item.id) ? readFile() : undefined;
+    if (output !== undefined)
+      return ok({ output, used: [], missing: [], missingAt: new Map(), writes: [], printed: "", steps: 0 });
+    const pass = await this.#render(item, answers);
+    return pass.ok ? ok(this.#history.note(item.id, item.text.source, pass.value, answers, readFile)) : pass;
+  }
+
+  #render({ text, block }: Item, answers: ReadonlyMap<string, Answer>): Promise<Result<Pass>> {
     const { renderer, clock, environment, addresses, denied } = this.#options;
-    return renderer.render(text, this.#set.answers, {
+    return renderer.render(text, answers, {
       nowMs: clock.nowMs(),
       environment,
       addresses,
@@ -229,49 +284,49 @@ export class TaskTemplates {
     }
   }
 
-  #withSplay(splayMs: number, act: () => void): void {
-    if (splayMs <= 0) act();
-    else this.#after(Math.floor(this.#options.random.fraction() * splayMs), act);
+  #withSplay(splayMs: number, act: () => void | Promise<void>): void {
+    this.#undelivered++;
+    const deliver = async (): Promise<void> => {
+      await act();
+      this.#undelivered--;
+      this.#tellDelivered();
+    };
+    if (splayMs <= 0) void deliver();
+    else this.#after(Math.floor(this.#options.random.fraction() * splayMs), () => void deliver());
+  }
+
+  /** If the agent dies before the task was told of a change, the next agent finds the older marks and tells the task. */
+  #tellDelivered(): void {
+    if (this.#set.isReady && this.#undelivered === 0 && !this.#isRendering && !this.#hasEnded)
+      this.#options.observer.delivered?.(this.#history.marks);
   }
 
   #watch(dependency: Dependency): void {
+    if (this.#watches.size >= WATCHES_MAX)
+      return this.#fail(`Template failed: the templates of a task may use at most ${WATCHES_MAX} services and files`);
     const onAnswer = (answer: Answer): void => {
       this.#set.receive(dependency, answer, this.#options.clock.monotonicMs());
       this.#step();
     };
     const watch =
       dependency.kind === "file"
-        ? this.#watchFile(dependency.path, onAnswer)
+        ? this.#files.watch(dependency.path, onAnswer)
         : this.#options.sources.watch(dependency, onAnswer);
     this.#watches.set(dependency.name, watch);
   }
 
-  /** Reads a file every two seconds and reports changes. */
-  #watchFile(path: string, onAnswer: (answer: Answer) => void): { stop(): void } {
-    let last: string | undefined;
-    let timer: TimerHandle;
-    const look = (): void => {
-      const content = readInside(this.#sandbox, path);
-      const answer: Answer = content.ok
-        ? { kind: "value", value: content.value }
-        : { kind: "error", message: content.failure.message };
-      const shown = JSON.stringify(answer);
-      timer = this.#options.timers.after(FILE_INTERVAL_MS, look);
-      if (shown !== last) onAnswer(answer);
-      last = shown;
-    };
-    timer = this.#options.timers.after(0, look);
-    return { stop: () => timer.cancel() };
-  }
-
   #write({ id, output, files }: Extract<SetEffect, { readonly kind: "write" }>): void {
     const { block, destination } = this.#items.get(id) as Item;
-    const mode = block.perms === "" ? undefined : Number.parseInt(block.perms, 8);
-    const access = { mode, uid: block.uid ?? undefined, gid: block.gid ?? undefined };
+    const mode = block.perms === "" ? undefined : Number.parseInt(block.perms, 8) & PERMISSIONS;
+    const { owner } = this.#options;
+    const access = { mode, uid: block.uid ?? owner?.uid, gid: block.gid ?? owner?.gid, folderOwner: owner };
     const written = this.#put(destination, output, access);
     if (!written.ok) return this.#fail(`Template failed: ${written.failure.message}`);
     for (const file of files) {
-      const done = this.#put(pathOf(file.path, this.#sandbox.base), file.content, { ...access, mode: file.mode });
+      const done = this.#put(absolutePath(this.#sandbox, file.path), file.content, {
+        ...access,
+        mode: file.mode && file.mode & PERMISSIONS,
+      });
       if (!done.ok) return this.#fail(`Template failed: ${done.failure.message}`);
     }
     if (block.envvars) this.#readEnvironment(id, destination, output);
@@ -300,35 +355,25 @@ export class TaskTemplates {
   }
 }
 
-function pathOf(path: string, base: string): string {
-  return normalize(isAbsolute(path) ? path : join(base, path));
-}
-
 function itemOf(block: Template, id: string, sandbox: Sandbox): Result<Item> {
-  const destination = pathOf(block.destPath, sandbox.base);
+  const destination = absolutePath(sandbox, block.destPath);
   if (!sandbox.roots.some((root) => destination !== root && isWithin(root, destination)))
     return err("denied", "template: template destination path escapes alloc directory");
   const delimiters = { left: block.leftDelim || "{{", right: block.rightDelim || "}}" };
   const dialect = /\.(hbs|handlebars)$/.test(block.sourcePath) ? "handlebars" : "go";
   if (block.sourcePath === "")
     return ok({ id, block, destination, text: { source: block.embeddedTmpl, file: "(dynamic)", dialect, delimiters } });
-  const path = pathOf(block.sourcePath, sandbox.base);
-  if (!sandbox.roots.some((root) => isWithin(root, path)))
+  const path = absolutePath(sandbox, block.sourcePath);
+  if (refusePath(sandbox, path) !== undefined)
     return err("denied", "template: template source path escapes alloc directory");
   const source = readInside(sandbox, path);
   if (!source.ok) return err("io", `template: ${source.failure.message}`);
   return ok({ id, block, destination, text: { source: source.value, file: path, dialect, delimiters } });
 }
 
-function memberOf({ id, block }: Item, defaultWait: Wait): SetMember {
+function memberOf({ id, block }: Item, settings: TemplateSettings): SetMember {
   const { once: isOnce, splayNs } = block;
-  return { id, change: changeOf(block), splayMs: splayNs / NS_PER_MS, isOnce, wait: waitOf(block, defaultWait) };
-}
-
-function waitOf({ wait }: Template, defaultWait: Wait): Wait {
-  if (wait === null) return defaultWait;
-  const minMs = wait.minNs / NS_PER_MS;
-  return { minMs, maxMs: wait.maxNs === 0 ? minMs * WAIT_FACTOR : wait.maxNs / NS_PER_MS };
+  return { id, change: changeOf(block), splayMs: splayNs / NS_PER_MS, isOnce, wait: waitOf(block, settings) };
 }
 
 function changeOf({ changeMode, changeSignal, changeScript }: Template): Change {

@@ -1,8 +1,8 @@
 import { Duplex, PassThrough } from "node:stream";
 import type { ByteStream } from "./byte-stream.ts";
 
-/** The largest number of tunnelled connections from agents that do not run a server. */
-const TUNNELS_MAX = 1_024;
+/** The largest number of tunnelled connections from agents that do not run a server. Templates keep some open. */
+const TUNNELS_MAX = 8_192;
 
 /** Passes HTTP connections that arrive inside RPC streams to an HTTP server, which treats them like sockets. */
 export class HttpTunnel {

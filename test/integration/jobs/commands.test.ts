@@ -43,7 +43,12 @@ function job({ id = "unsupported", top = "", driver = "raw_exec", inTask = "", c
 }
 
 const files: readonly (readonly [what: string, text: string, line: number, says: string])[] = [
-  ["a template", job({ inTask: 'template {\n data = "x"\n destination = "local/x"\n }' }), 7, 'support "template" yet'],
+  [
+    "a template that needs Consul",
+    job({ inTask: 'template {\n data = "{{ key `x` }}"\n destination = "local/x"\n }' }),
+    7,
+    "cannot read from Consul in templates yet",
+  ],
   [
     "a service of Consul",
     job({ inTask: 'service {\n name = "x"\n }' }),
@@ -86,11 +91,16 @@ test("validate finds the mistake without an agent too", async () => {
 });
 
 test("the API accepts the job with a warning that names the field, and so does the command for JSON", async () => {
-  const task = { Name: "main", Driver: "raw_exec", Config: { command: "/bin/true" }, Templates: [{ DestPath: "x" }] };
+  const task = {
+    Name: "main",
+    Driver: "raw_exec",
+    Config: { command: "/bin/true" },
+    Templates: [{ DestPath: "x", EmbeddedTmpl: "{{ secret `x` }}" }],
+  };
   const sent = { Job: { ID: "api", Name: "api", Type: "batch", TaskGroups: [{ Name: "work", Tasks: [task] }] } };
   const field = "Job.TaskGroups[0].Tasks[0].Templates[0]: ";
   const { Warnings } = await agent.call<{ Warnings: string }>("/v1/validate/job", sent);
-  expect(Warnings).toContain(`${field}Drover 0.1.0 does not support "template" yet`);
+  expect(Warnings).toContain(`${field}Drover 0.1.0 cannot read from Vault in templates yet`);
   writeFileSync(join(folder, "job.json"), JSON.stringify(sent));
   const { code, out } = await cli(agent.address, "job", "run", "-json", "job.json");
   expect([code, out]).toEqual([1, expect.stringContaining(field)]);

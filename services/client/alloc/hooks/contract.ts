@@ -47,7 +47,6 @@ export interface TaskContext extends AllocContext, TaskInJob {
 
 /** Lets a hook act on its task after the start. */
 export interface TaskControl {
-  readonly hasStarted: boolean;
   /** Waits until the task runs, and returns the id of the run. Returns undefined if the task will not run again. */
   running(): Promise<string | undefined>;
   restart(reason: string): void;

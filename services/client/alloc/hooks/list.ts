@@ -1,5 +1,6 @@
 import type { HookList } from "./contract.ts";
 import { allocFolders, dispatchPayload, taskFolders } from "./folders.ts";
+import { templates } from "./templates.ts";
 import { holdVolumes, mountVolumes } from "./volumes.ts";
 
 /**
@@ -17,5 +18,6 @@ export const hookList: HookList = {
     mountVolumes,
     // The following hooks fill the folders. Each one may use or replace the files of those before it.
     dispatchPayload,
+    templates,
   ],
 };

@@ -1,0 +1,55 @@
+import { request } from "node:http";
+import { Duplex } from "node:stream";
+import { err, ok, type Result } from "#core/base";
+import type { ApiAnswer, ReadApi } from "#client/template";
+
+/** Reads from the HTTP API of a server. `connect` returns undefined if there is no server. */
+export function apiReader(connect: () => Duplex | undefined): ReadApi {
+  return async (path, bytesMax, signal) => {
+    const socket = connect();
+    if (!socket) return err("no_path", "no server is known");
+    return get(socket, path, bytesMax, signal).finally(() => socket.destroy());
+  };
+}
+
+/** Connects to the HTTP server of this process without the network, whose limits apply to other callers. */
+export function connectInProcess(server: { connected(socket: Duplex): void }): Duplex {
+  const near: Duplex = socketTo(() => far);
+  const far: Duplex = socketTo(() => near);
+  server.connected(far);
+  return near;
+}
+
+function socketTo(peer: () => Duplex): Duplex {
+  const deliver = (chunk: Buffer | null, done: () => void): void =>
+    void setImmediate(() => {
+      if (!peer().destroyed) peer().push(chunk);
+      done();
+    });
+  return new Duplex({
+    read: () => undefined,
+    write: (chunk: Buffer, _, done) => deliver(chunk, done),
+    final: (done) => deliver(null, done),
+    destroy: (error, done) => deliver(null, () => done(error)),
+  });
+}
+
+function get(socket: Duplex, path: string, bytesMax: number, signal: AbortSignal): Promise<Result<ApiAnswer>> {
+  return new Promise((resolve) => {
+    const fail = (error: Error): void => resolve(err("unavailable", error.message));
+    const headers = { host: "localhost", connection: "close" };
+    const sent = request({ createConnection: () => socket, path, headers, signal }, (answer) => {
+      const index = Number(answer.headers["x-nomad-index"] ?? 0);
+      let text = "";
+      answer.setEncoding("utf8");
+      answer.on("error", fail);
+      answer.on("data", (chunk: string) => {
+        text += chunk;
+        if (text.length > bytesMax) answer.destroy(new Error("the answer is too long"));
+      });
+      answer.on("end", () => resolve(answer.statusCode === 200 ? ok({ text, index }) : err("unavailable", text)));
+    });
+    sent.on("error", fail);
+    sent.end();
+  });
+}

@@ -1,0 +1,103 @@
+import { err, failureOf, ok, type Result } from "#core/base";
+import { events, goDuration } from "#core/runner";
+import type { ChangeCommand } from "#core/template";
+import { interpolate } from "#client/task";
+import type { TaskContext } from "./contract.ts";
+
+const SCRIPT_TIMEOUT_MS = 5_000;
+const SCRIPT_TIMEOUT_MS_MAX = 86_400_000;
+
+/** Tells a task that its templates have changed, as their `change_mode` says. Each action waits until the task runs. */
+export class TemplateChanges {
+  readonly #context: TaskContext;
+  /** The actions that have not begun, by what they do. Further changes in the meantime need no action of their own. */
+  readonly #waiting = new Map<unknown, Promise<void>>();
+  /** The restarts and signals for changes that came after the task was last given its files and variables. */
+  readonly #unseen = new Set<string>();
+  #last: Promise<void> = Promise.resolve();
+
+  constructor(context: TaskContext) {
+    this.#context = context;
+  }
+
+  /** Notes that the task is about to start with the newest files. */
+  starting(): void {
+    this.#unseen.clear();
+  }
+
+  restart(): Promise<void> {
+    return this.#unlessSeen("restart", () =>
+      this.#context.control.restart("Template with change_mode restart re-rendered"),
+    );
+  }
+
+  signal(signal: string): Promise<void> {
+    return this.#unlessSeen(signal, async (runId) => {
+      this.#context.emit(events.signaling(signal, "Template re-rendered"));
+      const sent = await this.#context.driver.signal(runId, signal);
+      if (sent.ok || sent.failure.code === "not_found") return;
+      this.#context.emit(events.hookFailed(`Template failed to send signal ${signal}: ${sent.failure.message}`));
+    });
+  }
+
+  runScript(script: ChangeCommand): Promise<void> {
+    return this.#enqueue(script, async (runId) => {
+      const ran = await this.#execute(runId, script);
+      // A script that ended together with its task has not failed.
+      if ((await this.#context.control.running()) !== runId) return;
+      const what = `script ${script.command} with arguments [${script.args.join(" ")}]`;
+      if (ran.ok) return this.#context.emit(events.hookMessage(`Template successfully ran ${what}`));
+      this.#context.emit(events.hookFailed(`Template failed to run ${what}: ${ran.failure.message}`));
+      if (script.failsTask)
+        this.#context.control.fail(events.killingFailed("Template script failed, task is being killed"));
+    });
+  }
+
+  #unlessSeen(key: string, act: (runId: string) => void | Promise<void>): Promise<void> {
+    this.#unseen.add(key);
+    return this.#enqueue(key, (runId) => (this.#unseen.delete(key) ? act(runId) : undefined));
+  }
+
+  #enqueue(key: unknown, act: (runId: string) => void | Promise<void>): Promise<void> {
+    const waiting = this.#waiting.get(key);
+    if (waiting) return waiting;
+    this.#last = this.#last
+      .then(() => this.#context.control.running())
+      .then((runId) => {
+        this.#waiting.delete(key);
+        return runId === undefined ? undefined : act(runId);
+      })
+      .catch((thrown: unknown) => this.#context.emit(events.hookFailed(`template: ${failureOf(thrown).message}`)));
+    this.#waiting.set(key, this.#last);
+    return this.#last;
+  }
+
+  async #execute(runId: string, script: ChangeCommand): Promise<Result<void>> {
+    const { environment, signal } = this.#context;
+    const timeoutMs = Math.min(script.timeoutMs || SCRIPT_TIMEOUT_MS, SCRIPT_TIMEOUT_MS_MAX);
+    const abort = new AbortController();
+    const timer = environment.timers.after(timeoutMs, () => abort.abort());
+    signal.addEventListener("abort", () => abort.abort(), { signal: abort.signal });
+    try {
+      const ran = await this.#runCommand(runId, [script.command, ...script.args], abort.signal);
+      return abort.signal.aborted ? err("timeout", `it took more than ${goDuration(timeoutMs * 1e6)}`) : ran;
+    } finally {
+      timer.cancel();
+      abort.abort();
+    }
+  }
+
+  async #runCommand(runId: string, words: readonly string[], signal: AbortSignal): Promise<Result<void>> {
+    const { driver } = this.#context;
+    if (!driver.exec) return err("invalid", `the driver "${driver.name}" cannot run commands`);
+    const scope = this.#context.scope();
+    const command = words.map((word) => interpolate(word, scope));
+    const session = await driver.exec(runId, { command, terminal: undefined }, signal);
+    if (!session.ok) return session;
+    session.value.stdin.end();
+    session.value.stdout.resume();
+    session.value.stderr.resume();
+    const code = await session.value.exited;
+    return code === 0 ? ok(undefined) : err("invalid", `it exited with code ${code}`);
+  }
+}

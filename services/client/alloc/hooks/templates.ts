@@ -1,0 +1,131 @@
+import { failureOf, ok, type Result } from "#core/base";
+import { type EventDraft, events } from "#core/runner";
+import { interpolate } from "#client/task";
+import type { TaskTemplates, TemplateMarks, TemplateObserver } from "#client/template";
+import type { HookMemory, HookResult, TaskContext, TaskHook } from "./contract.ts";
+import { destinationOnNode } from "./destination.ts";
+import { ABORTED } from "./hook-runner.ts";
+import { TemplateChanges } from "./template-changes.ts";
+
+/** Templates stay up to date across restarts of their task, so they are found by the signal that lasts as long. */
+const sessions = new WeakMap<AbortSignal, TemplateSession>();
+
+export const templates: TaskHook<TemplateMarks> = {
+  name: "templates",
+  repeats: "every-start",
+  isNeeded: ({ task }) => (task.templates ?? []).length > 0,
+  run(context, memory) {
+    const rendersAgain = (context.task.restartPolicy ?? context.group.restartPolicy)?.renderTemplates === true;
+    const session = sessions.get(context.signal);
+    if (session?.isReady && !rendersAgain) return session.forNextStart();
+    return replaceSession(context, memory).open(rendersAgain ? undefined : memory.state, false);
+  },
+  resume: (context, memory) => void takeOver(context, memory),
+};
+
+/** A task that works is not stopped because the next agent cannot render its templates, for example after a source was removed. */
+async function takeOver(context: TaskContext, memory: HookMemory<TemplateMarks>): Promise<void> {
+  const opened = await replaceSession(context, memory).open(memory.state, true);
+  if (opened.ok || opened === ABORTED) return;
+  context.emit(events.template(`The templates are not updated until the task restarts: ${opened.failure.message}`));
+}
+
+function replaceSession(context: TaskContext, memory: HookMemory<TemplateMarks>): TemplateSession {
+  sessions.get(context.signal)?.stop();
+  const session = new TemplateSession(context, memory);
+  sessions.set(context.signal, session);
+  return session;
+}
+
+/** Connects the templates of a task with the task. */
+class TemplateSession {
+  readonly #context: TaskContext;
+  readonly #memory: HookMemory<TemplateMarks>;
+  readonly #changes: TemplateChanges;
+  #templates: TaskTemplates | undefined;
+  #phase: "rendering" | "ready" | "stopped" = "rendering";
+  #answer: ((result: HookResult) => void) | undefined;
+
+  constructor(context: TaskContext, memory: HookMemory<TemplateMarks>) {
+    this.#context = context;
+    this.#memory = memory;
+    this.#changes = new TemplateChanges(context);
+    context.signal.addEventListener("abort", this.stop);
+  }
+
+  get isReady(): boolean {
+    return this.#phase === "ready";
+  }
+
+  /** Resolves when all templates have been written for the first time. */
+  open(earlier: TemplateMarks | undefined, isRunning: boolean): Promise<HookResult> {
+    return new Promise((resolve) => {
+      this.#answer = resolve;
+      void this.#prepare(earlier, isRunning).then(
+        (prepared) => this.#start(prepared),
+        (thrown: unknown) => this.#fail(events.hookFailed(`template: ${failureOf(thrown).message}`), true),
+      );
+    });
+  }
+
+  forNextStart(): HookResult {
+    this.#changes.starting();
+    return ok({ env: Object.fromEntries(this.#templates?.added ?? []) });
+  }
+
+  readonly stop = (): void => {
+    this.#phase = "stopped";
+    this.#context.signal.removeEventListener("abort", this.stop);
+    this.#templates?.stop();
+    this.#changes.starting();
+    this.#answer?.(ABORTED);
+  };
+
+  async #prepare(earlier: TemplateMarks | undefined, isRunning: boolean): Promise<Result<TaskTemplates>> {
+    const context = this.#context;
+    const scope = context.scope();
+    return (await context.environment.templates()).prepare(context.allocation.namespace, {
+      templates: (context.task.templates ?? []).map((block) => ({
+        ...block,
+        sourcePath: interpolate(block.sourcePath, scope),
+        destPath: destinationOnNode(interpolate(block.destPath, scope), context),
+      })),
+      taskDirectory: context.taskPlaces.root,
+      sharedDirectory: context.places.shared,
+      isIsolated: context.driver.capabilities.filesystem !== "none",
+      owner: context.owner(),
+      environment: { ...scope.node, ...scope.env },
+      earlier,
+      isRunning,
+      observer: this.#observer(),
+    });
+  }
+
+  #start(prepared: Result<TaskTemplates>): void {
+    if (this.#phase === "stopped") return;
+    if (!prepared.ok) return this.#fail(events.hookFailed(prepared.failure.message), true);
+    this.#templates = prepared.value;
+    this.#templates.start();
+  }
+
+  #observer(): TemplateObserver {
+    return {
+      ready: () => {
+        this.#phase = "ready";
+        this.#answer?.(this.forNextStart());
+      },
+      missing: (message) => this.#context.emit(events.template(message)),
+      restart: () => this.#changes.restart(),
+      signal: (signal) => this.#changes.signal(signal),
+      runScript: (script) => this.#changes.runScript(script),
+      delivered: (marks) => void this.#memory.save(marks),
+      failed: (message) => this.#fail(events.killingFailed(message), false),
+    };
+  }
+
+  #fail(event: EventDraft, recoverable: boolean): void {
+    if (this.isReady) this.#context.control.fail(event);
+    else this.#answer?.({ ok: false, failure: { message: event.displayMessage, event, recoverable } });
+    this.stop();
+  }
+}

@@ -1,0 +1,114 @@
+import { err, failureOf, type Logger, ok, type Random, type Result, type TimerHandle, type Timers } from "#core/base";
+
+export interface ApiAnswer {
+  readonly text: string;
+  readonly index: number;
+}
+
+/** Sends a GET request to the HTTP API of a server. */
+export type ReadApi = (path: string, bytesMax: number, signal: AbortSignal) => Promise<Result<ApiAnswer>>;
+
+export interface QueryOptions {
+  readonly readApi: ReadApi;
+  readonly timers: Timers;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly waitMs: number | undefined;
+}
+
+type Listener = (rows: unknown) => void;
+
+const ANSWER_BYTES_MAX = 16 * 1024 * 1024;
+const DEFAULT_WAIT_MS = 300_000;
+/** The time by which an answer may be late. Servers add up to a sixteenth to the time that they wait. */
+const LATE_MS = 45_000;
+/** The pause between two requests, which doubles with each failure. */
+const PAUSE_MS = 250;
+const PAUSE_MS_MAX = 15_000;
+/** Each blocking query occupies a connection of a server. Further lists are read at intervals instead. */
+const BLOCKING_MAX = 8;
+const POLL_MS = 5_000;
+
+/** Follows lists in the API of the servers. All tasks of the node that need the same list share one blocking query. */
+export class SharedQueries {
+  readonly #options: QueryOptions;
+  readonly #queries = new Map<string, Query>();
+  readonly #blocking = new Set<Query>();
+
+  constructor(options: QueryOptions) {
+    this.#options = options;
+  }
+
+  watch(path: string, listener: Listener): { stop(): void } {
+    const query = this.#queries.get(path) ?? new Query(path, this.#options, this.#blocking);
+    this.#queries.set(path, query);
+    query.add(listener);
+    const stop = (): void => {
+      if (!query.listeners.delete(listener) || query.listeners.size > 0) return;
+      this.#queries.delete(path);
+      query.stop();
+    };
+    return { stop };
+  }
+}
+
+/** Asks until it is stopped. While no server answers, tasks keep the values that they have. */
+class Query {
+  readonly listeners = new Set<Listener>();
+  readonly #path: string;
+  readonly #options: QueryOptions;
+  readonly #blocking: Set<Query>;
+  #known: { readonly rows: unknown; readonly index: number } | undefined;
+  #failures = 0;
+  #request: AbortController | undefined;
+  #timer: TimerHandle;
+
+  constructor(path: string, options: QueryOptions, blocking: Set<Query>) {
+    this.#blocking = blocking;
+    this.#path = path;
+    this.#options = options;
+    this.#timer = options.timers.after(0, () => void this.#ask());
+  }
+
+  add(listener: Listener): void {
+    this.listeners.add(listener);
+    queueMicrotask(() => {
+      if (this.#known && this.listeners.has(listener)) listener(this.#known.rows);
+    });
+  }
+
+  stop(): void {
+    this.#timer.cancel();
+    this.#request?.abort();
+    this.#blocking.delete(this);
+  }
+
+  async #ask(): Promise<void> {
+    const { timers, random, logger } = this.#options;
+    if (this.#blocking.size < BLOCKING_MAX) this.#blocking.add(this);
+    const usualMs = this.#blocking.has(this) ? PAUSE_MS : POLL_MS;
+    const read = await this.#read().catch((thrown: unknown) => err("unavailable", failureOf(thrown).message));
+    this.#timer.cancel();
+    if (this.listeners.size === 0) return;
+    this.#failures = read.ok ? 0 : this.#failures + 1;
+    const pauseMs = Math.min(usualMs * 2 ** this.#failures, PAUSE_MS_MAX) * (1 - random.fraction() / 2);
+    this.#timer = timers.after(Math.ceil(pauseMs), () => void this.#ask());
+    if (read.ok) for (const listener of this.listeners) listener(read.value);
+    else if (this.#failures === 2)
+      logger.log("warn", `templates cannot read ${this.#path}: ${read.failure.message}`, {
+        hint: "tasks keep their files, and the agent will try again",
+      });
+  }
+
+  async #read(): Promise<Result<unknown>> {
+    const { readApi, timers, waitMs = DEFAULT_WAIT_MS } = this.#options;
+    const request = (this.#request = new AbortController());
+    this.#timer = timers.after(waitMs + LATE_MS, () => request.abort());
+    // After a failure, the servers may have been restored from a backup with a lower index.
+    const index = this.#failures > 0 || !this.#blocking.has(this) ? 0 : (this.#known?.index ?? 0);
+    const answer = await readApi(`${this.#path}&index=${index}&wait=${waitMs}ms`, ANSWER_BYTES_MAX, request.signal);
+    if (!answer.ok) return answer;
+    this.#known = { rows: JSON.parse(answer.value.text) ?? [], index: answer.value.index };
+    return ok(this.#known.rows);
+  }
+}

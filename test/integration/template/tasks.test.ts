@@ -1,0 +1,197 @@
+import { mkdtempSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import {
+  type AgentPorts,
+  AgentProcess,
+  conformanceFolder,
+  freePorts,
+  isConformancePresent,
+  killStrays,
+  WatchedJob,
+} from "#test/support";
+
+const folder = mkdtempSync(join(tmpdir(), "drover-templates-"));
+const CLIENT = `
+client {
+  enabled = true
+  gc_max_allocs = 500
+  gc_disk_usage_threshold = 100
+  template {
+    wait {
+      min = "10ms"
+      max = "1s"
+    }
+  }
+}
+plugin "raw_exec" {
+  config { enabled = true }
+}`;
+const LOOP = "while :; do sleep 1 & wait; done";
+let agent: AgentProcess;
+let ports: AgentPorts;
+
+function startAgent(name: string, config: string, own?: AgentPorts): Promise<AgentProcess> {
+  writeFileSync(join(folder, `${name}.hcl`), `name = "${name}"\n${config}\n`);
+  return AgentProcess.start(["-config", `${name}.hcl`, "-data-dir", join(folder, name)], folder, own);
+}
+
+async function startFirst(): Promise<void> {
+  ports ??= await freePorts();
+  agent = await startAgent("agent-one", `server { enabled = true }${CLIENT}`, ports);
+}
+
+beforeAll(startFirst);
+afterAll(async () => {
+  await agent.stop();
+  killStrays(folder);
+  rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
+});
+
+function run(
+  id: string,
+  script: string,
+  blocks: readonly object[],
+  task: object = {},
+  node = "agent-one",
+): Promise<WatchedJob> {
+  const Templates = blocks.map((block) => ({ DestPath: "local/out", Splay: 0, ...block }));
+  const Constraints = [{ LTarget: "${node.unique.name}", Operand: "=", RTarget: node }];
+  return WatchedJob.run(agent, join(folder, node), id, script, { task: { Templates, Constraints, ...task } });
+}
+
+function offer(Name: string): Promise<WatchedJob> {
+  return run(Name, "exec sleep 600", [], { Services: [{ Name, Provider: "nomad", Tags: ["blue"] }] });
+}
+
+const count = (service: string): string => `N={{ len (nomadService "${service}") }}\n`;
+const INPUT = { EmbeddedTmpl: "one\n", DestPath: "local/in", Once: true };
+const COPY = { EmbeddedTmpl: '{{ file "local/in" }}' };
+
+function changeInput(job: WatchedJob, text: string): void {
+  writeFileSync(join(job.folder, "new"), text);
+  renameSync(join(job.folder, "new"), join(job.folder, "main/local/in"));
+}
+
+describe.concurrent("the templates of a task", () => {
+  test("restart it with new variables when a service comes and goes", async () => {
+    const job = await run("restart", "echo n=$N; exec sleep 600", [{ EmbeddedTmpl: count("blue.db"), Envvars: true }]);
+    await job.prints("n=0\n");
+    await offer("db");
+    await job.prints("n=0\nn=1\n");
+    await job.reports("Restart Signaled: Template with change_mode restart re-rendered");
+    await agent.call("/v1/job/db", undefined, "DELETE");
+    await job.prints("n=0\nn=1\nn=0\n");
+  });
+
+  test("signal it when a file changes, and stay as they are with once", async () => {
+    const blocks = [
+      INPUT,
+      { ...COPY, ChangeMode: "signal", ChangeSignal: "SIGUSR1" },
+      { ...COPY, DestPath: "local/once", Once: true },
+    ];
+    const job = await run("signal", `trap 'cat local/out local/once' USR1; echo up; ${LOOP}`, blocks);
+    await job.prints("up\n");
+    changeInput(job, "two\n");
+    await job.prints("up\ntwo\none\n");
+  });
+
+  test("run a script, and fail the task if the script fails", async () => {
+    const Args = ["-c", "grep one ${NOMAD_TASK_DIR}/out"];
+    const ChangeScript = { Command: "/bin/sh", Args, Timeout: 60e9, FailOnError: true, RunOnFirstRender: true };
+    const job = await run("script", "exec sleep 600", [INPUT, { ...COPY, ChangeMode: "script", ChangeScript }]);
+    await job.reports("Template successfully ran script /bin/sh");
+    changeInput(job, "two\n");
+    await job.reports("it exited with code 1");
+    await job.reports("Killed");
+    expect(await job.ends()).toBe("failed");
+  });
+
+  test("end a script that takes too long", async () => {
+    const ChangeScript = { Command: "/bin/sleep", Args: ["600"], Timeout: 2e8, RunOnFirstRender: true };
+    const job = await run("slow", "exec sleep 600", [{ EmbeddedTmpl: "x", ChangeMode: "script", ChangeScript }]);
+    await job.reports("it took more than 200ms");
+    expect((await job.allocation()).ClientStatus).toBe("running");
+  });
+
+  test.skipIf(process.getuid?.() !== 0)(
+    "have the requested owner and permissions, but never the setuid bit",
+    async () => {
+      const job = await run("owner", "true", [
+        { EmbeddedTmpl: "x", DestPath: "${NOMAD_ALLOC_DIR}/x", Perms: "4750", Uid: 12, Gid: 34 },
+      ]);
+      await job.ends();
+      expect(statSync(join(job.folder, "alloc/x"))).toMatchObject({ mode: 0o100750, uid: 12, gid: 34 });
+    },
+  );
+
+  test("cannot leave the allocation through a variable", async () => {
+    const job = await run("escape", "true", [{ EmbeddedTmpl: "x", DestPath: "${UP}/x" }], { Env: { UP: "../.." } });
+    expect(await job.reports("Task hook failed")).toContain("destination path escapes");
+  });
+});
+
+interface Recorded {
+  readonly name: string;
+  readonly templates: readonly object[];
+  readonly command: string;
+  readonly task_state?: string;
+  readonly client_status: string;
+  readonly events: readonly { readonly type: string; readonly message: string }[];
+  readonly stdout: string | null;
+}
+
+test.skipIf(!isConformancePresent("template-agent"))(
+  "recorded jobs that ended have the same events and output",
+  async () => {
+    const all = JSON.parse(readFileSync(join(conformanceFolder("template-agent"), "cases.json"), "utf8")) as Recorded[];
+    const ended = all.filter((one) => one.task_state === "dead");
+    expect(ended).toHaveLength(33);
+    await Promise.all(ended.map(replay));
+  },
+);
+
+async function replay(one: Recorded): Promise<void> {
+  const task = { Name: "t", Templates: one.templates, Env: { CUSTOM: "c-val" }, Meta: { color: "blue" } };
+  const job = await WatchedJob.run(agent, join(folder, "agent-one"), `tpl-${one.name}`, one.command, {
+    task,
+    group: { Name: "g" },
+  });
+  const status = await job.ends();
+  const events = (await job.allocation()).TaskStates?.["t"]?.Events.map(({ Type, DisplayMessage }) => ({
+    type: Type,
+    message: DisplayMessage.replace(job.folder, "<client-dir>/<alloc-id>"),
+  }));
+  expect([one.name, status, events]).toEqual([one.name, one.client_status, one.events]);
+  await expect.poll(() => job.read("alloc/logs/t.stdout.0"), { timeout: 30_000 }).toBe(one.stdout ?? "");
+}
+
+test("the next agent restarts only the task that was not yet told of a change", async () => {
+  const time = { EmbeddedTmpl: `{{ timestamp "15:04:05.000" }} ${count("none")}`, DestPath: "local/time" };
+  const script = "cat local/out; exec sleep 600";
+  const same = await run("same", script, [INPUT, time, { ...COPY, ChangeMode: "noop" }]);
+  const changed = await run("changed", script, [INPUT, COPY]);
+  await Promise.all([same.prints("one\n"), changed.prints("one\n")]);
+  const rendered = same.read("main/local/time");
+  await agent.kill();
+  changeInput(changed, "two\n");
+  await startFirst();
+  await changed.prints("one\ntwo\n");
+  changeInput(same, "three\n");
+  await same.prints("three\n", "main/local/out");
+  expect([same.read(), same.read("main/local/time")]).toEqual(["one\n", rendered]);
+});
+
+test("a client without a server follows services, also after its server was restarted", async ({ onTestFinished }) => {
+  const client = await startAgent("two", CLIENT.replace("client {", `client {\nservers = ["127.0.0.1:${ports.rpc}"]`));
+  onTestFinished(() => client.kill());
+  const EmbeddedTmpl = `${count("cache")}{{ range nomadServices }}{{ .Name }}{{ .Tags }}{{ end }}`;
+  const job = await run("remote", "exec sleep 600", [{ EmbeddedTmpl, ChangeMode: "noop" }], {}, "two");
+  await job.prints("N=0\n", "main/local/out");
+  expect(await agent.stop()).toBe(0);
+  await startFirst();
+  await offer("cache");
+  await job.prints("N=1\ncache[blue]", "main/local/out");
+  expect(await client.stop()).toBe(0);
+});
