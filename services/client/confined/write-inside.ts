@@ -1,4 +1,4 @@
-import { closeSync, fchmodSync, fchownSync, fsyncSync, openSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { closeSync, fchmodSync, fchownSync, openSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { err, ok, type Result } from "#core/base";
 import { systemFailure } from "./failure.ts";
@@ -68,7 +68,6 @@ function create(path: string, content: Uint8Array, mode: number, { uid, gid }: F
     writeFileSync(file, content);
     if (uid !== undefined || gid !== undefined) fchownSync(file, uid ?? -1, gid ?? -1);
     fchmodSync(file, mode);
-    fsyncSync(file);
   } finally {
     closeSync(file);
   }

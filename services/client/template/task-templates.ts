@@ -227,8 +227,8 @@ export class TaskTemplates {
       return content.ok ? content.value : undefined;
     };
     const output = item.block.once && this.#history.wasRendered(item.id) ? readFile() : undefined;
-    if (output !== undefined)
-      return ok({ output, used: [], missing: [], missingAt: new Map(), writes: [], printed: "", steps: 0 });
+    // An empty file may be the result of a power failure, so it is rendered again.
+    if (output) return ok({ output, used: [], missing: [], missingAt: new Map(), writes: [], printed: "", steps: 0 });
     const pass = await this.#render(item, answers);
     return pass.ok ? ok(this.#history.note(item.id, item.text.source, pass.value, answers, readFile)) : pass;
   }

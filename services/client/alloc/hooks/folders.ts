@@ -43,7 +43,8 @@ export const taskFolders: TaskHook = {
 
 export const dispatchPayload: TaskHook = {
   name: "dispatch-payload",
-  repeats: "never",
+  // A power failure may have emptied the file.
+  repeats: "after-reboot",
   isNeeded: ({ task }) => Boolean(task.dispatchPayload?.file),
   run({ job, task, taskPlaces }) {
     if (job.payload === null) return ok({});
