@@ -1,6 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { platform } from "node:os";
+import { processStat } from "./stat.ts";
 
 /** Identifies a process uniquely. A pid can be assigned again, but `start` is then different, also after a reboot. */
 export interface ProcessIdentity {
@@ -34,21 +35,9 @@ function readBootId(): string {
   }
 }
 
-/**
- * Reads the start time of a process from /proc/PID/stat (see proc(5)). The state is field 3, right after the command in
- * parentheses. Field 22 is the start time in ticks since the boot.
- */
 function startFromProc(pid: number): string | undefined {
-  let stat: string;
-  try {
-    stat = readFileSync(`/proc/${pid}/stat`, "utf8");
-  } catch {
-    return undefined;
-  }
-  const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
-  const [state, ticks] = [fields[0], fields[19]];
-  if (state === "Z" || state === "X" || ticks === undefined) return undefined;
-  return `${bootId().slice(0, 8)}:${ticks}`;
+  const stat = processStat(pid);
+  return stat === undefined || stat.hasEnded ? undefined : `${bootId().slice(0, 8)}:${stat.startTicks}`;
 }
 
 function startFromPs(pid: number): string | undefined {

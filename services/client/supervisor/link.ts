@@ -70,7 +70,9 @@ export class SupervisorLink {
   #connecting: Promise<Result<void>> | undefined;
   /** Runs whose start was reported as failed, although the supervisor may still start them. */
   readonly #unwanted = new Set<string>();
-  #isEndingUnwanted = false;
+  #endingUnwanted: Promise<Result<void>> | undefined;
+  #unwantedRetry: TimerHandle | undefined;
+  #discardingOthers: Promise<void> | undefined;
   #lastId = 0;
   /** The number of messages from the supervisor. */
   #heardCount = 0;
@@ -87,6 +89,9 @@ export class SupervisorLink {
   }
 
   async start(run: RunRequest, listener: RunListener): Promise<Result<RunStatus>> {
+    // This run may replace an unwanted one, and the two must never run at the same time.
+    const ended = this.#unwanted.size > 0 ? await this.#endUnwanted() : ok(undefined);
+    if (!ended.ok) return ended;
     this.#listeners.set(run.runId, listener);
     const started = (await this.#ask({ op: "start", run })) as Result<RunStatus>;
     if (!started.ok) {
@@ -97,35 +102,59 @@ export class SupervisorLink {
     return started;
   }
 
-  /**
-   * Ends the runs whose start has failed. A supervisor that did not answer in time may start them later, and the caller may
-   * already have started others in their place. The list is complete, because it waits for all starts before it.
-   */
-  async #endUnwanted(): Promise<void> {
-    if (this.#isEndingUnwanted) return;
-    this.#isEndingUnwanted = true;
-    while (this.#unwanted.size > 0 && !this.#isClosed) {
-      const unwanted = [...this.#unwanted];
-      const listed = await this.list();
-      if (!listed.ok) {
-        await this.#pause(RECONNECT_MS);
-        continue;
-      }
-      const found = new Map(listed.value.map((status) => [status.runId, status]));
-      for (const runId of unwanted) {
-        this.#unwanted.delete(runId);
-        const status = found.get(runId);
-        if (status) this.#endRun(status);
-      }
-    }
-    this.#isEndingUnwanted = false;
+  /** Ends the runs whose start has failed, because a supervisor that did not answer in time may start them later. */
+  #endUnwanted(): Promise<Result<void>> {
+    this.#unwantedRetry?.cancel();
+    this.#endingUnwanted ??= this.#endUnwantedNow().then((ended) => {
+      this.#endingUnwanted = undefined;
+      if (this.#unwanted.size > 0 && !this.#isClosed)
+        this.#unwantedRetry = this.#options.timers.after(RECONNECT_MS, () => void this.#endUnwanted());
+      return ended;
+    });
+    return this.#endingUnwanted;
   }
 
-  #endRun(status: RunStatus): void {
-    const { runId } = status;
-    this.#listeners.set(runId, { exited: () => void this.release(runId) });
-    if (status.exit) this.#exited(status);
-    else void this.signal(runId, constants.signals.SIGKILL);
+  async #endUnwantedNow(): Promise<Result<void>> {
+    while (this.#unwanted.size > 0) {
+      const unwanted = new Set(this.#unwanted);
+      // The list is complete, because it waits for all starts before it.
+      const listed = await this.list();
+      if (!listed.ok) return listed;
+      await Promise.all(listed.value.filter(({ runId }) => unwanted.has(runId)).map((status) => this.#discard(status)));
+      for (const runId of unwanted) this.#unwanted.delete(runId);
+    }
+    return ok(undefined);
+  }
+
+  /** Ends the runs of earlier agents that are not in `claimed`. Several drivers ask for this, and it is done once. */
+  discardOthers(claimed: ReadonlySet<string>): Promise<void> {
+    this.#discardingOthers ??= this.#discardOthersNow(claimed);
+    return this.#discardingOthers;
+  }
+
+  async #discardOthersNow(claimed: ReadonlySet<string>): Promise<void> {
+    const listed = this.hasRuns ? await this.list() : undefined;
+    const others = listed?.ok ? listed.value.filter(({ runId }) => !claimed.has(runId)) : [];
+    await Promise.all(others.map((status) => this.#discard(status)));
+  }
+
+  /** Kills a run and forgets it. Resolves when it has ended, or after a while if it cannot be killed. */
+  async #discard({ runId, exit }: RunStatus): Promise<void> {
+    if (exit === undefined) await this.#kill(runId);
+    const released = await this.release(runId);
+    if (!released.ok) this.#listeners.set(runId, { exited: () => void this.release(runId) });
+  }
+
+  #kill(runId: string): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = this.#options.timers.after(ANSWER_MS, resolve);
+      const exited = (): void => {
+        timer.cancel();
+        resolve();
+      };
+      void this.signal(runId, constants.signals.SIGKILL);
+      void this.attach(runId, { exited }).then((attached) => attached.ok || exited());
+    });
   }
 
   /** Listens to a run that was started earlier, by this agent or a previous one. */

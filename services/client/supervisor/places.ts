@@ -1,4 +1,13 @@
-import { existsSync, lstatSync, mkdirSync, mkdtempSync, readlinkSync, rmSync, symlinkSync } from "node:fs";
+import {
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  readlinkSync,
+  rmSync,
+  symlinkSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -93,4 +102,14 @@ export function findTool(name: string, path = process.env["PATH"] ?? "/usr/bin:/
     .split(delimiter)
     .map((folder) => join(folder, name))
     .find((file) => existsSync(file));
+}
+
+/** Reads a whole number from a file. Returns undefined until the text is `complete`, by default with the end of a line. */
+export function readNumber(path: string, complete = /^\d+\n$/): number | undefined {
+  try {
+    const text = readFileSync(path, "utf8");
+    return complete.test(text) ? Number(text) : undefined;
+  } catch {
+    return undefined;
+  }
 }

@@ -2,11 +2,11 @@ import { err, type FailureCode, ok, type Result } from "#core/base";
 
 /**
  * The protocol between agent and supervisor on a Unix socket. Each frame consists of a big-endian 32-bit length and
- * JSON of that length. An agent can use a supervisor that is one version older. It replaces an older supervisor as soon
- * as that has no runs.
+ * JSON of that length. An agent replaces the supervisor of another release as soon as that has no runs. It replaces one
+ * whose protocol is too old at once, and the new one takes over the runs. Version 1 knew no containers.
  */
-export const PROTOCOL_VERSION = 1;
-export const PROTOCOL_OLDEST = 1;
+export const PROTOCOL_VERSION = 2;
+export const PROTOCOL_OLDEST = 2;
 
 export const FRAME_BYTES_MAX = 8 * 1024 * 1024;
 
@@ -34,6 +34,13 @@ export interface RunRequest {
   readonly stderr: OutputRules | null;
   /** The processor cores that the command must run on. Without any, it may run on all of them. */
   readonly cores?: readonly number[];
+  /** The control group of the run. It is removed with all its processes when the task ends. */
+  readonly cgroup?: string | undefined;
+  /**
+   * Runs a container. `command` is then runc, and `spec` is an OCI configuration that names `cgroup` and starts the task
+   * through `CONTAINER_INIT`. The folder `bundle` exists as long as the container.
+   */
+  readonly container?: { readonly bundle: string; readonly spec: object } | undefined;
 }
 
 /**
@@ -46,12 +53,15 @@ export interface RunExit {
   readonly unknownCause?: string | undefined;
   /** Whether the machine was restarted while the task ran. */
   readonly isReboot?: boolean | undefined;
+  readonly oomKilled?: boolean;
 }
 
 export interface RunStatus {
   readonly runId: string;
   readonly pid: number;
   readonly exit?: RunExit | undefined;
+  readonly cgroup?: string | undefined;
+  readonly bundle?: string | undefined;
 }
 
 export type Request =

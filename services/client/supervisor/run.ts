@@ -1,19 +1,24 @@
 import { type ChildProcess, execFile, spawn } from "node:child_process";
-import { existsSync, lstatSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, lstatSync, mkdirSync, rmSync } from "node:fs";
+import { rm } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
-import { err, ok, type Result } from "#core/base";
+import { err, failureOf, ok, type Result } from "#core/base";
 import { formatCoreList } from "#core/values";
+import { hasOomKills, removeCgroup, trackingCgroup } from "#client/cgroup";
 import { bootId, identify, isSame, type ProcessIdentity, sendSignal, sendToGroup } from "#client/process";
 import { readChecked, writeChecked } from "#client/state";
+import { findContainedTask, initPidOf, prepareContainer, runcComplaint } from "./container.ts";
 import { systemError } from "./kernel.ts";
 import { type Mover, Pipe } from "./pipe.ts";
-import { type RunPlaces, runPlaces } from "./places.ts";
+import { readNumber, type RunPlaces, runPlaces } from "./places.ts";
 import type { OutputRules, RunExit, RunRequest, RunStatus } from "./protocol.ts";
 import { shellLine, type ShellTools } from "./shell-line.ts";
 
 const RECORD_VERSIONS = { current: 1, oldest: 1 };
 const PID_WAIT_MS = 10_000;
+const CONTAINER_WAIT_MS = 60_000;
+const CONTAINER_EVERY_MS = 10;
 const SIGKILL = 9;
 const LOST_EVERY_MS = 60_000;
 
@@ -28,6 +33,10 @@ interface RunRecord {
    * The signals that were sent through the supervisor. A status above 128 means a signal only if that signal was sent.
    */
   readonly sentSignals: readonly number[];
+  readonly cgroup?: string | undefined;
+  readonly bundle?: string | undefined;
+  /** This is noted before the control group is removed, because the next supervisor could not find it out. */
+  readonly oomKilled?: boolean;
 }
 
 export interface RunTools extends ShellTools {
@@ -48,7 +57,10 @@ export class Run {
   readonly #mover: Mover | undefined;
   #record: RunRecord;
   #pipes: Pipe[] = [];
+  /** The child of the shell. For a container, this is the process that waits for it. */
   #task: ProcessIdentity | undefined;
+  #containedTask: ProcessIdentity | undefined;
+  #isEnding = false;
   #pid = 0;
   #exit: RunExit | undefined;
   #shellStatus: number | undefined;
@@ -63,22 +75,24 @@ export class Run {
   }
 
   get status(): RunStatus {
-    return { runId: this.#record.runId, pid: this.#pid, exit: this.#exit };
+    const { runId, cgroup, bundle } = this.#record;
+    return { runId, pid: this.#containedTask?.pid ?? this.#pid, exit: this.#exit, cgroup, bundle };
   }
 
   static async start(runs: string, request: RunRequest, tools: RunTools, watcher: RunWatcher): Promise<Result<Run>> {
-    const { runId, stdout, stderr } = request;
-    const record: RunRecord = { runId, boot: bootId(), shell: null, stdout, stderr, sentSignals: [] };
+    const { runId, stdout, stderr, cgroup } = request;
+    const bundle = request.container?.bundle;
+    const record: RunRecord = { runId, boot: bootId(), shell: null, stdout, stderr, sentSignals: [], cgroup, bundle };
     const run = new Run(runPlaces(runs, runId), record, watcher, tools.mover);
     try {
       await run.#makePipes(tools);
       run.#openPipes();
       for (const pipe of run.#pipes) pipe.openLog();
       const started = await run.#launch(request, tools);
-      if (!started.ok) run.#abandon();
+      if (!started.ok) await run.#abandon();
       return started.ok ? ok(run) : started;
     } catch (cause) {
-      run.#abandon();
+      await run.#abandon();
       return err("io", (cause as Error).message, { cause: cause as Error });
     }
   }
@@ -104,22 +118,23 @@ export class Run {
 
   /** Checks whether the task has ended. Called when the folder of the runs changes, and from time to time. */
   check(): void {
-    if (this.#exit !== undefined) return;
+    if (this.#isEnding) return;
     this.#findTask();
     const status = readNumber(this.#places.exit) ?? this.#shellStatus;
-    if (status !== undefined) return this.#end(this.#exitOf(status));
-    if (this.#isUnwatched()) this.#end(unknownExit(this.#record.boot));
+    if (status !== undefined) void this.#end(this.#exitOf(status));
+    else if (this.#isUnwatched()) void this.#end(unknownExit(this.#record.boot));
   }
 
   signal(signal: number): Result<void> {
     this.#findTask();
-    if (this.#exit !== undefined || this.#task === undefined)
-      return err("not_found", `run ${this.#record.runId} has ended`);
+    // Killing the process that waits for a container ends the whole container, whatever state it is in.
+    const target = this.#record.bundle === undefined || signal === SIGKILL ? this.#task : this.#containedTask;
+    if (this.#isEnding || target === undefined) return err("not_found", `run ${this.#record.runId} has ended`);
     if (!this.#record.sentSignals.includes(signal)) {
       this.#record = { ...this.#record, sentSignals: [...this.#record.sentSignals, signal] };
       this.#save();
     }
-    return sendSignal(this.#task, signal);
+    return sendSignal(target, signal);
   }
 
   /** Removes all files of the run. */
@@ -174,7 +189,8 @@ export class Run {
     child.on("exit", (status) => this.#shellEnded(status));
     this.#record = { ...this.#record, shell: identify(child.pid as number) ?? null };
     this.#save();
-    return this.#awaitPid(child);
+    const reported = await this.#awaitPid(child);
+    return reported.ok && request.container ? this.#awaitContainer(request.container.bundle) : reported;
   }
 
   /** Starts the shell, on the wanted processor cores only. Where the system does not offer this, it may use all cores. */
@@ -194,7 +210,9 @@ export class Run {
   #shellArguments(request: RunRequest, tools: RunTools): string[] {
     const stdout = request.stdout === null ? "/dev/null" : this.#places.stdout;
     const stderr = request.stderr === null ? "/dev/null" : this.#places.stderr;
-    return ["-c", shellLine(tools), this.#places.base, stdout, stderr, request.command, ...request.args];
+    const { command, args, container } = request;
+    const words = container ? prepareContainer(command, container.bundle, container.spec) : [command, ...args];
+    return ["-c", shellLine(tools), this.#places.base, stdout, stderr, cgroupEntrance(request), ...words];
   }
 
   async #awaitPid(child: ChildProcess): Promise<Result<void>> {
@@ -205,6 +223,18 @@ export class Run {
       await sleep(2);
     }
     return err("timeout", "the shell of the task did not report its pid");
+  }
+
+  /** Waits until the task runs in its container, or has already ended. */
+  async #awaitContainer(bundle: string): Promise<Result<void>> {
+    for (let waitedMs = 0; waitedMs < CONTAINER_WAIT_MS; waitedMs += CONTAINER_EVERY_MS) {
+      this.#findTask();
+      if (this.#containedTask) return ok(undefined);
+      if (this.#task === undefined || !isSame(this.#task))
+        return initPidOf(bundle) === undefined ? err("io", runcComplaint(bundle)) : ok(undefined);
+      await sleep(CONTAINER_EVERY_MS);
+    }
+    return err("timeout", "runc did not start the task within a minute");
   }
 
   #shellEnded(status: number | null): void {
@@ -223,9 +253,17 @@ export class Run {
 
   /** Finds the process of the task. Its pid is written a moment after the shell was started. */
   #findTask(): void {
+    this.#findContainedTask();
     if (this.#pid !== 0) return;
     this.#pid = readNumber(this.#places.pid) ?? 0;
     if (this.#pid !== 0) this.#task = identify(this.#pid);
+  }
+
+  #findContainedTask(): void {
+    const { bundle, cgroup } = this.#record;
+    if (this.#containedTask || bundle === undefined || cgroup === undefined) return;
+    const pid = findContainedTask(bundle, cgroup);
+    if (pid !== undefined) this.#containedTask = identify(pid);
   }
 
   /**
@@ -240,18 +278,38 @@ export class Run {
 
   #exitOf(status: number): RunExit {
     const signal = status - 128;
-    return { code: status, signal: this.#record.sentSignals.includes(signal) ? signal : 0 };
+    if (this.#record.sentSignals.includes(signal)) return { code: status, signal };
+    if (signal === SIGKILL && this.#noteOomKill()) return { code: status, signal, oomKilled: true };
+    return { code: status, signal: 0 };
   }
 
-  /**
-   * Ends the run: first reads the remaining output of the task, then kills the rest of its process group, and then
-   * reports the exit.
-   */
-  #end(exit: RunExit): void {
+  #noteOomKill(): boolean {
+    if (this.#record.cgroup !== undefined && hasOomKills(this.#record.cgroup)) {
+      this.#record = { ...this.#record, oomKilled: true };
+      this.#save();
+    }
+    return this.#record.oomKilled === true;
+  }
+
+  /** Reports the exit only when the processes of the task are gone, so that the next run finds its ports free. */
+  async #end(exit: RunExit): Promise<void> {
+    await this.#clearAway();
     this.#exit = exit;
-    this.#closePipes();
-    if (this.#record.shell) sendToGroup(this.#record.shell, SIGKILL);
     this.#watcher.exited(this);
+  }
+
+  /** Reads the remaining output of the task, and then kills what is left of its process group and its control group. */
+  async #clearAway(): Promise<void> {
+    const { shell, cgroup, bundle } = this.#record;
+    this.#isEnding = true;
+    this.#closePipes();
+    if (shell) sendToGroup(shell, SIGKILL);
+    if (cgroup !== undefined && !(await removeCgroup(cgroup)))
+      process.stderr.write(`some processes of the control group ${cgroup} cannot be killed\n`);
+    if (bundle === undefined) return;
+    await rm(bundle, { recursive: true, force: true, maxRetries: 3 }).catch((error: unknown) =>
+      process.stderr.write(`${bundle} cannot be removed: ${failureOf(error).message}\n`),
+    );
   }
 
   #closePipes(): void {
@@ -259,9 +317,8 @@ export class Run {
     this.#pipes = [];
   }
 
-  #abandon(): void {
-    this.#closePipes();
-    if (this.#record.shell) sendToGroup(this.#record.shell, SIGKILL);
+  async #abandon(): Promise<void> {
+    await this.#clearAway();
     this.forget();
   }
 
@@ -285,14 +342,12 @@ function isPipe(path: string): boolean {
   return lstatSync(path, { throwIfNoEntry: false })?.isFIFO() === true;
 }
 
-/** Reads a whole number from a file with one line. Returns undefined while the line is incomplete. */
-function readNumber(path: string): number | undefined {
-  try {
-    const text = readFileSync(path, "utf8");
-    return /^\d+\n$/.test(text) ? Number(text) : undefined;
-  } catch {
-    return undefined;
-  }
+/** Creates the control group of a plain process, and returns the file through which it enters. runc does both itself. */
+function cgroupEntrance({ cgroup, container }: RunRequest): string {
+  if (cgroup === undefined || container) return "/dev/null";
+  const { folder, entrance } = trackingCgroup(cgroup);
+  mkdirSync(folder, { recursive: true });
+  return entrance;
 }
 
 function spawnFailure(child: ChildProcess): Promise<Error | undefined> {

@@ -7,12 +7,12 @@ export interface ShellTools {
 /** The time in seconds for which the shell keeps the pipes open if nobody reads them. */
 const LINGER_SECONDS = 60;
 
-/** The command of the inner shell. It writes down its pid, and then becomes the task. */
-const INNER = 'echo $$ >"$0" || exit 125; exec "$@" 1>&3 2>&4 3>&- 4>&-';
+/** The command of the inner shell. It enters its control group, writes down its pid, and then becomes the task. */
+const INNER = 'echo 0 >"$1"; shift; echo $$ >"$0" || exit 125; exec "$@" 1>&3 2>&4 3>&- 4>&-';
 
 /**
- * Returns the line that /bin/sh runs around a task. Its arguments are the base path of the run, the two pipes, and the
- * command.
+ * Returns the line that /bin/sh runs around a task. Its arguments are the base path of the run, the two pipes, the
+ * file through which the task enters its control group, and the command.
  *
  * The task runs in the foreground, because with `&` a POSIX shell would start it with SIGINT and SIGQUIT ignored. The
  * redirections are in the inner shell, because otherwise dash would write "Killed" to the task's stderr. The exit

@@ -253,6 +253,20 @@ test("a run whose start was given up does not stay when the supervisor starts it
   });
 });
 
+test("a repeated start waits until the run that was given up has ended", async () => {
+  await start("first", "exec sleep 100");
+  const { pid } = supervisorIdentity() as ProcessIdentity;
+  process.kill(pid, "SIGSTOP");
+  speed = 100;
+  const giving = link.start(request("late", "exec sleep 100"), { exited: () => {} });
+  speed = 1;
+  expect((await giving).ok).toBe(false);
+  const repeating = start("repeated", `test ! -e ${directory}/supervisor/runs/late.json`);
+  process.kill(pid, "SIGCONT");
+  await repeating;
+  expect(await exitOf("repeated")).toEqual({ code: 0, signal: 0 });
+});
+
 test("a supervisor that is busy with many starts has time to answer all of them", async () => {
   await start("first", "exit 0");
   speed = 30;

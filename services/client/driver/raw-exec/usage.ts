@@ -1,6 +1,7 @@
-import { readFileSync, readdirSync } from "node:fs";
+import { readdirSync } from "node:fs";
 import { err, ok, type Result } from "#core/base";
 import type { TaskUsage } from "#client/driver/contract";
+import { processStat } from "#client/process";
 
 /** The unit of processor time in proc(5). Linux always reports 100 ticks per second to programs. */
 const TICKS_PER_SECOND = 100;
@@ -8,11 +9,11 @@ const PAGE_BYTES = 4096;
 
 /** Returns the resources that all processes of a process group use together. This works only on Linux. */
 export function groupUsage(member: number): Result<TaskUsage> {
-  const group = statOf(member)?.group;
+  const group = processStat(member)?.group;
   if (group === undefined) return err("not_found", `process ${member} has ended`);
   let usage: TaskUsage = { rssBytes: 0, userSeconds: 0, systemSeconds: 0 };
   for (const name of readdirSync("/proc")) {
-    const stat = /^\d+$/.test(name) ? statOf(Number(name)) : undefined;
+    const stat = /^\d+$/.test(name) ? processStat(Number(name)) : undefined;
     if (stat?.group !== group) continue;
     usage = {
       rssBytes: usage.rssBytes + stat.rssPages * PAGE_BYTES,
@@ -21,26 +22,4 @@ export function groupUsage(member: number): Result<TaskUsage> {
     };
   }
   return ok(usage);
-}
-
-interface Stat {
-  readonly group: number;
-  readonly userTicks: number;
-  readonly systemTicks: number;
-  readonly rssPages: number;
-}
-
-function statOf(pid: number): Stat | undefined {
-  let text: string;
-  try {
-    text = readFileSync(`/proc/${pid}/stat`, "utf8");
-  } catch {
-    return undefined;
-  }
-  const fields = text
-    .slice(text.lastIndexOf(")") + 2)
-    .split(" ")
-    .map(Number);
-  const at = (field: number): number => fields[field - 3] ?? 0;
-  return { group: at(5), userTicks: at(14), systemTicks: at(15), rssPages: at(24) };
 }

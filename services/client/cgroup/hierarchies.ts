@@ -1,0 +1,70 @@
+import { accessSync, constants, readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+
+const MOUNT = "/sys/fs/cgroup";
+
+/** The control groups that a machine offers. A machine that mounts both versions has its controllers in version 1. */
+interface Hierarchies {
+  readonly version: 1 | 2;
+  readonly controllers: readonly string[];
+  /** Version 1 has a tree for each controller, and version 2 one for all. */
+  readonly roots: readonly string[];
+}
+
+let known: Hierarchies | undefined;
+
+export function hierarchies(): Hierarchies {
+  known ??= findHierarchies();
+  return known;
+}
+
+function findHierarchies(): Hierarchies {
+  const unified = readControl(join(MOUNT, "cgroup.controllers"));
+  if (unified !== undefined) return { version: 2, controllers: unified.trim().split(" "), roots: [MOUNT] };
+  const names = subfolders(MOUNT);
+  return {
+    version: 1,
+    controllers: names.flatMap((name) => name.split(",")),
+    roots: names.map((name) => join(MOUNT, name)),
+  };
+}
+
+/** Returns the folder with the files of a controller for a group. `cgroup` is a path such as `/drover.slice/web`. */
+export function controlFolder(cgroup: string, controller: string): string {
+  return hierarchies().version === 2 ? join(MOUNT, cgroup) : join(MOUNT, controller, cgroup);
+}
+
+/**
+ * Returns the folder that keeps track of the processes of a group, and the file to which a process with one thread
+ * writes 0 to enter it. In version 1, `tasks` avoids a lock for which `cgroup.procs` waits several milliseconds.
+ */
+export function trackingCgroup(cgroup: string): { readonly folder: string; readonly entrance: string } {
+  const folder = controlFolder(cgroup, "pids");
+  return { folder, entrance: join(folder, hierarchies().version === 2 ? "cgroup.procs" : "tasks") };
+}
+
+export function canCreateCgroups(): boolean {
+  try {
+    accessSync(trackingCgroup("/").entrance, constants.W_OK);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** Reads a file of a group. The group may vanish at any time, and the files depend on the kernel. */
+export function readControl(path: string): string | undefined {
+  try {
+    return readFileSync(path, "utf8");
+  } catch {
+    return undefined;
+  }
+}
+
+export function subfolders(path: string): string[] {
+  try {
+    return readdirSync(path, { withFileTypes: true }).flatMap((entry) => (entry.isDirectory() ? [entry.name] : []));
+  } catch {
+    return [];
+  }
+}

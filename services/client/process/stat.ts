@@ -1,0 +1,36 @@
+import { readFileSync } from "node:fs";
+
+/** What Linux says about a process in /proc/PID/stat (see proc(5)). */
+interface ProcessStat {
+  readonly pid: number;
+  readonly hasEnded: boolean;
+  readonly parent: number;
+  readonly group: number;
+  readonly userTicks: number;
+  readonly systemTicks: number;
+  /** The time of the start, counted from the boot. */
+  readonly startTicks: number;
+  readonly rssPages: number;
+}
+
+export function processStat(pid: number): ProcessStat | undefined {
+  let text: string;
+  try {
+    text = readFileSync(`/proc/${pid}/stat`, "utf8");
+  } catch {
+    return undefined;
+  }
+  // Field 2 is the command in parentheses, which may contain spaces and parentheses itself.
+  const fields = text.slice(text.lastIndexOf(")") + 2).split(" ");
+  const at = (field: number): number => Number(fields[field - 3] ?? 0);
+  return {
+    pid,
+    hasEnded: ["Z", "X", ""].includes(fields[0] ?? ""),
+    parent: at(4),
+    group: at(5),
+    userTicks: at(14),
+    systemTicks: at(15),
+    startTicks: at(22),
+    rssPages: at(24),
+  };
+}
