@@ -89,6 +89,8 @@ function clientConfig(options: AgentOptions, directory: DataDirectory): ClientCo
     options: client.options ?? {},
     plugins: pluginsOf(options),
     template: templateSettings(client),
+    chrootEnv: client.chroot_env,
+    cgroupParent: client.cgroup_parent,
     maxKillTimeoutMs: client.max_kill_timeout ?? 30_000,
     disableRemoteExec: client.disable_remote_exec,
     garbage: {

@@ -16,6 +16,6 @@ export const rawExecPlugin = {
   /** The driver is off by default, because its commands are not confined. */
   enabled: setting.bool(),
   denied_envvars: setting.texts(),
-  /** The compatible system no longer acts on this key either, but many configurations still have it. */
+  /** Without a control group, processes that leave the process group of their task outlive it. */
   no_cgroups: setting.bool(),
 };

@@ -68,6 +68,15 @@ function asTextMap(value: unknown): Readonly<Record<string, string>> | undefined
   return isValid ? (Object.fromEntries(entries) as Record<string, string>) : undefined;
 }
 
+function asRanges(value: unknown): readonly { readonly first: number; readonly last: number }[] | undefined {
+  const parts = asText(value)
+    ?.split(",")
+    .filter((part) => part.trim() !== "");
+  const matches = parts?.map((part) => /^(\d+)(?:-(\d+))?$/.exec(part.trim()));
+  const ranges = matches?.map((match) => ({ first: Number(match?.[1]), last: Number(match?.[2] ?? match?.[1]) }));
+  return ranges?.every(({ first, last }) => first <= last) ? ranges : undefined;
+}
+
 const BOOLEANS = new Map(Object.entries({ true: true, 1: true, false: false, 0: false }));
 
 function integer<F extends number | undefined>(fallback: F, min = 0, max = Number.MAX_SAFE_INTEGER) {
@@ -133,6 +142,7 @@ export const setting = {
   absolutePath: (): Setting<string> =>
     converted("an absolute path", "", (value) => (isAbsoluteOrEmpty(value) ? value : undefined)),
   integer,
+  ranges: () => converted('numbers and ranges such as "0,10-15"', [], asRanges),
   durationMs,
   /** The first choice is the default. */
   oneOf,

@@ -1,5 +1,6 @@
 import { ownMember } from "#core/base";
 import { containerTask } from "./containers.ts";
+import { execTask, javaTask, qemuTask } from "./isolated.ts";
 import { rawExecTask } from "./raw-exec.ts";
 import { type DeclaredSettings, unknownSetting } from "./settings.ts";
 
@@ -7,6 +8,9 @@ const taskSettings = new Map<string, DeclaredSettings>([
   ["docker", containerTask],
   ["podman", containerTask],
   ["raw_exec", rawExecTask],
+  ["exec", execTask],
+  ["java", javaTask],
+  ["qemu", qemuTask],
 ]);
 
 /** These drivers are part of this version. */

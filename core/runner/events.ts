@@ -107,7 +107,8 @@ export const events = {
 function terminated(exit: Exit): EventDraft {
   if (exit.unknownCause !== undefined) return terminatedUnseen(exit.unknownCause);
   const signal = exit.signal === 0 ? "" : `, Signal: ${exit.signal}`;
-  return draft("Terminated", `Exit Code: ${exit.code}${signal}`, {
+  const cause = exit.oomKilled ? ', Exit Message: "OOM Killed"' : "";
+  return draft("Terminated", `Exit Code: ${exit.code}${signal}${cause}`, {
     exitCode: exit.code,
     signal: exit.signal,
     details: { exit_code: String(exit.code), signal: String(exit.signal), oom_killed: String(exit.oomKilled) },

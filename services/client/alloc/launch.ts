@@ -33,8 +33,9 @@ export function validate({ job, group, task }: TaskInJob, environment: AllocEnvi
  * user. A user that does not exist is ignored here, because the driver refuses it with a better message.
  */
 export function ownerOf(of: TaskInJob, environment: AllocEnvironment): User | undefined {
-  if (of.task.user === "" || process.getuid?.() !== 0) return undefined;
-  const found = findUser(interpolate(of.task.user, scopeOf(of, environment)));
+  const user = of.task.user || environment.drivers.get(of.task.driver)?.capabilities.defaultUser;
+  if (user === undefined || process.getuid?.() !== 0) return undefined;
+  const found = findUser(interpolate(user, scopeOf(of, environment)));
   return found.ok && found.value.uid !== 0 ? found.value : undefined;
 }
 

@@ -18,6 +18,8 @@ export interface ClientConfig {
   /** The `config` blocks of the agent's `plugin` blocks, by the names of their drivers. */
   readonly plugins: Readonly<Record<string, Readonly<Record<string, unknown>>>>;
   readonly template: TemplateSettings;
+  readonly chrootEnv?: Readonly<Record<string, string>> | undefined;
+  readonly cgroupParent?: string | undefined;
   readonly maxKillTimeoutMs: number;
   readonly disableRemoteExec?: boolean | undefined;
   readonly garbage: GarbageConfig;

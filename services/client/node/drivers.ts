@@ -1,13 +1,17 @@
 import { join } from "node:path";
 import { ok, ownMember, type Result } from "#core/base";
+import { rawExecPlugin, readSettings } from "#core/drivers";
 import type { Driver, DriverContext, DriverPlugin } from "#client/driver/contract";
 import { docker, podman } from "#client/driver/docker";
+import { exec } from "#client/driver/exec";
+import { java } from "#client/driver/java";
+import { qemu } from "#client/driver/qemu";
 import { rawExec } from "#client/driver/raw-exec";
 import type { ClientConfig } from "./config.ts";
 
-const plugins: readonly DriverPlugin[] = [docker, podman, rawExec];
+const plugins: readonly DriverPlugin[] = [docker, exec, java, podman, qemu, rawExec];
 
-type Shared = Omit<DriverContext, "nodeName" | "stateDirectory" | "hostEnv" | "ownUid">;
+type Shared = Omit<DriverContext, "nodeName" | "stateDirectory" | "hostEnv" | "ownUid" | "isolation">;
 
 /** Creates all drivers. A driver that is switched off exists too, because tasks of an earlier agent may still use it. */
 export function createDrivers(config: ClientConfig, shared: Shared): Result<ReadonlyMap<string, Driver>> {
@@ -19,10 +23,21 @@ export function createDrivers(config: ClientConfig, shared: Shared): Result<Read
       stateDirectory: join(config.stateDirectory, "drivers", plugin.name),
       hostEnv: config.hostEnv,
       ownUid: config.ownUid,
+      isolation: isolationOf(config),
       logger: shared.logger.child(plugin.name),
     });
     if (!driver.ok) return driver;
     drivers.set(plugin.name, driver.value);
   }
   return ok(drivers);
+}
+
+function isolationOf(config: ClientConfig): DriverContext["isolation"] {
+  const unisolated = readSettings(rawExec.name, rawExecPlugin, ownMember(config.plugins, rawExec.name) ?? {});
+  return {
+    chrootEnv: config.chrootEnv ?? {},
+    cgroupParent: config.cgroupParent || "drover.slice",
+    clientOptions: config.options,
+    isOptional: unisolated.ok && unisolated.value.enabled,
+  };
 }

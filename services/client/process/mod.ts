@@ -6,4 +6,4 @@ export { bootId, identify, isSame, type ProcessIdentity } from "./identity.ts";
 export { type ProcessSession, startSession } from "./session.ts";
 export { sendSignal, sendToGroup, signalNumber } from "./signals.ts";
 export { processStat } from "./stat.ts";
-export { findUser, type User } from "./users.ts";
+export { findUser, groupsOf, type User } from "./users.ts";

@@ -13,6 +13,8 @@ export interface SessionCommand {
   readonly env: Readonly<Record<string, string>>;
   /** The size of the command's terminal. Without one, the command is connected to pipes. */
   readonly terminal: TerminalSize | undefined;
+  /** If the command starts a second session, as `runc exec` does, it writes the pid of its leader to this file. */
+  readonly leaderFile?: string;
 }
 
 /** A running command. The caller must read both outputs to their end, or abort the session. */
@@ -33,14 +35,21 @@ type Streams = Omit<ProcessSession, "pid" | "exited">;
 const ON_TERMINAL = 'exec "$@" <>"$0" >&0 2>&0';
 
 /**
- * Waits for the end of its input, and then kills the session `$0`. The input also ends when the agent is killed. An
+ * Waits for the end of its input, and then kills the session `$0` and the one that the file `$1` names.
+ * The input also ends when the agent is killed. An
  * interactive shell puts each job into a process group of its own, so the members are looked up in /proc (see proc(5)).
  */
-const GUARD = `read -r _
-kill -9 "-$0"
-for stat in $(printf '%s\\n' /proc/[0-9]*/stat | xargs grep -lsE "\\) . [0-9]+ [0-9]+ $0 [^)]*$"); do
-  pid=\${stat#/proc/}; pid=\${pid%/stat}
-  kill -9 "-$pid" "$pid"
+const GUARD = `second=
+read -r _
+tries=100
+while [ ! -e "$1" ] && [ $((tries -= 1)) -gt 0 ] && kill -0 "$0"; do sleep 0.1; done
+read -r second <"$1"
+for session in $second "$0"; do
+  kill -9 "-$session"
+  for stat in $(printf '%s\\n' /proc/[0-9]*/stat | xargs grep -lsE "\\) . [0-9]+ [0-9]+ $session [^)]*$"); do
+    pid=\${stat#/proc/}; pid=\${pid%/stat}
+    kill -9 "-$pid" "$pid"
+  done
 done`;
 
 /**
@@ -52,7 +61,7 @@ export async function startSession(request: SessionCommand, signal: AbortSignal)
     const { child, streams } = request.terminal ? await onTerminal(request, request.terminal) : await onPipes(request);
     // A command may end without reading its input.
     streams.stdin.on("error", () => undefined);
-    return ok({ ...streams, pid: child.pid as number, exited: supervise(child, streams, signal) });
+    return ok({ ...streams, pid: child.pid as number, exited: supervise(child, streams, signal, request.leaderFile) });
   } catch (cause) {
     return err("io", `cannot run ${JSON.stringify(request.command[0])} in ${request.cwd}: ${failureOf(cause).message}`);
   }
@@ -91,15 +100,22 @@ async function onTerminal({ command, cwd, env }: SessionCommand, size: TerminalS
 }
 
 /** Resolves with the exit code as soon as the command has ended and the rest of its session has been killed. */
-async function supervise(child: ChildProcess, { stdout, stderr }: Streams, signal: AbortSignal): Promise<number> {
-  const guard = spawn("/bin/sh", ["-c", GUARD, String(child.pid)], {
+async function supervise(
+  child: ChildProcess,
+  { stdout, stderr }: Streams,
+  signal: AbortSignal,
+  leaderFile?: string,
+): Promise<number> {
+  const guard = spawn("/bin/sh", ["-c", GUARD, String(child.pid), leaderFile ?? "/dev/null"], {
     cwd: "/",
     detached: true,
     stdio: ["pipe", "ignore", "ignore"],
   });
   const guardEnded = once(guard, "exit").catch(() => undefined);
   const abort = (): void => {
-    child.kill("SIGKILL");
+    // The command may not have written its leader file yet. The guard waits for that before it kills both sessions.
+    if (leaderFile === undefined) child.kill("SIGKILL");
+    else guard.stdin?.destroy();
     stdout.destroy();
     stderr.destroy();
   };

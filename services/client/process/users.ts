@@ -1,4 +1,4 @@
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { err, ok, type Result } from "#core/base";
 
 export interface User {
@@ -21,4 +21,11 @@ export function findUser(wanted: string, passwd = "/etc/passwd"): Result<User> {
       return ok({ name, uid: Number(uid), gid: Number(gid) });
   }
   return err("not_found", `unknown user "${wanted}"`);
+}
+
+/** Returns the ids of all groups of a user, according to /etc/group. */
+export function groupsOf({ name, gid }: User): number[] {
+  const lines = existsSync("/etc/group") ? readFileSync("/etc/group", "utf8").split("\n") : [];
+  const joined = lines.map((line) => line.split(":")).filter((fields) => fields[3]?.split(",").includes(name));
+  return [gid, ...joined.map((fields) => Number(fields[2]))];
 }

@@ -43,6 +43,8 @@ export interface DriverCapabilities {
   readonly filesystem: "none" | "chroot" | "image";
   /** Whether the driver acts on the `mounts` of a launch request. */
   readonly canMount: boolean;
+  /** The user of the node that runs a task, and owns its folders, if the job names none. */
+  readonly defaultUser?: string;
 }
 
 export interface ExecRequest {

@@ -3,6 +3,16 @@ import { type DeclaredSettings, readSettings, type SettingValues } from "#core/d
 import type { SupervisorLink } from "#client/supervisor";
 import type { Driver, DriverFingerprint, StartResult } from "./driver.ts";
 
+/** The settings of the node that concern the isolation of tasks. */
+interface IsolationSettings {
+  /** Maps paths of the node to the paths at which tasks see them. If it is empty, tasks see the usual system folders. */
+  readonly chrootEnv: Readonly<Record<string, string>>;
+  readonly cgroupParent: string;
+  readonly clientOptions: Readonly<Record<string, string>>;
+  /** Whether the operator has allowed tasks without isolation, by enabling raw_exec. */
+  readonly isOptional: boolean;
+}
+
 /** What the node gives to each of its drivers. */
 export interface DriverContext {
   readonly nodeId: string;
@@ -12,6 +22,7 @@ export interface DriverContext {
   readonly supervisor: SupervisorLink;
   readonly hostEnv: Readonly<Record<string, string | undefined>>;
   readonly ownUid: number;
+  readonly isolation: IsolationSettings;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly logger: Logger;

@@ -3,28 +3,19 @@ import { err, failureOf, ok, type Result } from "#core/base";
 import type { ExecRequest, ExecSession } from "#client/driver/contract";
 import { startSession } from "#client/process";
 import { findBinary } from "./binary.ts";
-
-/** What a command shares with the task in which it runs. */
-export interface Surroundings {
-  readonly cwd: string;
-  readonly env: Readonly<Record<string, string>>;
-  /** The name or the number of the user. It is empty for the agent's own user. */
-  readonly user: string;
-}
-
-/** The words that run a command as a user, and the id of that user. */
-export interface UserPrefix {
-  readonly words: readonly string[];
-  readonly uid: number;
-}
+import { prefixOf, type Surroundings } from "./host.ts";
 
 export function runBesideTask(
-  { cwd, env: taskEnv }: Surroundings,
-  { words, uid }: UserPrefix,
+  surroundings: Surroundings,
+  ownUid: number,
   { command: [command = "", ...args], env: extraEnv, terminal }: ExecRequest,
   signal: AbortSignal,
 ): Promise<Result<ExecSession>> {
-  const env = { ...taskEnv, ...extraEnv };
+  const prefix = prefixOf(surroundings, ownUid);
+  if (!prefix.ok) return Promise.resolve(prefix);
+  const { words, uid } = prefix.value;
+  const { cwd } = surroundings;
+  const env = { ...surroundings.env, ...extraEnv };
   const binary = findBinary({ command, taskDirectory: cwd, path: env["PATH"] ?? "", uid });
   if (!binary.ok) return Promise.resolve(binary);
   return startSession({ command: [...words, binary.value, ...args], cwd, env, terminal }, signal);
@@ -43,7 +34,14 @@ export function readSurroundings(pid: number, ownUid: number): Result<Surroundin
       .split("\0")
       .filter((pair) => pair.includes("="));
     const env = Object.fromEntries(variables.map(nameAndValue));
-    return ok({ cwd: readlinkSync(`/proc/${shell}/cwd`), env, user: uid === ownUid ? "" : String(uid) });
+    const network = `/proc/${pid}/ns/net`;
+    const networkNamespace = readlinkSync(network) === readlinkSync("/proc/self/ns/net") ? undefined : network;
+    return ok({
+      cwd: readlinkSync(`/proc/${shell}/cwd`),
+      env,
+      user: uid === ownUid ? "" : String(uid),
+      networkNamespace,
+    });
   } catch (cause) {
     return err(
       "io",

@@ -1,6 +1,7 @@
-import { constants, type Stats, statSync } from "node:fs";
+import { chmodSync, constants, type Stats, statSync } from "node:fs";
 import { isAbsolute, join } from "node:path";
 import { err, ok, type Result } from "#core/base";
+import { pinInside } from "#client/confined";
 
 /** The command to search for, and where to search. */
 export interface BinarySearch {
@@ -18,7 +19,7 @@ export interface BinarySearch {
  */
 export function findBinary(search: BinarySearch): Result<string> {
   let refusal: string | undefined;
-  for (const candidate of candidates(search)) {
+  for (const candidate of binaryCandidates(search)) {
     const found = statOf(candidate);
     if (found === undefined) continue;
     const problem = typeof found === "string" ? found : problemOf(found, search.uid);
@@ -30,7 +31,18 @@ export function findBinary(search: BinarySearch): Result<string> {
   return err("not_found", refusal ?? `binary "${search.command}" could not be found${place}`);
 }
 
-function candidates({ command, taskDirectory, path }: BinarySearch): string[] {
+/** Makes a file in the task's folder executable, because a program that was downloaded as an artifact is not. */
+export function makeExecutable(taskDirectory: string, path: string): void {
+  const pinned = pinInside(taskDirectory, path);
+  if (!pinned.ok) return;
+  using file = pinned.value;
+  const { mode, nlink } = file.stats;
+  // Whoever may read the file may run it. A file with a second name may belong to the node.
+  if (file.stats.isFile() && nlink === 1 && (mode & 0o111) === 0)
+    chmodSync(file.path, (mode & 0o666) | ((mode & 0o444) >> 2));
+}
+
+export function binaryCandidates({ command, taskDirectory, path }: Omit<BinarySearch, "uid">): string[] {
   if (isAbsolute(command)) return [command];
   const inTask = [join(taskDirectory, "local", command), join(taskDirectory, command)];
   if (command.includes("/")) return inTask;

@@ -1,0 +1,60 @@
+import { setting } from "./settings.ts";
+
+/** The settings with which a task of exec or java adjusts its isolation. */
+export const isolationTask = {
+  pid_mode: setting.oneOf("", "private", "host"),
+  ipc_mode: setting.oneOf("", "private", "host"),
+  cap_add: setting.texts(),
+  cap_drop: setting.texts(),
+  work_dir: setting.absolutePath(),
+};
+
+/** The `config` block in `plugin "exec"` and `plugin "java"`. */
+export const isolationPlugin = {
+  default_pid_mode: setting.oneOf("private", "host"),
+  default_ipc_mode: setting.oneOf("private", "host"),
+  /** In the node's PID namespace, a task can reach the files of all other tasks of its user through /proc. */
+  allow_host_modes: setting.bool(),
+  /** None of the default capabilities lets a task become root or open the files of other users. */
+  allow_caps: setting.texts(["audit_write", "net_bind_service", "sys_chroot"]),
+  denied_host_uids: setting.ranges(),
+  denied_host_gids: setting.ranges(),
+  pids_limit: setting.integer(8192, 16),
+  no_pivot_root: setting.unsupported,
+};
+
+export const execTask = {
+  command: setting.required(setting.text()),
+  args: setting.texts(),
+  ...isolationTask,
+};
+
+export const javaTask = {
+  class: setting.text(),
+  class_path: setting.text(),
+  jar_path: setting.text(),
+  jvm_options: setting.texts(),
+  args: setting.texts(),
+  ...isolationTask,
+};
+
+export const qemuTask = {
+  image_path: setting.required(setting.text()),
+  emulator: setting.text("x86_64"),
+  machine_type: setting.text("pc"),
+  drive_interface: setting.oneOf("ide", "scsi", "sd", "mtd", "floppy", "pflash", "virtio", "none"),
+  accelerator: setting.oneOf("", "kvm", "tcg", "hvf"),
+  graceful_shutdown: setting.bool(),
+  guest_agent: setting.bool(),
+  args: setting.texts(),
+  port_map: setting.textMap(),
+};
+
+export const qemuPlugin = {
+  ...isolationPlugin,
+  image_paths: setting.texts(),
+  args_allowlist: setting.texts(),
+  emulators_allowlist: setting.texts(),
+  /** Machines that need devices of the node, such as tap interfaces, cannot run in isolation. */
+  isolate: setting.bool(true),
+};

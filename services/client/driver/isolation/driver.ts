@@ -1,0 +1,133 @@
+import { basename, join } from "node:path";
+import { err, ok, type Result } from "#core/base";
+import {
+  type DriverCapabilities,
+  type DriverContext,
+  type DriverFingerprint,
+  type ExecRequest,
+  type ExecSession,
+  healthy,
+  type LaunchRequest,
+  undetected,
+} from "#client/driver/contract";
+import { launchFailure, makeExecutable, type RunPlan, SupervisedDriver } from "#client/driver/supervised";
+import type { User } from "#client/process";
+import { bindMount, chrootMounts, fileSystemOf, findInside } from "./file-system.ts";
+import { findRuntime, SYSTEM_PATH } from "./machine.ts";
+import { DEFAULT_USER, grantPrivileges, type IsolationOptions, type IsolationWishes } from "./privileges.ts";
+import { execInContainer } from "./session.ts";
+import { containerSpec } from "./spec.ts";
+
+/** The program that a driver wants to run for a task. */
+export interface Program extends IsolationWishes {
+  readonly command: string;
+  readonly args: readonly string[];
+  readonly env?: Readonly<Record<string, string>>;
+  /** Folders and devices of the node that the program needs at their usual paths. */
+  readonly readable?: readonly string[];
+  readonly writable?: readonly string[];
+  readonly devices?: readonly string[];
+  /** The memory that the program may use on top of the task's own. */
+  readonly overheadMb?: number;
+}
+
+/** A bundle contains the environment of its task, which may hold secrets. /run is in memory, and empty after a reboot. */
+const BUNDLES = "/run/drover/containers";
+
+export abstract class IsolatingDriver<Options extends IsolationOptions = IsolationOptions> extends SupervisedDriver {
+  protected readonly options: Options;
+  /** Whether the driver is of use without isolation. It then works only where raw_exec is enabled, which allows as much. */
+  protected abstract readonly worksUnisolated: boolean;
+  #runtime: Result<string>;
+
+  constructor(options: Options, context: DriverContext) {
+    super(context);
+    this.options = options;
+    this.#runtime = this.findRuntime();
+  }
+
+  /** Returns the attributes of the driver, or says what must be installed. */
+  protected abstract detect(): Promise<Result<Readonly<Record<string, string>>>>;
+  protected abstract program(request: LaunchRequest): Result<Program>;
+
+  protected findRuntime(): Result<string> {
+    return findRuntime(this.context.ownUid);
+  }
+
+  get capabilities(): DriverCapabilities {
+    if (!this.#runtime.ok) return { filesystem: "none", canMount: false };
+    return { filesystem: "chroot", canMount: true, defaultUser: DEFAULT_USER };
+  }
+
+  async fingerprint(): Promise<DriverFingerprint> {
+    // A driver that has once isolated its tasks never stops doing so, not even while runc is being upgraded.
+    if (!this.#runtime.ok) this.#runtime = this.findRuntime();
+    const refusal = this.#refusal();
+    if (refusal !== undefined) return undetected(refusal);
+    const found = await this.detect();
+    if (!found.ok) return undetected(found.failure.message);
+    return healthy(this.name, { ...found.value, isolated: String(this.#runtime.ok) });
+  }
+
+  #refusal(): string | undefined {
+    if (this.#runtime.ok || (this.worksUnisolated && this.context.isolation.isOptional)) return undefined;
+    const alternative = this.worksUnisolated ? ", or enable raw_exec to allow tasks without isolation" : "";
+    return this.#runtime.failure.message + alternative;
+  }
+
+  protected plan(request: LaunchRequest): Result<RunPlan> {
+    const refusal = this.#refusal();
+    if (refusal !== undefined) return err("unavailable", refusal);
+    const program = this.program(request);
+    if (!program.ok) return program;
+    const withEnv = { ...request, env: { ...request.env, ...program.value.env } };
+    if (!this.#runtime.ok) return this.planOnHost(withEnv, program.value);
+    return this.#planContainer(this.#runtime.value, withEnv, program.value);
+  }
+
+  #planContainer(runc: string, request: LaunchRequest, program: Program): Result<RunPlan> {
+    const { chrootEnv, clientOptions } = this.context.isolation;
+    const { readable = [], writable = [], devices = [], overheadMb = 0 } = program;
+    const privileges = grantPrivileges(
+      { driver: this.name, options: this.options, clientOptions },
+      request.user,
+      program,
+    );
+    if (!privileges.ok) return privileges;
+    const ofNode = [...chrootMounts(chrootEnv, readable), ...writable.map((path) => bindMount(path, path, false))];
+    const files = fileSystemOf(request, ofNode);
+    if (!files.ok) return files;
+    const binary = findInside(files.value, program.command, request.env["PATH"] ?? SYSTEM_PATH);
+    if (!binary.ok) return launchFailure(binary.failure);
+    makeExecutable(request.taskDirectory, join(".", binary.value));
+    const cgroup = this.cgroupOf(request.runId);
+    const spec = containerSpec({
+      request,
+      words: [binary.value, ...program.args],
+      cwd: program.work_dir || "/",
+      env: this.#envInside(request.env, privileges.value.user),
+      privileges: privileges.value,
+      files: files.value,
+      devices,
+      cgroup,
+      pidsLimit: this.options.pids_limit,
+      overheadMb,
+    });
+    // runc runs as root outside the container, so it must never get variables of the job, such as LD_PRELOAD.
+    const container = { bundle: join(BUNDLES, basename(cgroup)), spec };
+    return ok({ command: runc, args: [], cwd: "/", env: { PATH: SYSTEM_PATH }, cgroup, container });
+  }
+
+  /** Replaces the variables that describe the agent's user and folders, unless the job has set them. */
+  #envInside(env: Readonly<Record<string, string>>, { name }: User): Readonly<Record<string, string>> {
+    const own = Object.entries({ HOME: "/", TMPDIR: "/tmp", USER: name, LOGNAME: name });
+    const unset = own.filter(([key]) => env[key] === undefined || env[key] === this.context.hostEnv[key]);
+    return { PATH: SYSTEM_PATH, ...env, ...Object.fromEntries(unset) };
+  }
+
+  override async exec(runId: string, request: ExecRequest, signal: AbortSignal): Promise<Result<ExecSession>> {
+    const bundle = this.runOf(runId)?.bundle;
+    if (bundle === undefined) return super.exec(runId, request, signal);
+    return this.#runtime.ok ? execInContainer(this.#runtime.value, bundle, request, signal) : this.#runtime;
+  }
+}

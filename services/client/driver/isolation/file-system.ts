@@ -1,0 +1,109 @@
+import { execFileSync } from "node:child_process";
+import { existsSync, lstatSync, realpathSync } from "node:fs";
+import { dirname, join, relative, resolve } from "node:path";
+import { err, ok, type Result } from "#core/base";
+import { isWithin, pinInside } from "#client/confined";
+import { isolatedDirectories, type LaunchRequest, type TaskMount } from "#client/driver/contract";
+import { binaryCandidates } from "#client/driver/supervised";
+
+const DEFAULT_CHROOT = "/bin /etc /lib /lib32 /lib64 /run/resolvconf /run/systemd/resolve /sbin /usr".split(" ");
+/** runc writes to these folders as root, so neither a task nor a volume may decide what is in them. */
+const KERNEL_FOLDERS = ["/dev", "/proc", "/sys"];
+
+/** The files that a task sees: its own folder as the root, and mounts on top of it, parents first. */
+export interface FileSystem {
+  readonly root: string;
+  readonly mounts: readonly TaskMount[];
+  /** The task sees these paths as empty. */
+  readonly hidden: readonly string[];
+}
+
+export function bindMount(hostPath: string, taskPath = hostPath, isReadOnly = true): TaskMount {
+  return { hostPath, taskPath, isReadOnly, propagation: "private" };
+}
+
+/** Returns the parts of the node that tasks may read. `needed` is added where `chroot_env` does not contain it. */
+export function chrootMounts(chrootEnv: Readonly<Record<string, string>>, needed: readonly string[]): TaskMount[] {
+  const chosen = Object.entries(chrootEnv).map(([hostPath, taskPath]) => bindMount(hostPath, resolve("/", taskPath)));
+  const mounts = chosen.length > 0 ? chosen : DEFAULT_CHROOT.map((path) => bindMount(path));
+  const missing = [...needed, ...(chosen.length > 0 ? shellLibraries() : [])].filter(
+    (path) => !mounts.some(({ taskPath }) => isWithin(taskPath, path)),
+  );
+  return [...mounts, ...missing.map((path) => bindMount(path))].filter(({ hostPath }) => existsSync(hostPath));
+}
+
+let knownLibraries: readonly string[] | undefined;
+
+/** The first process of a container is the node's shell, which needs its libraries. ldd fails for a static shell. */
+function shellLibraries(): readonly string[] {
+  try {
+    knownLibraries ??= execFileSync("ldd", ["/bin/sh"], { encoding: "utf8", stdio: "pipe" }).match(/\/\S+/g) ?? [];
+    return knownLibraries;
+  } catch {
+    return [];
+  }
+}
+
+export function fileSystemOf(request: LaunchRequest, ofNode: readonly TaskMount[]): Result<FileSystem> {
+  const volumes = request.mounts.map((mount) => ({ ...mount, taskPath: resolve("/", mount.taskPath) }));
+  const shared = bindMount(request.allocDirectory, isolatedDirectories.alloc, false);
+  const mounts = [...ofNode, shared, ...networkFiles(request), ...volumes].toSorted(
+    (left, right) => left.taskPath.length - right.taskPath.length,
+  );
+  const reserved = mounts.find(({ taskPath }) => isReserved(taskPath));
+  if (reserved) return err("invalid", `nothing can be mounted at ${reserved.taskPath}; choose another destination`);
+  const files = { root: request.taskDirectory, mounts, hidden: ["/private", ...otherAllocations(request, ofNode)] };
+  const linked = [...KERNEL_FOLDERS, ...mounts.map(({ taskPath }) => taskPath)].find((path) =>
+    isLinked(files, path, ofNode),
+  );
+  if (linked === undefined) return ok(files);
+  return err("denied", `cannot mount ${linked}, because the task's files have a symbolic link in that path; remove it`);
+}
+
+function isReserved(taskPath: string): boolean {
+  return taskPath === "/" || KERNEL_FOLDERS.some((folder) => isWithin(folder, taskPath));
+}
+
+function networkFiles({ network, resolvFile }: LaunchRequest): TaskMount[] {
+  const files = { "/etc/hosts": network?.hostsFile, "/etc/resolv.conf": network?.resolvFile ?? resolvFile };
+  return Object.entries(files).flatMap(([taskPath, hostPath]) => (hostPath ? [bindMount(hostPath, taskPath)] : []));
+}
+
+/** Tasks share the user nobody, so they could read each other's secrets if the data directory were below /usr or /etc. */
+function otherAllocations(request: LaunchRequest, ofNode: readonly TaskMount[]): string[] {
+  const all = realpathSync(dirname(dirname(request.taskDirectory)));
+  return ofNode.flatMap(({ hostPath, taskPath }) => {
+    const real = realpathSync(hostPath);
+    return isWithin(real, all) ? [join(taskPath, relative(real, all))] : [];
+  });
+}
+
+/** An artifact or an earlier run may have left a link that would make runc mount something in another place. */
+function isLinked(files: FileSystem, mountPoint: string, trusted: readonly TaskMount[]): boolean {
+  const parent = mountOf(files, dirname(mountPoint));
+  if (trusted.includes(parent)) return false;
+  const pinned = pinInside(parent.hostPath, relative(parent.taskPath, mountPoint));
+  if (pinned.ok) pinned.value[Symbol.dispose]();
+  return !pinned.ok && pinned.failure.code !== "not_found";
+}
+
+function mountOf({ root, mounts }: FileSystem, path: string): TaskMount {
+  return mounts.findLast(({ taskPath }) => isWithin(taskPath, path)) ?? bindMount(root, "/");
+}
+
+/** Finds the program for a command, and returns its path as the task sees it. */
+export function findInside(files: FileSystem, command: string, path: string): Result<string> {
+  const found = binaryCandidates({ command, taskDirectory: "/", path }).find((each) => hasFile(files, resolve(each)));
+  if (found !== undefined) return ok(found);
+  return err("not_found", `binary "${command}" could not be found in the task's directory or in the node's chroot_env`);
+}
+
+/** A link counts as a file, because only the task can see where it leads. */
+function hasFile(files: FileSystem, path: string): boolean {
+  const { hostPath, taskPath } = mountOf(files, path);
+  try {
+    return !lstatSync(join(hostPath, relative(taskPath, path))).isDirectory();
+  } catch {
+    return false;
+  }
+}

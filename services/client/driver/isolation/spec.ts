@@ -1,0 +1,133 @@
+import { statSync } from "node:fs";
+import { release } from "node:os";
+import { formatCoreList } from "#core/values";
+import { hierarchies } from "#client/cgroup";
+import type { LaunchRequest, TaskMount } from "#client/driver/contract";
+import { CONTAINER_INIT } from "#client/supervisor";
+import { bindMount, type FileSystem } from "./file-system.ts";
+import type { Privileges } from "./privileges.ts";
+import { seccompFilter } from "./seccomp.ts";
+
+/** Everything that has been decided about a container. */
+interface Container {
+  readonly request: LaunchRequest;
+  readonly words: readonly string[];
+  readonly cwd: string;
+  readonly env: Readonly<Record<string, string>>;
+  readonly privileges: Privileges;
+  readonly files: FileSystem;
+  readonly devices: readonly string[];
+  readonly cgroup: string;
+  readonly pidsLimit: number;
+  readonly overheadMb: number;
+}
+
+const MIB = 1024 * 1024;
+const SHARES = { min: 2, max: 262_144 };
+/** The name ends in `sh`, because busybox looks at its name to decide what it is. */
+const INIT_PATH = "/dev/init/sh";
+const INERT = ["nosuid", "noexec", "nodev"];
+
+const KERNEL_MOUNTS = [
+  kernelMount("/proc", "proc", INERT),
+  kernelMount("/dev", "tmpfs", ["nosuid", "mode=755", "size=1m"]),
+  kernelMount("/dev/pts", "devpts", ["nosuid", "noexec", "newinstance", "ptmxmode=0666", "mode=0620"]),
+  kernelMount("/dev/shm", "tmpfs", [...INERT, "mode=1777"]),
+  kernelMount("/dev/mqueue", "mqueue", INERT),
+  kernelMount("/sys", "sysfs", [...INERT, "ro"]),
+  // Runtimes such as the JVM read their limits here.
+  kernelMount("/sys/fs/cgroup", "cgroup", [...INERT, "ro"]),
+];
+const MASKED_PATHS =
+  `/proc/acpi /proc/asound /proc/interrupts /proc/kcore /proc/keys /proc/latency_stats /proc/sched_debug
+  /proc/scsi /proc/timer_list /proc/timer_stats /sys/devices/virtual/powercap /sys/firmware`.split(/\s+/);
+const READ_ONLY_PATHS = ["/proc/bus", "/proc/fs", "/proc/irq", "/proc/sys", "/proc/sysrq-trigger"];
+
+/** Describes a container for runc. See https://github.com/opencontainers/runtime-spec/blob/main/config.md. */
+export function containerSpec(container: Container): object {
+  const { request, files, privileges } = container;
+  const devices = container.devices.map(deviceOf);
+  const allowed = devices.map((device) => ({ ...device, allow: true, access: "rw" }));
+  return {
+    ociVersion: "1.0.2",
+    root: { path: files.root },
+    hostname: request.network?.hostname,
+    process: processOf(container),
+    mounts: [...files.mounts.map(bindOf), ...KERNEL_MOUNTS, bindOf(bindMount("/bin/sh", INIT_PATH))],
+    linux: {
+      namespaces: namespacesOf(container),
+      cgroupsPath: container.cgroup,
+      // runc adds the harmless devices, such as /dev/null, by itself.
+      resources: { ...limitsOf(container), devices: [{ allow: false, access: "rwm" }, ...allowed] },
+      devices,
+      seccomp: seccompFilter(privileges.capabilities),
+      maskedPaths: [...MASKED_PATHS, ...files.hidden],
+      readonlyPaths: READ_ONLY_PATHS,
+    },
+  };
+}
+
+function processOf({ words, cwd, env, privileges: { user, groups, capabilities } }: Container): object {
+  // Any user but root loses its capabilities in execve(2), unless they are ambient.
+  const ambient = user.uid === 0 ? [] : capabilities;
+  return {
+    args: [INIT_PATH, "-c", CONTAINER_INIT, "drover", ...words],
+    cwd,
+    env: envList(env),
+    user: { uid: user.uid, gid: user.gid, additionalGids: groups },
+    capabilities: {
+      bounding: capabilities,
+      permitted: capabilities,
+      effective: capabilities,
+      inheritable: ambient,
+      ambient,
+    },
+    noNewPrivileges: true,
+    // Operators often exempt the agent from the OOM killer, and the task must not inherit that.
+    oomScoreAdj: 0,
+  };
+}
+
+export function envList(env: Readonly<Record<string, string>>): string[] {
+  return Object.entries(env).map(([name, value]) => `${name}=${value}`);
+}
+
+function namespacesOf({ request: { network }, privileges }: Container): object[] {
+  const types = ["mount", "uts", "pid", "ipc", ...(hierarchies().version === 2 ? ["cgroup"] : [])];
+  const own = types.filter((type) => !privileges.shared.includes(type)).map((type) => ({ type }));
+  return network ? [...own, { type: "network", path: network.namespacePath }] : own;
+}
+
+function limitsOf({ request: { resources, cores }, pidsLimit, overheadMb }: Container): object {
+  const { cpuMhz, memoryMb, memoryMaxMb } = resources;
+  const limit = memoryMaxMb < 0 ? undefined : (Math.max(memoryMb, memoryMaxMb) + overheadMb) * MIB;
+  // `swap` limits the sum of memory and swap space. Many kernels cannot count that under version 1.
+  const noSwap = hierarchies().version === 2 ? { swap: limit } : { swappiness: 0 };
+  return {
+    memory: { limit, reservation: memoryMaxMb === 0 ? undefined : memoryMb * MIB, ...noSwap },
+    cpu: { shares: Math.min(Math.max(cpuMhz, SHARES.min), SHARES.max), cpus: formatCoreList(cores) },
+    pids: { limit: pidsLimit },
+  };
+}
+
+function kernelMount(destination: string, type: string, options: readonly string[]): object {
+  return { destination, type, source: type, options };
+}
+
+/** Mounts never spread from a task to the node, so `bidirectional` works like `host-to-task`. */
+function bindOf({ hostPath, taskPath, isReadOnly, propagation }: TaskMount): object {
+  const access = isReadOnly ? readOnlyOptions() : ["rbind"];
+  const options = [...access, "nosuid", "nodev", propagation === "private" ? "rprivate" : "rslave"];
+  return { destination: taskPath, type: "bind", source: hostPath, options };
+}
+
+/** Before Linux 5.12, the mounts below a read-only mount would stay writable, so they are left out there. */
+function readOnlyOptions(): string[] {
+  const [major = 0, minor = 0] = release().split(/\D/).map(Number);
+  return major > 5 || (major === 5 && minor >= 12) ? ["rbind", "ro", "rro"] : ["bind", "ro"];
+}
+
+function deviceOf(path: string): object {
+  const { rdev } = statSync(path);
+  return { path, type: "c", major: rdev >> 8, minor: rdev & 0xff, fileMode: 0o666 };
+}

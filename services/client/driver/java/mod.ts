@@ -1,0 +1,2 @@
+/** The java driver, which runs a jar or a class with the node's Java runtime. */
+export { java } from "./driver.ts";

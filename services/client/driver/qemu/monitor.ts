@@ -1,0 +1,31 @@
+import { createConnection } from "node:net";
+import { pinInside } from "#client/confined";
+import { MONITOR_SOCKET } from "./arguments.ts";
+
+const ANSWER_MS = 5_000;
+const ANSWER_CHARACTERS_MAX = 16_384;
+/** The monitor repeats a command, and prints its prompt again when it has carried it out. */
+const DONE = /system_powerdown[^]*\(qemu\)/;
+
+/**
+ * Presses the power button of the machine that the process `pid` runs. Returns false if the machine has no monitor. The
+ * socket is pinned, because the task could replace it by a link to any socket of the node.
+ */
+export async function pressPowerButton(pid: number): Promise<boolean> {
+  const pinned = pinInside(`/proc/${pid}/cwd/`, MONITOR_SOCKET);
+  if (!pinned.ok) return false;
+  using file = pinned.value;
+  const socket = createConnection({ path: file.path, signal: AbortSignal.timeout(ANSWER_MS) });
+  socket.write("system_powerdown\n");
+  let answer = "";
+  try {
+    for await (const chunk of socket) {
+      answer += String(chunk);
+      if (answer.length > ANSWER_CHARACTERS_MAX || DONE.test(answer)) return true;
+    }
+    return false;
+  } catch (error) {
+    // A busy QEMU will still find the command. If it does not, the task's kill_timeout ends it.
+    return (error as Error).name === "AbortError";
+  }
+}
