@@ -15,6 +15,8 @@ export interface Fault {
   readonly name: string;
   /** Describes the fault and the state that must hold afterwards. */
   readonly what: string;
+  /** A long trial runs only if `-only` names it. */
+  readonly isLong?: boolean;
   /**
    * Throws an error if something that was acknowledged is lost, if a task is killed or runs twice, or if the agent does
    * not say what happened.

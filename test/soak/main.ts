@@ -1,5 +1,6 @@
 import { randomInt } from "node:crypto";
 import { parseSoakArguments, type SoakArguments, usage } from "./arguments.ts";
+import { unifiedCgroups } from "./cgroup-guest.ts";
 import { clockGoingBack } from "./clock-fault.ts";
 import { damagedIdentity, fullDisk } from "./disk-faults.ts";
 import { currentCommit, handOnCounts, recordEvidence, type Tally } from "./evidence.ts";
@@ -20,6 +21,7 @@ const groups: readonly (readonly Fault[])[] = [
   [finishedWhileCutOff],
   [clockGoingBack],
   [damagedIdentity, fullDisk],
+  [unifiedCgroups],
 ];
 
 /** Several trials can run at the same time, because they mostly wait. */
@@ -31,7 +33,7 @@ function write(text: string): void {
 }
 
 function chosen(only: string | undefined): readonly Fault[] {
-  if (only === undefined) return groups.flat();
+  if (only === undefined) return groups.flat().filter((fault) => !fault.isLong);
   return groups[Number(only) - 1] ?? groups.flat().filter((fault) => fault.name === only);
 }
 

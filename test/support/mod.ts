@@ -28,7 +28,7 @@ export { WatchedJob } from "./watched-job.ts";
 export { runLastingTask, SplitRegion, startWholeAgent } from "./split-region.ts";
 export { killStrays } from "./stray.ts";
 export { contiguousLines, NUMBERED_LINES } from "./numbered-lines.ts";
-export { component } from "./components.ts";
+export { component, rootComponents } from "./components.ts";
 export { CONSUL_TOKEN, type ConsulOptions, ConsulProcess } from "./consul-process.ts";
 export { freeTcpPorts } from "./free-ports.ts";
 export { judge } from "./rbac-judge.ts";

@@ -74,6 +74,7 @@ export class DriverRig implements Disposable {
       stateDirectory: join(this.folder, "state"),
       supervisor: new SupervisorLink({ ...services, directory: join(this.folder, "supervisor") }),
       hostEnv: {},
+      isolation: { chrootEnv: {}, cgroupParent: "drover.slice", clientOptions: {}, isOptional: false },
       ownUid: 0,
       closed: this.#closed.signal,
     };

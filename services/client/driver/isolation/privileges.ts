@@ -1,5 +1,5 @@
 import { err, ok, type Result } from "#core/base";
-import type { isolationPlugin, isolationTask, SettingValues } from "#core/drivers";
+import { type isolationPlugin, type isolationTask, type SettingValues, usualCapabilities } from "#core/drivers";
 import { findUser, groupsOf, type User } from "#client/process";
 
 export type IsolationOptions = SettingValues<typeof isolationPlugin>;
@@ -30,10 +30,8 @@ const CAPABILITIES = `chown dac_override dac_read_search fowner fsetid kill setg
   sys_admin sys_boot sys_nice sys_resource sys_time sys_tty_config mknod lease audit_write audit_control setfcap
   mac_override mac_admin syslog wake_alarm block_suspend audit_read perfmon bpf checkpoint_restore`.split(/\s+/);
 
-/** A task has these without asking, as far as they are allowed. */
+/** A task that is not root has these without asking, as far as they are allowed. */
 const USUAL_FOR_USERS = ["net_bind_service"];
-const USUAL_FOR_ROOT = `audit_write chown dac_override fowner fsetid kill mknod net_bind_service setfcap setgid setpcap
-  setuid sys_chroot`.split(/\s+/);
 
 /** Returns the privileges that a task asks for, or says which of them the node does not allow. */
 export function grantPrivileges(policy: Policy, userName: string, wishes: IsolationWishes): Result<Privileges> {
@@ -78,7 +76,7 @@ function grantCapabilities({ driver, options }: Policy, user: User, wishes: Isol
       "denied",
       `driver does not allow the following capabilities: ${refused}; see allow_caps in plugin "${driver}"`,
     );
-  const usual = user.uid === 0 ? USUAL_FOR_ROOT : USUAL_FOR_USERS;
+  const usual = user.uid === 0 ? usualCapabilities : USUAL_FOR_USERS;
   const kept = usual.filter((name) => allowed.includes(name) && !dropped.includes(name));
   return ok([...new Set([...kept, ...added])].map((name) => `CAP_${name.toUpperCase()}`));
 }

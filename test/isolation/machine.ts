@@ -1,0 +1,67 @@
+import { execFile } from "node:child_process";
+import { copyFileSync, cpSync, mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { component } from "#test/support";
+
+/** Modules are loaded in several rounds, because some of them need others. */
+const BOOT = `#!/bin/busybox sh
+/bin/busybox --install -s /bin
+mkdir -p /proc /sys /dev
+mount -t proc proc /proc; mount -t sysfs sysfs /sys; mount -t devtmpfs dev /dev
+for round in 1 2 3 4; do
+  for module in /modules/*.ko; do insmod $module 2>/dev/null && rm $module; done
+done
+`;
+
+/** The address is the one that QEMU's user network expects. The power button is the only device that ever has input. */
+const WEB_SERVER = `ip address add 10.0.2.15/24 dev eth0; ip link set eth0 up; ip route add default via 10.0.2.2
+mkdir /www; head -n 1 /dev/vda >/www/index.html
+exec 3</dev/input/$(basename /sys/bus/acpi/devices/LNXPWRBN:00/input/input*/event*)
+httpd -h /www
+echo booted
+(line=0; while sleep 0.5; do line=$((line + 1)); printf '%063d\\n' $line; done) &
+dd bs=24 count=1 <&3 >/dev/null 2>&1
+kill $!; echo "shutting down"; sleep 0.2; poweroff -f
+`;
+
+/** Returns the path of Debian's kernel, beside which `.ci/components` has put the modules that guests need. */
+export function guestKernel(): string | undefined {
+  return component("vmlinuz");
+}
+
+/** Writes `vmlinuz` and `initramfs` to a folder. The guest consists of busybox, and runs `script` as its first process. */
+export async function buildInitramfs(folder: string, script: string): Promise<void> {
+  const [kernel, root] = [guestKernel() as string, join(folder, "initial-root")];
+  mkdirSync(join(root, "bin"), { recursive: true });
+  copyFileSync(kernel, join(folder, "vmlinuz"));
+  copyFileSync("/bin/busybox", join(root, "bin/busybox"));
+  cpSync(`${kernel}-modules`, join(root, "modules"), { recursive: true });
+  writeFileSync(join(root, "init"), BOOT + script, { mode: 0o755 });
+  await promisify(execFile)("/bin/sh", ["-c", "find . | busybox cpio -o -H newc >../initramfs"], { cwd: root });
+}
+
+/**
+ * Builds a machine that serves the first line of its disk on port 80, prints `booted` and then numbered lines, and shuts
+ * down when its power button is pressed. Returns the block that the agent's configuration needs.
+ */
+export async function buildMachine(folder: string): Promise<string> {
+  await buildInitramfs(folder, WEB_SERVER);
+  writeFileSync(join(folder, "disk.img"), "hello from the disk\n".padEnd(65_536, "\0"));
+  return `plugin "qemu" {\nconfig {\nimage_paths = ["${folder}"]\n}\n}\n`;
+}
+
+/** Returns the fields of a task that runs the machine. Its group must have a port with the label `http`. */
+export function machineTask(folder: string): object {
+  const boot = ["-kernel", join(folder, "vmlinuz"), "-initrd", join(folder, "initramfs")];
+  const Config = {
+    image_path: join(folder, "disk.img"),
+    drive_interface: "virtio",
+    graceful_shutdown: true,
+    guest_agent: true,
+    port_map: [{ http: 80 }],
+    // On a busy machine, the kernel's check of the timer fails.
+    args: [...boot, "-append", "console=ttyS0 loglevel=1 no_timer_check cryptomgr.notests", "-snapshot"],
+  };
+  return { Driver: "qemu", Config, Resources: { CPU: 500, MemoryMB: 160 }, KillTimeout: 30_000_000_000 };
+}

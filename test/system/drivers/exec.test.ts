@@ -1,0 +1,185 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { chmodSync, existsSync, mkdtempSync, readFileSync, readlinkSync, symlinkSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import type { ExecRequest, ExecSession, TaskMount } from "#client/driver/contract";
+import { exec } from "#client/driver/exec";
+import { rawExec } from "#client/driver/raw-exec";
+import { canIsolate, DriverHarness, limitChecks } from "#test/isolation";
+import { until } from "#test/support";
+
+const suite = describe.skipIf(!canIsolate());
+let harness: DriverHarness;
+beforeAll(() => void (harness = new DriverHarness()));
+afterAll(() => harness.close());
+
+async function outputOf(...args: Parameters<DriverHarness["run"]>): Promise<string> {
+  return (await harness.run(...args)).output;
+}
+
+function volume(taskPath: string, isReadOnly = false): TaskMount {
+  const hostPath = mkdtempSync(join(harness.folder, "volume-"));
+  chmodSync(hostPath, 0o777);
+  return { hostPath, taskPath, isReadOnly, propagation: "private" };
+}
+
+async function session(
+  runId: string,
+  script: string,
+  terminal?: ExecRequest["terminal"],
+  signal = new AbortController().signal,
+): Promise<ExecSession> {
+  const started = await harness.exec.exec?.(runId, { command: ["sh", "-c", script], terminal }, signal);
+  if (!started?.ok) throw new Error(started?.failure.message);
+  return started.value;
+}
+
+suite("limits", () => {
+  test.each([...limitChecks])("%s", (_name, check) => check(harness));
+
+  test("the smallest task that a job may ask for starts", async () => {
+    expect(await outputOf("echo small", { resources: { cpuMhz: 1, memoryMb: 10, memoryMaxMb: 0 } })).toBe("small\n");
+  });
+});
+
+suite("privileges", () => {
+  test("a task runs as nobody, in its own namespaces, with a filter and without inherited descriptors", async () => {
+    const links = ["pid", "ipc", "mnt", "uts"].map((kind) => `/proc/self/ns/${kind}`);
+    const output = await outputOf(`id -un; ls /proc/$$/fd; readlink ${links.join(" ")}; cat /proc/self/status`);
+    expect(output).toMatch(/^nobody\n0\n1\n2\npid:.*\nipc:.*\nmnt:.*\nuts:/);
+    for (const link of links) expect(output).not.toContain(readlinkSync(link));
+    expect(output).toMatch(/CapEff:\t0+400\nCapBnd:\t0+400\n.*\nNoNewPrivs:\t1\nSeccomp:\t2/);
+  });
+
+  test.each([
+    ["unshare --user true", "not permitted"],
+    ["touch /usr/drover-probe", "Read-only"],
+    ["echo 1 >/proc/sys/kernel/domainname", /Read-only|denied/],
+    ["mkdir /sys/fs/cgroup/mine", /Read-only|denied/],
+    ["mknod /local/disk b 8 0", "not permitted"],
+    ["test -r /etc/shadow || echo unreadable", "unreadable"],
+    ["ls /home", "No such file"],
+    ["echo 0 >/proc/1/fd/3", "denied"],
+  ])("%s fails", async (script, message) => expect(await outputOf(script)).toMatch(message));
+
+  test.each([
+    [{ user: "root" }, 'running as user "root" is disallowed'],
+    [{ user: "0" }, 'running as user "root" is disallowed'],
+    [{ config: { cap_add: ["CAP_SETUID"] } }, "does not allow the following capabilities: setuid"],
+    [{ config: { cap_drop: ["flying"] } }, 'no capability "flying"'],
+    [{ config: { pid_mode: "host" } }, "allow_host_modes"],
+    [{ config: { command: "missing" } }, 'binary "missing" could not be found'],
+  ])("%j is refused", (more, message) => expect(harness.run("true", more)).rejects.toThrow(message));
+
+  test("the operator can allow more, and deny users by number", async () => {
+    const options = { allow_caps: ["all"], denied_host_uids: "1-5, 100" };
+    const driver = harness.driver(exec, options, { clientOptions: { "user.denylist": "" } });
+    const config = { cap_drop: ["all"], cap_add: ["net_raw"] };
+    expect(await outputOf("id -u; grep CapEff /proc/self/status", { user: "root", config }, driver)).toMatch(
+      /^0\nCapEff:\t0+2000\n/,
+    );
+    await expect(harness.run("true", { user: "daemon" }, driver)).rejects.toThrow("denied_host_uids");
+  });
+
+  test("the variables of a job reach no process outside the container", async () => {
+    const outside = mkdtempSync(join(harness.folder, "outside-"));
+    await harness.run("true", { env: { LD_DEBUG: "libs", LD_DEBUG_OUTPUT: join(outside, "trace") } });
+    expect(await outputOf(`ls ${outside}`, {}, harness.driver(rawExec))).toBe("");
+  });
+});
+
+suite("files", () => {
+  test("a task writes to its folders and volumes, and the node sees none of its mounts", async () => {
+    const [data, fixed] = [volume("data"), volume("/srv/fixed", true)];
+    const script =
+      "touch /a /local/a /tmp/a /secrets/a /alloc/data/a /data/a /srv/fixed/a 2>/dev/stdout; exec sleep 1000";
+    const request = harness.request(script, { mounts: [data, fixed] });
+    const task = await harness.start(request);
+    await task.printed("\n");
+    expect(task.output()).toMatch(/^touch: .*fixed.*Read-only file system\n$/);
+    for (const folder of [data.hostPath, join(request.allocDirectory, "data")])
+      expect(existsSync(join(folder, "a"))).toBe(true);
+    expect(readFileSync("/proc/self/mountinfo", "utf8")).not.toContain(harness.folder);
+  });
+
+  test.each(["dev", "proc", "usr", "data"])("a link in the place of /%s is refused", async (name) => {
+    const request = harness.request("true", { mounts: [volume("/data/inner")] });
+    symlinkSync("local", join(request.taskDirectory, name));
+    await expect(harness.start(request)).rejects.toThrow("symbolic link");
+  });
+
+  test("a volume can neither replace /proc nor create a folder on the node", async () => {
+    await expect(harness.run("true", { mounts: [volume("/x/../proc")] })).rejects.toThrow("nothing can be mounted");
+    await expect(harness.run("true", { mounts: [volume("/etc/drover-probe")] })).rejects.toThrow("read-only");
+  });
+
+  test("chroot_env replaces the default folders, and never shows other allocations", async () => {
+    const chrootEnv = { "/bin/sh": "/bin/sh", [join(harness.folder, "allocs")]: "/node" };
+    const output = await outputOf("echo /bin/* /etc/* /node/*", {}, harness.driver(exec, {}, { chrootEnv }));
+    expect(output).toBe("/bin/sh /etc/* /node/*\n");
+  });
+
+  test.each([exec, rawExec])("$name runs a downloaded program that is not executable yet", async (plugin) => {
+    const request = harness.request("", { config: { command: "tool" } });
+    writeFileSync(join(request.taskDirectory, "local/tool"), "#!/bin/sh\nexit 3\n");
+    expect(await (await harness.start(request, harness.driver(plugin))).exited).toMatchObject({ code: 3 });
+  });
+});
+
+suite("running tasks", () => {
+  test.each([
+    ["SIGINT", 2],
+    ["SIGTERM", 15],
+    ["SIGKILL", 9],
+  ])("%s ends a task that has no handler", async (name, signal) => {
+    const task = await harness.start(harness.request("(sleep 1000 &); echo ready; exec sleep 1000"));
+    await task.printed("ready");
+    await harness.exec.signal(task.runId, name);
+    expect(await task.exited).toEqual({ code: 128 + signal, signal, oomKilled: false });
+    expect(task.output()).toBe("ready\n");
+  });
+
+  test("exec and raw_exec join the network of the group", async ({ onTestFinished }) => {
+    const holder = spawn("unshare", ["--net", "sh", "-c", "echo; exec cat"]);
+    onTestFinished(() => void holder.kill());
+    await once(holder.stdout, "data");
+    const [namespacePath, file] = [`/proc/${holder.pid}/ns/net`, join(harness.folder, "hosts")];
+    writeFileSync(file, "# ours\n");
+    const network = { namespacePath, hostname: "web", hostsFile: file, resolvFile: file };
+    for (const driver of [harness.exec, harness.driver(rawExec)])
+      expect(await outputOf("readlink /proc/self/ns/net", { network }, driver)).toBe(
+        `${readlinkSync(namespacePath)}\n`,
+      );
+    expect(await outputOf("uname -n; cat /etc/hosts /etc/resolv.conf", { network })).toBe("web\n# ours\n# ours\n");
+  });
+
+  test("commands run inside a task, on pipes and on a terminal, and end when they are aborted", async () => {
+    const { runId } = await harness.start(harness.request("exec sleep 1000", { env: { WORD: "hello" } }));
+    const piped = await session(runId, "cat; echo $WORD $(id -un); grep Seccomp: /proc/self/status >&2; exit 4");
+    piped.stdin.end("input\n");
+    expect(await Promise.all([text(piped.stdout), text(piped.stderr), piped.exited])).toEqual([
+      "input\nhello nobody\n",
+      "Seccomp:\t2\n",
+      4,
+    ]);
+
+    const resized = await session(runId, 'stty size; until [ "$(stty size)" = "40 90" ]; do sleep 0.1; done; exit 5', {
+      rows: 30,
+      columns: 100,
+    });
+    expect(String(await once(resized.stdout, "data"))).toContain("30 100");
+    resized.resize(40, 90);
+    expect(await resized.exited).toBe(5);
+
+    const abort = new AbortController();
+    const aborted = await session(runId, "echo $$; exec sleep 1000", undefined, abort.signal);
+    const pid = Number(String(await once(aborted.stdout, "data")));
+    abort.abort();
+    await until(
+      "the command has ended",
+      async () => (await (await session(runId, `test -e /proc/${pid}/exe`)).exited) === 1,
+    );
+  });
+});
