@@ -1,62 +1,191 @@
-import type { TaskGroup } from "#core/model";
+import { isSystemJob, type Job, type Node, type TaskGroup } from "#core/model";
 import type { Decision, PlannedPlacement } from "#core/scheduler";
 import type { Store, Usage } from "#core/store";
 
+export class PlanFault extends Error {}
+
+/** Returns the decision, or throws if it breaks a rule. Every test region passes its plans through here. */
+export function soundPlan(store: Store, decision: Decision): Decision {
+  const faults = planFaults(store, decision);
+  if (faults.length > 0) throw new PlanFault(`the plan for ${decision.job?.id} is wrong: ${faults.join("; ")}`);
+  return decision;
+}
+
 /**
- * Checks a plan against the rules that every plan must keep, and returns those that it breaks. It walks all allocations, so
- * that it shares no index or sum with the scheduler.
+ * Checks a plan against the rules that every plan must keep, and returns those that it breaks. It adds up the allocations
+ * itself, so that it shares no sum with the scheduler.
  */
 export function planFaults(store: Store, decision: Decision): string[] {
-  return [...nodeFaults(store, decision), ...countFaults(store, decision)];
+  const { job } = decision;
+  const after = new Aftermath(store, decision);
+  const faults: string[] = [];
+  for (const node of after.coming.keys()) faults.push(...nodeFaults(after, node));
+  if (!job || job.stop) return faults;
+  for (const group of job.taskGroups ?? []) {
+    if (isSystemJob(job)) faults.push(...systemFaults(after, job, group));
+    else faults.push(...countFaults(after, job, group), ...spreadFaults(after, job, group));
+  }
+  return faults;
 }
 
-function nodeFaults(store: Store, { placed, stopped }: Decision): string[] {
-  const placements = placed.flatMap((group) => group.placements);
-  const preempted = placements.flatMap((placement) => placement.preempted ?? []);
-  const leaving = new Set([...stopped.map(({ slot }) => slot), ...preempted]);
-  return [...new Set(placements.map(({ node }) => node))].flatMap((slot) => {
-    const node = store.nodes.at(slot);
-    if (!node) return [`node ${slot} does not exist`];
-    const faults: string[] = [];
-    if (node.status !== "ready" || node.schedulingEligibility !== "eligible")
-      faults.push(`${node.name} is not eligible`);
-    const staying = liveSlots(store).filter(
-      (alloc) => store.allocations.columns.node.get(alloc) === slot && !leaving.has(alloc),
-    );
-    const coming = placements.filter((placement: PlannedPlacement) => placement.node === slot);
-    const usages = [...staying.map((alloc) => store.allocations.usageAt(alloc)), ...coming.map(({ usage }) => usage)];
-    const sum = (read: (usage: Usage) => number): number => usages.reduce((total, usage) => total + read(usage), 0);
-    const resources = node.nodeResources;
-    if (sum(({ cpuMhz }) => cpuMhz) > (resources?.cpu?.cpuShares ?? 0)) faults.push(`${node.name} has too little CPU`);
-    if (sum(({ memoryMib }) => memoryMib) > (resources?.memory?.memoryMb ?? 0))
-      faults.push(`${node.name} has too little memory`);
-    if (sum(({ diskMib }) => diskMib) > (resources?.disk?.diskMb ?? 0)) faults.push(`${node.name} has too little disk`);
-    const ports = usages.flatMap((usage) => usage.ports.map(({ hostIp, value }) => `${hostIp}:${value}`));
-    if (new Set(ports).size < ports.length) faults.push(`a port of ${node.name} is used twice`);
-    const cores = usages.flatMap((usage) => usage.cores ?? []);
-    if (new Set(cores).size < cores.length) faults.push(`a core of ${node.name} is used twice`);
-    const reservable = new Set(resources?.cpu.reservableCpuCores);
-    if (cores.some((core) => !reservable.has(core))) faults.push(`${node.name} lacks a core that is used`);
-    return faults;
-  });
+/** The region as it would be after a plan. */
+class Aftermath {
+  readonly store: Store;
+  readonly decision: Decision;
+  /** The resources of the new allocations, by node. */
+  readonly coming = new Map<number, Usage[]>();
+  readonly #leaving: Set<number>;
+
+  constructor(store: Store, decision: Decision) {
+    this.store = store;
+    this.decision = decision;
+    this.#leaving = new Set(decision.stopped.map(({ slot }) => slot));
+    for (const { node, usage, preempted } of decision.placed.flatMap(({ placements }) => placements)) {
+      if (!this.coming.get(node)?.push(usage)) this.coming.set(node, [usage]);
+      for (const slot of preempted ?? []) this.#leaving.add(slot);
+    }
+  }
+
+  usagesOn(node: number): Usage[] {
+    const { allocations } = this.store;
+    const staying = allocations.ofNode(node).filter((slot) => allocations.isLiveAt(slot) && !this.#leaving.has(slot));
+    return [...staying.map((slot) => allocations.usageAt(slot)), ...(this.coming.get(node) ?? [])];
+  }
+
+  /** Returns the allocations of a group that are still wanted, including those that have ended. */
+  staying({ namespace, id }: Job, { name }: TaskGroup): number[] {
+    const { allocations } = this.store;
+    const stays = (slot: number): boolean => allocations.desiredAt(slot) === "run" && !this.#leaving.has(slot);
+    return allocations.ofJob(namespace, id).filter((slot) => allocations.groupAt(slot) === name && stays(slot));
+  }
+
+  placements({ name }: TaskGroup): PlannedPlacement[] {
+    return this.decision.placed.filter(({ group }) => group.name === name).flatMap(({ placements }) => placements);
+  }
+
+  /** Returns the node of each old and new allocation of the group that runs. */
+  nodesOf(job: Job, group: TaskGroup): number[] {
+    const { allocations } = this.store;
+    const live = this.staying(job, group).filter((slot) => allocations.isLiveAt(slot));
+    return [
+      ...live.map((slot) => allocations.columns.node.get(slot)),
+      ...this.placements(group).map(({ node }) => node),
+    ];
+  }
 }
 
-/** After the plan, each group must have as many allocations as it asks for, apart from those that found no room. */
-function countFaults(store: Store, { job, placed, stopped, queued }: Decision): string[] {
-  if (!job || job.stop || (job.type !== "service" && job.type !== "batch")) return [];
-  const leaving = new Set(stopped.map(({ slot }) => slot));
-  return (job.taskGroups ?? []).flatMap(({ name, count }: TaskGroup) => {
-    const staying = liveSlots(store).filter((slot) => {
-      const { namespace, id } = store.allocations.jobAt(slot);
-      const isOurs = namespace === job.namespace && id === job.id && store.allocations.groupAt(slot) === name;
-      return isOurs && !leaving.has(slot);
-    });
-    const coming = placed.filter(({ group }) => group.name === name).flatMap(({ placements }) => placements);
-    const total = staying.length + coming.length + (queued.get(name) ?? 0);
-    return total === count ? [] : [`group ${name} asks for ${count} allocations and gets ${total}`];
-  });
+function nodeFaults(after: Aftermath, slot: number): string[] {
+  const node = after.store.nodes.at(slot);
+  if (!node) return [`node ${slot} does not exist`];
+  const usages = after.usagesOn(slot);
+  const faults = shortages(node, usages).map((resource) => `${node.name} has too little ${resource}`);
+  if (!isOpen(node)) faults.push(`${node.name} is not eligible`);
+  const ports = usages.flatMap((usage) => usage.ports.map(({ hostIp, value }) => `${hostIp}:${value}`));
+  if (hasDoubles(ports)) faults.push(`a port of ${node.name} is used twice`);
+  const cores = usages.flatMap((usage) => usage.cores ?? []);
+  if (hasDoubles(cores)) faults.push(`a core of ${node.name} is used twice`);
+  if (cores.some((core) => !node.nodeResources?.cpu.reservableCpuCores?.includes(core)))
+    faults.push(`${node.name} lacks a core that is used`);
+  return faults;
 }
 
-function liveSlots({ allocations }: Store): number[] {
-  return Array.from({ length: allocations.slotEnd }, (_, slot) => slot).filter((slot) => allocations.isLiveAt(slot));
+function isOpen({ status, schedulingEligibility }: Node): boolean {
+  return status === "ready" && schedulingEligibility === "eligible";
+}
+
+function hasDoubles(values: readonly unknown[]): boolean {
+  return values.length > 1 && new Set(values).size < values.length;
+}
+
+function shortages({ nodeResources: total, reservedResources: reserved }: Node, usages: readonly Usage[]): string[] {
+  const exceeds = (read: (usage: Usage) => number, has = 0, kept = 0): boolean =>
+    usages.reduce((sum, usage) => sum + read(usage), kept) > has;
+  const lacking: string[] = [];
+  if (exceeds(({ cpuMhz }) => cpuMhz, total?.cpu.cpuShares, reserved?.cpu.cpuShares)) lacking.push("CPU");
+  if (exceeds(({ memoryMib }) => memoryMib, total?.memory.memoryMb, reserved?.memory.memoryMb)) lacking.push("memory");
+  if (exceeds(({ diskMib }) => diskMib, total?.disk.diskMb, reserved?.disk.diskMb)) lacking.push("disk");
+  return lacking;
+}
+
+function systemFaults(after: Aftermath, job: Job, group: TaskGroup): string[] {
+  return hasDoubles(after.nodesOf(job, group)) ? [`group ${group.name} runs twice on a node`] : [];
+}
+
+/**
+ * A group never runs more than its count and its canaries, apart from allocations on nodes that cannot be reached. It has no
+ * fewer either, if those count that have ended or wait for room. Only a rollout that cannot proceed may hold some back.
+ */
+function countFaults(after: Aftermath, job: Job, group: TaskGroup): string[] {
+  const { store, decision } = after;
+  const { allocations } = store;
+  const [staying, coming, absent] = [
+    after.staying(job, group),
+    after.placements(group).length,
+    new Set(decision.absent),
+  ];
+  const isHere = (slot: number): boolean =>
+    allocations.isLiveAt(slot) && allocations.clientAt(slot) !== "unknown" && !absent.has(slot);
+  const deployment = decision.deployment ?? store.latestDeployment(job.namespace, job.id);
+  const state = deployment?.jobVersion === job.version ? deployment.taskGroups?.[group.name] : undefined;
+  const canaries = state && !state.promoted ? state.desiredCanaries : 0;
+  const running = staying.filter(isHere).length + coming;
+  if (running > group.count + canaries)
+    return [`group ${group.name} asks for ${group.count} allocations and runs ${running}`];
+  const isHeld = canaries > 0 || (state && deployment?.status !== "running" && deployment?.status !== "successful");
+  const total = staying.length + coming + (decision.queued.get(group.name) ?? 0);
+  return isHeld || total >= group.count
+    ? []
+    : [`group ${group.name} asks for ${group.count} allocations and gets ${total}`];
+}
+
+/** An even spread must not put a value two allocations ahead of one that still has room. */
+function spreadFaults(after: Aftermath, job: Job, group: TaskGroup): string[] {
+  const attribute = evenAttribute(job, group);
+  if (attribute === undefined || !hasFreeChoice(after.decision)) return [];
+  const { nodes } = after.store;
+  const placements = after.placements(group);
+  const usage = placements[0]?.usage;
+  if (!usage || usage.ports.length > 0 || usage.cores || usage.volumes) return [];
+  const values = after.nodesOf(job, group).map((slot) => valueOf(nodes.at(slot), attribute));
+  const countAt = (slot: number): number => {
+    const own = valueOf(nodes.at(slot), attribute);
+    return own === undefined ? Number.NaN : values.filter((value) => value === own).length;
+  };
+  const most = Math.max(...placements.map(({ node }) => countAt(node) || 0));
+  for (let slot = 0; slot < nodes.slotEnd; slot++) {
+    const node = nodes.at(slot);
+    if (!node || !surelySuits(node, job, group)) continue;
+    if (countAt(slot) < most - 1 && shortages(node, [...after.usagesOn(slot), usage]).length === 0)
+      return [`group ${group.name} is not spread within one, although ${node.name} has room`];
+  }
+  return [];
+}
+
+/** Returns the attribute of an even spread, if that is the group's only wish. The scheduler's model checks the other cases. */
+function evenAttribute(job: Job, group: TaskGroup): string | undefined {
+  const [spread, ...others] = [...(job.spreads ?? []), ...(group.spreads ?? [])];
+  if (!spread || others.length > 0 || spread.spreadTarget?.length) return undefined;
+  const hasWishes = [job, group, ...(group.tasks ?? [])].some(
+    (each) => each.constraints?.length || each.affinities?.length,
+  );
+  return hasWishes ? undefined : spread.attribute;
+}
+
+/** Whether no eviction, earlier failure or earlier version has had a say in the choice of nodes. */
+function hasFreeChoice({ placed, failures }: Decision): boolean {
+  const isFree = ({ preempted, placement }: PlannedPlacement): boolean => !preempted && !placement?.rescheduleTracker;
+  return failures.size === 0 && placed.every(({ job, placements }) => !job && placements.every(isFree));
+}
+
+function surelySuits(node: Node, job: Job, { tasks }: TaskGroup): boolean {
+  const isInReach =
+    node.nodePool === job.nodePool && ["*", node.datacenter].some((name) => job.datacenters?.includes(name));
+  return isInReach && isOpen(node) && (tasks ?? []).every(({ driver }) => node.drivers?.[driver]?.healthy);
+}
+
+function valueOf(node: Node | undefined, attribute: string): string | undefined {
+  if (attribute === "${node.datacenter}") return node?.datacenter;
+  if (attribute === "${node.unique.name}") return node?.name;
+  const values = attribute.startsWith("${meta.") ? node?.meta : node?.attributes;
+  return values?.[attribute.slice(attribute.indexOf(".") + 1, -1)];
 }

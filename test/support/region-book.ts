@@ -5,6 +5,7 @@ import { packReport } from "#core/rpc";
 import { type Decision, schedule } from "#core/scheduler";
 import { readAllocation } from "#core/store";
 import { type LogBook, logBook } from "./log-book.ts";
+import { soundPlan } from "./plan-checker.ts";
 import { sampleEvaluation } from "./samples.ts";
 
 /**
@@ -39,7 +40,7 @@ export function regionBook(nodes: readonly Node[] = [], jobs: readonly Job[] = [
       const payload = { ...options, job, submission: null, evaluation: null, trackedVersions: 6 };
       book.apply({ name: "jobRegister", payload });
     },
-    decide: (known) => schedule(sampleEvaluation(known), { store, random, nowMs: book.nowMs() }),
+    decide: (known) => soundPlan(store, schedule(sampleEvaluation(known), { store, random, nowMs: book.nowMs() })),
     run(known) {
       const evaluation = sampleEvaluation(known);
       const decision = region.decide(known);

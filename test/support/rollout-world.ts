@@ -8,6 +8,7 @@ import { schedule } from "#core/scheduler";
 import { Store } from "#core/store";
 import { nodeEvaluations } from "#server/leader";
 import { evaluationsAfter } from "#server/nodes";
+import { soundPlan } from "./plan-checker.ts";
 import { sampleNode } from "./samples.ts";
 
 const START_MS = 1_700_000_000_000;
@@ -223,7 +224,7 @@ export class RolloutWorld {
 
   #schedule(evaluation: Evaluation): void {
     const decision = schedule(evaluation, { store: this.store, random: this.random, nowMs: this.#nowMs });
-    const { accepted } = checkPlan(this.store, decision);
+    const { accepted } = checkPlan(this.store, soundPlan(this.store, decision));
     const open = this.store
       .evaluationsOf("default", evaluation.jobId)
       .filter(({ status, waitUntilMs }) => status === "pending" && waitUntilMs <= this.#nowMs);
