@@ -4,7 +4,7 @@ import type { Profile } from "./raft/swarm.ts";
 
 /** The parsed arguments of `npm run sim -- …`. */
 export interface SimArguments {
-  readonly command: "tour" | "raft" | "gossip" | "log" | "canary" | "deployment" | "exhaustive";
+  readonly command: "tour" | "raft" | "gossip" | "log" | "canary" | "deployment" | "scheduler" | "exhaustive";
   readonly seeds: number;
   readonly seed: number | undefined;
   readonly from: number;
@@ -28,7 +28,8 @@ export const usage = `usage: npm run sim                          a short tour
        npm run sim -- gossip [options]       simulated gossip pools
        npm run sim -- log                    a power failure at every step of a small log
        npm run sim -- canary [--seeds N]     canary rollouts (default 10000 of each kind)
-       npm run sim -- deployment [options]   rollouts of job versions
+       npm run sim -- deployment [options]   rollouts of job versions (default 50000 seeds)
+       npm run sim -- scheduler [options]    the scheduler against a slow model (default 200000 seeds)
        npm run sim:long                      every history of a small cluster
 
   --seeds N           run N seeds (default 500)
@@ -51,7 +52,12 @@ exit codes: 0 nothing was found, 1 wrong arguments, 2 a promise was broken, 3 no
 5 too little happened to draw a conclusion
 `;
 
-const commands = ["tour", "raft", "gossip", "log", "canary", "deployment", "exhaustive"] as const;
+const commands = ["tour", "raft", "gossip", "log", "canary", "deployment", "scheduler", "exhaustive"] as const;
+const defaultSeeds = new Map([
+  ["canary", 10_000],
+  ["deployment", 50_000],
+  ["scheduler", 200_000],
+]);
 const profiles = ["plain", "membership", "disk", "all"] as const;
 
 export function parseSimArguments(args: readonly string[]): Result<SimArguments> {
@@ -97,7 +103,7 @@ function interpret(args: string[]): Result<SimArguments> {
     values[name] === undefined ? undefined : Number(values[name]);
   return ok({
     command,
-    seeds: number("seeds") ?? (command === "canary" ? 10_000 : 500),
+    seeds: number("seeds") ?? defaultSeeds.get(command) ?? 500,
     seed: number("seed"),
     from: number("from") ?? 1,
     minutes: number("minutes"),

@@ -10,6 +10,7 @@ import { mutants } from "./mutants/patches.ts";
 import { faultKinds } from "./raft/swarm.ts";
 import { exitCodes, type SimOutput } from "./output.ts";
 import { isDeterministic, runRaft } from "./raft-command.ts";
+import { runScheduler } from "./scheduler-command.ts";
 
 const output: SimOutput = { write: (text) => void process.stdout.write(text) };
 
@@ -79,6 +80,7 @@ async function main(argv: readonly string[]): Promise<number> {
   if (args.command === "gossip") return runGossip(args, output);
   if (args.command === "log") return runLog();
   if (args.command === "deployment") return runDeployments(args, output);
+  if (args.command === "scheduler") return runScheduler(args, output);
   if (args.command === "canary")
     return writeReports(output, args.seeds, args.from) ? exitCodes.clean : exitCodes.safety;
   return runExhaustive(args, output);

@@ -1,0 +1,91 @@
+/** Says where an allocation may run, as docs/reference/scheduling.md describes it. `running` are all running allocations. */
+import {
+  type Condition,
+  CORES,
+  DYNAMIC_PORTS,
+  isOfGroup,
+  type ModelAlloc,
+  type ModelJob,
+  type ModelNode,
+  type ModelTask,
+  sum,
+  type Wishes,
+  type Work,
+} from "./region.ts";
+
+export function fits(work: Work, node: ModelNode, running: readonly ModelAlloc[]): boolean {
+  return fitsApartFromPorts(work, node, running) && hasPorts(work.group.task, node, running);
+}
+
+export function fitsApartFromPorts(work: Work, node: ModelNode, running: readonly ModelAlloc[]): boolean {
+  return isOpen(work.job, node) && suits(work, node) && isApart(work, node, running) && hasRoom(work, node, running);
+}
+
+/** Whether the node accepts new allocations of the job. */
+export function isOpen(job: ModelJob, node: ModelNode): boolean {
+  return node.isUp && node.isEligible && isInReach(job, node);
+}
+
+function isInReach({ datacenters, pool }: ModelJob, node: ModelNode): boolean {
+  const matches = (name: string): boolean =>
+    name.endsWith("*") ? node.datacenter.startsWith(name.slice(0, -1)) : node.datacenter === name;
+  return datacenters.some(matches) && (pool === "all" || pool === node.pool);
+}
+
+/** Whether the node is of the right kind, whatever its status is and whatever runs there. */
+export function suits({ job, group }: Work, node: ModelNode): boolean {
+  const constraints = [...job.wishes.constraints, ...group.wishes.constraints];
+  return isInReach(job, node) && node.hasDriver && constraints.every((each) => meets(node, each));
+}
+
+export function meets(node: ModelNode, { property, operand, value }: Condition): boolean {
+  return (node[property] === value) === (operand === "=");
+}
+
+/** Whether `distinct_hosts` and `distinct_property` allow another allocation on the node. */
+export function isApart(work: Work, node: ModelNode, running: readonly ModelAlloc[]): boolean {
+  const allows = ({ distinctHosts, distinctProperty }: Wishes, others: readonly ModelAlloc[]): boolean => {
+    if (distinctHosts && others.some((other) => other.node === node)) return false;
+    if (!distinctProperty) return true;
+    const { property, limit } = distinctProperty;
+    return (
+      node[property] !== undefined && others.filter((other) => other.node[property] === node[property]).length < limit
+    );
+  };
+  const ofJob = running.filter(({ job }) => job.id === work.job.id);
+  const ofGroup = running.filter((alloc) => isOfGroup(alloc, work));
+  return allows(work.job.wishes, ofJob) && allows(work.group.wishes, ofGroup);
+}
+
+export function hasRoom(work: Work, node: ModelNode, running: readonly ModelAlloc[]): boolean {
+  const { cpu, memory, disk, cores } = loadWith(work, node, running);
+  return cpu <= node.cpu && memory <= node.memory && disk <= node.disk && cores <= CORES.length;
+}
+
+/** Returns what the node would use with one more allocation. */
+export function loadWith(
+  work: Work,
+  node: ModelNode,
+  running: readonly ModelAlloc[],
+): Record<"cpu" | "memory" | "disk" | "cores", number> {
+  const tasks = [work, ...running.filter((alloc) => alloc.node === node)].map(({ group }) => group.task);
+  return {
+    cpu: sum(tasks.map(({ cpu, cores }) => cpu + (cores * node.cpu) / CORES.length)),
+    memory: sum(tasks.map(({ memory }) => memory)),
+    disk: sum(tasks.map(({ disk }) => disk)),
+    cores: sum(tasks.map(({ cores }) => cores)),
+  };
+}
+
+function hasPorts({ staticPort, dynamicPorts }: ModelTask, node: ModelNode, running: readonly ModelAlloc[]): boolean {
+  const isFree = (port: number): boolean =>
+    port !== node.reservedPort && !running.some((alloc) => alloc.node === node && alloc.ports.includes(port));
+  if (staticPort !== undefined && !isFree(staticPort)) return false;
+  return DYNAMIC_PORTS.filter((port) => port !== staticPort && isFree(port)).length >= dynamicPorts;
+}
+
+/** Whether two allocations use the same port or core. */
+export function collide(one: ModelAlloc, other: ModelAlloc): boolean {
+  if (one.node !== other.node) return false;
+  return one.ports.some((port) => other.ports.includes(port)) || one.cores.some((core) => other.cores.includes(core));
+}

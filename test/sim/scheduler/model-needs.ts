@@ -1,0 +1,87 @@
+/** Compares what a job asks for with what runs. */
+import { isDeepStrictEqual } from "node:util";
+import { isApart, isOpen, suits } from "./model-fit.ts";
+import {
+  isOfGroup,
+  isRunning,
+  isSystem,
+  type ModelAlloc,
+  type ModelJob,
+  type ModelNode,
+  type Region,
+  type Work,
+} from "./region.ts";
+
+export interface Needs extends Work {
+  readonly stop: ModelAlloc[];
+  readonly inPlace: ModelAlloc[];
+  /** These allocations stop if the new version finds a place. */
+  readonly replace: ModelAlloc[];
+  /** The allocations to place, including replacements. A system job says on which node. */
+  readonly missing: { readonly nameIndex: number; readonly node?: ModelNode }[];
+}
+
+export function needsOf(region: Region, job: ModelJob): Needs[] {
+  const staying: ModelAlloc[] = [];
+  return (job.isStopped ? [] : job.groups).map((group) => {
+    const needs: Needs = { job, group, stop: [], inPlace: [], replace: [], missing: [] };
+    const allocs = region.allocs.filter((alloc) => isOfGroup(alloc, needs));
+    if (isSystem(job)) oneOnEachNode(needs, allocs, region.nodes);
+    else byCount(needs, allocs, staying);
+    return needs;
+  });
+}
+
+/** `staying` collects the running allocations of all groups that continue under the new version. */
+function byCount(needs: Needs, allocs: readonly ModelAlloc[], staying: ModelAlloc[]): void {
+  const { job, group } = needs;
+  const leaves = (alloc: ModelAlloc): boolean =>
+    isLost(alloc) || (alloc.status === "failed" && alloc.group.reschedules);
+  const remaining = allocs.filter((alloc) => !leaves(alloc)).sort((one, other) => one.nameIndex - other.nameIndex);
+  const [wanted, surplus] = [remaining.slice(0, group.count), remaining.slice(group.count)];
+  // The allocations of a batch job that have ended are the record of its work.
+  needs.stop.push(...allocs.filter(leaves), ...surplus.filter((alloc) => job.type === "service" || isRunning(alloc)));
+  for (let nameIndex = 0; wanted.length + needs.missing.length < group.count; nameIndex++)
+    if (!wanted.some((alloc) => alloc.nameIndex === nameIndex)) needs.missing.push({ nameIndex });
+  staying.push(...wanted.filter((alloc) => alloc.job === job && isRunning(alloc)));
+  for (const alloc of wanted.filter((each) => each.job !== job && each.status !== "complete")) {
+    if (canContinue(alloc, needs) && isApart(needs, alloc.node, staying)) {
+      needs.inPlace.push(alloc);
+      staying.push(alloc);
+    } else {
+      needs.replace.push(alloc);
+      needs.missing.push({ nameIndex: alloc.nameIndex });
+    }
+  }
+}
+
+function oneOnEachNode(needs: Needs, allocs: readonly ModelAlloc[], nodes: readonly ModelNode[]): void {
+  const { job } = needs;
+  // A failure is forgotten while its node is closed, so that the node gets another attempt later.
+  const isOver = (alloc: ModelAlloc): boolean =>
+    isLost(alloc) || (job.type === "system" && alloc.status === "failed" && !isOpen(job, alloc.node));
+  needs.stop.push(...allocs.filter(isOver));
+  const present = allocs.filter((alloc) => !isOver(alloc) && (alloc.status !== "complete" || alloc.job === job));
+  for (const node of nodes)
+    if (isOpen(job, node) && suits(needs, node) && !present.some((alloc) => alloc.node === node))
+      needs.missing.push({ nameIndex: 0, node });
+  // A version that can run nowhere waits, and does not take the old one away.
+  const isStranded =
+    needs.missing.length === 0 && present.every((alloc) => alloc.job !== job && !suits(needs, alloc.node));
+  for (const alloc of present.filter((each) => each.job !== job)) {
+    if (canContinue(alloc, needs)) needs.inPlace.push(alloc);
+    else if (!suits(needs, alloc.node) && !isStranded) needs.stop.push(alloc);
+    else if (isOpen(job, alloc.node) || isStranded) {
+      needs.replace.push(alloc);
+      needs.missing.push({ nameIndex: 0, node: alloc.node });
+    }
+  }
+}
+
+function isLost(alloc: ModelAlloc): boolean {
+  return isRunning(alloc) && !alloc.node.isUp;
+}
+
+function canContinue(alloc: ModelAlloc, work: Work): boolean {
+  return isRunning(alloc) && isDeepStrictEqual(alloc.group.task, work.group.task) && suits(work, alloc.node);
+}

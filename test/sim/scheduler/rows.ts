@@ -1,0 +1,115 @@
+/** Translates the nodes and jobs of the model into those of the API. */
+import {
+  type Constraint,
+  type Job,
+  NetworkResource,
+  type Node,
+  NodeReservedResources,
+  NodeResources,
+  Port,
+  ReschedulePolicy,
+  Resources,
+  type TaskGroup,
+} from "#core/model";
+import { empty } from "#core/schema";
+import { sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/support";
+import {
+  type Condition,
+  CORES,
+  DYNAMIC_PORTS,
+  type ModelGroup,
+  type ModelJob,
+  type ModelNode,
+  type ModelTask,
+  type Property,
+  type Wishes,
+} from "./region.ts";
+
+const atOnce = empty(ReschedulePolicy, { unlimited: true, delayNs: 0, delayFunction: "constant" });
+const hostNetwork = empty(NetworkResource, { mode: "host", device: "lo", ip: "127.0.0.1" });
+
+export function nodeRow(node: ModelNode): Node {
+  const driver = { attributes: null, detected: true, healthy: node.hasDriver, healthDescription: "", updateTimeMs: 0 };
+  return sampleNode(node.number, {
+    name: node.name,
+    datacenter: node.datacenter,
+    nodePool: node.pool,
+    status: node.isUp ? "ready" : "down",
+    meta: node.rack === undefined ? null : { rack: node.rack },
+    drivers: { raw_exec: driver },
+    nodeResources: empty(NodeResources, {
+      cpu: { cpuShares: node.cpu, totalCpuCores: CORES.length, reservableCpuCores: CORES },
+      memory: { memoryMb: node.memory },
+      disk: { diskMb: node.disk },
+      networks: [hostNetwork],
+      minDynamicPort: Math.min(...DYNAMIC_PORTS),
+      maxDynamicPort: Math.max(...DYNAMIC_PORTS),
+    }),
+    reservedResources: empty(NodeReservedResources, { networks: { reservedHostPorts: `${node.reservedPort ?? ""}` } }),
+  });
+}
+
+/** A new `name` makes the job a new version even if nothing else has changed. */
+export function jobRow(
+  { id, type, priority, datacenters, pool, wishes, groups, isStopped }: ModelJob,
+  name: string,
+): Job {
+  const taskGroups = groups.map(groupRow);
+  return sampleJob({
+    id,
+    name,
+    type,
+    priority,
+    datacenters,
+    nodePool: pool,
+    stop: isStopped,
+    taskGroups,
+    ...wishRows(wishes),
+  });
+}
+
+function groupRow({ name, count, task, wishes, reschedules }: ModelGroup): TaskGroup {
+  return sampleGroup({
+    name,
+    count,
+    tasks: [sampleTask({ resources: empty(Resources, { cpu: task.cpu, cores: task.cores, memoryMb: task.memory }) })],
+    ephemeralDisk: { sizeMb: task.disk, sticky: false, migrate: false },
+    networks: networkRows(task),
+    reschedulePolicy: reschedules ? atOnce : null,
+    ...wishRows(wishes),
+  });
+}
+
+function networkRows({ staticPort, dynamicPorts: length }: ModelTask): TaskGroup["networks"] {
+  if (staticPort === undefined && length === 0) return null;
+  const reservedPorts = staticPort === undefined ? null : [empty(Port, { label: "static", value: staticPort })];
+  const dynamicPorts = Array.from({ length }, (_, at) => empty(Port, { label: `dynamic${at}` }));
+  return [empty(NetworkResource, { reservedPorts, dynamicPorts })];
+}
+
+function wishRows(wishes: Wishes): Pick<Job, "constraints" | "affinities" | "spreads"> {
+  const constraints = wishes.constraints.map(constraintRow);
+  if (wishes.distinctHosts) constraints.push({ lTarget: "", operand: "distinct_hosts", rTarget: "true" });
+  if (wishes.distinctProperty) {
+    const { property, limit } = wishes.distinctProperty;
+    constraints.push({ lTarget: targetOf(property), operand: "distinct_property", rTarget: `${limit}` });
+  }
+  return {
+    constraints,
+    affinities: wishes.affinities.map((each) => ({ ...constraintRow(each), weight: each.weight })),
+    spreads: wishes.spreads.map(({ property, weight, targets }) => ({
+      attribute: targetOf(property),
+      weight,
+      spreadTarget: targets,
+    })),
+  };
+}
+
+function constraintRow({ property, operand, value }: Condition): Constraint {
+  return { lTarget: targetOf(property), operand, rTarget: value };
+}
+
+function targetOf(property: Property): string {
+  if (property === "rack") return "${meta.rack}";
+  return property === "name" ? "${node.unique.name}" : "${node.datacenter}";
+}
