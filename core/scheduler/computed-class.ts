@@ -5,7 +5,7 @@ const UNIQUE = "unique.";
 const SECOND_SEED = 0x9e3779b9;
 
 /**
- * Returns a hash of everything about a node that constraints can ask for, apart from what is unique to the node: its
+ * Returns a hash of the working drivers of a node and of everything that constraints can ask for, apart from what is unique to the node: its
  * addresses, and the attributes and metadata whose name contains `unique.`. Nodes with the same class can run the same
  * groups, so the scheduler has to check only one of them.
  */
@@ -18,6 +18,8 @@ export function computedClassOf(node: Node): string {
     parts.push("");
   }
   for (const device of node.nodeResources?.devices ?? []) parts.push(`${device.vendor}/${device.type}/${device.name}`);
+  const working = Object.entries(node.drivers ?? {}).filter(([, driver]) => driver?.detected && driver.healthy);
+  for (const name of working.map(([each]) => each).sort()) parts.push(`driver ${name}`);
   const bytes = utf8Encode(parts.join("\u0000"));
   return `v1:${(BigInt(crc32c(bytes)) << 32n) | BigInt(crc32c(bytes, SECOND_SEED))}`;
 }
