@@ -1,4 +1,6 @@
 import { expect, test } from "vitest";
+import { NetworkResource, NodeReservedResources, Port } from "#core/model";
+import { empty } from "#core/schema";
 import { regionBook, sampleGroup, sampleJob, sampleNode } from "#test/support";
 
 test.each([0, 1])("an unhealthy driver on node %i does not decide for a node that is otherwise the same", (broken) => {
@@ -8,4 +10,16 @@ test.each([0, 1])("an unhealthy driver on node %i does not decide for a node tha
   const nodes = [0, 1].map((number) => sampleNode(number, number === broken ? { drivers } : {}));
   const { placed } = regionBook(nodes, [sampleJob({ taskGroups: [sampleGroup({ count: 2 })] })]).decide();
   expect(placed[0]?.placements.map(({ node }) => node)).toEqual([1 - broken, 1 - broken]);
+});
+
+test("a port can be used once the node no longer reserves it", () => {
+  const reservedResources = empty(NodeReservedResources, { networks: { reservedHostPorts: "80" } });
+  const networks = [empty(NetworkResource, { reservedPorts: [empty(Port, { label: "http", value: 80 })] })];
+  const book = regionBook(
+    [sampleNode(1, { reservedResources })],
+    [sampleJob({ taskGroups: [sampleGroup({ networks })] })],
+  );
+  expect(book.decide().queued.get("web")).toBe(1);
+  book.addNodes(sampleNode(1));
+  expect(book.decide().queued.get("web")).toBe(0);
 });

@@ -224,8 +224,8 @@ export class NodeTable {
     columns.cpuMhz.set(slot, (total?.cpu.cpuShares ?? 0) - (reserved?.cpu.cpuShares ?? 0));
     columns.memoryMib.set(slot, (total?.memory.memoryMb ?? 0) - (reserved?.memory.memoryMb ?? 0));
     columns.diskMib.set(slot, (total?.disk.diskMb ?? 0) - (reserved?.disk.diskMb ?? 0));
-    for (const value of parsePortRanges(reserved?.networks.reservedHostPorts ?? ""))
-      this.portsAt(slot).add({ hostIp: "", value });
+    const ports = parsePortRanges(reserved?.networks.reservedHostPorts ?? "");
+    if (ports.length > 0 || this.#ports[slot]) this.portsAt(slot).reserve(ports);
   }
 
   #dropNames(slot: number): void {
@@ -260,19 +260,15 @@ function makeColumns(): NodeColumns {
  */
 export function parsePortRanges(text: string): number[] {
   if (text === "") return [];
-  // Holds for each port how many ranges begin there, minus those that ended at the port before it.
-  const begins = new Int32Array(PORTS + 1);
+  /** The end of the longest range that begins at each port. */
+  const ends = new Map<number, number>();
   for (const part of text.split(",")) {
     const [low = 0, high = low] = part.trim().split("-").map(Number);
     if (!Number.isInteger(low) || !Number.isInteger(high) || low <= 0 || high >= PORTS || low > high) continue;
-    begins[low] = (begins[low] as number) + 1;
-    begins[high + 1] = (begins[high + 1] as number) - 1;
+    ends.set(low, Math.max(high, ends.get(low) ?? 0));
   }
   const ports: number[] = [];
-  let ranges = 0;
-  for (let port = 1; port < PORTS; port++) {
-    ranges += begins[port] as number;
-    if (ranges > 0) ports.push(port);
-  }
+  for (const [low, high] of [...ends].sort(([one], [other]) => one - other))
+    for (let port = Math.max(low, (ports.at(-1) ?? 0) + 1); port <= high; port++) ports.push(port);
   return ports;
 }

@@ -11,8 +11,17 @@ export interface HostPort {
 /** The ports in use on a node. Each address has one bit for every port, which takes 8 KiB. */
 export class PortSet {
   readonly #byAddress = new Map<string, Uint32Array>();
+  /** The ports that the node keeps for itself, on all its addresses. */
+  #reserved: PortSet | undefined;
+
+  /** Replaces the reserved ports. Those of allocations stay in use. */
+  reserve(values: readonly number[]): void {
+    this.#reserved = values.length === 0 ? undefined : new PortSet();
+    for (const value of values) this.#reserved?.add({ hostIp: ANY_ADDRESS, value });
+  }
 
   has({ hostIp, value }: HostPort): boolean {
+    if (this.#reserved !== undefined && this.#reserved.#isSet(ANY_ADDRESS, value)) return true;
     return this.#isSet(hostIp, value) || (hostIp !== ANY_ADDRESS && this.#isSet(ANY_ADDRESS, value));
   }
 
