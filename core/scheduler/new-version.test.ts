@@ -113,3 +113,14 @@ describe("a version that asks for distinct hosts", () => {
     expect(book.run().annotations.desiredTgUpdates?.["web"]).toMatchObject({ destructiveUpdate: 1, inPlaceUpdate: 1 });
   });
 });
+
+test.each(["node-1", "node-2"])(
+  "an old allocation with distinct hosts does not stay beside a new one on %s",
+  (name) => {
+    const book = running(web(2, { constraints: [distinctHosts] }));
+    book.register(web(2, { constraints: [distinctHosts, onlyOn(name)], meta: { changed: "yes" } }));
+    book.run();
+    const live = book.slots().filter((slot) => book.store.allocations.isLiveAt(slot));
+    expect(nodesOf(book, live).filter((each) => each === name)).toEqual([name]);
+  },
+);

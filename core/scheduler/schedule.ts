@@ -16,6 +16,7 @@ import { empty } from "#core/schema";
 import { type NodeScores, type Store, type Usage, UsageChanges } from "#core/store";
 import { annotationsOf, desiredUpdates, stopCounts } from "./annotations.ts";
 import { batchesOf, type PlaceBatch } from "./batches.ts";
+import { canStay } from "./can-stay.ts";
 import { candidateSlots } from "./candidates.ts";
 import { TextSearch } from "./constraint.ts";
 import { countNodes } from "./distinct.ts";
@@ -351,11 +352,12 @@ class Scheduling {
   }
 
   #systemPlacer(plan: SystemGroupPlan, jobNodes: Map<number, number>): SystemPlacer {
+    const context = this.#fitContext(plan.group, jobNodes);
     return new SystemPlacer(this.#job, plan, {
-      context: this.#fitContext(plan.group, jobNodes),
+      context,
       preemptions: this.#preemptions,
       replace: (slot) => this.#stop(stopOf(this.#store, slot, reasons.updated)),
-      keep: (slot) => this.#keep(slot, []),
+      keep: (slot) => this.#keep(slot, context),
       fail: (metricNow) => this.#fail(plan.group.name, metricNow),
       placementOf: (given, previous) => this.#placementOf(given, previous),
       add: (placed) => this.#placed.push(placed),
@@ -367,16 +369,12 @@ class Scheduling {
    * Lets an allocation of an earlier version continue, because the new version has found no place. Otherwise a job that asks
    * for too much would lose what works. The allocation stops all the same if this plan has already used its resources.
    */
-  #keep(slot: number | undefined, counts: readonly Map<number, number>[]): boolean {
+  #keep(slot: number | undefined, context: FitContext, counts: readonly Map<number, number>[] = []): boolean {
     const { allocations } = this.#store;
     const stop = slot === undefined ? undefined : this.#stopped.get(slot);
     if (slot === undefined || stop?.description !== reasons.updated || stop.clientStatus !== null) return false;
-    if (!allocations.isLiveAt(slot)) return false;
+    if (!allocations.isLiveAt(slot) || !canStay(slot, context)) return false;
     const [node, usage] = [allocations.columns.node.get(slot), allocations.usageAt(slot)];
-    const isTaken =
-      usage.ports.some((port) => this.#changes.isPortTaken(node, port)) ||
-      usage.cores?.some((core) => this.#changes.isCoreTaken(node, core));
-    if (isTaken || this.#changes.lacks(node, usage)) return false;
     this.#changes.take(node, usage);
     for (const count of counts) count.set(node, (count.get(node) ?? 0) + 1);
     return this.#stopped.delete(slot);
@@ -424,7 +422,7 @@ class Scheduling {
       if (found) placements.push(planned(found, nameIndex, this.#placementOf(found, previous, tracker)));
       else {
         this.#fail(group.name, () => placer.metric());
-        this.#keep(previous, [context.collisions, jobNodes]);
+        this.#keep(previous, context, [context.collisions, jobNodes]);
       }
     }
     const [free, forced] = [placements.filter(isFree), placements.filter((placement) => !isFree(placement))];
