@@ -36,6 +36,7 @@ import {
   type Rollout,
   rolloutOf,
 } from "./rollout.ts";
+import { eachInSteps, type Steps } from "./steps.ts";
 import { reasons, type Stop, stopAll, stopOf } from "./stops.ts";
 import { SystemPlacer } from "./system-placer.ts";
 import { type SystemGroupPlan, systemGroupPlan } from "./system.ts";
@@ -177,8 +178,6 @@ function stopDecision(
   };
 }
 
-type Steps<T> = Generator<undefined, T, undefined>;
-
 const PLACES_PER_STEP = 50;
 /** With spreads, each placement compares all combinations of attribute values. */
 const SPREAD_PLACES_PER_STEP = 4;
@@ -229,10 +228,11 @@ class Scheduling {
 
   *decide(): Steps<Decision> {
     const candidates = candidateSlots(this.#store, this.#job);
-    const plans = this.#planGroups(candidates);
+    const plans = yield* this.#planGroups(candidates);
     // Stops come first, because placements in the same plan may use the resources that they free.
-    for (const plan of plans) this.#stopGroup(plan);
+    for (const plan of plans) yield* this.#stopGroup(plan);
     const strays = this.#stopStrays();
+    yield;
     const jobNodes = this.#jobNodes();
     const targets: GroupTarget[] = [];
     for (const plan of plans) {
@@ -240,6 +240,7 @@ class Scheduling {
       const desiredTotal = yield* this.#placeGroup(plan, candidates, jobNodes);
       if (hasRollout(this.#job, group)) targets.push({ group: group.name, desiredTotal, desiredCanaries });
     }
+    yield;
     const deployment = this.#newDeployment(plans, targets);
     const delayed = plans.flatMap((plan) => plan.delayed);
     const followUps = followUpsOf(this.#evaluation, this.#input, this.#slots, delayed);
@@ -289,20 +290,23 @@ class Scheduling {
     return newDeployment(job, uuidFrom(this.#input.random), this.#evaluation.priority, controlled);
   }
 
-  #planGroups(nodes: readonly number[]): (GroupPlan | SystemGroupPlan)[] {
+  *#planGroups(nodes: readonly number[]): Steps<(GroupPlan | SystemGroupPlan)[]> {
     const [store, job, rollout] = [this.#store, this.#job, this.#rollout];
     const moment = { evalId: this.#evaluation.id, nowMs: this.#input.nowMs, residence: this.#residence };
     const candidates = isSystemJob(job) ? new Set(nodes) : undefined;
-    return (job.taskGroups ?? []).map((group) => {
+    const plans: GroupPlan[] = [];
+    for (const group of job.taskGroups ?? []) {
+      if (candidates || plans.length > 0) yield;
       const slots = this.#slotsOfGroup.get(group.name) ?? [];
-      if (candidates) return systemGroupPlan({ store, job, group, slots, candidates, moment, rollout });
-      return reconcileGroup(store, job, group, slots, moment, rollout);
-    });
+      if (candidates) plans.push(yield* systemGroupPlan({ store, job, group, slots, candidates, moment, rollout }));
+      else plans.push(reconcileGroup(store, job, group, slots, moment, rollout));
+    }
+    return plans;
   }
 
-  #stopGroup(plan: GroupPlan): void {
-    for (const stop of plan.stop) this.#stop(stop);
-    for (const slot of plan.destructive) this.#stop(stopOf(this.#store, slot, reasons.updated));
+  *#stopGroup(plan: GroupPlan): Steps<void> {
+    yield* eachInSteps(plan.stop, (stop) => this.#stop(stop));
+    yield* eachInSteps(plan.destructive, (slot) => this.#stop(stopOf(this.#store, slot, reasons.updated)));
   }
 
   /** Stops the allocations of groups that the job no longer has. */
@@ -341,6 +345,7 @@ class Scheduling {
     candidates: readonly number[],
     jobNodes: Map<number, number>,
   ): Steps<number> {
+    yield;
     this.#queued.set(plan.group.name, 0);
     if ("pace" in plan) return yield* this.#systemPlacer(plan, jobNodes).place();
     for (const batch of batchesOf(this.#store, plan)) {

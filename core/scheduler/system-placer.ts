@@ -5,12 +5,11 @@ import { Fit, type FitContext, type Given, type Refusal } from "./fit.ts";
 import { MetricBuilder } from "./metric.ts";
 import type { Preemptions } from "./preemption.ts";
 import type { GroupPlacements, PlannedPlacement } from "./schedule.ts";
+import type { Steps } from "./steps.ts";
 import type { NodePlace, SystemGroupPlan } from "./system.ts";
 
 const NODES_PER_STEP = 50;
 const OUT_OF_REACH: Refusal = { kind: "filtered", reason: "node pool or datacenter" };
-
-type Steps<T> = Generator<undefined, T, undefined>;
 
 /** The plan that is being made, as far as the placements of a system job change it. */
 export interface PlanDraft {

@@ -5,6 +5,7 @@ import { Departures } from "./departures.ts";
 import { type Circumstances, type GroupPlan, kindFinder, sortByUpdate, worstFirst } from "./reconcile.ts";
 import { findBroken } from "./reschedule.ts";
 import type { Rollout } from "./rollout.ts";
+import { eachInSteps, filterInSteps, type Steps } from "./steps.ts";
 import { reasons, type Stop, stopOf } from "./stops.ts";
 import { type SystemPace, systemPaceOf } from "./system-pace.ts";
 
@@ -42,19 +43,22 @@ export interface SystemGroup {
 }
 
 /** Plans one allocation of the group on every node that may run it, and stops the allocations on other nodes. */
-export function systemGroupPlan(input: SystemGroup): SystemGroupPlan {
+export function* systemGroupPlan(input: SystemGroup): Steps<SystemGroupPlan> {
   const { store, group, candidates, moment } = input;
   const nodeOf = (slot: number): number => store.allocations.columns.node.get(slot);
   const placeOf = (previous: number): NodePlace => ({ node: nodeOf(previous), previous });
-  const { here, away, stop, absent } = residentsOf(input);
+  const { here, away, stop, absent } = yield* residentsOf(input);
+  yield;
   const { current, inPlace, changed } = compareVersions(input, here);
+  yield;
   const suits = moment.residence.suitability(group);
-  const { vacant, interrupted } = vacanciesOf(input, new Set([...here, ...away].map(nodeOf)), suits);
-  const misplaced = new Set(changed.filter((slot) => !suits(nodeOf(slot))));
+  const { vacant, interrupted } = yield* vacanciesOf(input, new Set([...here, ...away].map(nodeOf)), suits);
+  const misplaced = new Set(yield* filterInSteps(changed, (slot) => !suits(nodeOf(slot))));
   const isStranded = here.length > 0 && misplaced.size === here.length && vacant.length + interrupted.length === 0;
   // An ineligible node gets no new allocation, so it keeps the old one until it is eligible again.
   const outdated = changed.filter((slot) => (misplaced.has(slot) ? isStranded : candidates.has(nodeOf(slot))));
   const due = [...interrupted, ...worstFirst(store, outdated)];
+  yield;
   const pace = systemPaceOf(input, { current, away, inPlace, due });
   const destructive = due.slice(interrupted.length, pace.replaceable);
   const unneeded = pace.isProceeding && !isStranded ? [...misplaced] : [];
@@ -104,15 +108,15 @@ interface Residents {
 }
 
 /** Finds the allocation of each node, and stops those that cannot stay whichever version they run. */
-function residentsOf({ store, job, group, slots, candidates, moment, rollout }: SystemGroup): Residents {
+function* residentsOf({ store, job, group, slots, candidates, moment, rollout }: SystemGroup): Steps<Residents> {
   const { allocations } = store;
   const { node, createIndex } = allocations.columns;
-  const holders = slots.filter((slot) => covers(store, job, slot));
+  const holders = yield* filterInSteps(slots, (slot) => covers(store, job, slot));
   holders.sort((left, right) => createIndex.get(left) - createIndex.get(right));
   const newest = new Map(holders.map((slot) => [node.get(slot), slot]));
   const departures = new Departures(store, findBroken(store, holders, moment, rollout), moment.nowMs);
   const [here, away, stop]: [number[], number[], Stop[]] = [[], [], []];
-  for (const slot of holders) {
+  yield* eachInSteps(holders, (slot) => {
     const isLive = allocations.isLiveAt(slot);
     // A node that was down or ineligible may have been repaired, so it gets a new attempt when it is back.
     const isForgiven = job.type === "system" && !isLive && !candidates.has(node.get(slot));
@@ -120,7 +124,7 @@ function residentsOf({ store, job, group, slots, candidates, moment, rollout }: 
     else if (departures.leaves(slot) && !departures.mayReturn(slot)) stop.push(...departures.stops([slot]));
     else if (isLive && whereaboutsOf(store, slot, moment.nowMs) !== "here") away.push(slot);
     else here.push(slot);
-  }
+  });
   return { here, away, stop, absent: departures.newlyAbsent(away) };
 }
 
@@ -148,19 +152,21 @@ function compareVersions(
  * Finds the suitable nodes that have no allocation. On some, a step of the rollout was interrupted after the old allocation
  * was stopped, for example by a crash of the leader. `interrupted` lists these allocations, and `vacant` the other nodes.
  */
-function vacanciesOf(
+function* vacanciesOf(
   { store, group, slots, candidates }: SystemGroup,
   covered: ReadonlySet<number>,
   suits: (node: number) => boolean,
-): Readonly<Record<"vacant" | "interrupted", readonly number[]>> {
+): Steps<Readonly<Record<"vacant" | "interrupted", readonly number[]>>> {
   const { columns } = store.allocations;
-  const vacant = new Set(group.count === 0 ? [] : [...candidates].filter((node) => !covered.has(node) && suits(node)));
+  const vacant = new Set(
+    group.count === 0 ? [] : yield* filterInSteps([...candidates], (node) => !covered.has(node) && suits(node)),
+  );
   const interrupted: number[] = [];
-  for (const slot of slots) {
-    if (!vacant.has(columns.node.get(slot)) || columns.isReplaced.get(slot) === 1) continue;
-    if (store.controlAt(slot).desiredDescription !== reasons.updated) continue;
+  yield* eachInSteps(slots, (slot) => {
+    if (!vacant.has(columns.node.get(slot)) || columns.isReplaced.get(slot) === 1) return;
+    if (store.controlAt(slot).desiredDescription !== reasons.updated) return;
     vacant.delete(columns.node.get(slot));
     interrupted.push(slot);
-  }
+  });
   return { vacant: [...vacant], interrupted };
 }
