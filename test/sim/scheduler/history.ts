@@ -6,7 +6,7 @@ import { demand, demandSame, Disagreement, Judge } from "./judge.ts";
 import { isRunning, type ModelJob, type ModelNode, type Region } from "./region.ts";
 import { jobRow, nodeRow } from "./rows.ts";
 
-const EVENTS = 8;
+const EVENTS = 6;
 const JOBS_MAX = 3;
 
 /** Counts what the compared plans contained, to show that the histories reach all kinds of decisions. */

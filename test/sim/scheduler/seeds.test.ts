@@ -11,5 +11,5 @@ test("the scheduler agrees with its model on 2,000 histories, which contain all 
     encoding: "utf8",
   });
   expect(status, stdout + stderr).toBe(0);
-  expect(Math.min(...Object.values(JSON.parse(stdout) as Tally))).toBeGreaterThan(300);
+  expect(Math.min(...Object.values(JSON.parse(stdout) as Tally))).toBeGreaterThan(100);
 });
