@@ -36,6 +36,7 @@ const STEPS_PER_NODE = 100;
  */
 export class TextSearch {
   readonly #compiled = new Map<string, Regex | undefined>();
+  readonly #lists = new Map<string, ReadonlySet<string>>();
   #stepsLeft: number;
 
   constructor(nodes: number) {
@@ -53,8 +54,10 @@ export class TextSearch {
     const steps = list.length + wanted.length;
     if (steps > this.#stepsLeft) return false;
     this.#stepsLeft -= steps;
-    const known = new Set(words(list));
-    return words(wanted)[how]((word) => known.has(word));
+    const asked = this.#lists.get(wanted) ?? new Set(words(wanted));
+    this.#lists.set(wanted, asked);
+    const found = words(list).filter((word) => asked.has(word));
+    return how === "some" ? found.length > 0 : new Set(found).size === asked.size;
   }
 
   #compile(pattern: string): Regex | undefined {

@@ -202,18 +202,16 @@ export class Fit {
 
   /** Returns the exact scores, which are reported to users. */
   scores(slot: number, penalties = noPenalties): NodeScores {
-    return withSpreadScore(this.ownScores(slot, penalties), this.spreads.boostAt(slot));
-  }
-
-  /** Returns the scores without the boost of spreads. They change only when the node itself gets an allocation. */
-  ownScores(slot: number, penalties = noPenalties): NodeScores {
+    const boost = this.spreads.boostAt(slot);
     const fit = exactFit(this.#freeCpu(slot), this.#freeMemory(slot), this.#context.algorithm);
     const antiAffinity = this.#antiAffinity(slot);
     const scores: (readonly [ScoreName, number])[] = [["binpack", fit]];
     if (antiAffinity !== 0) scores.push(["job-anti-affinity", antiAffinity]);
     if (penalties.has(slot)) scores.push(["node-reschedule-penalty", PENALTY]);
     if (!this.#affinities.isEmpty) scores.push(["node-affinity", this.#affinities.scoreAt(slot)]);
-    return { node: slot, scores };
+    if (boost !== 0) scores.push(["allocation-spread", boost]);
+    // The copy has no spare capacity, so the garbage collector has less to move while the plan exists.
+    return { node: slot, scores: scores.slice() };
   }
 
   /** Returns the resources that an allocation would use on the node. */
@@ -246,13 +244,4 @@ export class Fit {
     const { seed, collisions } = this.#context;
     return (Math.imul(seed ^ slot, 0x9e3779b1) >>> 0) + (collisions.get(slot) ?? 0);
   }
-}
-
-/** Adds the boost of spreads to the reported scores of a node. */
-export function withSpreadScore(own: NodeScores, boost: number): NodeScores {
-  if (boost === 0) return own;
-  const { node, scores } = own;
-  const spread = ["allocation-spread", boost] as const;
-  // Most nodes have only one other score, and a literal is several times as fast as a copy.
-  return { node, scores: scores.length === 1 && scores[0] ? [scores[0], spread] : [...scores, spread] };
 }

@@ -1,6 +1,6 @@
 import type { AllocMetric } from "#core/model";
 import type { NodeScores, Store } from "#core/store";
-import { type Fit, type Given, noPenalties, type Refusal, withSpreadScore } from "./fit.ts";
+import { type Fit, type Given, noPenalties, type Refusal } from "./fit.ts";
 import { NodeTally } from "./node-tally.ts";
 import { ScoreHeap } from "./score-heap.ts";
 import { Shortlist } from "./shortlist.ts";
@@ -26,7 +26,7 @@ export class Placer {
   readonly #shortlist = new Shortlist();
   readonly #exhausted: number[] = [];
   /** The reported scores of nodes that have not been chosen since they were computed. */
-  readonly #scores = new Map<number, NodeScores>();
+  readonly #scores = new Map<number, { readonly boost: number; readonly scores: NodeScores }>();
 
   constructor(store: Store, fit: Fit, pool: string, seed: number) {
     this.#fit = fit;
@@ -109,15 +109,17 @@ export class Placer {
     const scores = [this.#scoresOf(chosen, penalties)];
     for (let at = 0; at < list.size && scores.length < list.size; at++)
       if (list.at(at) !== chosen) scores.push(this.#scoresOf(list.at(at), penalties));
-    return scores;
+    return scores.slice();
   }
 
   #scoresOf(slot: number, penalties: ReadonlySet<number>): NodeScores {
     if (penalties.size > 0) return this.#fit.scores(slot, penalties);
     const known = this.#scores.get(slot);
-    const own = known ?? this.#fit.ownScores(slot);
-    if (!known) this.#scores.set(slot, own);
-    return withSpreadScore(own, this.#fit.spreads.boostAt(slot));
+    const boost = this.#fit.spreads.boostAt(slot);
+    if (known?.boost === boost) return known.scores;
+    const scores = this.#fit.scores(slot);
+    this.#scores.set(slot, { boost, scores });
+    return scores;
   }
 
   #considerAll(slots: readonly number[]): void {

@@ -1,6 +1,6 @@
 import { type Random, uuidFrom } from "#core/base";
 import {
-  AllocationPlacement,
+  type AllocationPlacement,
   type AllocMetric,
   type Deployment,
   type DesiredUpdates,
@@ -12,7 +12,6 @@ import {
   type RescheduleTracker,
   type TaskGroup,
 } from "#core/model";
-import { empty } from "#core/schema";
 import { type NodeScores, type Store, type Usage, UsageChanges } from "#core/store";
 import { annotationsOf, desiredUpdates, stopCounts } from "./annotations.ts";
 import { batchesOf, type PlaceBatch } from "./batches.ts";
@@ -472,11 +471,9 @@ class Scheduling {
     const preemptedAllocations = preempted.length === 0 ? null : preempted.map((slot) => allocations.idAt(slot));
     const taskCores = cores.length === 0 ? null : cores;
     const { networks, ports } = shared;
-    return { ...noPlacement, networks, ports, taskCores, previousAllocation, rescheduleTracker, preemptedAllocations };
+    return { networks, ports, taskCores, previousAllocation, rescheduleTracker, preemptedAllocations };
   }
 }
-
-const noPlacement = empty(AllocationPlacement);
 
 function planned(
   found: Found | EvictingPlace,

@@ -61,9 +61,8 @@ export class ScoreHeap {
     this.nominate(list, terms, boost, 2 * at + 2);
   }
 
-  /** Orders the best slot among slots of other heaps with the same score and seed. The lowest comes first. */
-  bestTie(): number {
-    return this.#ties[0] as number;
+  clear(): void {
+    this.#size = 0;
   }
 
   #isBefore(at: number, score: number, tie: number): boolean {

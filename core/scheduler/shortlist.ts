@@ -16,8 +16,13 @@ export class Shortlist {
     return this.#items[position] as number;
   }
 
-  bestScore(): number {
-    return this.#scores[0] as number;
+  get isFull(): boolean {
+    return this.#size === LENGTH;
+  }
+
+  /** Replaces each item by another number, in the same order. */
+  translate(replacementOf: (item: number) => number): void {
+    for (let at = 0; at < this.#size; at++) this.#items[at] = replacementOf(this.at(at));
   }
 
   clear(): void {
@@ -26,8 +31,8 @@ export class Shortlist {
 
   /** Returns false if five others are better. Between equal scores, the lower `tie` wins. */
   offer(item: number, score: number, tie: number): boolean {
-    if (this.#size === LENGTH && !this.#isWorse(LENGTH - 1, score, tie)) return false;
-    let at = this.#size === LENGTH ? LENGTH - 1 : this.#size++;
+    if (this.isFull && !this.#isWorse(LENGTH - 1, score, tie)) return false;
+    let at = this.isFull ? LENGTH - 1 : this.#size++;
     for (; at > 0 && this.#isWorse(at - 1, score, tie); at--)
       this.#put(at, this.at(at - 1), this.#scores[at - 1] as number, this.#ties[at - 1] as number);
     this.#put(at, item, score, tie);

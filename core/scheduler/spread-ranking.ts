@@ -1,34 +1,45 @@
 import type { Fit } from "./fit.ts";
 import { ScoreHeap } from "./score-heap.ts";
-import { Shortlist } from "./shortlist.ts";
+import type { Shortlist } from "./shortlist.ts";
 import { type Combination, withBoost } from "./spread.ts";
 
-/** Nodes that get the same boost, and in whose scores it has the same weight. */
-interface Bucket {
+/** Nodes that get the same boost, because they have the same values. */
+interface Zone {
   readonly combination: Combination;
-  /** The number of values, apart from the boost, whose mean is the score of each node. */
+  /** One bucket for each number of terms, because a boost has more weight in a mean of fewer terms. */
+  readonly buckets: Bucket[];
+  size: number;
+  /** The boost with which the zone was last scored, and the heap that contained its best node then. */
+  boost: number;
+  best: ScoreHeap | undefined;
+}
+
+interface Bucket {
   readonly terms: number;
   readonly heap: ScoreHeap;
 }
 
 /**
  * Orders nodes for jobs with spreads. Each placement changes the boosts of many nodes, but all nodes with the same
- * attribute values have the same boost. They are in one heap, whose order the boost does not change. So a placement
- * costs as much as there are combinations of values, however many nodes there are. It has the same methods as
- * `ScoreHeap`.
+ * attribute values have the same boost. They are in heaps whose order the boost does not change. So a placement costs at
+ * most as much as there are combinations of values, however many nodes there are. It has the same methods as `ScoreHeap`.
  */
 export class SpreadRanking {
   readonly #fit: Fit;
   readonly #seed: number;
-  readonly #buckets: Bucket[] = [];
-  readonly #byCombination = new Map<Combination, Bucket[]>();
-  /** The positions of the buckets with the best nodes. The list is emptied when the ranking changes. */
-  readonly #leaders = new Shortlist();
+  readonly #zones: Zone[] = [];
+  readonly #byCombination = new Map<Combination, Zone>();
+  /** The positions of the competing zones, by the scores of their best nodes. It is emptied when its order is outdated. */
+  readonly #leaders: ScoreHeap;
+  /** The number of allocations of the group, and of each competing zone, when the leaders were ordered. */
+  #allocations = 0;
+  #fewest = 0;
   #size = 0;
 
   constructor(fit: Fit, seed: number) {
     this.#fit = fit;
     this.#seed = seed;
+    this.#leaders = new ScoreHeap(seed);
   }
 
   get size(): number {
@@ -37,67 +48,118 @@ export class SpreadRanking {
 
   /** `score` does not include the boost. */
   add(slot: number, score: number): void {
-    this.#bucketOf(slot).heap.add(slot, score);
+    const zone = this.#zoneOf(slot);
+    this.#heapFor(zone, slot).add(slot, score);
     this.#leaders.clear();
+    zone.size++;
     this.#size++;
   }
 
   bestSlot(): number {
-    return this.#leader(0).heap.bestSlot();
+    return bestHeap(this.#bestZone()).bestSlot();
   }
 
   /** Returns the score of the best slot, including its boost. */
   bestScore(): number {
-    return this.#findLeaders().bestScore();
+    return this.#orderedLeaders().bestScore();
   }
 
   rescoreBest(score: number): void {
+    const zone = this.#bestZone();
     const slot = this.bestSlot();
-    this.dropBest();
-    this.add(slot, score);
+    bestHeap(zone).dropBest();
+    this.#heapFor(zone, slot).add(slot, score);
+    this.#bestChanged(zone);
   }
 
   dropBest(): void {
-    this.#leader(0).heap.dropBest();
-    this.#leaders.clear();
+    const zone = this.#bestZone();
+    bestHeap(zone).dropBest();
+    zone.size--;
     this.#size--;
+    this.#bestChanged(zone);
   }
 
+  /** Lists the best node of each leading zone. If too few zones compete, their other nodes are listed too. */
   nominate(list: Shortlist): void {
-    for (let at = 0; at < this.#findLeaders().size; at++) {
-      const { heap, terms, combination } = this.#leader(at);
-      heap.nominate(list, terms, this.#fit.spreads.boostOf(combination));
-    }
+    this.#orderedLeaders().nominate(list);
+    if (list.isFull) return list.translate((position) => bestHeap(this.#zones[position] as Zone).bestSlot());
+    const zones: Zone[] = [];
+    for (let at = 0; at < list.size; at++) zones.push(this.#zones[list.at(at)] as Zone);
+    list.clear();
+    for (const { buckets, boost } of zones) for (const { heap, terms } of buckets) heap.nominate(list, terms, boost);
   }
 
-  #leader(position: number): Bucket {
-    return this.#buckets[this.#findLeaders().at(position)] as Bucket;
+  #bestZone(): Zone {
+    return this.#zones[this.#orderedLeaders().bestSlot()] as Zone;
   }
 
-  #findLeaders(): Shortlist {
-    const leaders = this.#leaders;
-    if (leaders.size > 0) return leaders;
+  /** In an even spread, all competing zones have the same boost, which mostly stays until each has had its turn. */
+  #bestChanged(zone: Zone): void {
     const { spreads, isKeptEven } = this.#fit;
-    let fewest = Number.POSITIVE_INFINITY;
-    for (let at = 0; at < this.#buckets.length; at++) {
-      const { heap, terms, combination } = this.#buckets[at] as Bucket;
-      const count = isKeptEven ? spreads.countOf(combination) : 0;
-      if (count > fewest || heap.size === 0) continue;
-      if (count < fewest) leaders.clear();
-      fewest = count;
-      leaders.offer(at, withBoost(heap.bestScore(), terms, spreads.boostOf(combination)), heap.bestTie());
-    }
-    return leaders;
+    const leaders = this.#leaders;
+    if (zone.size === 0 || this.#countOf(zone) > this.#fewest) leaders.dropBest();
+    else leaders.rescoreBest(this.#score(zone));
+    if (leaders.size === 0 || spreads.allocations === this.#allocations) return;
+    const next = this.#bestZone();
+    if (!isKeptEven || spreads.boostOf(next.combination) !== next.boost) leaders.clear();
   }
 
-  #bucketOf(slot: number): Bucket {
-    const combination = this.#fit.spreads.combinationAt(slot);
-    const terms = this.#fit.termsAt(slot);
-    const known = this.#byCombination.get(combination) ?? [];
-    for (const bucket of known) if (bucket.terms === terms) return bucket;
-    const bucket = { combination, terms, heap: new ScoreHeap(this.#seed) };
-    this.#byCombination.set(combination, [...known, bucket]);
-    this.#buckets.push(bucket);
-    return bucket;
+  #orderedLeaders(): ScoreHeap {
+    if (this.#leaders.size === 0) this.#order();
+    return this.#leaders;
   }
+
+  #order(): void {
+    this.#allocations = this.#fit.spreads.allocations;
+    this.#fewest = Number.POSITIVE_INFINITY;
+    this.#zones.forEach((zone, position) => {
+      const count = this.#countOf(zone);
+      if (zone.size === 0 || count > this.#fewest) return;
+      if (count < this.#fewest) this.#leaders.clear();
+      this.#fewest = count;
+      this.#leaders.add(position, this.#score(zone));
+    });
+  }
+
+  /** Only the zones for which this is the lowest compete. */
+  #countOf({ combination }: Zone): number {
+    return this.#fit.isKeptEven ? this.#fit.spreads.countOf(combination) : 0;
+  }
+
+  /** Finds the best node of a zone, and returns its score with the boost. */
+  #score(zone: Zone): number {
+    let best = Number.NEGATIVE_INFINITY;
+    zone.boost = this.#fit.spreads.boostOf(zone.combination);
+    for (const { heap, terms } of zone.buckets) {
+      if (heap.size === 0) continue;
+      const score = withBoost(heap.bestScore(), terms, zone.boost);
+      if (score < best) continue;
+      best = score;
+      zone.best = heap;
+    }
+    return best;
+  }
+
+  #zoneOf(slot: number): Zone {
+    const combination = this.#fit.spreads.combinationAt(slot);
+    const known = this.#byCombination.get(combination);
+    if (known) return known;
+    const zone: Zone = { combination, buckets: [], size: 0, boost: 0, best: undefined };
+    this.#byCombination.set(combination, zone);
+    this.#zones.push(zone);
+    return zone;
+  }
+
+  #heapFor({ buckets }: Zone, slot: number): ScoreHeap {
+    const terms = this.#fit.termsAt(slot);
+    for (const bucket of buckets) if (bucket.terms === terms) return bucket.heap;
+    const heap = new ScoreHeap(this.#seed);
+    buckets.push({ terms, heap });
+    return heap;
+  }
+}
+
+function bestHeap({ best }: Zone): ScoreHeap {
+  return best as ScoreHeap;
 }

@@ -27,6 +27,7 @@ export class Spreads {
   readonly #rules: readonly SpreadRule[];
   readonly #combinations = new Map<string, Combination>();
   readonly #ofNodes: NodeMemo<Combination>;
+  #allocations = 0;
 
   constructor(job: Job, group: TaskGroup, store: Store, counts: NodeCounts) {
     const spreads = [...(job.spreads ?? []), ...(group.spreads ?? [])];
@@ -41,6 +42,11 @@ export class Spreads {
 
   get isEmpty(): boolean {
     return this.#rules.length === 0;
+  }
+
+  /** The number of allocations that have been counted. */
+  get allocations(): number {
+    return this.#allocations;
   }
 
   combinationAt(slot: number): Combination {
@@ -66,6 +72,7 @@ export class Spreads {
   /** Counts new allocations on the node. */
   add(slot: number, count = 1): void {
     if (this.isEmpty) return;
+    this.#allocations += count;
     const values = this.combinationAt(slot);
     this.#rules.forEach((rule, at) => rule.add(values[at] as number, count));
   }

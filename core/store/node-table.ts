@@ -1,6 +1,6 @@
 import { assert } from "#core/base";
 import { codeOf, type Node, nodeEligibilities, nodeStatuses } from "#core/model";
-import { Column } from "./column.ts";
+import { NodeColumn } from "./node-column.ts";
 import { NumberPool } from "./number-pool.ts";
 import { type HostPort, PORTS, PortSet } from "./port-set.ts";
 import { PrioritySums } from "./priority-sums.ts";
@@ -12,21 +12,21 @@ import { VolumeCounts } from "./volume-counts.ts";
 
 /** The values of nodes that the scheduler reads, by slot. Capacities are those that remain after reservations. */
 export interface NodeColumns {
-  readonly status: Column;
-  readonly eligibility: Column;
-  readonly computedClass: Column;
-  readonly datacenter: Column;
-  readonly pool: Column;
-  readonly cpuMhz: Column;
-  readonly memoryMib: Column;
-  readonly diskMib: Column;
-  readonly usedCpuMhz: Column;
-  readonly usedMemoryMib: Column;
-  readonly usedDiskMib: Column;
+  readonly status: NodeColumn;
+  readonly eligibility: NodeColumn;
+  readonly computedClass: NodeColumn;
+  readonly datacenter: NodeColumn;
+  readonly pool: NodeColumn;
+  readonly cpuMhz: NodeColumn;
+  readonly memoryMib: NodeColumn;
+  readonly diskMib: NodeColumn;
+  readonly usedCpuMhz: NodeColumn;
+  readonly usedMemoryMib: NodeColumn;
+  readonly usedDiskMib: NodeColumn;
   /** The number of allocations that use resources of the node. */
-  readonly liveAllocations: Column;
+  readonly liveAllocations: NodeColumn;
   /** The number of all allocations on the node, including those that have ended. */
-  readonly allocations: Column;
+  readonly allocations: NodeColumn;
 }
 
 /**
@@ -142,10 +142,7 @@ export class NodeTable {
     const words = uuidWords(id);
     assert(words !== undefined, () => `node id ${JSON.stringify(id)} is not a UUID`);
     const slot = this.#slots.take();
-    for (const column of Object.values(this.columns) as Column[]) {
-      column.reserve(slot + 1);
-      column.set(slot, 0);
-    }
+    for (const column of Object.values(this.columns) as NodeColumn[]) column.set(slot, 0);
     this.#rows[slot] = undefined;
     this.#ports[slot] = undefined;
     this.#cores[slot] = undefined;
@@ -238,19 +235,19 @@ const DOWN = codeOf(nodeStatuses, "down");
 
 function makeColumns(): NodeColumns {
   return {
-    status: Column.uint8(),
-    eligibility: Column.uint8(),
-    computedClass: Column.int32(),
-    datacenter: Column.int32(),
-    pool: Column.int32(),
-    cpuMhz: Column.float64(),
-    memoryMib: Column.float64(),
-    diskMib: Column.float64(),
-    usedCpuMhz: Column.float64(),
-    usedMemoryMib: Column.float64(),
-    usedDiskMib: Column.float64(),
-    liveAllocations: Column.int32(),
-    allocations: Column.int32(),
+    status: new NodeColumn(),
+    eligibility: new NodeColumn(),
+    computedClass: new NodeColumn(),
+    datacenter: new NodeColumn(),
+    pool: new NodeColumn(),
+    cpuMhz: new NodeColumn(),
+    memoryMib: new NodeColumn(),
+    diskMib: new NodeColumn(),
+    usedCpuMhz: new NodeColumn(),
+    usedMemoryMib: new NodeColumn(),
+    usedDiskMib: new NodeColumn(),
+    liveAllocations: new NodeColumn(),
+    allocations: new NodeColumn(),
   };
 }
 

@@ -1,0 +1,19 @@
+/**
+ * Numbers by the slot of a node. Snapshots contain the rows of nodes instead, so this column needs no chunks that can be
+ * frozen. The scheduler reads a dozen values of every node for each job, which is much faster from a plain array.
+ */
+export class NodeColumn {
+  readonly #values: number[] = [];
+
+  get(slot: number): number {
+    return this.#values[slot] as number;
+  }
+
+  set(slot: number, value: number): void {
+    this.#values[slot] = value;
+  }
+
+  add(slot: number, delta: number): void {
+    this.#values[slot] = this.get(slot) + delta;
+  }
+}
