@@ -93,7 +93,7 @@ class VictimSearch {
       if (candidate.usage.ports.some(({ value }) => staticPorts.has(value))) this.#evict(candidate);
       else left.push(candidate);
     }
-    if (staticPorts.size > 0 && !this.#fit.hasPorts(this.#node, this.#trial)) return false;
+    if (staticPorts.size > 0 && !this.#hasPortsWithout(left)) return false;
     while (!this.#isEnough()) {
       const next = this.#takeClosest(left);
       if (!next || this.#chosen.length === VICTIMS_MAX) return false;
@@ -113,6 +113,12 @@ class VictimSearch {
       this.#trial.untake(this.#node, usage);
       return true;
     });
+  }
+
+  #hasPortsWithout(victims: readonly Victim[]): boolean {
+    const changes = new UsageChanges(this.#context.store.nodes, this.#trial);
+    for (const { usage } of victims) changes.free(this.#node, usage);
+    return this.#fit.hasPorts(this.#node, changes);
   }
 
   #isEnough(): boolean {
