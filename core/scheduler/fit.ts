@@ -1,5 +1,5 @@
 import type { Job, Node, SharedNetworks, TaskCores, TaskGroup } from "#core/model";
-import { type NodeScores, type ScoreName, type Store, type Usage, type UsageChanges, withCores } from "#core/store";
+import { type NodeScores, type Store, type Usage, type UsageChanges, withCores } from "#core/store";
 import { Affinities } from "./affinity.ts";
 import { type Ask, askOf, shortageOn, usageOn } from "./ask.ts";
 import type { TextSearch } from "./constraint.ts";
@@ -7,11 +7,11 @@ import { assignCores } from "./cores.ts";
 import { DistinctProperties } from "./distinct.ts";
 import { distinctHosts, Feasibility } from "./feasibility.ts";
 import { assignPorts } from "./ports.ts";
-import { type Algorithm, exactFit, rankFit } from "./score.ts";
+import { type Algorithm, rankFit } from "./score.ts";
+import { PENALTY, ScoreLists } from "./score-lists.ts";
 import { Spreads, withBoost } from "./spread.ts";
 import { MISSING_VOLUMES, VolumeNeeds } from "./volumes.ts";
 
-const PENALTY = -1;
 /** The nodes on which the predecessors of an allocation have failed. Most allocations have none. */
 export const noPenalties: ReadonlySet<number> = new Set();
 
@@ -64,6 +64,7 @@ export class Fit {
   readonly #distinct: "job" | "group" | undefined;
   readonly #properties: DistinctProperties;
   readonly #affinities: Affinities;
+  readonly #lists: ScoreLists;
 
   /** `nameIndex` is the number of the instance, on which its volumes may depend. */
   constructor(job: Job, group: TaskGroup, context: FitContext, nameIndex?: number) {
@@ -72,6 +73,7 @@ export class Fit {
     this.staticPorts = new Set(group.networks?.[0]?.reservedPorts?.map(({ value }) => value));
     this.feasibility = new Feasibility(job, group, context.search);
     this.#context = context;
+    this.#lists = new ScoreLists(context.algorithm);
     this.#distinct = distinctHosts(job, group);
     const { store, collisions, jobNodes, search } = context;
     this.#properties = new DistinctProperties(job, group, store, { job: jobNodes, group: collisions });
@@ -202,16 +204,15 @@ export class Fit {
 
   /** Returns the exact scores, which are reported to users. */
   scores(slot: number, penalties = noPenalties): NodeScores {
-    const boost = this.spreads.boostAt(slot);
-    const fit = exactFit(this.#freeCpu(slot), this.#freeMemory(slot), this.#context.algorithm);
-    const antiAffinity = this.#antiAffinity(slot);
-    const scores: (readonly [ScoreName, number])[] = [["binpack", fit]];
-    if (antiAffinity !== 0) scores.push(["job-anti-affinity", antiAffinity]);
-    if (penalties.has(slot)) scores.push(["node-reschedule-penalty", PENALTY]);
-    if (!this.#affinities.isEmpty) scores.push(["node-affinity", this.#affinities.scoreAt(slot)]);
-    if (boost !== 0) scores.push(["allocation-spread", boost]);
-    // The copy has no spare capacity, so the garbage collector has less to move while the plan exists.
-    return { node: slot, scores: scores.slice() };
+    const scores = this.#lists.of({
+      freeCpu: this.#freeCpu(slot),
+      freeMemory: this.#freeMemory(slot),
+      antiAffinity: this.#antiAffinity(slot),
+      hasPenalty: penalties.has(slot),
+      affinity: this.#affinities.isEmpty ? undefined : this.#affinities.scoreAt(slot),
+      boost: this.spreads.boostAt(slot),
+    });
+    return { node: slot, scores };
   }
 
   /** Returns the resources that an allocation would use on the node. */

@@ -25,8 +25,8 @@ export class Placer {
   readonly #heap: ScoreHeap | SpreadRanking;
   readonly #shortlist = new Shortlist();
   readonly #exhausted: number[] = [];
-  /** The reported scores of nodes that have not been chosen since they were computed. */
-  readonly #scores = new Map<number, { readonly boost: number; readonly scores: NodeScores }>();
+  /** The scores that the latest placement has reported. Most of its runners-up are reported by the next one too. */
+  #reported: readonly NodeScores[] = [];
 
   constructor(store: Store, fit: Fit, pool: string, seed: number) {
     this.#fit = fit;
@@ -95,7 +95,7 @@ export class Placer {
         this.#drop(node, given);
         continue;
       }
-      this.#scores.delete(node);
+      this.#reported = penalties.size === 0 ? scores : [];
       this.#lookAgain(node);
       return { shared: given.shared, cores: given.cores, usage: given.usage, node, scores };
     }
@@ -114,12 +114,11 @@ export class Placer {
 
   #scoresOf(slot: number, penalties: ReadonlySet<number>): NodeScores {
     if (penalties.size > 0) return this.#fit.scores(slot, penalties);
-    const known = this.#scores.get(slot);
-    const boost = this.#fit.spreads.boostAt(slot);
-    if (known?.boost === boost) return known.scores;
-    const scores = this.#fit.scores(slot);
-    this.#scores.set(slot, { boost, scores });
-    return scores;
+    for (let at = 1; at < this.#reported.length; at++) {
+      const known = this.#reported[at] as NodeScores;
+      if (known.node === slot && boostIn(known) === this.#fit.spreads.boostAt(slot)) return known;
+    }
+    return this.#fit.scores(slot);
   }
 
   #considerAll(slots: readonly number[]): void {
@@ -149,4 +148,9 @@ export class Placer {
     if (refusal.kind === "exhausted") this.#exhausted.push(slot);
     this.#tally.refused(slot, refusal);
   }
+}
+
+function boostIn({ scores }: NodeScores): number {
+  const last = scores[scores.length - 1];
+  return last?.[0] === "allocation-spread" ? last[1] : 0;
 }
