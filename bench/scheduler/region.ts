@@ -1,7 +1,7 @@
 import { Prng } from "#core/base";
 import { type Job, NetworkResource, type Node, NodeResources, Port, Resources, type Spread } from "#core/model";
 import { checkPlan, planEntries } from "#core/pipeline";
-import { type Decision, scheduleInSteps } from "#core/scheduler";
+import { type Decision, scheduleInSteps, withoutPauses } from "#core/scheduler";
 import { empty } from "#core/schema";
 import type { Store } from "#core/store";
 import {
@@ -61,10 +61,7 @@ export function scheduling(store: Store, { id }: Job): Generator<undefined, Deci
 }
 
 export function decide(store: Store, job: Job): Decision {
-  const steps = scheduling(store, job);
-  let step = steps.next();
-  while (!step.done) step = steps.next();
-  return step.value;
+  return withoutPauses(scheduling(store, job));
 }
 
 export function entriesOf(store: Store, decision: Decision): ReturnType<typeof planEntries> {

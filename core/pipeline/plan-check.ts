@@ -5,6 +5,7 @@ import {
   MISSING_VOLUMES,
   type PlannedPlacement,
   VolumeNeeds,
+  withoutPauses,
 } from "#core/scheduler";
 import { type Store, type Usage, UsageChanges } from "#core/store";
 
@@ -36,16 +37,13 @@ interface PlanPart {
  * size of the plan, not on the number of allocations on the nodes.
  */
 export function checkPlan(store: Store, plan: Plan, inFlight?: UsageChanges): PlanVerdict {
-  const steps = checkPlanInSteps(store, plan, inFlight);
-  for (;;) {
-    const step = steps.next();
-    if (step.done) return step.value;
-  }
+  return withoutPauses(checkPlanInSteps(store, plan, inFlight));
 }
 
 /**
  * Does the same as `checkPlan` in short steps. The state may change between them, because each node is checked within
- * one step. No other plan may be accepted in the meantime.
+ * one step. No other plan may be accepted in the meantime. If a node loses room after its step, the result is
+ * the same as if it had lost the room just after the plan was written.
  */
 export function* checkPlanInSteps(
   store: Store,

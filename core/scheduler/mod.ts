@@ -9,6 +9,7 @@ export { couldTake } from "./could-take.ts";
 export { type Obstacle, Prospects, type Shortage } from "./obstacles.ts";
 export { runningDescription } from "./rollout.ts";
 export { type Decision, type GroupPlacements, type PlannedPlacement, schedule, scheduleInSteps } from "./schedule.ts";
+export { withoutPauses } from "./steps.ts";
 export { type Stop } from "./stops.ts";
 export { evictablePriority, mayEvict } from "./victims.ts";
 export { allowsAccess, MISSING_VOLUMES, type VolumeFault, VolumeNeeds } from "./volumes.ts";

@@ -35,7 +35,7 @@ import {
   type Rollout,
   rolloutOf,
 } from "./rollout.ts";
-import { eachInSteps, type Steps } from "./steps.ts";
+import { eachInSteps, type Steps, withoutPauses } from "./steps.ts";
 import { reasons, type Stop, stopAll, stopOf } from "./stops.ts";
 import { SystemPlacer } from "./system-placer.ts";
 import { type SystemGroupPlan, systemGroupPlan } from "./system.ts";
@@ -115,11 +115,7 @@ export interface Decision {
  * Decides what should happen for a job: compares what it asks for with what runs, and finds nodes for what is missing.
  */
 export function schedule(evaluation: Evaluation, input: SchedulerInput): Decision {
-  const steps = scheduleInSteps(evaluation, input);
-  for (;;) {
-    const step = steps.next();
-    if (step.done) return step.value;
-  }
+  return withoutPauses(scheduleInSteps(evaluation, input));
 }
 
 /**

@@ -18,3 +18,11 @@ export function* filterInSteps<T>(items: readonly T[], isWanted: (item: T) => bo
   });
   return wanted;
 }
+
+/** Takes all steps without a pause. */
+export function withoutPauses<T>(steps: Steps<T>): T {
+  for (;;) {
+    const step = steps.next();
+    if (step.done) return step.value;
+  }
+}
