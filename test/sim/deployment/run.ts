@@ -1,7 +1,7 @@
 import { Prng } from "#core/base";
 import { isDeploymentActive, type Job, ReschedulePolicy, Resources, UpdateStrategy } from "#core/model";
 import { empty } from "#core/schema";
-import { RolloutWorld, sampleGroup, sampleJob, sampleTask } from "#test/support";
+import { PlanFault, RolloutWorld, sampleGroup, sampleJob, sampleTask } from "#test/support";
 
 const PROGRESS_SECONDS = 60;
 /** The grace that a new leader gives to all deployments. */
@@ -10,6 +10,8 @@ const NODES = 4;
 
 /** A simulated series of versions of one job, drawn from a seed. */
 interface Plan {
+  /** A system job runs once on each node, and its `canary` is a percentage. */
+  readonly type: "service" | "system";
   readonly count: number;
   readonly maxParallel: number;
   readonly canary: number;
@@ -35,8 +37,15 @@ export interface DeploymentSeedResult {
 }
 
 function draw(random: Prng): Plan {
+  const service = drawService(random);
+  if (random.below(4) > 0) return service;
+  return { ...service, type: "system", count: 1, canary: Math.round((100 * service.canary) / service.count) };
+}
+
+function drawService(random: Prng): Plan {
   const count = 1 + random.below(6);
   return {
+    type: "service",
     count,
     maxParallel: 1 + random.below(3),
     canary: random.below(3) === 0 ? 1 + random.below(count) : 0,
@@ -63,7 +72,9 @@ function jobOf(plan: Plan, version: number): Job {
     maxDelayNs: 30e9,
   });
   const update = empty(UpdateStrategy, known);
-  return sampleJob({ taskGroups: [sampleGroup({ count: plan.count, tasks, update, reschedulePolicy })] });
+  const { type, count } = plan;
+  const group = sampleGroup({ count, tasks, update, reschedulePolicy: type === "system" ? null : reschedulePolicy });
+  return sampleJob({ type, taskGroups: [group] });
 }
 
 /** Rolls out several versions of a job while instances fail, nodes are lost, and leaders change. */
@@ -77,8 +88,13 @@ export function runDeploymentSeed(seed: number): DeploymentSeedResult {
   };
   let broken: string | undefined;
   for (let version = 0; version < plan.versions && broken === undefined; version++) {
-    world.register(jobOf(plan, version));
-    broken = new Rollout(world, plan, random).run();
+    try {
+      world.register(jobOf(plan, version));
+      broken = new Rollout(world, plan, random).run();
+    } catch (error) {
+      if (!(error instanceof PlanFault)) throw error;
+      broken = `${world.seconds} s: ${error.message}`;
+    }
   }
   const ended = [...world.store.deployments.values()];
   return {
@@ -98,28 +114,39 @@ class Rollout {
   /** Whether an instance has failed, was lost or is late, so that fewer than usual may be healthy. */
   #hasTrouble = false;
   #lostNodes = 0;
-  /** The number of new instances that were lost with their nodes. They are replaced in addition to the steps. */
-  #lostNew = 0;
+  /** New instances start in addition to the steps if they replace lost ones, or if a node joins a system job. */
+  #additional = 0;
+  /** Describes how far the deployment has come. The deadline begins again whenever this changes. */
+  #progress = "";
+  #deadlineSeconds = 0;
 
   constructor(world: RolloutWorld, plan: Plan, random: Prng) {
     this.#world = world;
     this.#plan = plan;
     this.#random = random;
-    this.#hasTrouble = this.#healthy() < plan.count;
+    this.#hasTrouble = this.#healthy() < this.#count;
   }
 
   run(): string | undefined {
-    const { count } = this.#plan;
     const start = this.#world.seconds;
-    const limit = 2 * (2 * count + 2) * (PROGRESS_SECONDS + GRACE_SECONDS);
+    const limit = 2 * (2 * this.#count + 2) * (PROGRESS_SECONDS + GRACE_SECONDS);
     while (this.#isActive()) {
       this.#disturb();
       this.#world.pass(1);
-      const broken = this.#check();
+      const broken = this.#checkPace() ?? this.#checkDeadline();
       if (broken !== undefined) return `${this.#world.seconds} s: ${broken}`;
       if (this.#world.seconds - start > limit) return `${this.#world.seconds} s: the deployment does not end`;
     }
     return this.#checkEnd();
+  }
+
+  /** The number of instances that the job should have now. */
+  get #count(): number {
+    if (this.#plan.type === "service") return this.#plan.count;
+    const { nodes } = this.#world.store;
+    let ready = 0;
+    for (let slot = 0; slot < nodes.slotEnd; slot++) if (nodes.at(slot)?.status === "ready") ready++;
+    return ready;
   }
 
   #latest() {
@@ -142,11 +169,23 @@ class Rollout {
   }
 
   #disturb(): void {
-    if (this.#random.below(40) === 0) this.#world.changeLeader();
-    if (this.#random.below(200) === 0) this.#world.restart();
+    if (this.#random.below(40) === 0) this.#withGrace(() => this.#world.changeLeader());
+    if (this.#random.below(200) === 0) this.#withGrace(() => this.#world.restart());
+    if (this.#plan.type === "system" && this.#random.below(100) === 0) this.#addNode();
     if (this.#plan.losesNodes && this.#lostNodes < NODES - 2 && this.#random.below(60) === 0) this.#loseNode();
     // A person promotes the canaries some time after they are healthy.
     if (this.#random.below(20) === 0) this.#promote();
+  }
+
+  #withGrace(replaceLeader: () => void): void {
+    replaceLeader();
+    this.#deadlineSeconds = Math.max(this.#deadlineSeconds, this.#world.seconds + GRACE_SECONDS);
+  }
+
+  #addNode(): void {
+    this.#hasTrouble = true;
+    this.#additional++;
+    this.#world.addNode(this.#world.store.nodes.size + 1);
   }
 
   #loseNode(): void {
@@ -154,8 +193,10 @@ class Rollout {
     const name = `node-${++this.#lostNodes}`;
     const isThere = (slot: number): boolean => nodes.at(allocations.columns.node.get(slot))?.name === name;
     this.#hasTrouble = true;
-    this.#lostNew += this.#slots().filter((slot) => this.#isNew(slot) && isThere(slot)).length;
+    this.#additional += this.#slots().filter((slot) => this.#isNew(slot) && isThere(slot)).length;
     this.#world.loseNode(this.#lostNodes);
+    // The loss of a healthy instance must not hide that another one becomes healthy in the same second.
+    this.#checkDeadline();
   }
 
   #isNew(slot: number): boolean {
@@ -170,15 +211,31 @@ class Rollout {
     if (this.#world.apply({ name: "deploymentPromotion", payload }).outcome.ok) this.#world.evaluate("web");
   }
 
-  #check(): string | undefined {
+  /** Only a deployment that waits for a person may go on for longer than its deadline without progress. */
+  #checkDeadline(): string | undefined {
+    const latest = this.#latest();
+    const state = latest?.taskGroups?.["web"];
+    if (!latest || !state || !isDeploymentActive(latest)) return undefined;
+    const { healthyAllocs, promoted, desiredCanaries, autoPromote } = state;
+    const progress = `${latest.id} ${healthyAllocs} ${promoted}`;
+    const waitsForPerson = !promoted && !autoPromote && desiredCanaries > 0 && healthyAllocs >= desiredCanaries;
+    const { seconds } = this.#world;
+    if (progress !== this.#progress || waitsForPerson) this.#deadlineSeconds = seconds + PROGRESS_SECONDS;
+    this.#progress = progress;
+    return seconds > this.#deadlineSeconds ? "the deployment has outlived its progress deadline" : undefined;
+  }
+
+  #checkPace(): string | undefined {
     const { allocations } = this.#world.store;
-    const { count, maxParallel, canary } = this.#plan;
+    const { type, maxParallel } = this.#plan;
+    // The canaries of a system job replace old instances, within `max_parallel`.
+    const [count, canary] = [this.#count, type === "system" ? 0 : this.#plan.canary];
     const latest = this.#latest();
     const slots = this.#slots();
     const starting = slots.filter((slot) => this.#isNew(slot) && allocations.healthAt(slot) !== "healthy").length;
     const state = latest?.taskGroups?.["web"];
     const isCanarying = state !== undefined && state.desiredCanaries > 0 && !state.promoted;
-    const allowed = (isCanarying ? canary : maxParallel) + this.#lostNew;
+    const allowed = (isCanarying && canary > 0 ? canary : maxParallel) + this.#additional;
     const isUpdate = slots.some((slot) => !this.#isNew(slot));
     if (slots.length > count + canary) return `${slots.length} instances run, and ${count} are wanted`;
     if (isUpdate && starting > allowed) return `${starting} new instances are not healthy, and ${allowed} are allowed`;
@@ -195,15 +252,13 @@ class Rollout {
     const latest = this.#latest();
     const { allocations } = this.#world.store;
     const slots = this.#slots();
-    if (slots.length > this.#plan.count)
-      return `${slots.length} instances are left, and ${this.#plan.count} are wanted`;
+    if (slots.length > this.#count) return `${slots.length} instances are left, and ${this.#count} are wanted`;
     if (latest?.statusDescription === "") return "the deployment ended without a reason";
     const wanted = allocations.ofJob("default", "web").filter((slot) => allocations.desiredAt(slot) === "run").length;
-    if (wanted !== this.#plan.count && !this.#world.isBlocked)
-      return `${wanted} of ${this.#plan.count} instances are wanted`;
+    if (wanted !== this.#count && !this.#world.isBlocked) return `${wanted} of ${this.#count} instances are wanted`;
     if (latest?.status !== "successful") return undefined;
     const isComplete = slots.every((slot) => allocations.jobAt(slot).version === latest.jobVersion);
-    if (isComplete && slots.length === this.#plan.count) return undefined;
+    if (isComplete && slots.length === this.#count) return undefined;
     return "the deployment is successful, but not every instance runs the new version";
   }
 }
