@@ -1,6 +1,7 @@
 import {
   type Deployment,
   type Evaluation,
+  hasEnded,
   isDeploymentActive,
   isEvaluationOver,
   isParent,
@@ -30,6 +31,16 @@ export interface Garbage {
  * The number of rows after which the search pauses. Allocations count too, because one evaluation may have thousands.
  */
 const ROWS_PER_STEP = 500;
+/** A job keeps this many of the ended evaluations that changes of nodes have caused. */
+const NODE_EVALUATIONS_MAX = 10;
+/** Younger ones stay in any case, because a command may be following them. */
+const FOLLOWED_MS = 60_000;
+const nodeTriggers: ReadonlySet<string> = new Set([
+  "node-update",
+  "queued-allocs",
+  "reconnect",
+  "max-disconnect-timeout",
+]);
 
 /**
  * Finds the rows that may be removed at `nowMs`: dead jobs with everything that belongs to them, ended evaluations with
@@ -50,14 +61,17 @@ export function* findGarbage(store: Store, rules: GarbageRules, nowMs: number): 
   }
   const evaluationIds: string[] = [];
   const allocationIds = new Set<string>();
+  const surplusAfter = surplusFinder(store, nowMs);
   let slots: readonly number[] = [];
   for (const evaluation of store.evaluations.clone().values()) {
     if (isStepOver(1 + slots.length)) yield;
     slots = allocations.ofEvaluation(evaluation.id);
     const belongsToGone = gone.has(rowKey(evaluation.namespace, evaluation.jobId));
-    if (!belongsToGone && !isCollectableEvaluation(store, evaluation, slots, rules, nowMs)) continue;
-    evaluationIds.push(evaluation.id);
-    for (const slot of slots) allocationIds.add(allocations.idAt(slot));
+    const isOld = belongsToGone || isCollectableEvaluation(store, evaluation, slots, rules, nowMs);
+    const garbage = isOld ? evaluation : surplusAfter(evaluation, slots);
+    if (!garbage) continue;
+    evaluationIds.push(garbage.id);
+    for (const slot of allocations.ofEvaluation(garbage.id)) allocationIds.add(allocations.idAt(slot));
   }
   const deploymentIds: string[] = [];
   for (const deployment of store.deployments.clone().values()) {
@@ -77,6 +91,34 @@ export function* findGarbage(store: Store, rules: GarbageRules, nowMs: number): 
     nodeIds,
     deploymentIds,
   };
+}
+
+/**
+ * A node that comes and goes causes evaluations of all its jobs each time, so their age alone does not limit their number.
+ * The returned function is shown every evaluation with its allocations. Whenever a job has one too many, it returns the
+ * oldest.
+ */
+function surplusFinder(
+  store: Store,
+  nowMs: number,
+): (evaluation: Evaluation, slots: readonly number[]) => Evaluation | undefined {
+  const newest = new Map<string, Evaluation[]>();
+  return (evaluation, slots) => {
+    if (!nodeTriggers.has(evaluation.triggeredBy) || !isEvaluationOver(evaluation)) return undefined;
+    if (evaluation.modifyTimeMs > nowMs - FOLLOWED_MS || !slots.every((slot) => isSuperseded(store, slot)))
+      return undefined;
+    const key = rowKey(evaluation.namespace, evaluation.jobId);
+    const kept = [...(newest.get(key) ?? []), evaluation].sort((one, other) => other.modifyIndex - one.modifyIndex);
+    newest.set(key, kept);
+    return kept.length > NODE_EVALUATIONS_MAX ? kept.pop() : undefined;
+  };
+}
+
+/** Whether an allocation was stopped and no longer matters. A failed one does, because somebody may want to see why. */
+function isSuperseded({ allocations }: Store, slot: number): boolean {
+  const client = allocations.clientAt(slot);
+  if (allocations.desiredAt(slot) === "run" || !hasEnded(client) || client === "failed") return false;
+  return allocations.columns.isReplaced.get(slot) === 1 || allocations.jobAt(slot).type === "system";
 }
 
 /** Returns a function that counts rows, and says when a step has had enough of them. */

@@ -227,8 +227,8 @@ describe("garbage", () => {
     deploymentAgeMs: 500,
   };
 
-  function garbageAt(store: Store, nowMs: number): Garbage {
-    const search = findGarbage(store, rules, nowMs);
+  function garbageAt(store: Store, nowMs: number, ages = rules): Garbage {
+    const search = findGarbage(store, ages, nowMs);
     for (let step = search.next(); ; step = search.next()) if (step.done) return step.value;
   }
 
@@ -300,6 +300,23 @@ describe("garbage", () => {
     let steps = 1;
     while (!search.next().done) steps++;
     expect(steps).toBeGreaterThanOrEqual(5);
+  });
+
+  test.each(["service", "batch", "system"])("includes the surplus of a %s job whose node comes and goes", (type) => {
+    const book = regionBook([sampleNode(1)], [sampleJob({ type })]);
+    const ids = Array.from({ length: 31 }, (_, at) => sampleNode(100 - at).id);
+    for (const [at, id] of ids.entries()) {
+      book.addNodes(sampleNode(1, { status: at % 2 === 0 ? "ready" : "down" }));
+      const evaluation = sampleEvaluation({ id, type, triggeredBy: "node-update", status: "complete" });
+      book.run(evaluation);
+      book.apply({ name: "evaluationUpdate", payload: { evaluations: [evaluation] } });
+    }
+    const patient = { ...rules, evaluationAgeMs: 3_600_000, batchEvaluationAgeMs: 3_600_000 };
+    expect(garbageAt(book.store, 30_000, patient).evaluationIds).toEqual([]);
+    book.apply({ name: "reap", payload: garbageAt(book.store, 300_000, patient) });
+    expect(ids.filter((id) => book.store.evaluations.get(id))).toEqual(ids.slice(-11));
+    expect(book.slots()).toHaveLength(6);
+    expect(book.decide().placed).toEqual([]);
   });
 
   test("is kept if it came back to life before it was removed", () => {
