@@ -12,7 +12,7 @@ export interface Mutant {
   readonly from: string;
   readonly to: string;
   /** The run that finds the bug: a seed, a transcript, or another test. */
-  readonly witness: SeedWitness | ScriptWitness | GossipWitness | LogWitness;
+  readonly witness: SeedWitness | ScriptWitness | GossipWitness | LogWitness | SchedulerWitness;
 }
 
 export interface SeedWitness {
@@ -23,6 +23,11 @@ export interface SeedWitness {
 /** The seed of a pool in which members end with a wrong view. */
 export interface GossipWitness {
   readonly gossip: number;
+}
+
+/** The seed of a history in which the scheduler and its model disagree. */
+export interface SchedulerWitness {
+  readonly history: number;
 }
 
 /** A test with a power failure at every disk operation of a small log. */

@@ -10,6 +10,8 @@ const main = join(root, "dist/test/sim/main.js");
 function witnessArguments(witness: (typeof mutants)[number]["witness"]): string[] {
   if ("script" in witness) return ["raft", "--script", join(root, "test/sim/scripts", witness.script)];
   if ("gossip" in witness) return ["gossip", "--seed", String(witness.gossip)];
+  // Any change to the scheduler can change a history, so the search goes on if this seed no longer shows the bug.
+  if ("history" in witness) return ["scheduler", "--from", String(witness.history), "--seeds", "5000"];
   if ("log" in witness) return ["log"];
   return ["raft", "--profile", witness.profile, "--seed", String(witness.seed)];
 }

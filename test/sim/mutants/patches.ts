@@ -1,6 +1,7 @@
 import { gossipMutants } from "./gossip-patches.ts";
 import { logMutants } from "./log-patches.ts";
 import { type Mutant, script, seed, world } from "./mutant.ts";
+import { schedulerMutants } from "./scheduler-patches.ts";
 
 const raft = "core/raft/";
 
@@ -259,4 +260,5 @@ export const mutants: readonly Mutant[] = [
   },
   ...logMutants,
   ...gossipMutants,
+  ...schedulerMutants,
 ];
