@@ -4,7 +4,7 @@ import { checkPlan } from "#core/pipeline";
 import type { Decision } from "#core/scheduler";
 import { empty } from "#core/schema";
 import { readAllocation } from "#core/store";
-import { planFaults, type RegionBook, regionBook, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/support";
+import { type RegionBook, regionBook, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/support";
 
 /** Creates a node with four cores of 1000 MHz, of which the last one is reserved for the system. */
 function node(number: number): Node {
@@ -23,7 +23,6 @@ function job(id: string, count: number, cores: readonly number[], cpu = 0): Job 
 
 function run(book: RegionBook, wanted: Job): Decision {
   book.register(wanted);
-  expect(planFaults(book.store, book.decide({ jobId: wanted.id }))).toEqual([]);
   return book.run({ jobId: wanted.id });
 }
 

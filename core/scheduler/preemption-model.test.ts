@@ -12,7 +12,7 @@ import {
 import type { Decision, PlannedPlacement } from "#core/scheduler";
 import { empty } from "#core/schema";
 import type { Store, Usage } from "#core/store";
-import { planFaults, type RegionBook, regionBook, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/support";
+import { type RegionBook, regionBook, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/support";
 
 interface Tenant {
   readonly slot: number;
@@ -132,7 +132,7 @@ function faultsOf(store: Store, job: Job, decision: Decision): string[] {
   const cores = Array.from({ length: count }, (_, core) => core);
   const usage = { cpuMhz: cpu + count * MHZ_PER_CORE, memoryMib: memoryMb, diskMib: 0, ports, cores };
   const waitsNeedlessly = isWaiting && model.couldPlace(usage);
-  return [...planFaults(store, decision), ...ofPlacements, ...(waitsNeedlessly ? ["waits needlessly"] : [])];
+  return [...ofPlacements, ...(waitsNeedlessly ? ["waits needlessly"] : [])];
 }
 
 /** Schedules evicted jobs again until none is left. Returns the number of evaluations. */

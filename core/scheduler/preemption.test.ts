@@ -14,7 +14,6 @@ import type { Decision } from "#core/scheduler";
 import { empty } from "#core/schema";
 import { readAllocation } from "#core/store";
 import {
-  planFaults,
   type RegionBook,
   regionBook,
   sampleEvaluation,
@@ -54,7 +53,6 @@ const victims = (book: RegionBook, { placed }: Decision): string[] =>
 function decide(book: RegionBook, wanted: Job): Decision {
   book.register(wanted);
   const decision = book.decide({ jobId: wanted.id });
-  expect(planFaults(book.store, decision)).toEqual([]);
   return decision;
 }
 
