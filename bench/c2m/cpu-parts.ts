@@ -5,11 +5,11 @@ import { type Profiler, Session } from "node:inspector/promises";
  */
 const parts: Readonly<Record<string, readonly string[]>> = {
   schedule: ["scheduleInSteps"],
-  check: ["checkPlan"],
+  check: ["checkPlanInSteps"],
   encode: ["planEntries", "encodeCommand"],
   apply: ["apply"],
-  push: ["changed", "splitPush"],
-  report: ["report", "#writeAll", "#writeNext"],
+  push: ["changed", "#pushSlice"],
+  report: ["report", "#writeNext"],
   snapshot: ["pieces"],
 };
 

@@ -45,7 +45,8 @@ export class SimulatedNodes {
   readonly #nodes: Nodes;
   readonly #random = new Prng(7);
   readonly #heartbeats = new Map<string, NodeJS.Timeout>();
-  readonly #reporting = new Set<Promise<void>>();
+  /** Reports are written in order, so all are written when this one is. */
+  #lastReport: Promise<void> | undefined;
 
   constructor(nodes: Nodes) {
     this.#nodes = nodes;
@@ -54,7 +55,7 @@ export class SimulatedNodes {
   /** Stops the heartbeats. Resolves when all reports are written. */
   async settle(): Promise<void> {
     for (const next of this.#heartbeats.values()) clearTimeout(next);
-    await Promise.all(this.#reporting);
+    await this.#lastReport;
   }
 
   async start(count: number): Promise<void> {
@@ -87,11 +88,7 @@ export class SimulatedNodes {
         empty(AllocationReport, { id, clientStatus: "running", isHealthy: null, details: runningDetails }),
       );
     if (reports.length === 0) return;
-    const reporting = this.#nodes.report(nodeId, secretId, reports).then((written) => {
-      this.#reporting.delete(reporting);
-      must(written);
-    });
-    this.#reporting.add(reporting);
+    this.#lastReport = this.#nodes.report(nodeId, secretId, reports).then(must);
   }
 }
 
