@@ -14,19 +14,26 @@ export interface PushesPorts {
   readonly after: (delayMs: number, run: () => void) => void;
 }
 
-/** The changes that a node has not been told about yet. */
-interface Waiting {
-  readonly store: Store;
+/** A watched node, and the changes that it has not been told about yet. */
+interface Feed {
+  readonly nodeId: string;
+  watchers: readonly Push[];
+  /** The state to which the slots refer. It is undefined while the feed is not in the queue. */
+  store: Store | undefined;
   /** The slots of the changed allocations. A slot is taken out as soon as its allocation is removed. */
-  changed: number[];
-  readonly removed: string[];
+  changed: number[] | undefined;
+  removed: string[] | undefined;
+  /** The following feed in the queue. */
+  next: Feed | undefined;
 }
 
 /** Tells nodes what to do with their allocations: first all of them, and then every change that the servers make. */
 export class Pushes {
   readonly #ports: PushesPorts;
-  readonly #watchers = new Map<string, Set<Push>>();
-  readonly #waiting = new Map<string, Waiting>();
+  readonly #feeds = new Map<string, Feed>();
+  /** The queue is a linked list, because a `Map` with this much turnover leaves garbage that only a full collection frees. */
+  #first: Feed | undefined;
+  #last: Feed | undefined;
   #isScheduled = false;
 
   constructor(ports: PushesPorts) {
@@ -34,52 +41,45 @@ export class Pushes {
   }
 
   watch(nodeId: string, push: Push): Disposable {
-    const watchers = this.#watchers.get(nodeId) ?? new Set();
-    this.#watchers.set(nodeId, watchers.add(push));
+    const feed = this.#feeds.get(nodeId) ?? newFeed(nodeId);
+    this.#feeds.set(nodeId, feed);
+    feed.watchers = feed.watchers.concat(push);
     push(this.#fullBatch(nodeId));
     return {
       [Symbol.dispose]: () => {
-        watchers.delete(push);
-        if (watchers.size > 0 || this.#watchers.get(nodeId) !== watchers) return;
-        this.#watchers.delete(nodeId);
-        this.#waiting.delete(nodeId);
+        feed.watchers = feed.watchers.filter((other) => other !== push);
+        if (feed.watchers.length === 0 && this.#feeds.get(nodeId) === feed) this.#feeds.delete(nodeId);
       },
     };
   }
 
   /** Queues the changes for the nodes concerned. A node does not hear about changes that it reported itself. */
   changed({ allocations: changes }: ChangeSet): void {
-    if (this.#watchers.size === 0) return;
+    if (this.#feeds.size === 0) return;
     const store = this.#ports.store();
     const { allocations, nodes } = store;
-    const concerned = new Map<number, Waiting | undefined>();
     for (const { slot, event } of changes) {
-      if (event === "client") continue;
-      const node = allocations.columns.node.get(slot);
-      if (!concerned.has(node)) concerned.set(node, this.#waitingOf(nodes.idAt(node), store));
-      const waiting = concerned.get(node);
-      if (!waiting) continue;
-      if (event !== "deleted") waiting.changed.push(slot);
-      else {
-        waiting.changed = waiting.changed.filter((other) => other !== slot);
-        waiting.removed.push(allocations.idAt(slot));
-      }
+      const feed = event === "client" ? undefined : this.#feeds.get(nodes.idAt(allocations.columns.node.get(slot)));
+      if (!feed) continue;
+      if (!feed.store) this.#enqueue(feed, store);
+      if (event === "deleted") {
+        feed.changed = feed.changed?.filter((other) => other !== slot);
+        (feed.removed ??= []).push(allocations.idAt(slot));
+      } else if (feed.changed) feed.changed.push(slot);
+      else feed.changed = [slot];
     }
     this.#schedule();
   }
 
-  /** Returns the list to which changes for a node are added, or undefined if nobody watches the node. */
-  #waitingOf(nodeId: string, store: Store): Waiting | undefined {
-    if (!this.#watchers.has(nodeId)) return undefined;
-    const known = this.#waiting.get(nodeId);
-    if (known) return known;
-    const waiting = { store, changed: [], removed: [] };
-    this.#waiting.set(nodeId, waiting);
-    return waiting;
+  #enqueue(feed: Feed, store: Store): void {
+    feed.store = store;
+    if (this.#last) this.#last.next = feed;
+    else this.#first = feed;
+    this.#last = feed;
   }
 
   #schedule(): void {
-    if (this.#isScheduled || this.#waiting.size === 0) return;
+    if (this.#isScheduled || !this.#first) return;
     this.#isScheduled = true;
     this.#ports.after(0, () => this.#pushSlice());
   }
@@ -88,22 +88,22 @@ export class Pushes {
     const { clock } = this.#ports;
     const endMs = clock.monotonicMs() + SLICE_MS;
     const jobs = new Map<Job, Job>();
-    for (const [nodeId, waiting] of this.#waiting) {
-      this.#waiting.delete(nodeId);
-      this.#push(nodeId, waiting, jobs);
+    for (let feed = this.#first; feed; feed = this.#first) {
+      this.#first = feed.next;
+      if (!feed.next) this.#last = undefined;
+      if (feed.watchers.length > 0) this.#push(feed, jobs);
       if (clock.monotonicMs() >= endMs) break;
     }
     this.#isScheduled = false;
     this.#schedule();
   }
 
-  #push(nodeId: string, { store, changed: slots, removed }: Waiting, jobs: Map<Job, Job>): void {
-    const { lastIndex: index, regionId } = store;
-    const changed = (slots.length > 1 ? [...new Set(slots)] : slots).map((slot) => pushed(store, slot, jobs));
-    // A snapshot of another server may have replaced the state since.
-    const isReplaced = store !== this.#ports.store();
-    const batch = isReplaced ? this.#fullBatch(nodeId) : { index, isFull: false, regionId, changed, removed };
-    for (const push of this.#watchers.get(nodeId) ?? []) push(batch);
+  #push(feed: Feed, jobs: Map<Job, Job>): void {
+    const store = this.#ports.store();
+    // A snapshot of another server may have replaced the state since the changes were queued.
+    const batch = feed.store === store ? changesOf(store, feed, jobs) : this.#fullBatch(feed.nodeId);
+    feed.store = feed.changed = feed.removed = feed.next = undefined;
+    for (const push of feed.watchers) push(batch);
   }
 
   #fullBatch(nodeId: string): PushedChanges {
@@ -112,6 +112,15 @@ export class Pushes {
     const changed = store.allocations.ofNode(store.nodes.slotOf(nodeId)).map((slot) => pushed(store, slot, jobs));
     return { index: store.lastIndex, isFull: true, regionId: store.regionId, changed, removed: [] };
   }
+}
+
+function newFeed(nodeId: string): Feed {
+  return { nodeId, watchers: [], store: undefined, changed: undefined, removed: undefined, next: undefined };
+}
+
+function changesOf(store: Store, { changed: slots = [], removed = [] }: Feed, jobs: Map<Job, Job>): PushedChanges {
+  const changed = (slots.length > 1 ? [...new Set(slots)] : slots).map((slot) => pushed(store, slot, jobs));
+  return { index: store.lastIndex, isFull: false, regionId: store.regionId, changed, removed };
 }
 
 /** Describes an allocation for its node. `jobs` remembers what `jobOf` has returned for each job. */
