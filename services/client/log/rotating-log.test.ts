@@ -67,7 +67,7 @@ test("a symbolic link in the place of a log file is not followed", () => {
   writeFileSync(victim, "precious");
   symlinkSync(victim, join(folder, "t.stdout.0"));
   const result = new RotatingLog(rules(3, 16)).write(Buffer.from("overwritten"));
-  expect(result).toMatchObject({ written: 0, error: { code: "ELOOP" } });
+  expect(result).toMatchObject({ written: 0, error: { message: expect.stringContaining("symbolic link") as string } });
   expect(readFileSync(victim, "utf8")).toBe("precious");
 });
 

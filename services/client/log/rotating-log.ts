@@ -1,7 +1,8 @@
 import { closeSync, constants, fstatSync, openSync, unlinkSync, writeSync } from "node:fs";
 import { platform } from "node:os";
-import { join } from "node:path";
-import { assert } from "#core/base";
+import { basename, dirname, join } from "node:path";
+import { assert, FailureError } from "#core/base";
+import { pinInside } from "#client/confined";
 import { logFileName, logIndexes } from "./log-files.ts";
 
 export interface RotationRules {
@@ -12,11 +13,7 @@ export interface RotationRules {
   readonly maxFileSizeBytes: number;
 }
 
-/**
- * Tasks can write to the log folder and to its parent. With these flags, a symbolic link that a task has put in the
- * place of a log or of the folder is not followed, and opening a pipe does not block.
- */
-const FILE_FLAGS = constants.O_WRONLY | constants.O_CREAT | constants.O_NOFOLLOW | constants.O_NONBLOCK;
+/** Tasks can write to the parent of the log folder, so a symbolic link in the place of that folder is not followed. */
 const FOLDER_FLAGS = constants.O_RDONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW;
 
 /**
@@ -53,7 +50,7 @@ export class RotatingLog {
   open(): void {
     if (this.#descriptor !== undefined) return;
     this.#folder ??= openSync(this.#rules.directory, FOLDER_FLAGS);
-    this.#descriptor = openSync(this.#path(this.#index), FILE_FLAGS, 0o644);
+    this.#descriptor = openRegular(this.#path(this.#index));
   }
 
   /** The number of bytes in the log, including files that have been removed. Errors of the file system are thrown. */
@@ -127,4 +124,21 @@ export class RotatingLog {
     const folder = platform() === "linux" ? `/proc/self/fd/${this.#folder}` : this.#rules.directory;
     return join(folder, logFileName(this.#rules.prefix, index));
   }
+}
+
+/**
+ * Creates a file, or opens it if it is a regular one. A task can put a link or a pipe in the place of a log, and root in a
+ * container even a device, through which its output would overwrite a disk of the node.
+ */
+function openRegular(path: string): number {
+  try {
+    return openSync(path, "wx", 0o644);
+  } catch (cause) {
+    if ((cause as NodeJS.ErrnoException).code !== "EEXIST") throw cause;
+  }
+  const found = pinInside(dirname(path), basename(path));
+  if (!found.ok) throw new FailureError(found.failure);
+  using file = found.value;
+  if (!file.stats.isFile()) throw new Error(`${basename(path)} is not a regular file`);
+  return openSync(file.path, constants.O_WRONLY | constants.O_NONBLOCK);
 }

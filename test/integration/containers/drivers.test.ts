@@ -181,6 +181,13 @@ describe.skipIf(!isAvailable).concurrent("with dockerd", () => {
     expect([(await task.run()).stdout, readlinkSync(data)]).toEqual(["own\n", "/etc"]);
   });
 
+  test("output is not written to a device that a task has put in the place of its log", async () => {
+    using rig = new DriverRig(daemonOf("docker"));
+    const task = rig.task("cd /alloc/logs; until [ -e main.stdout.0 ]; do sleep 0.1; done; mknod main.stdout.1 c 1 3");
+    await task.run();
+    expect(task.notices).toEqual(["failed to copy the end of stdout: main.stdout.1 is not a regular file"]);
+  });
+
   test("the health check of an image becomes an event", async () => {
     using rig = new DriverRig(daemonOf("docker"));
     await daemonOf("docker").importImage("sick:1", "HEALTHCHECK --interval=1s --retries=1 CMD echo no database; false");
