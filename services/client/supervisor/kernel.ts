@@ -11,6 +11,8 @@ export interface Kernel {
   readonly splice: (pipe: number, file: number, offset: number, count: number) => number;
   /** Whether a pipe has something to read now, with poll(2). */
   readonly hasInput: (pipe: number) => boolean;
+  /** Creates a named pipe that only this user may open, with mkfifo(3). */
+  readonly makePipe: (path: string) => number;
   /** Creates an epoll(7) instance. */
   readonly createEpoll: () => number;
   /** From now on, `awaitEpoll` reports `token` while `descriptor` has something to read. */
@@ -66,6 +68,7 @@ function bind(koffi: typeof import("koffi").default): Kernel {
   const libc = koffi.load(null);
   const splice = libc.func("int64_t splice(int, void *, int, int64_t *, size_t, unsigned int)");
   const poll = libc.func("int poll(void *, unsigned long, int)");
+  const mkfifo = libc.func("int mkfifo(const char *, unsigned int)");
   const create = libc.func("int epoll_create1(int)");
   const control = libc.func("int epoll_ctl(int, int, int, void *)");
   const wait = libc.func("int epoll_wait(int, void *, int, int)");
@@ -91,6 +94,7 @@ function bind(koffi: typeof import("koffi").default): Kernel {
       question[1] = EPOLLIN;
       return poll(question, 1, 0) === 1;
     },
+    makePipe: (path) => checked(mkfifo(path, 0o600) as number),
     createEpoll: () => checked(create(EPOLL_CLOEXEC) as number),
     addToEpoll(epoll, descriptor, token) {
       event.writeUInt32LE(EPOLLIN, 0);

@@ -139,8 +139,8 @@ export class Run {
 
   /** Removes all files of the run. */
   forget(): void {
-    const { base, stdout, stderr, record, shell, pid, exit } = this.#places;
-    for (const path of [stdout, stderr, shell, pid, exit, `${base}.exit.new`, record]) rmSync(path, { force: true });
+    const { stdout, stderr, record, shell, pid, exit } = this.#places;
+    for (const path of [stdout, stderr, shell, pid, exit, record]) rmSync(path, { force: true });
   }
 
   /**
@@ -151,7 +151,8 @@ export class Run {
     const { stdout, stderr } = this.#record;
     const wanted = [...(stdout ? [this.#places.stdout] : []), ...(stderr ? [this.#places.stderr] : [])];
     for (const path of wanted) {
-      if (isPipe(path)) continue;
+      // Starting the program mkfifo costs as much as starting the task.
+      if (tools.mover?.kernel.makePipe(path) === 0 || isPipe(path)) continue;
       const make = promisify(execFile)(tools.mkfifo, ["-m", "600", path]);
       await make.catch((error: unknown) => {
         if (!isPipe(path)) throw error;

@@ -61,7 +61,7 @@ export class Supervisor implements RunWatcher {
   constructor(places: SupervisorPlaces, mover: Mover | undefined, onIdle: () => void) {
     this.#places = places;
     this.#onIdle = onIdle;
-    this.#tools = { mkfifo: tool("mkfifo"), mv: tool("mv"), sleep: tool("sleep"), mover };
+    this.#tools = { mkfifo: tool("mkfifo"), sleep: tool("sleep"), mover };
     this.#server = createServer((socket) => this.#accept(socket));
     this.#server.maxConnections = CONNECTIONS_MAX;
   }

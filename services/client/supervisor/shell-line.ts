@@ -1,6 +1,5 @@
 /** The paths of tools that the shell of a task needs. The PATH of the task itself may not contain them. */
 export interface ShellTools {
-  readonly mv: string;
   readonly sleep: string;
 }
 
@@ -16,7 +15,7 @@ const INNER = 'echo 0 >"$1"; shift; echo $$ >"$0" || exit 125; exec "$@" 1>&3 2>
  *
  * The task runs in the foreground, because with `&` a POSIX shell would start it with SIGINT and SIGQUIT ignored. The
  * redirections are in the inner shell, because otherwise dash would write "Killed" to the task's stderr. The exit
- * status is written to another file and then renamed, so that nobody reads an incomplete one. If the disk is full, the
+ * status ends with a line break, by which a reader knows that it is complete. If the disk is full, the
  * shell exits with the status instead.
  *
  * Afterwards, the pipes stay open until a supervisor has read them to the end and kills this process group, or until a
@@ -29,6 +28,6 @@ base=$0
 shift 2
 /bin/sh -c '${INNER}' "$base.pid" "$@"
 status=$?
-{ echo $status >"$base.exit.new" && '${tools.mv}' -f "$base.exit.new" "$base.exit"; } || exit $status
+echo $status >"$base.exit" || exit $status
 exec '${tools.sleep}' ${LINGER_SECONDS}`;
 }
