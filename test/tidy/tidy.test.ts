@@ -44,3 +44,8 @@ test("docs/architecture.md has a row for every module", () => {
   const listed = modules.map((module) => module.replace(/^cli\/commands\/.*/, "cli/commands"));
   expect(listed.filter((module) => !page.includes(`| \`${module}\` |`))).toEqual([]);
 });
+
+test("no file contains the markers of a merge conflict", () => {
+  const marked = [...trackedSources()].filter(([, text]) => /^(?:<{7}|>{7}) /m.test(text));
+  expect(marked.map(([path]) => path)).toEqual([]);
+});
