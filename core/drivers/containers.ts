@@ -35,6 +35,17 @@ function deviceBlock(item: unknown): unknown {
   return { host_path: host, container_path: container, cgroup_permissions: permissions };
 }
 
+const loggingBlock = block({ type: text(), driver: text(), config: textMap(), options: textMap() });
+
+const logging: Setting<{ readonly type: string; readonly config: Readonly<Record<string, string>> }> = (
+  value,
+  path,
+) => {
+  const read = loggingBlock(value, path);
+  if (!read.ok) return read;
+  return ok({ type: read.value.type || read.value.driver, config: { ...read.value.config, ...read.value.options } });
+};
+
 const textOrTexts: Setting<readonly string[]> = (value, path) =>
   texts()(typeof value === "string" ? [value] : value, path);
 
@@ -58,7 +69,7 @@ export const containerTask = {
   interactive: bool(),
   tty: bool(),
   labels: textMap(),
-  logging: block({ type: text(), driver: text(), config: textMap(), options: textMap() }),
+  logging,
   healthchecks: block({ disable: bool() }),
   container_exists_attempts: integer(5, 1, 100),
 
@@ -127,12 +138,21 @@ export const containerPlugin = {
   volumes: block({ enabled: bool(), selinuxlabel: oneOf("", "z", "Z") }),
   pids_limit: integer(0),
   extra_labels: texts(),
-  logging: block({ type: text(), config: textMap() }),
+  logging,
   disable_log_collection: bool(),
   image_pull_timeout: durationMs(300_000),
   pull_activity_timeout: durationMs(120_000),
   infra_image: text("registry.k8s.io/pause:3.10"),
   infra_image_pull_timeout: durationMs(300_000),
+  client_http_timeout: setting.ignored,
+  container_exists_attempts: setting.ignored,
+  dns_servers: setting.ignored,
+  nvidia_runtime: setting.ignored,
+  oom_score_adj: setting.ignored,
+  recover_stopped: setting.ignored,
+  windows_allow_insecure_container_admin: setting.ignored,
+  /** Ignoring this could run the tasks of a rootless Podman as root. */
+  socket: setting.unsupported,
   gc: block({
     image: bool(true),
     image_delay: durationMs(180_000),

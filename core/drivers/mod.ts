@@ -5,5 +5,5 @@
 export { containerPlugin, containerTask, usualCapabilities } from "./containers.ts";
 export { execTask, isolationPlugin, isolationTask, javaTask, qemuPlugin, qemuTask } from "./isolated.ts";
 export { rawExecPlugin, rawExecTask } from "./raw-exec.ts";
-export { type DeclaredSettings, readSettings, type SettingValues } from "./settings.ts";
-export { builtInDrivers, refuseTaskSetting } from "./table.ts";
+export { type DeclaredSettings, ignoredSettings, readSettings, type SettingValues } from "./settings.ts";
+export { builtInDrivers, refuseTaskSettings } from "./table.ts";

@@ -130,6 +130,13 @@ function required<T>(read: Setting<T>): Setting<T> {
 const unsupported: Setting<undefined> = (value, path) =>
   isEmpty(value) ? ok(undefined) : err("invalid", `this version does not support config.${path}`);
 
+const ignored: Setting<undefined> = () => ok(undefined);
+
+/** Names the keys of a block that are set and have no effect. */
+export function ignoredSettings(declared: DeclaredSettings, body: Body): string[] {
+  return Object.keys(body).filter((key) => ownMember(declared, key) === ignored);
+}
+
 const isAbsoluteOrEmpty = (value: unknown): value is string =>
   typeof value === "string" && (value === "" || value.startsWith("/"));
 
@@ -152,4 +159,6 @@ export const setting = {
   required,
   /** A key of the compatible system that is refused unless it is empty. */
   unsupported,
+  /** A key of the compatible system that is safe to ignore. */
+  ignored,
 };

@@ -16,13 +16,27 @@ const taskSettings = new Map<string, DeclaredSettings>([
 /** These drivers are part of this version. */
 export const builtInDrivers: readonly string[] = [...taskSettings.keys()];
 
-/**
- * Says why the `config` block of a task must not have this setting, or returns undefined if it may. A value with `${…}`
- * passes, because only the node can know what it will be.
- */
-export function refuseTaskSetting(driver: string, key: string, value: unknown): string | undefined {
+export interface SettingRefusal {
+  /** It is undefined if the key is missing. */
+  readonly key: string | undefined;
+  readonly message: string;
+}
+
+/** Says what is wrong with the `config` block of a task. A missing key may be a misspelt one, so it is reported last. */
+export function refuseTaskSettings(driver: string, config: Readonly<Record<string, unknown>>): SettingRefusal[] {
   const declared = taskSettings.get(driver);
-  if (declared === undefined) return undefined;
+  if (declared === undefined) return [];
+  const refusalsOf = (keys: readonly string[]): SettingRefusal[] =>
+    keys.flatMap((key) => {
+      const message = refuseSetting(driver, declared, key, ownMember(config, key));
+      return message === undefined ? [] : [{ key: Object.hasOwn(config, key) ? key : undefined, message }];
+    });
+  const wrong = refusalsOf(Object.keys(config));
+  return wrong.length > 0 ? wrong : refusalsOf(Object.keys(declared));
+}
+
+/** A value with `${…}` passes, because only the node can know what it will be. */
+function refuseSetting(driver: string, declared: DeclaredSettings, key: string, value: unknown): string | undefined {
   const read = ownMember(declared, key)?.(value ?? undefined, key);
   if (read === undefined) return unknownSetting(driver, declared, key);
   return read.ok || JSON.stringify(value ?? null).includes("${") ? undefined : read.failure.message;

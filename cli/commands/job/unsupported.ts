@@ -1,5 +1,5 @@
 import { nearest, product, type Result } from "#core/base";
-import { builtInDrivers, refuseTaskSetting } from "#core/drivers";
+import { builtInDrivers, refuseTaskSettings } from "#core/drivers";
 import { explainMissing, type Missing, missingFeatures } from "#core/features";
 import { type Diagnostic, renderDiagnostic } from "#core/hcl";
 import { Job, JobValidateResponse } from "#core/model";
@@ -49,11 +49,10 @@ function wrongSettings({ job, placeOf }: ReadJob): Diagnostic[] {
     (group.tasks ?? []).map((task) => ({ task, group: group.name ?? "" })),
   );
   return tasks.flatMap(({ task, group }) =>
-    Object.entries(task.config ?? {}).flatMap(([key, value]) => {
-      const refusal = refuseTaskSetting(task.driver ?? "", key, value);
-      if (refusal === undefined) return [];
-      const place = placeOf?.({ group, task: task.name, block: `config.${key}` });
-      return [{ severity: "error", summary: "Unsupported argument", detail: refusal, ...place } as const];
+    refuseTaskSettings(task.driver ?? "", task.config ?? {}).map(({ key, message }) => {
+      const place = placeOf?.({ group, task: task.name, block: key === undefined ? "config" : `config.${key}` });
+      const summary = key === undefined ? "Missing required argument" : "Unsupported argument";
+      return { severity: "error", summary, detail: message, ...place } as const;
     }),
   );
 }

@@ -62,6 +62,7 @@ const files: readonly (readonly [what: string, text: string, line: number, says:
     9,
     'raw_exec has no setting "comand"; did you mean "command"?',
   ],
+  ["a container without an image", job({ driver: "docker" }), 8, "image must be set"],
   ["a misspelt driver", job({ driver: "raw_exce" }), 6, 'Did you mean "raw_exec"?'],
 ];
 

@@ -37,7 +37,7 @@ export interface TaskUsage {
 
 export interface DriverCapabilities {
   /**
-   * What the task sees of the node's files: all of them (`none`), chosen folders (`chroot`), or only an image. With
+   * The files of the node that the task sees: all (`none`), chosen folders (`chroot`), or only an image. With
    * `chroot` and `image`, it finds its own folders at `isolatedDirectories`.
    */
   readonly filesystem: "none" | "chroot" | "image";

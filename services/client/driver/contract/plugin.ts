@@ -1,5 +1,5 @@
 import { type Clock, err, type Logger, ok, type Result, type Timers } from "#core/base";
-import { type DeclaredSettings, readSettings, type SettingValues } from "#core/drivers";
+import { type DeclaredSettings, ignoredSettings, readSettings, type SettingValues } from "#core/drivers";
 import type { SupervisorLink } from "#client/supervisor";
 import type { Driver, DriverFingerprint, StartResult } from "./driver.ts";
 
@@ -13,7 +13,7 @@ interface IsolationSettings {
   readonly isOptional: boolean;
 }
 
-/** What the node gives to each of its drivers. */
+/** The node gives these facts and services to each of its drivers. */
 export interface DriverContext {
   readonly nodeId: string;
   readonly nodeName: string;
@@ -45,6 +45,8 @@ export function driverPlugin<S extends DeclaredSettings>(
   return {
     name,
     create(config, context) {
+      for (const key of ignoredSettings(declared, config))
+        context.logger.log("warn", `${key} in plugin "${name}" has no effect in this version`);
       const options = readSettings(name, declared, config);
       if (options.ok) return ok(create(options.value, context));
       return err("invalid", `plugin "${name}" in the agent's configuration: ${options.failure.message}`);

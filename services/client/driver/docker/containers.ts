@@ -270,7 +270,7 @@ function recordOf(
   containerId: string,
   published: readonly TaskPort[],
 ): RunRecord {
-  const hasNoLog = (config.logging.type || config.logging.driver || options.logging.type) === "none";
+  const hasNoLog = (config.logging.type || options.logging.type) === "none";
   return {
     containerId,
     boot: bootId(),

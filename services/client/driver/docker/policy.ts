@@ -32,8 +32,7 @@ function privilegeIn(config: ContainerConfig): string | undefined {
     if (!PRIVATE_MODES.includes(config[key])) return `${key} = "${config[key]}"`;
   if (config.network_mode.includes(":")) return `network_mode = "${config.network_mode}"`;
   // Podman writes the log to any file that this option names.
-  if (Object.keys({ ...config.logging.config, ...config.logging.options }).some((key) => /^path\b/i.test(key)))
-    return "a path for logging";
+  if (Object.keys(config.logging.config).some((key) => /^path\b/i.test(key))) return "a path for logging";
   const option = config.security_opt.find((each) => !/^no-new-privileges(?:[:=]true)?$/.test(each));
   return option === undefined ? undefined : `security_opt "${option}"`;
 }

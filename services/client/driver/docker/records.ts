@@ -14,7 +14,7 @@ export interface LogMark {
   readonly positionBytes: number;
 }
 
-/** What the next agent needs to take over a container. It is written before the container starts. */
+/** With this record, the next agent can take over a container. It is written before the container starts. */
 export interface RunRecord {
   readonly containerId: string;
   readonly boot: string;

@@ -157,9 +157,8 @@ function ulimitsOf(limits: Readonly<Record<string, string>>): Result<Docker.Ulim
  * format `local` is not used, because version 20.10 drops the line break after a long line in it.
  */
 function loggingOf({ name, request: { logs }, config: { logging }, options }: Launch): Docker.HostConfig["LogConfig"] {
-  const ofTask = logging.type || logging.driver;
-  const type = ofTask || options.logging.type;
-  const settings = { ...(ofTask === "" && options.logging.config), ...logging.config, ...logging.options };
+  const type = logging.type || options.logging.type;
+  const settings = { ...(logging.type === "" && options.logging.config), ...logging.config };
   if (!["", "nomad", "json-file"].includes(type)) return { Type: type, Config: settings };
   const sizeBytes = logs.maxFiles * logs.maxFileSizeBytes;
   if (name === "podman") return { Type: "k8s-file", Config: { "max-size": String(sizeBytes * 2), ...settings } };

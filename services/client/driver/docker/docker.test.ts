@@ -1,0 +1,104 @@
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import fc from "fast-check";
+import { expect, test } from "vitest";
+import { assert, ok } from "#core/base";
+import { containerPlugin, containerTask, readSettings } from "#core/drivers";
+import { logIndexes, RotatingLog } from "#client/log";
+import { LogCopy } from "./log-copy.ts";
+import { capabilitiesOf, refuseWishes } from "./policy.ts";
+import type { LogMark } from "./records.ts";
+import { parseReference } from "./reference.ts";
+
+function wishes(ofTask: object, ofNode: object = {}) {
+  const config = readSettings("docker", containerTask, { image: "a", ...ofTask });
+  const options = readSettings("docker", containerPlugin, { pids_limit: 10, ...ofNode });
+  assert(config.ok && options.ok, "the settings of the test are valid");
+  return { name: "docker", config: config.value, options: options.value } as const;
+}
+
+const privileged = { allow_privileged: true };
+
+test.each<[object, object]>([
+  [{ privileged: true }, privileged],
+  [{ devices: ["/dev/sda"] }, privileged],
+  [{ pid_mode: "host" }, privileged],
+  [{ ipc_mode: "container:other" }, privileged],
+  [{ uts_mode: "host" }, privileged],
+  [{ userns_mode: "host" }, privileged],
+  [{ cgroupns: "host" }, privileged],
+  [{ network_mode: "container:other" }, privileged],
+  [{ security_opt: ["seccomp=unconfined"] }, privileged],
+  [{ logging: { config: { path: "/etc/passwd" } } }, privileged],
+  [{ cap_add: ["CAP_NET_RAW"] }, { allow_caps: ["net_raw"] }],
+  [{ cap_add: ["all"] }, { allow_caps: ["ALL"] }],
+  [{ runtime: "other" }, { allow_runtimes: ["other"] }],
+  [{ pids_limit: 11 }, { pids_limit: 11 }],
+  [{ mounts: [{ target: "/a" }] }, { volumes: { enabled: true } }],
+  [{ volume_driver: "nfs" }, { volumes: { enabled: true } }],
+])("%j needs %j", (config, options) => {
+  expect(refuseWishes(wishes(config))).toContain(`see ${Object.keys(options)[0]}`);
+  expect(refuseWishes(wishes(config, options))).toBeUndefined();
+});
+
+test("a task gets the usual capabilities only as far as they are allowed", () => {
+  const granted = capabilitiesOf(wishes({ cap_drop: ["kill"] }, { allow_caps: ["chown", "kill", "sys_admin"] }));
+  expect(granted).toEqual({ CapAdd: ["CHOWN"], CapDrop: ["ALL"] });
+});
+
+test.each([
+  ["redis", "redis:latest", "docker.io"],
+  ["docker://team/app:7", "team/app:7", "docker.io"],
+  ["localhost:5000/a/b", "localhost:5000/a/b:latest", "localhost:5000"],
+  ["example.com/a:1@sha256:0f", "example.com/a@sha256:0f", "example.com"],
+])("the image %s is %s from %s", (image, full, registry) => {
+  expect(parseReference(image)).toMatchObject({ value: { full, registry } });
+});
+
+test.each(["a/../../containers/b", "a?all=1", "oci-archive:/etc/image"])("%s is not an image", (image) => {
+  expect(parseReference(image).ok).toBe(false);
+});
+
+/** Copies readings of a log as one agent after the other would. Each word is a message, and two share a second. */
+function copied(readings: readonly { readonly text: string; readonly firstSecond: number }[]) {
+  const rules = {
+    directory: mkdtempSync(join(tmpdir(), "drover-copy-")),
+    prefix: "t",
+    maxFiles: 99,
+    maxFileSizeBytes: 16,
+  };
+  let mark: LogMark | undefined;
+  let misses = 0;
+  for (const { text, firstSecond } of readings) {
+    const log = new RotatingLog(rules);
+    const copy = new LogCopy(log, mark, { save: (next) => ok(void (mark = next)), missed: () => misses++ });
+    copy.append(
+      text.split(/(?<= )/).map((word, index) => ({ second: firstSecond + (index >> 1), bytes: Buffer.from(word) })),
+    );
+    log.close();
+  }
+  const text = logIndexes(rules.directory, "t")
+    .map((index) => readFileSync(join(rules.directory, `t.${index}`), "utf8"))
+    .join("");
+  rmSync(rules.directory, { recursive: true });
+  return { text, misses };
+}
+
+test("a log is complete and has no repeats, wherever its copying was interrupted", () => {
+  const text = "one two two two three four five six seven";
+  const property = fc.property(fc.array(fc.integer({ min: 1, max: text.length })), (cuts) => {
+    const readings = [...cuts, text.length].map((cut) => ({ text: text.slice(0, cut), firstSecond: 1 }));
+    expect(copied(readings)).toEqual({ text, misses: 0 });
+  });
+  fc.assert(property, { numRuns: 40 });
+});
+
+test("output that the daemon has discarded is reported, and nothing after it is skipped", () => {
+  expect(
+    copied([
+      { text: "old ", firstSecond: 1 },
+      { text: "new", firstSecond: 9 },
+    ]),
+  ).toEqual({ text: "old new", misses: 1 });
+});
