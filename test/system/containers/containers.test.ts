@@ -1,0 +1,149 @@
+import { existsSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, type TestContext, test } from "vitest";
+import {
+  type AllocRow,
+  BUSYBOX_IMAGE,
+  ContainerDaemon,
+  ContainerNode,
+  checkout,
+  drover,
+  eventLines,
+  until,
+} from "#test/support";
+
+const kinds = ["docker", "podman"] as const;
+const withDaemon = test.skipIf(!kinds.every((kind) => ContainerDaemon.isAvailable(kind))).concurrent;
+const KILLS = 5;
+
+/** Writes numbered lines to both streams, with a copy in a file, until the test creates the file `stop`. */
+const WRITER = `n=0; until [ -e /local/stop ]; do
+  lines=$(seq $((n + 1)) $((n + 20))); n=$((n + 20)); echo "$lines"; echo "$lines" >&2; echo "$lines" >>/local/copy; sleep 0.05
+done; exit 42`;
+
+async function startNode(kind: ContainerDaemon["kind"], context: TestContext): Promise<ContainerNode> {
+  const node = await ContainerNode.start(kind);
+  context.onTestFinished(() => node.stop());
+  return node;
+}
+
+async function command(node: ContainerNode, ...args: string[]): Promise<string> {
+  const { code, out } = await drover(args, node.folder, node.agent.address);
+  expect(code, out).toBe(0);
+  return out;
+}
+
+async function logGrows(node: ContainerNode, allocation: AllocRow): Promise<void> {
+  const size = (): number => node.read(allocation, "alloc/logs/main.stdout.0").length;
+  const before = size();
+  await until("the log grows", () => size() > before);
+}
+
+async function expectWholeRun(node: ContainerNode): Promise<void> {
+  const ended = await node.reached("writer", "failed");
+  expect(eventLines(ended).filter((line) => /^(?:Started|Terminated|Driver)/.test(line))).toEqual([
+    "Started: Task started by client",
+    "Terminated: Exit Code: 42",
+  ]);
+  for (const stream of ["stdout", "stderr"])
+    expect(node.read(ended, `alloc/logs/main.${stream}.0`)).toBe(node.read(ended, "main/local/copy"));
+}
+
+const noContainers = ({ daemon }: ContainerNode) =>
+  until("no container is left", async () => (await daemon.containers()).length === 0);
+
+withDaemon("a web server on a dynamic port is scaled, updated and stopped", async (context) => {
+  const node = await startNode("docker", context);
+  const run = (greeting: string) =>
+    command(
+      node,
+      "job",
+      "run",
+      `-var=image=${BUSYBOX_IMAGE}`,
+      `-var=greeting=${greeting}`,
+      join(checkout, "examples/container.drover.hcl"),
+    );
+  const answersAre = (wanted: string) =>
+    until(`the instances answer ${wanted}`, async () => {
+      const instances = await node.agent.call<{ Address: string; Port: number }[]>("/v1/service/web");
+      const answers = instances.map(({ Address, Port }) =>
+        fetch(`http://${Address}:${Port}`).then(
+          (answer) => answer.text(),
+          () => "?",
+        ),
+      );
+      return (await Promise.all(answers)).join("") === wanted;
+    });
+  await run("one");
+  await answersAre("one\n");
+  await command(node, "job", "scale", "web", "3");
+  await answersAre("one\none\none\n");
+  await run("two");
+  await answersAre("two\n");
+  await command(node, "job", "stop", "web");
+  await noContainers(node);
+});
+
+withDaemon.for(kinds)(
+  "a %s task loses neither output nor its exit code when the agent is killed",
+  async (kind, context) => {
+    const node = await startNode(kind, context);
+    const writer = await node.run("writer", WRITER);
+    const containers = await node.daemon.containers();
+    for (let kill = 1; kill < KILLS; kill++) {
+      await node.agent.kill();
+      await node.resumeAgent();
+      await logGrows(node, writer);
+    }
+    expect(await node.daemon.containers()).toEqual(containers);
+    await node.run("lasting", "trap 'exit 0' TERM; sleep 900 & wait");
+    await node.agent.kill();
+    writeFileSync(node.path(writer, "main/local/stop"), "");
+    await node.daemon.command("wait", ...containers);
+    expect(await command(node, "agent", "stop-tasks", "-data-dir", "data")).toContain("1 task");
+    await node.resumeAgent();
+    await expectWholeRun(node);
+    await noContainers(node);
+  },
+);
+
+withDaemon("tasks survive a killed dockerd, and the node says that it is away", async (context) => {
+  const node = await startNode("docker", context);
+  const [{ ID: id }] = await node.agent.call<[{ ID: string }]>("/v1/nodes");
+  const driverIs = (isHealthy: boolean) =>
+    until(
+      `healthy is ${isHealthy}`,
+      async () =>
+        (await node.agent.call<{ Drivers: { docker: { Healthy: boolean } } }>(`/v1/node/${id}`)).Drivers.docker
+          .Healthy === isHealthy,
+    );
+  const script =
+    "echo before; until [ -e /local/away ]; do sleep 0.1; done; echo meanwhile; touch /local/said; trap exit TERM; sleep 900 & wait";
+  const restart = { RestartPolicy: { Attempts: 5, Interval: 600e9, Delay: 1e8, Mode: "fail" } };
+  const [kept] = await Promise.all([node.run("kept", script, { group: restart }), node.run("unwanted", "sleep 900")]);
+  const logIs = (wanted: string) =>
+    until(`the log is ${wanted}`, () => node.read(kept, "alloc/logs/main.stdout.0") === wanted);
+  await logIs("before\n");
+
+  await node.daemon.kill();
+  await node.agent.call("/v1/job/unwanted", undefined, "DELETE");
+  writeFileSync(node.path(kept, "main/local/away"), "");
+  await until("the task has written", () => existsSync(node.path(kept, "main/local/said")));
+  await driverIs(false);
+  expect(await command(node, "node", "status", "-verbose", id)).toMatch(
+    /docker +true +false +The daemon at \S+ has stopped/,
+  );
+  await node.agent.kill();
+  await node.resumeAgent();
+  await node.daemon.resume();
+  await driverIs(true);
+  await node.reached("unwanted", "complete");
+  await logIs("before\nmeanwhile\n");
+
+  // This time dockerd ends the container, and the restart policy starts another one.
+  await node.daemon.kill();
+  await node.daemon.resume({ liveRestore: false });
+  await logIs("before\nmeanwhile\n".repeat(2));
+  await node.agent.call("/v1/job/kept", undefined, "DELETE");
+  await noContainers(node);
+});
