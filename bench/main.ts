@@ -13,6 +13,7 @@ import { run as raftEntries } from "./raft-entries.ts";
 import { raftSeeds } from "./raft-seeds.ts";
 import { schedulerRates } from "./scheduler/rates.ts";
 import { schedulerSteps } from "./scheduler/steps.ts";
+import { tasks } from "./tasks.ts";
 import { run as template } from "./template.ts";
 
 const write = (line: string): void => void process.stdout.write(`${line}\n`);
@@ -29,6 +30,7 @@ const benches = new Map<string, () => Promise<boolean>>(
     version,
     start,
     memory,
+    tasks,
     jobspec,
     mesh,
     template: async () => template(write),
