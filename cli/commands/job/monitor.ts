@@ -17,7 +17,7 @@ const SETTLE_MS_MAX = 90_000;
 const NO_NODE_HINT =
   "no ready and eligible node is in a datacenter and the node pool of the job; `drover node status` shows those of each node";
 const NO_DRIVER_HINT =
-  'the block `plugin "raw_exec"` in the configuration of an agent enables raw_exec; `drover node status -verbose NODE` shows the drivers of a node';
+  '`drover node status -verbose NODE` says why a driver does not work there; raw_exec needs the block `plugin "raw_exec"` in the configuration of the agent';
 const ENDED = new Set(["complete", "failed", "canceled"]);
 
 /** The state of an allocation when the monitor last looked at it. */
