@@ -16,6 +16,7 @@ export interface SoakArguments {
 }
 
 export const usage = `usage: npm run soak -- faults [options]   repeat every fault on a busy machine, and add the result to docs/evidence.md
+       npm run soak -- rollout [options]  kill agents 100 times during rollouts (ten trials), and add the result too
        npm run soak -- ci                 every fault once
 
   -times N    repeat each fault N times (default 20)
@@ -26,6 +27,11 @@ export const usage = `usage: npm run soak -- faults [options]   repeat every fau
 exit codes: 0 every promise held, 1 a trial failed, 2 usage
 `;
 
+const TIMES: ReadonlyMap<string, number> = new Map([
+  ["faults", 20],
+  ["rollout", 10],
+  ["ci", 1],
+]);
 const SEED_MAX = 2 ** 31;
 
 export function parseSoakArguments(args: readonly string[], anySeed: () => number): Result<SoakArguments> {
@@ -42,12 +48,13 @@ export function parseSoakArguments(args: readonly string[], anySeed: () => numbe
       },
     });
     const [name, ...rest] = positionals;
-    if ((name !== "faults" && name !== "ci") || rest.length > 0) return err("bad_request", "name one of: faults, ci");
+    const usualTimes = TIMES.get(name ?? "");
+    if (usualTimes === undefined || rest.length > 0) return err("bad_request", "name one of: faults, rollout, ci");
     const isShort = name === "ci";
-    const times = wholeNumber("times", values.times) ?? (isShort ? 1 : 20);
+    const times = wholeNumber("times", values.times) ?? usualTimes;
     const seed = wholeNumber("seed", values.seed) ?? anySeed();
     const minutes = wholeNumber("minutes", values.minutes);
-    return ok({ isShort, times, seed, minutes, only: values.only });
+    return ok({ isShort, times, seed, minutes, only: name === "rollout" ? name : values.only });
   } catch (error) {
     return err("bad_request", (error as Error).message);
   }

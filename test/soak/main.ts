@@ -7,6 +7,7 @@ import { currentCommit, handOnCounts, recordEvidence, type Tally } from "./evide
 import type { Fault } from "./fault.ts";
 import { keepProcessorsBusy } from "./load.ts";
 import { flippedByte, secondStart, truncatedLog } from "./log-faults.ts";
+import { killedInRollout } from "./rollout-fault.ts";
 import { finishedWhileCutOff, forgottenRegion, replayingServer, stoppedAgent } from "./task-faults.ts";
 import { abandonTrials, type Outcome, runTrial } from "./trials.ts";
 
@@ -22,6 +23,7 @@ const groups: readonly (readonly Fault[])[] = [
   [clockGoingBack],
   [damagedIdentity, fullDisk],
   [unifiedCgroups],
+  [killedInRollout],
 ];
 
 /** Several trials can run at the same time, because they mostly wait. */
@@ -87,7 +89,8 @@ async function main(argv: readonly string[]): Promise<number> {
   const { isShort, seed, times, only } = parsed.value;
   write(`${faults.length} faults, each ${times} times, from seed ${seed}`);
   const run = isShort ? undefined : { started: new Date(), commit: currentCommit(), what: only ?? "all faults", seed };
-  const load = run && keepProcessorsBusy();
+  // The twelve agents of three rollouts keep the processors busy by themselves.
+  const load = run && only !== killedInRollout.name ? keepProcessorsBusy() : undefined;
   const tally = await runAll(faults, parsed.value);
   load?.[Symbol.dispose]();
   const { passed, skipped, failures } = tally;
