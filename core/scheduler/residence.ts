@@ -5,6 +5,7 @@ import type { UpdateKind } from "./changes.ts";
 import type { TextSearch } from "./constraint.ts";
 import { DistinctProperties, type NodeCounts } from "./distinct.ts";
 import { constraintsOf, distinctHosts, Feasibility, isDistinct } from "./feasibility.ts";
+import { VolumeNeeds } from "./volumes.ts";
 
 /**
  * Decides which allocations may stay on their nodes under a new version of the job. The version may ask for other nodes, or
@@ -33,9 +34,10 @@ export class Residence {
   /** Returns a function that says whether a node suits the group, whatever runs there. */
   suitability(group: TaskGroup): (slot: number) => boolean {
     const suits = this.#suitable(group, { job: new Map(), group: new Map() });
+    const volumes = new VolumeNeeds(this.#store, this.#job, group, 0);
     return (slot) => {
       const node = this.#store.nodes.at(slot);
-      return node !== undefined && suits(node, slot);
+      return node !== undefined && suits(node, slot) && !volumes.faultOn(node);
     };
   }
 

@@ -73,7 +73,7 @@ export class NodeChanges {
   async drain(nodeId: string, { drainSpec: spec, markEligible, meta }: NodeDrainRequest): Promise<Result<NodeChanged>> {
     const node = this.#find(nodeId);
     if (!node.ok) return node;
-    const missed = spec === null && markEligible ? this.#ports.nodeEvaluations(nodeId) : [];
+    const missed = this.#evaluationsFor(nodeId, spec === null && markEligible ? "eligible" : "ineligible");
     const drain = { nodeId, spec, markEligible, meta, accessorId: NO_TOKEN };
     return this.#write(missed, (evaluations) => ({ name: "nodeDrain", payload: { ...drain, evaluations } }));
   }
@@ -83,9 +83,13 @@ export class NodeChanges {
     return node ? ok(node) : err("invalid", "node not found", { hint: "`drover node status` lists all nodes" });
   }
 
-  /** A node that becomes eligible may run system jobs that it has missed. */
+  /** A node that becomes eligible may run system jobs that it has missed. Their rollouts must not wait for an ineligible one. */
   #evaluationsFor(nodeId: string, eligibility: NodeEligibility): Evaluation[] {
-    return eligibility === "eligible" ? this.#ports.nodeEvaluations(nodeId) : [];
+    const store = this.#ports.store();
+    const isRollingOut = ({ type, namespace, jobId }: Evaluation): boolean =>
+      type === "system" && store.latestDeployment(namespace, jobId)?.status === "running";
+    const all = this.#ports.nodeEvaluations(nodeId);
+    return eligibility === "eligible" ? all : all.filter(isRollingOut);
   }
 
   async #write(
