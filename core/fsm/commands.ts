@@ -367,6 +367,7 @@ export const commandTypes = {
   jobRegister: { number: 1, payload: JobRegister },
   jobDeregister: { number: 2, payload: JobDeregister },
   evaluationUpdate: { number: 3, payload: EvaluationUpdate },
+  forcedRetry: { number: 60, payload: EvaluationUpdate },
   planResult: { number: 4, payload: PlanResult },
   nodeRegister: { number: 5, payload: NodeRegister },
   nodeStatusUpdate: { number: 6, payload: NodeStatusUpdate },

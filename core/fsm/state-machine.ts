@@ -18,6 +18,7 @@ import { applyNodePoolDelete, applyNodePoolPut, ensurePools } from "./apply-pool
 import { applyEvaluationsDelete, applySummariesRepair } from "./apply-maintenance.ts";
 import { applyNamespaceDelete, applyNamespacePut } from "./apply-namespaces.ts";
 import { applyReap } from "./apply-reap.ts";
+import { applyForcedRetry } from "./apply-retry.ts";
 import { applyJobScale } from "./apply-scale.ts";
 import { applySchedulerConfigure } from "./apply-scheduler.ts";
 import { applyServiceDelete } from "./apply-services.ts";
@@ -152,6 +153,7 @@ const rules: { readonly [N in CommandName]: Rule<N> } = {
     putEvaluations(applying, payload.evaluations);
     return ok({});
   },
+  forcedRetry: applyForcedRetry,
   planResult: applyPlanResult,
   nodeRegister: applyNodeRegister,
   nodeStatusUpdate: applyNodeStatus,

@@ -36,7 +36,9 @@ export function findBroken(
   const now = new Set<number>();
   const later: Delayed[] = [];
   for (const slot of slots) {
-    if (!isBroken(store, slot) || isHeld(store, slot, rollout)) continue;
+    if (!isBroken(store, slot)) continue;
+    if (store.controlAt(slot).desiredTransition?.forceReschedule) now.add(slot);
+    if (now.has(slot) || isHeld(store, slot, rollout)) continue;
     const next = nextAttemptAt(store, slot);
     if (!next) continue;
     const followUp = followUpAt(store, slot);

@@ -322,13 +322,14 @@ export class Jobs {
   }
 
   /** Creates an evaluation of a job without changing the job. */
-  async evaluate(namespace: string, jobId: string): Promise<Result<Registered>> {
+  async evaluate(namespace: string, jobId: string, forcesRetry = false): Promise<Result<Registered>> {
     const job = this.#ports.store().job(namespace, jobId);
     if (!job) return err("invalid", "job not found");
     if (job.periodic) return err("invalid", "can't evaluate periodic job");
     if (isParameterized(job)) return err("invalid", "can't evaluate parameterized job");
     const evaluation = { ...this.#evaluation(job, "job-register", 0), jobModifyIndex: job.modifyIndex };
-    const written = await this.#ports.propose({ name: "evaluationUpdate", payload: { evaluations: [evaluation] } });
+    const name = forcesRetry ? "forcedRetry" : "evaluationUpdate";
+    const written = await this.#ports.propose({ name, payload: { evaluations: [evaluation] } });
     if (!written.ok) return written;
     const { index } = written.value;
     return ok({ evalId: evaluation.id, index, evalCreateIndex: index, jobModifyIndex: job.modifyIndex, warnings: [] });

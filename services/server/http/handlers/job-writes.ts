@@ -108,8 +108,14 @@ function deregisterFlags(
   return ok({ purge: purge.value, noShutdownDelay: noShutdownDelay.value, evalPriority });
 }
 
+const EvalOptions = struct("EvalOptions", { forceReschedule: bool(1) });
+const EvaluateBody = struct("JobEvaluateRequest", { evalOptions: ref(1, () => EvalOptions, { nullable: true }) });
+
 const evaluate: Handler = async (request, ports) => {
-  const done = await ports.jobs.evaluate(request.namespace, request.params["id"] ?? "");
+  const body = decodeBody(EvaluateBody, request.body || "{}");
+  if (!body.ok) return failed(body.failure);
+  const forcesRetry = body.value.evalOptions?.forceReschedule;
+  const done = await ports.jobs.evaluate(request.namespace, request.params["id"] ?? "", forcesRetry);
   return done.ok ? registerReply(done.value) : failed(done.failure);
 };
 
