@@ -10,7 +10,7 @@ const RETRY_MS = 1000;
 /** The most allocations that are told to move with one log entry, because an entry is applied without a pause. */
 const MOVES_PER_ENTRY = 250;
 
-type DrainCommand = Extract<Command, { name: "drainCompletion" | "allocationMigration" }>;
+type DrainCommand = Extract<Command, { name: "drainCompletion" | "drainDeadline" | "allocationMigration" }>;
 
 /**
  * Moves the allocations away from draining nodes. It looks at a node or a job when something about it has changed, and
@@ -24,6 +24,8 @@ export class Drainer {
   readonly #services = new Set<JobCounts>();
   /** Holds those services that have changed and must be looked at again. */
   readonly #jobs = new Set<JobCounts>();
+  /** The deadlines that must be corrected before anything else happens on their nodes, by the id of the node. */
+  readonly #misdated = new Map<string, { readonly fromMs: number; readonly toMs: number }>();
   #nextLookMs = 0;
   #isWriting = false;
 
@@ -41,6 +43,16 @@ export class Drainer {
       if (draining.has(node)) this.#nodes.add(store.nodes.idAt(node));
       const job = store.allocations.versionAt(slot).jobCounts;
       if (this.#services.has(job)) this.#jobs.add(job);
+    }
+  }
+
+  /** Leaves each drain the time that it had before the wall clock jumped. */
+  clockChanged({ nodes }: Store, jumpMs: number): void {
+    this.#nextLookMs = 0;
+    this.#misdated.clear();
+    for (const slot of nodes.draining) {
+      const fromMs = nodes.at(slot)?.drainStrategy?.forceDeadlineMs ?? 0;
+      if (fromMs > 0) this.#misdated.set(nodes.idAt(slot), { fromMs, toMs: fromMs + Math.round(jumpMs) });
     }
   }
 
@@ -71,6 +83,9 @@ export class Drainer {
   #lookAt(store: Store, nodeId: string, nowMs: number, leaving: Set<number>): DrainCommand[] {
     const node = store.nodes.get(nodeId);
     if (!node?.drainStrategy) return [];
+    const correction = this.#misdated.get(nodeId);
+    if (correction?.fromMs === node.drainStrategy.forceDeadlineMs)
+      return [{ name: "drainDeadline", payload: { nodeId, ...correction } }];
     const step = nodeStep(store, node, nowMs);
     const { startedAtMs } = node.drainStrategy;
     if (step.kind === "complete") return [{ name: "drainCompletion", payload: { nodeId, startedAtMs } }];

@@ -6,7 +6,7 @@ import { slotsOf } from "./apply-allocations.ts";
 import { putEvaluation } from "./apply-evaluations.ts";
 import { event, unknownNode, withEvent } from "./apply-nodes.ts";
 import type { AllocationEviction } from "./maintenance-commands.ts";
-import type { AllocationMigration, DrainCompletion, NodeDrain } from "./node-commands.ts";
+import type { AllocationMigration, DrainCompletion, DrainDeadline, NodeDrain } from "./node-commands.ts";
 import type { Applying, Outcome } from "./outcome.ts";
 
 const YEAR_MS = 365 * 86_400_000;
@@ -107,4 +107,14 @@ function setTransition(store: Store, slot: number, change: Partial<DesiredTransi
   const [desired, client] = [allocations.desiredAt(slot), allocations.clientAt(slot)];
   const timeMs = allocations.columns.modifyTimeMs.get(slot);
   store.setAllocationStatuses(slot, "desired", { desired, client, timeMs });
+}
+
+export function applyDrainDeadline(
+  { store, index }: Applying,
+  { nodeId, fromMs, toMs }: DrainDeadline,
+): Result<Outcome> {
+  const node = store.nodes.get(nodeId);
+  if (node?.drainStrategy?.forceDeadlineMs === fromMs)
+    store.putNode({ ...node, drainStrategy: { ...node.drainStrategy, forceDeadlineMs: toMs }, modifyIndex: index });
+  return ok({});
 }

@@ -36,6 +36,7 @@ import {
 import {
   AllocationMigration,
   DrainCompletion,
+  DrainDeadline,
   NodeDeregister,
   NodeDrain,
   NodeEligibilityChange,
@@ -386,6 +387,7 @@ export const commandTypes = {
   nodeEligibility: { number: 40, payload: NodeEligibilityChange },
   nodeDeregister: { number: 41, payload: NodeDeregister },
   nodeDrain: { number: 42, payload: NodeDrain },
+  drainDeadline: { number: 61, payload: DrainDeadline },
   drainCompletion: { number: 43, payload: DrainCompletion },
   allocationMigration: { number: 44, payload: AllocationMigration },
   nodePoolPut: { number: 45, payload: NodePoolPut },

@@ -4,6 +4,7 @@ import {
   bytes,
   type DraftFields,
   type InferFields,
+  int,
   list,
   map,
   ref,
@@ -105,4 +106,12 @@ export interface NodePoolDelete extends InferFields<typeof nodePoolDeleteFields>
 export const NodePoolDelete: Struct<NodePoolDelete, DraftFields<typeof nodePoolDeleteFields>> = struct(
   "NodePoolDelete",
   nodePoolDeleteFields,
+);
+
+const drainDeadlineFields = { nodeId: text(1), fromMs: int(2), toMs: int(3) };
+/** Moves the deadline of a drain after a jump of the wall clock, unless somebody has changed the drain since. */
+export interface DrainDeadline extends InferFields<typeof drainDeadlineFields> {}
+export const DrainDeadline: Struct<DrainDeadline, DraftFields<typeof drainDeadlineFields>> = struct(
+  "DrainDeadline",
+  drainDeadlineFields,
 );

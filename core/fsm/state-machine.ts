@@ -12,6 +12,7 @@ import {
   applyAllocationEviction,
   applyAllocationMigration,
   applyDrainCompletion,
+  applyDrainDeadline,
   applyNodeDrain,
 } from "./apply-drain.ts";
 import { applyNodePoolDelete, applyNodePoolPut, ensurePools } from "./apply-pools.ts";
@@ -177,6 +178,7 @@ const rules: { readonly [N in CommandName]: Rule<N> } = {
   nodeDeregister: applyNodeDeregister,
   nodeDrain: applyNodeDrain,
   drainCompletion: applyDrainCompletion,
+  drainDeadline: applyDrainDeadline,
   allocationEviction: applyAllocationEviction,
   allocationMigration: applyAllocationMigration,
   nodePoolPut: applyNodePoolPut,

@@ -61,6 +61,23 @@ describe("after a change of the wall clock, a leader", () => {
     expect(server.store.allocations.ofJob("default", "web")).toHaveLength(2);
   });
 
+  test.each([1, -1])("leaves a drain the rest of its time, and so does the next leader (%i day)", async (days) => {
+    const server = await region();
+    const spec = { deadlineNs: 4 * MINUTE_MS * 1e6, ignoreSystemJobs: false };
+    const rest = { markEligible: false, meta: null, accessorId: "", evaluations: [] };
+    await server.propose({ name: "nodeDrain", payload: { nodeId: sampleNode(1).id, spec, ...rest } });
+    const [slot] = server.store.allocations.ofJob("default", "web") as [number];
+    await pass(server, MINUTE_MS);
+    server.clock.adjust(days * DAY_MS);
+    await pass(server, MINUTE_MS);
+    server.leader.lead(false);
+    server.leader.lead(true);
+    await pass(server, MINUTE_MS);
+    expect(server.store.allocations.desiredAt(slot)).toBe("run");
+    await pass(server, MINUTE_MS);
+    expect(server.store.allocations.desiredAt(slot)).toBe("stop");
+  });
+
   test.each([1, -1])("leaves a rollout the time that it has to make progress (%i day)", async (days) => {
     const server = await region();
     await pass(server, 5 * MINUTE_MS);

@@ -302,6 +302,7 @@ class Duties {
     if (Math.abs(clockAheadMs - this.#clockAheadMs) > MINUTE_MS) {
       this.#launches.start(store());
       this.#deployments.clockChanged(store(), clock.nowMs());
+      this.#drainer.clockChanged(store(), clockAheadMs - this.#clockAheadMs);
     }
     this.#clockAheadMs = clockAheadMs;
     const due = this.#launches.takeDue(store(), clock.nowMs());
@@ -335,7 +336,7 @@ class Duties {
     const commands = this.#drainer.tick(store(), clock.nowMs());
     if (commands.length === 0) return;
     const writes = commands.map((command) =>
-      command.name === "drainCompletion"
+      command.name !== "allocationMigration"
         ? propose(command)
         : proposeWith(propose, command.payload.evaluations ?? [], (evaluations) => ({
             name: "allocationMigration",
