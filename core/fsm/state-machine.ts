@@ -198,5 +198,8 @@ function updateStatus(applying: Applying, namespace: string, jobId: string): voi
   const status = statusOf(store, job);
   if (status === job.status) return;
   store.putJob({ ...job, status, modifyIndex: index });
+  // A version that was replaced before the scheduler saw it would otherwise seem to be pending forever.
+  for (const earlier of job.status === "pending" && job.version > 0 ? store.versionsOf(namespace, jobId) : [])
+    if (earlier.status === "pending") store.putJobVersion({ ...earlier, status });
   countChild(applying, job, job.status, status);
 }
