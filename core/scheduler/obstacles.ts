@@ -69,7 +69,8 @@ export class Prospects {
     this.#candidacy = new Candidacy(store, job);
     this.#search = new TextSearch(store.nodes.size);
     this.#isSystem = isSystemJob(job);
-    const stopped = new Set(decision.stopped.map(({ slot }) => slot));
+    // An old allocation gives its room to its replacement, so only the difference is missing.
+    const stopped = new Set([...decision.stopped.map(({ slot }) => slot), ...(decision.kept ?? [])]);
     for (const slot of stopped) this.#free(slot);
     for (const slot of store.allocations.ofJob(job.namespace, job.id)) if (!stopped.has(slot)) this.#countPresent(slot);
     for (const { group, placements } of decision.placed) {

@@ -83,6 +83,8 @@ export interface Decision {
   readonly job: Job | null;
   readonly placed: readonly GroupPlacements[];
   readonly stopped: readonly Stop[];
+  /** The slots of the old allocations that only continue because their replacements have found no place. */
+  readonly kept?: readonly number[];
   /** The slots of the allocations that continue under the new version of the job. */
   readonly moved: readonly number[];
   /** The slots of the allocations that become unknown, because their node cannot be reached. */
@@ -190,6 +192,7 @@ class Scheduling {
   readonly #residence: Residence;
   readonly #slotsOfGroup = new Map<string, number[]>();
   readonly #stopped = new Map<number, Stop>();
+  readonly #kept: number[] = [];
   readonly #placed: GroupPlacements[] = [];
   readonly #failures = new Map<string, AllocMetric>();
   readonly #queued = new Map<string, number>();
@@ -247,6 +250,7 @@ class Scheduling {
       job: this.#job,
       placed: this.#placed.filter(({ placements }) => placements.length > 0),
       stopped: [...this.#stopped.values()],
+      kept: this.#kept,
       moved: plans.flatMap((plan) => plan.inPlace),
       absent: plans.flatMap((plan) => plan.absent),
       resumed: plans.flatMap((plan) => plan.resumed),
@@ -377,6 +381,7 @@ class Scheduling {
     const [node, usage] = [allocations.columns.node.get(slot), allocations.usageAt(slot)];
     this.#changes.take(node, usage);
     for (const count of counts) count.set(node, (count.get(node) ?? 0) + 1);
+    this.#kept.push(slot);
     return this.#stopped.delete(slot);
   }
 

@@ -72,6 +72,13 @@ describe("the obstacles on a node", () => {
     ]);
   });
 
+  test.each(["service", "system"])("do not include what the old version of a %s job gives back", (type) => {
+    const book = region([sampleNode(1)], job("reports", 4000), job("web", 4000, { type }), job("web", 4404, { type }));
+    expect(obstaclesOn(book, 1)).toEqual([
+      expect.stringContaining("needs 212 MiB more memory: free after job reports"),
+    ]);
+  });
+
   test("name several jobs if no single one has enough", () => {
     const book = region([sampleNode(1)], job("one", 2000, {}, { count: 2 }), job("two", 3700), job("web", 4300));
     expect(obstaclesOn(book, 1)).toEqual(["needs 3808 MiB more memory: free after job one stops"]);
