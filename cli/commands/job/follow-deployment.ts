@@ -9,6 +9,8 @@ import { hintAtWhy } from "./why-hint.ts";
 const POLL_MS = 1000;
 /** A rollout that shows no change for so long may be waiting for room. */
 const QUIET_MS = 5000;
+/** The longest wait for the deployment of a revert. A version with `max_parallel = 0` never gets one. */
+const REVERT_MS = 15_000;
 
 /**
  * Follows a deployment until it ends, and prints every change. The exit code is 0 if it succeeds. When it is called as
@@ -63,11 +65,32 @@ function awaitsPromotion({ taskGroups, status }: Deployment): boolean {
 
 async function finish(context: Context, deployment: Deployment, verbose: boolean): Promise<number> {
   if (deployment.status === "successful") return 0;
-  if (context.program === product.compatibleName) return 1;
   const reason = `The rollout of version ${deployment.jobVersion} has failed: ${deployment.statusDescription}`;
-  context.io.err(`\n${reason}\n`);
+  const isOwnName = context.program !== product.compatibleName;
+  if (isOwnName) context.io.err(`\n${reason}\n`);
   await explain(context, deployment.id, verbose);
+  const revert = await revertOf(context, deployment);
+  if (revert === undefined) return 1;
+  await followDeployment(context, revert.id, verbose);
+  if (isOwnName)
+    context.io.err(`\nVersion ${deployment.jobVersion} has failed. The last deployment above is its revert.\n`);
   return 1;
+}
+
+/** Waits for the deployment that returns to the stable version, so that the next step of a pipeline does not interrupt it. */
+async function revertOf(context: Context, failed: Deployment): Promise<Deployment | undefined> {
+  if (!failed.statusDescription.includes("- rolling back to job version")) return undefined;
+  const options = { params: { id: failed.jobId }, query: { namespace: failed.namespace } };
+  for (let waitedMs = 0; waitedMs < REVERT_MS && !context.signal.aborted; waitedMs += POLL_MS) {
+    const all = await untilAnswered(context, () => context.api.list("job.deployments", Deployment, options));
+    if (!all.ok) return undefined;
+    const next = all.value.find(
+      (each) => each.jobCreateIndex === failed.jobCreateIndex && each.jobVersion === failed.jobVersion + 1,
+    );
+    if (next) return next;
+    await context.sleep(POLL_MS);
+  }
+  return undefined;
 }
 
 /** Says why a rollout does not go on, if it is because the next instances find no place. */

@@ -10,7 +10,7 @@ import {
 } from "#core/model";
 import { encodeJsonDraft, encodeValue, indentJson } from "#core/wire";
 import { timestamp } from "#cli/render";
-import { type Command, type Context, fail, failUsage, uiHint } from "#cli/shell";
+import { type Command, type Context, fail, failUsage, uiHint, untilAnswered } from "#cli/shell";
 import { parseCheckIndex } from "./check-index.ts";
 import { jobFileFlags, type ReadJob, readJob, vaultNamespaceFlag } from "./job-file.ts";
 import { latestDeployment } from "./latest-deployment.ts";
@@ -101,7 +101,9 @@ async function register(context: Context, read: ReadJob, checkIndex: number | un
 async function explainSilence(context: Context, job: JobDraft): Promise<number> {
   if (context.program === product.compatibleName) return 0;
   const [id, namespace] = [job.id ?? "", job.namespace ?? "default"];
-  const allocs = await context.api.list("job.allocations", AllocListStub, { params: { id }, query: { namespace } });
+  const allocs = await untilAnswered(context, () =>
+    context.api.list("job.allocations", AllocListStub, { params: { id }, query: { namespace } }),
+  );
   if (!allocs.ok) return fail(context, "Error querying allocations: ", allocs.failure);
   const wanted = allocs.value.filter((alloc) => alloc.desiredStatus === "run");
   // A system job has one instance for each node that fits, which may be none.
@@ -125,7 +127,7 @@ function explainNowhere(context: Context, id: string, namespace: string): number
 
 /** An unchanged job has no new deployment. If the last one has failed, the job is not rolled out completely. */
 async function explainFailedDeployment(context: Context, id: string, namespace: string): Promise<number> {
-  const latest = await latestDeployment(context, id, namespace);
+  const latest = await untilAnswered(context, () => latestDeployment(context, id, namespace));
   if (!latest.ok) return fail(context, "Error retrieving deployments: ", latest.failure);
   if (latest.value?.status !== "failed") return 0;
   const message = `The job has not changed, and its last deployment has failed: ${latest.value.statusDescription}`;
