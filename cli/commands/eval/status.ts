@@ -12,7 +12,7 @@ import {
   searchablePrefix,
   timestamp,
 } from "#cli/render";
-import { hintAtWhy } from "#cli/commands/job";
+import { hintAtWhy, monitorEvaluation } from "#cli/commands/job";
 import { answerFlags, type Command, type Context, fail, failUsage, showAnswer, uiHint, wantsAnswer } from "#cli/shell";
 
 export const command: Command = {
@@ -42,6 +42,7 @@ export async function runEvalStatus(context: Context): Promise<number> {
   const found = await findEvaluation(context, wanted);
   if (!found.ok) return fail(context, "", found.failure);
   const evaluation = found.value;
+  if (context.flags.bool("monitor")) return monitorEvaluation(context, evaluation.id, context.flags.bool("verbose"));
   if (wantsAnswer(context)) return printJson(context, evaluation);
   const allocs = await context.api.list("evaluation.allocations", AllocListStub, { params: { id: evaluation.id } });
   io.out(`${describe(context, evaluation, allocs.ok ? allocs.value : [])}\n`);
@@ -57,7 +58,7 @@ async function printJson(context: Context, { id }: Evaluation): Promise<number> 
   return answer.ok ? showAnswer(context, answer.value.body, prefix) : fail(context, prefix, answer.failure);
 }
 
-async function findEvaluation(context: Context, wanted: string): Promise<Result<Evaluation>> {
+export async function findEvaluation(context: Context, wanted: string): Promise<Result<Evaluation>> {
   if (context.program !== product.compatibleName && !canBeginId(wanted)) return notFound(wanted);
   const query = { prefix: searchablePrefix(wanted), namespace: context.namespace || "*" };
   const found = await context.api.list("evaluations.list", Evaluation, { query });

@@ -1,6 +1,6 @@
 import { err, ok, type Result } from "#core/base";
 import { JobListStub } from "#core/model";
-import { columns } from "#cli/render";
+import { columns, timestamp } from "#cli/render";
 import type { Context } from "#cli/shell";
 
 /** The jobs that a command can work with, and what its messages call them. */
@@ -24,13 +24,28 @@ export async function findJob(
   const candidates = exact.length === 1 ? exact : matching;
   if (candidates.length === 0) return err("not_found", `No ${kind} with prefix or ID ${JSON.stringify(wanted)} found`);
   if (candidates.length > 1) {
-    const rows = candidates.map((job) => [job.id, job.type, job.priority, statusText(job)]);
-    return err(
-      "invalid",
-      `Prefix matched multiple jobs\n\n${columns([["ID", "Type", "Priority", "Status"], ...rows])}`,
-    );
+    const table = jobTable(candidates, context.namespace === "*");
+    return err("invalid", `Prefix ${JSON.stringify(wanted)} matched multiple jobs\n\n${table}`);
   }
   return ok(candidates[0] as JobListStub);
+}
+
+export function jobTable(jobs: readonly JobListStub[], withNamespace: boolean): string {
+  const header = ["ID", ...(withNamespace ? ["Namespace"] : []), "Type", "Priority", "Status", "Submit Date"];
+  const rows = jobs.map((job) => [
+    job.id,
+    ...(withNamespace ? [job.namespace] : []),
+    typeText(job),
+    job.priority,
+    statusText(job),
+    timestamp(job.submitTimeMs),
+  ]);
+  return columns([header, ...rows]);
+}
+
+function typeText(job: JobListStub): string {
+  if (job.periodic) return `${job.type}/periodic`;
+  return job.parameterizedJob ? `${job.type}/parameterized` : job.type;
 }
 
 export function statusText(job: { readonly status: string; readonly stop: boolean }): string {

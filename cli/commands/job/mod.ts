@@ -10,6 +10,7 @@ export { findJob } from "./find.ts";
 export { followDeployment } from "./follow-deployment.ts";
 export { command as runJobPlan } from "./plan.ts";
 export { command as runJob } from "./run.ts";
-export { jobTable, runStatus } from "./status.ts";
+export { jobTable } from "./find.ts";
+export { runStatus } from "./status.ts";
 export { hintAtWhy } from "./why-hint.ts";
 export { monitorEvaluation } from "./monitor.ts";

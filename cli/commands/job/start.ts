@@ -1,9 +1,9 @@
 import { err } from "#core/base";
 import { Job, JobRegisterResponse, JobSubmission } from "#core/model";
 import { encodeJson, encodeValue } from "#core/wire";
-import { type Command, type Context, fail, failUsage, uiHint } from "#cli/shell";
+import { type Command, type Context, fail, failUsage } from "#cli/shell";
 import { nextLaunch } from "./children.ts";
-import { findJob, jobPage } from "./find.ts";
+import { findJob } from "./find.ts";
 import { monitorEvaluation } from "./monitor.ts";
 
 export const command: Command = {
@@ -33,7 +33,7 @@ async function run(context: Context): Promise<number> {
   const job = read.value;
   if (!job.stop) {
     const hint = `\`${context.program} job status ${id}\` shows what it does`;
-    return fail(context, "", err("invalid", `Job ${JSON.stringify(id)} is not stopped`, { hint }).failure);
+    return fail(context, "", err("invalid", `Job ${JSON.stringify(id)} has not been stopped`, { hint }).failure);
   }
   const answer = await api.read("jobs.register", JobRegisterResponse, {
     query: { namespace },
@@ -46,12 +46,9 @@ async function run(context: Context): Promise<number> {
     const next = nextLaunch({ ...job, stop: false }, context.nowMs());
     if (evalId !== "") io.out(`Evaluation ID: ${evalId}\n`);
     else if (next !== undefined) io.out(`Approximate next launch time: ${next}\n`);
-    uiHint(context, "View this job", jobPage(job));
     return 0;
   }
-  const code = await monitorEvaluation(context, evalId, flags.bool("verbose"));
-  uiHint(context, "View this job", jobPage(job), "\n");
-  return code;
+  return monitorEvaluation(context, evalId, flags.bool("verbose"));
 }
 
 /**

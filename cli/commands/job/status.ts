@@ -13,7 +13,7 @@ import {
 } from "#cli/render";
 import { type Command, type Context, fail, failUsage, showAnswer, uiHint } from "#cli/shell";
 import { nextLaunch, showChildren } from "./children.ts";
-import { findJob, jobPage, statusText } from "./find.ts";
+import { findJob, jobPage, jobTable, statusText } from "./find.ts";
 import { latestDeployment } from "./latest-deployment.ts";
 import { placementFailure } from "./placement-failure.ts";
 import { hintAtWhy } from "./why-hint.ts";
@@ -54,24 +54,6 @@ async function list(context: Context): Promise<number> {
   else context.io.out(`${jobTable(jobs.value, context.namespace === "*")}\n`);
   uiHint(context, "View and manage Nomad jobs", "jobs");
   return 0;
-}
-
-export function jobTable(jobs: readonly JobListStub[], withNamespace: boolean): string {
-  const header = ["ID", ...(withNamespace ? ["Namespace"] : []), "Type", "Priority", "Status", "Submit Date"];
-  const rows = jobs.map((job) => [
-    job.id,
-    ...(withNamespace ? [job.namespace] : []),
-    typeText(job),
-    job.priority,
-    statusText(job),
-    timestamp(job.submitTimeMs),
-  ]);
-  return columns([header, ...rows]);
-}
-
-function typeText(job: JobListStub): string {
-  if (job.periodic) return `${job.type}/periodic`;
-  return job.parameterizedJob ? `${job.type}/parameterized` : job.type;
 }
 
 async function printJson(
@@ -116,11 +98,10 @@ async function show(context: Context, wanted: string): Promise<number> {
   if (context.flags.bool("json") || context.flags.has("t")) return showParts(context, { params, query });
   const job = await context.api.read("job.read", Job, { params, query });
   if (!job.ok) return fail(context, "Error querying job: ", job.failure);
-  context.io.out(`${basics(job.value, context)}\n`);
-  if (!context.flags.bool("short")) {
-    const details = await (isParent(job.value) ? showChildren : showDetails)(context, job.value);
-    if (details !== 0) return details;
-  }
+  const isShort = context.flags.bool("short");
+  if (isShort || isParent(job.value)) context.io.out(`${basics(job.value, context)}\n`);
+  const code = isShort ? 0 : await (isParent(job.value) ? showChildren : showDetails)(context, job.value);
+  if (code !== 0) return code;
   uiHint(context, "View job details and metrics", jobPage(job.value));
   return 0;
 }
@@ -167,18 +148,27 @@ async function showDetails(context: Context, job: Job): Promise<number> {
   });
   if (!allocs.ok) return fail(context, "Error querying job allocations: ", allocs.failure);
   const verbose = flags.bool("verbose");
-  io.out(`\nSummary\n${summaryTable(summary.value)}\n`);
-  if (verbose || flags.bool("evals")) io.out(`\nEvaluations\n${evaluationTable(evaluations.value, verbose)}\n`);
   const blocked = placementFailure(evaluations.value);
-  if (blocked !== undefined) io.out(`\nPlacement Failure\n${blocked}\n`);
-  if (deployment.value) io.out(`\nLatest Deployment\n${latestDeploymentText(deployment.value, verbose)}\n`);
-  const future = futureReschedules(allocs.value, evaluations.value, verbose, context.nowMs());
-  if (future !== undefined) io.out(`\nFuture Rescheduling Attempts\n${future}\n`);
-  const failure = latestFailure(allocs.value, job.version);
-  if (failure !== undefined) io.out(`\nLatest Failure\n${failure}\n`);
-  io.out(`\nAllocations\n${allocationsOf(allocs.value, verbose, context.nowMs())}\n`);
+  const sections = Object.entries({
+    Summary: summaryTable(summary.value),
+    Evaluations: verbose || flags.bool("evals") ? evaluationTable(evaluations.value, verbose) : undefined,
+    "Placement Failure": blocked,
+    "Latest Deployment": deployment.value && latestDeploymentText(deployment.value, verbose),
+    "Future Rescheduling Attempts": futureReschedules(allocs.value, evaluations.value, verbose, context.nowMs()),
+    "Latest Failure": latestFailure(allocs.value, job.version),
+    Actions: actionTable(job),
+    Allocations: allocationsOf(allocs.value, verbose, context.nowMs()),
+  }).flatMap(([title, text]) => (text === undefined ? [] : `\n${title}\n${text}\n`));
+  io.out(`${basics(job, context)}\n${sections.join("")}`);
   if (blocked !== undefined) hintAtWhy(context, job);
   return 0;
+}
+
+function actionTable({ taskGroups }: Job): string | undefined {
+  const rows = (taskGroups ?? []).flatMap((group) =>
+    (group.tasks ?? []).flatMap((task) => (task.actions ?? []).map(({ name }) => [name, group.name, task.name])),
+  );
+  return rows.length === 0 ? undefined : columns([["Action Name", "Task Group", "Task"], ...rows]);
 }
 
 function summaryTable(summary: JobSummary): string {

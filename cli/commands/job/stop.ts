@@ -1,14 +1,14 @@
 import { product } from "#core/base";
 import { JobDeregisterResponse } from "#core/model";
-import { type Command, type Context, fail, failUsage, uiHint } from "#cli/shell";
-import { findJob, jobPage } from "./find.ts";
+import { type Command, type Context, fail, failUsage } from "#cli/shell";
+import { findJob } from "./find.ts";
 import { monitorEvaluation } from "./monitor.ts";
 
 export const command: Command = {
   path: ["job", "stop"],
   aliases: [["stop"]],
   summary: "Stop a running job",
-  usage: "[options] <job>",
+  usage: "[options] <job>...",
   help: "Stops a job and follows its evaluation. The job remains visible until garbage collection removes it. With -purge, it is removed at once.",
   usesApi: true,
   flags: [
@@ -24,9 +24,17 @@ export const command: Command = {
 };
 
 async function run(context: Context): Promise<number> {
-  const { args, flags, io } = context;
-  const wanted = args[0];
-  if (wanted === undefined || args.length > 1) return failUsage(context, "This command takes one argument: <job>");
+  if (context.args.length === 0) return failUsage(context, "This command takes at least one argument: <job>");
+  // In `job stop web -purge`, the option would be taken for a job, and only after web was stopped without it.
+  if (context.args.slice(1).some((name) => name.startsWith("-")))
+    return failUsage(context, "This command takes only jobs as arguments");
+  let worst = 0;
+  for (const wanted of context.args) if (!context.signal.aborted) worst = Math.max(worst, await stop(context, wanted));
+  return worst;
+}
+
+async function stop(context: Context, wanted: string): Promise<number> {
+  const { flags, io } = context;
   const found = await findJob(context, wanted);
   if (!found.ok) return fail(context, "", found.failure);
   const { id, namespace } = found.value;
@@ -50,10 +58,7 @@ async function run(context: Context): Promise<number> {
   }
   if (flags.bool("detach")) {
     io.out(`${evalId}\n`);
-    uiHint(context, "View this job", jobPage(found.value));
     return 0;
   }
-  const code = await monitorEvaluation(context, evalId, flags.bool("verbose"));
-  uiHint(context, "View this job", jobPage(found.value), "\n");
-  return code;
+  return monitorEvaluation(context, evalId, flags.bool("verbose"));
 }

@@ -118,7 +118,7 @@ test("a stopped job starts again as it was, and a running one is evaluated again
     'job "again" {\n type = "batch"\n group "g" {\n task "t" {\n driver = "raw_exec"\n config {\n command = "sleep"\n args = ["900"]\n }\n }\n }\n }\n';
   writeFileSync(join(folder, "again.hcl"), text);
   expect((await command("job", "run", "again.hcl")).code).toBe(0);
-  expect((await command("job", "start", "again")).out).toContain('Job "again" is not stopped');
+  expect((await command("job", "start", "again")).out).toContain('Job "again" has not been stopped');
   expect((await command("job", "stop", "again")).code).toBe(0);
   expect((await command("job", "start", "again")).code).toBe(0);
   expect((await command("job", "eval", "again")).out).toContain('finished with status "complete"');
