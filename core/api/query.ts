@@ -27,7 +27,7 @@ export function parseQueryOptions(query: QueryText): Result<QueryOptions> {
   const stale = query("stale");
   const allowStale = stale === undefined ? false : stale === "" ? true : parseBool(stale);
   if (allowStale === undefined) {
-    return err("bad_request", `Failed to parse value of "stale" (${stale}) as a bool: ${boolError(stale ?? "")}`, {
+    return err("bad_request", "Expect `true` or `false` for `stale` query string parameter", {
       field: "stale",
     });
   }

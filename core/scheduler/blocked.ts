@@ -40,7 +40,18 @@ function explained(failures: Decision["failures"]): Record<string, AllocMetric> 
     length += JSON.stringify(metric).length;
     const { nodesEvaluated, nodesFiltered, nodesExhausted, coalescedFailures } = metric;
     const counts = { nodesEvaluated, nodesFiltered, nodesExhausted, coalescedFailures };
-    return [group, length <= EXPLANATIONS_LENGTH_MAX ? metric : empty(AllocMetric, counts)];
+    return [group, length <= EXPLANATIONS_LENGTH_MAX ? withTotals(metric) : empty(AllocMetric, counts)];
   });
   return Object.fromEntries(entries);
+}
+
+/** Adds up the missing resources of all allocations of the group that found no room. */
+function withTotals(metric: AllocMetric): AllocMetric {
+  if (metric.resourcesExhausted === null) return metric;
+  const times = metric.coalescedFailures + 1;
+  const totals = Object.entries(metric.resourcesExhausted).map(
+    ([task, each]) =>
+      [task, { ...each, cpu: each.cpu * times, cores: each.cores * times, memoryMb: each.memoryMb * times }] as const,
+  );
+  return { ...metric, resourcesExhausted: Object.fromEntries(totals) };
 }

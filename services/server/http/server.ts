@@ -152,6 +152,8 @@ export class HttpServer {
     const url = splitUrl(request.originalUrl);
     if (url.rawPath.includes("//")) return redirect(url.rawPath.replace(/\/{2,}/g, "/") + url.search);
     const route = routeOf(method, url.rawPath);
+    if (route.kind === "unknown" && /^\/v1(?:\/client)?\/allocation\//.test(url.path))
+      return text("resource not found", 404);
     if (route.kind !== "endpoint") return this.#withoutEndpoint(route.kind, `${method} ${url.path}`);
     if (this.#webSockets.isAskedBy(request.raw) && endpoints[route.name].kind !== "websocket")
       return text(`${url.path} does not offer a WebSocket`, 400);

@@ -56,7 +56,15 @@ const summary = readOne(
 
 const allocations = allocationList(
   (request) => watchKey.allocsOfJob(request.namespace, idOf(request)),
-  (store, request) => store.allocations.ofJob(request.namespace, idOf(request)),
+  (store, request) => {
+    const slots = store.allocations.ofJob(request.namespace, idOf(request));
+    // The allocations of a purged job remain for a while. They do not belong to a new job with the same name.
+    const createIndex = store.job(request.namespace, idOf(request))?.createIndex;
+    const all = queryBool(request.query, "all");
+    return all.ok && all.value
+      ? slots
+      : slots.filter((slot) => store.allocations.jobAt(slot).createIndex === createIndex);
+  },
 );
 
 function created<T extends Evaluation | Deployment>(rows: readonly T[], request: ApiRequest): Result<Iterable<T>> {
