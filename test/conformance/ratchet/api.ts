@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { conformanceFolder } from "#test/support";
 import { startTestAgent } from "./agent.ts";
+import { gapsOf } from "./gaps.ts";
 import type { CaseResult } from "./ledger.ts";
 import { isOnlyMissingFeatures, isOurs } from "./ours.ts";
 
@@ -35,19 +36,24 @@ const KNOWN_FAILURE_TIMEOUT = "3s";
 /** Plays a scenario against a new agent until a step fails. `expected` is the number of steps that passed before. */
 export async function playScenario(name: string, expected: number): Promise<CaseResult> {
   const scenario = JSON.parse(readFileSync(join(conformanceFolder("api"), `${name}.json`), "utf8")) as Scenario;
+  const gaps = gapsOf(name);
+  const missed: string[] = [];
   for (const [at, step] of scenario.steps.entries())
-    if (at >= expected && step.retryUntil) step.retryUntil.timeout = KNOWN_FAILURE_TIMEOUT;
+    if (at >= expected + gaps.size && step.retryUntil) step.retryUntil.timeout = KNOWN_FAILURE_TIMEOUT;
   const player = (await import(pathToFileURL(join(conformanceFolder("."), "replay.mjs")).href)) as Player;
   const agent = await startTestAgent(scenario.agent).catch((error: unknown) => String(error));
   if (typeof agent === "string")
     return { passed: 0, total: scenario.steps.length, failure: `agent: ${agent.split("\n").slice(0, 3).join(" ")}` };
   let failed: { step: Step; differences: readonly string[] } | undefined;
-  const onStep: OnStep = (step, result, differences) => {
+  const onStep: OnStep = (step, result, all) => {
+    const differences = all.filter((difference) => !isOurs("api", name, step.name ?? "", difference));
     if (
       isOnlyMissingFeatures(differences, result.text ?? "") ||
       isOurs("api", name, step.name ?? "", `${result.status} ${result.text}`)
     )
       return;
+    const gap = gaps.get(step.name ?? "");
+    if (gap && differences.every((difference) => gap.test(difference))) return void missed.push(step.name ?? "");
     failed = { step, differences };
     throw new Stop();
   };
@@ -59,9 +65,10 @@ export async function playScenario(name: string, expected: number): Promise<Case
     await agent.stop();
   }
   const total = scenario.steps.length;
-  if (!failed) return { passed: total, total, failure: undefined };
+  const failure = missed.length === 0 ? undefined : `missing features: ${missed.join("; ")}`;
+  if (!failed) return { passed: total - missed.length, total, failure };
   return {
-    passed: scenario.steps.indexOf(failed.step),
+    passed: scenario.steps.indexOf(failed.step) - missed.length,
     total,
     failure: `${failed.step.name}: ${failed.differences.slice(0, 3).join("; ")}`,
   };

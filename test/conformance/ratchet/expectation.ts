@@ -17,7 +17,7 @@ const kinds: readonly (readonly [start: RegExp, pattern: string])[] = [
   [/^list/, ".*?"],
 ];
 
-const LABELLED = /^(alloc|eval-|node-|depl-|id---|vol--|pol--)\w*?(-*)$/;
+const LABELLED = /^(alloc(?!ation)|eval-|node-|depl-|id---|vol--|pol--)\w*?(-*)$/;
 
 /** Compares texts with those of a transcript. Within a transcript, a label always stands for the same id. */
 export class Expectation {
