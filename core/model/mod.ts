@@ -387,6 +387,7 @@ export {
   type EvaluationTrigger,
   evaluationTriggers,
   hasEnded,
+  hasReverted,
   isDeploymentActive,
   isEvaluationOver,
   type JobStatus,

@@ -119,3 +119,8 @@ export function mustReport(node: {
 }): boolean {
   return node.lastMissedHeartbeatIndex > node.lastAllocUpdateIndex;
 }
+
+/** Whether the failure of a deployment has registered the stable version again, as the next version of the job. */
+export function hasReverted({ statusDescription }: { readonly statusDescription: string }): boolean {
+  return statusDescription.includes(" - rolling back to job version ");
+}

@@ -1,4 +1,4 @@
-import { Deployment, DeploymentState, isDeploymentActive, type Job, type TaskGroup } from "#core/model";
+import { Deployment, DeploymentState, hasReverted, isDeploymentActive, type Job, type TaskGroup } from "#core/model";
 import { empty } from "#core/schema";
 import type { Store } from "#core/store";
 
@@ -10,6 +10,8 @@ export interface Rollout {
   readonly number: number | undefined;
   /** The slots of all canaries that nobody has promoted, including those of earlier versions. */
   readonly canaries: ReadonlySet<number>;
+  /** Whether an automatic revert begins. It needs no canaries, because its version is stable and nobody may be there to promote them. */
+  readonly beginsRevert: boolean;
 }
 
 /** Finds the deployment of a version, and the canaries among the allocations of the job. */
@@ -24,6 +26,8 @@ export function rolloutOf(store: Store, job: Job, slots: readonly number[]): Rol
   const canaries = states.flatMap((state) => (state.placedCanaries ?? []).map((id) => allocations.slotOf(id)));
   return {
     deployment,
+    beginsRevert:
+      latest?.jobVersion === job.version - 1 && latest.jobCreateIndex === job.createIndex && hasReverted(latest),
     number: deployment && allocations.deployments.find(deployment.id),
     canaries: new Set(canaries.filter((slot) => slot !== undefined)),
   };
@@ -69,7 +73,7 @@ export function paceOf(store: Store, job: Job, group: TaskGroup, rollout: Rollou
   const { maxParallel, canary } = group.update;
   const { deployment } = rollout;
   if (deployment === undefined) {
-    const canaries = now.outdated > 0 ? canary : 0;
+    const canaries = now.outdated > 0 && !rollout.beginsRevert ? canary : 0;
     if (canaries > 0) return { ...held, canaries, mayStartCanaries: true };
     return { ...unlimited, replaceable: Math.max(0, maxParallel - now.joining) };
   }

@@ -65,7 +65,7 @@ export function systemPaceOf({ store, job, group, candidates, rollout }: Subject
   const placed = members.filter((slot) => rollout.canaries.has(slot));
   const canaries = deployment
     ? remainingCanaries(stateOf(deployment, group.name), placed.length + now.due.length)
-    : firstCanaries(group.update, now.due.length, now.inPlace.some(isHealthy));
+    : firstCanaries(group.update, rollout.beginsRevert ? 0 : now.due.length);
   const isOver = deployment !== undefined && !isDeploymentActive(deployment);
   const isPaused = deployment?.status === "paused";
   if (canaries === 0 && !isOver && !isPaused) {
@@ -85,12 +85,9 @@ export function systemPaceOf({ store, job, group, candidates, rollout }: Subject
   };
 }
 
-/**
- * For a system job, `canary` is a percentage of the nodes that change. Tasks that are already healthy on other nodes need no
- * canaries, so an automatic revert does not wait for a promotion.
- */
-function firstCanaries({ canary, maxParallel }: UpdateStrategy, changing: number, isProven: boolean): number {
-  return isProven ? 0 : Math.min(maxParallel, changing, Math.ceil((canary * changing) / 100));
+/** For a system job, `canary` is a percentage of the nodes that change. */
+function firstCanaries({ canary, maxParallel }: UpdateStrategy, changing: number): number {
+  return Math.min(maxParallel, changing, Math.ceil((canary * changing) / 100));
 }
 
 /** A rollout needs fewer canaries if too few nodes are left for them, but it is never promoted without one. */

@@ -1,5 +1,5 @@
 import { product } from "#core/base";
-import { AllocListStub, Deployment, Evaluation, isDeploymentActive } from "#core/model";
+import { AllocListStub, Deployment, Evaluation, hasReverted, isDeploymentActive } from "#core/model";
 import { deploymentText, idShower, timestamp } from "#cli/render";
 import { type Context, fail, untilAnswered } from "#cli/shell";
 import { explainFailure } from "./failed-allocation.ts";
@@ -79,7 +79,7 @@ async function finish(context: Context, deployment: Deployment, verbose: boolean
 
 /** Waits for the deployment that returns to the stable version, so that the next step of a pipeline does not interrupt it. */
 async function revertOf(context: Context, failed: Deployment): Promise<Deployment | undefined> {
-  if (!failed.statusDescription.includes("- rolling back to job version")) return undefined;
+  if (!hasReverted(failed)) return undefined;
   const options = { params: { id: failed.jobId }, query: { namespace: failed.namespace } };
   for (let waitedMs = 0; waitedMs < REVERT_MS && !context.signal.aborted; waitedMs += POLL_MS) {
     const all = await untilAnswered(context, () => context.api.list("job.deployments", Deployment, options));
