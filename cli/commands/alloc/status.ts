@@ -1,5 +1,6 @@
 import { type Allocation, type AllocatedTaskResources, Evaluation, type TaskState } from "#core/model";
 import { ago, columns, idShower, keyValues, rescheduleState, sizeText, taskVolumeParts, timestamp } from "#cli/render";
+import { explainWaiting } from "#cli/commands/job";
 import { answerFlags, type Command, type Context, fail, failUsage, showAnswer, uiHint, wantsAnswer } from "#cli/shell";
 import { checkTable } from "./checks.ts";
 import { findAllocation, isTooShort } from "./find.ts";
@@ -38,6 +39,8 @@ export async function runAllocStatus(context: Context): Promise<number> {
   if (wantsAnswer(context)) return printOne(context, found.value);
   const text = flags.bool("short") ? short(found.value, context.nowMs()) : await full(context, found.value);
   io.out(`${text}\n`);
+  const isUnreplaced = found.value.desiredStatus !== "run" && found.value.nextAllocation === "";
+  if (isUnreplaced) await explainWaiting(context, found.value, "The job");
   uiHint(context, "View allocation details", `allocations/${found.value.id}`);
   return 0;
 }

@@ -1,5 +1,5 @@
 import { deploymentText } from "#cli/render";
-import { followDeployment } from "#cli/commands/job";
+import { explainWaiting, followDeployment } from "#cli/commands/job";
 import { answerFlags, type Command, type Context, fail, failUsage, showAnswer, uiHint, wantsAnswer } from "#cli/shell";
 import { findDeployment } from "./find.ts";
 
@@ -32,6 +32,7 @@ async function run(context: Context): Promise<number> {
   }
   if (flags.bool("monitor")) return followDeployment(context, id, flags.bool("verbose"));
   io.out(`${deploymentText(found.value, flags.bool("verbose"))}\n`);
+  if (found.value.status === "running") await explainWaiting(context, found.value);
   const page = `jobs/${encodeURIComponent(jobId)}${namespace === "default" ? "" : `@${namespace}`}/deployments`;
   uiHint(context, "View all deployments for this job", page);
   return 0;

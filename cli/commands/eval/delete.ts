@@ -25,7 +25,7 @@ async function run(context: Context): Promise<number> {
   const { api, io } = context;
   const problem = usageProblem(context);
   if (problem) return fail(context, "Error validating command args and flags: ", err("invalid", problem).failure);
-  const config = await api.read("scheduler.read", Configuration);
+  const config = await api.read("operator.scheduler.read", Configuration);
   if (!config.ok) return fail(context, "Error querying scheduler configuration: ", config.failure);
   if (!config.value.schedulerConfig.pauseEvalBroker) return explainPause(context);
   const body = await selection(context);

@@ -1,10 +1,9 @@
 import { product } from "#core/base";
-import { AllocListStub, Deployment, Evaluation, hasReverted, isDeploymentActive } from "#core/model";
+import { AllocListStub, Deployment, hasReverted, isDeploymentActive } from "#core/model";
 import { deploymentText, idShower, timestamp } from "#cli/render";
 import { type Context, fail, untilAnswered } from "#cli/shell";
 import { explainFailure } from "./failed-allocation.ts";
-import { placementFailure } from "./placement-failure.ts";
-import { hintAtWhy } from "./why-hint.ts";
+import { explainWaiting } from "./placement-failure.ts";
 
 const POLL_MS = 1000;
 /** A rollout that shows no change for so long may be waiting for room. */
@@ -91,18 +90,6 @@ async function revertOf(context: Context, failed: Deployment): Promise<Deploymen
     await context.sleep(POLL_MS);
   }
   return undefined;
-}
-
-/** Says why a rollout does not go on, if it is because the next instances find no place. */
-async function explainWaiting(context: Context, { jobId, namespace }: Deployment): Promise<void> {
-  const { api, io, program } = context;
-  if (program === product.compatibleName) return;
-  const options = { params: { id: jobId }, query: { namespace } };
-  const evaluations = await api.list("job.evaluations", Evaluation, options);
-  const reason = evaluations.ok ? placementFailure(evaluations.value) : undefined;
-  if (reason === undefined) return;
-  io.err(`\nThe rollout waits for a place for the next instance.\n${reason}\n`);
-  hintAtWhy(context, { id: jobId, namespace });
 }
 
 function unhealthyCount({ taskGroups }: Deployment): number {

@@ -6,11 +6,12 @@ export {
   groupFlag,
   promotionBody,
 } from "./act-on-deployment.ts";
-export { findJob } from "./find.ts";
+export { findJob, jobTable } from "./find.ts";
 export { followDeployment } from "./follow-deployment.ts";
+export { monitorEvaluation } from "./monitor.ts";
 export { command as runJobPlan } from "./plan.ts";
 export { command as runJob } from "./run.ts";
-export { jobTable } from "./find.ts";
+export { explainWaiting } from "./placement-failure.ts";
 export { runStatus } from "./status.ts";
 export { hintAtWhy } from "./why-hint.ts";
 export { monitorEvaluation } from "./monitor.ts";

@@ -1,5 +1,8 @@
-import type { Evaluation } from "#core/model";
+import { product } from "#core/base";
+import { Evaluation } from "#core/model";
 import { failureLines } from "#cli/render";
+import type { Context } from "#cli/shell";
+import { hintAtWhy } from "./why-hint.ts";
 
 /** Explains why some allocations could not be placed. The result is undefined if none is waiting. */
 export function placementFailure(evaluations: readonly Evaluation[]): string | undefined {
@@ -12,4 +15,19 @@ export function placementFailure(evaluations: readonly Evaluation[]): string | u
   return groups
     .map(([group, metric]) => [`Task Group ${JSON.stringify(group)}:`, ...failureLines(metric)].join("\n"))
     .join("\n");
+}
+
+/** Says why a rollout or a replacement does not go on, if it is because the next instances of the job find no place. */
+export async function explainWaiting(
+  context: Context,
+  { jobId, namespace }: Pick<Evaluation, "jobId" | "namespace">,
+  subject = "The rollout",
+): Promise<void> {
+  const { api, io, program } = context;
+  if (program === product.compatibleName) return;
+  const evaluations = await api.list("job.evaluations", Evaluation, { params: { id: jobId }, query: { namespace } });
+  const reason = evaluations.ok ? placementFailure(evaluations.value) : undefined;
+  if (reason === undefined) return;
+  io.err(`\n${subject} waits for a place for the next instance.\n${reason}\n`);
+  hintAtWhy(context, { id: jobId, namespace });
 }
