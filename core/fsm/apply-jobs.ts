@@ -1,5 +1,6 @@
 import { err, ok, type Result } from "#core/base";
-import { isParent, type Job, type JobSummary, type TaskGroup } from "#core/model";
+import { DesiredTransition, isParent, type Job, type JobSummary, type TaskGroup } from "#core/model";
+import { empty } from "#core/schema";
 import { rowKey, type Store } from "#core/store";
 import { putEvaluation } from "./apply-evaluations.ts";
 import { isBuiltInPool } from "./apply-pools.ts";
@@ -139,6 +140,7 @@ export function applyJobDeregister(applying: Applying, command: JobDeregister): 
   const { store, index } = applying;
   const job = store.jobs.get(rowKey(command.namespace, command.jobId));
   if (!job) return ok({ jobModifyIndex: 0 });
+  if (command.noShutdownDelay) skipShutdownDelay(store, job);
   if (command.purge) deleteJob(applying, job);
   else {
     store.deletePeriodicLaunch(job.namespace, job.id);
@@ -152,6 +154,15 @@ export function applyJobDeregister(applying: Applying, command: JobDeregister): 
   putEvaluation(applying, command.evaluation, index);
   if (!command.purge) applying.touchJob(job.namespace, job.id);
   return ok({ jobModifyIndex: index });
+}
+
+/** The nodes learn of this together with the stop of each allocation. */
+function skipShutdownDelay(store: Store, { namespace, id }: Job): void {
+  for (const slot of store.allocations.ofJob(namespace, id)) {
+    if (!store.allocations.isLiveAt(slot)) continue;
+    const before = store.controlAt(slot).desiredTransition ?? empty(DesiredTransition);
+    store.changeAllocationControl(slot, { desiredTransition: { ...before, noShutdownDelay: true } });
+  }
 }
 
 /** Removes a job with everything that belongs to it. Its allocations and evaluations are collected later. */
