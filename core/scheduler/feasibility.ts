@@ -10,6 +10,8 @@ export interface Unmet {
   readonly constraints: readonly Constraint[];
   /** The names of the drivers that the node does not have, or that do not work there. */
   readonly drivers: readonly string[];
+  /** The names of the devices of which the node has none. */
+  readonly devices: readonly string[];
 }
 
 /**
@@ -19,6 +21,7 @@ export interface Unmet {
 export class Feasibility {
   readonly #search: TextSearch;
   readonly #drivers: readonly string[];
+  readonly #devices: readonly string[];
   readonly #shared: readonly Constraint[];
   readonly #escaping: readonly Constraint[];
   readonly #byClass = new Map<string, boolean>();
@@ -30,6 +33,9 @@ export class Feasibility {
       escapesClass(constraint.lTarget) || escapesClass(constraint.rTarget);
     this.#search = search;
     this.#drivers = [...new Set((group.tasks ?? []).map((task) => task.driver))];
+    this.#devices = [
+      ...new Set((group.tasks ?? []).flatMap((task) => task.resources?.devices ?? []).map(({ name }) => name)),
+    ];
     this.#shared = constraints.filter((constraint) => !escapes(constraint));
     this.#escaping = constraints.filter(escapes);
   }
@@ -66,7 +72,8 @@ export class Feasibility {
     let shared = this.#unmetByClass.get(node.computedClass);
     if (!shared) {
       const drivers = this.#drivers.filter((driver) => lacksDriver(node, driver));
-      shared = { constraints: this.#shared.filter(isUnmet), drivers };
+      const devices = this.#devices.filter((device) => lacksDevice(node, device));
+      shared = { constraints: this.#shared.filter(isUnmet), drivers, devices };
       this.#unmetByClass.set(node.computedClass, shared);
     }
     const own = this.#escaping.filter(isUnmet);
@@ -76,6 +83,7 @@ export class Feasibility {
   #refuseClass(node: Node): string | undefined {
     const unmet = this.#shared.find((constraint) => !meets(node, constraint, this.#search));
     if (unmet) return constraintText(unmet);
+    if (this.#devices.some((device) => lacksDevice(node, device))) return "missing devices";
     return this.#drivers.some((driver) => lacksDriver(node, driver)) ? "missing drivers" : undefined;
   }
 }
@@ -88,6 +96,13 @@ export function isDistinct(operand: string): boolean {
 function lacksDriver({ drivers }: Node, name: string): boolean {
   const info = drivers && Object.hasOwn(drivers, name) ? drivers[name] : undefined;
   return !(info?.detected && info.healthy);
+}
+
+/** A job names a device by its type, by vendor and type, or by vendor, type and model. */
+function lacksDevice({ nodeResources }: Node, wanted: string): boolean {
+  return !nodeResources?.devices?.some(({ vendor, type, name }) =>
+    [type, `${vendor}/${type}`, `${vendor}/${type}/${name}`].includes(wanted),
+  );
 }
 
 export function constraintsOf(job: Job, group: TaskGroup): readonly Constraint[] {

@@ -32,6 +32,7 @@ export type Obstacle =
       readonly actual: string | undefined;
     }
   | { readonly kind: "driver"; readonly driver: string }
+  | { readonly kind: "device"; readonly device: string }
   | { readonly kind: "distinct-hosts" }
   | { readonly kind: "distinct-property"; readonly text: string }
   | { readonly kind: "volume"; readonly fault: VolumeFault }
@@ -190,7 +191,7 @@ export class Prospects {
 
 /** Returns the reasons for which the node could not run the group even if it were empty. */
 function unsuitable(fit: Fit, slot: number, node: Node): Obstacle[] {
-  const { constraints, drivers } = fit.feasibility.unmetBy(node);
+  const { constraints, drivers, devices } = fit.feasibility.unmetBy(node);
   const fault = fit.volumes.faultOn(node);
   const property = fit.refuseProperty(node);
   return [
@@ -201,6 +202,7 @@ function unsuitable(fit: Fit, slot: number, node: Node): Obstacle[] {
         actual: resolveTarget(node, constraint.lTarget),
       }),
     ),
+    ...devices.slice(0, CONSTRAINTS_MAX).map((device): Obstacle => ({ kind: "device", device })),
     ...drivers.map((driver): Obstacle => ({ kind: "driver", driver })),
     ...(fault ? [{ kind: "volume", fault } as const] : []),
     ...(fit.refuseHost(slot) === undefined ? [] : [{ kind: "distinct-hosts" } as const]),

@@ -26,6 +26,7 @@ const weights: Readonly<Record<Exclude<Obstacle["kind"], "cores" | "cpu" | "memo
   pool: 4,
   constraint: 4,
   driver: 4,
+  device: 4,
   volume: 4,
   status: 8,
 };

@@ -61,6 +61,8 @@ function messageOf({ job, node }: Pick<Place, "job" | "node">, obstacle: Obstacl
       const found = actual === undefined ? `no ${constraint.lTarget}` : JSON.stringify(actual);
       return `${clipped(`constraint ${constraintText(constraint)}`)}: this node has ${clipped(found)}`;
     }
+    case "device":
+      return clipped(`the node has no device ${obstacle.device}`);
     case "driver":
       return driverMessage(node, obstacle.driver);
     case "volume":
@@ -117,6 +119,8 @@ function remedyOf(place: Place, obstacle: Exclude<Obstacle, { kind: "volume" | "
       return obstacle.constraint.lTarget.startsWith("${meta.")
         ? "change the constraint, or `meta` in the configuration of the node's agent"
         : "change the constraint";
+    case "device":
+      return `remove the device block from job ${job.id}, because nodes do not detect devices yet`;
     case "driver":
       return `install or enable the driver on the node, or use one that \`drover node status -verbose ${id}\` lists`;
     case "distinct-hosts":
