@@ -14,4 +14,3 @@ export { command as runJob } from "./run.ts";
 export { explainWaiting } from "./placement-failure.ts";
 export { runStatus } from "./status.ts";
 export { hintAtWhy } from "./why-hint.ts";
-export { monitorEvaluation } from "./monitor.ts";

@@ -51,7 +51,11 @@ function labNode(): Node {
           device: "eth0",
           macAddress: "",
           speed: 1000,
-          addresses: [{ family: "ipv4", alias: "default", address: "192.0.2.1", reservedPorts: "", gateway: "" }],
+          // The recorded plans place a static port twice on this node, once for each of its addresses.
+          addresses: [
+            { family: "ipv4", alias: "default", address: "127.0.0.1", reservedPorts: "", gateway: "" },
+            { family: "ipv6", alias: "default", address: "::1", reservedPorts: "", gateway: "" },
+          ],
         },
       ],
     }),

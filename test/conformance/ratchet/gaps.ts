@@ -12,5 +12,9 @@ interface Gap {
 /** Returns the pattern of the expected differences for each such step of a scenario. */
 export function gapsOf(scenario: string): ReadonlyMap<string, RegExp> {
   const gaps = JSON.parse(readFileSync(join(import.meta.dirname, "../lists/gaps.json"), "utf8")) as Gap[];
-  return new Map(gaps.flatMap(({ steps, difference }) => (steps[scenario] ?? []).map((step) => [step, new RegExp(difference)] as const)));
+  return new Map(
+    gaps.flatMap(({ steps, difference }) =>
+      (steps[scenario] ?? []).map((step) => [step, new RegExp(difference)] as const),
+    ),
+  );
 }
