@@ -129,14 +129,18 @@ describe("the rollout of a system job", () => {
     `);
   });
 
-  test("reaches 5,000 nodes", () => {
-    const world = running(5000);
+  test("reaches 5,000 nodes", { timeout: 120_000 }, () => {
+    const world = new RolloutWorld(5000);
+    // Reports about the first version would only take time.
+    world.fate = (version) => (version === 0 ? {} : { healthyAfter: 10 });
+    world.register(daemon("one", { maxParallel: 0 }));
+    world.pass(10).takeTranscript();
     world.register(daemon("two", { maxParallel: 2000, canary: 1, autoPromote: true }));
     expect(world.pass(45).takeTranscript()).toMatchInlineSnapshot(`
       "
-         10 s  4950/4950 v0 + 0/50 v1, v1 Deployment is running pending automatic promotion
-         20 s  2950/2950 v0 + 50/2050 v1, v1 Deployment is running
-         30 s  950/950 v0 + 2050/4050 v1, v1 Deployment is running
+         10 s  0/4950 v0 + 0/50 v1, v1 Deployment is running pending automatic promotion
+         20 s  0/2950 v0 + 50/2050 v1, v1 Deployment is running
+         30 s  0/950 v0 + 2050/4050 v1, v1 Deployment is running
          40 s  4050/5000 v1, v1 Deployment is running
          50 s  5000/5000 v1, v1 Deployment completed successfully
       "

@@ -63,6 +63,7 @@ export function* systemGroupPlan(input: SystemGroup): Steps<SystemGroupPlan> {
   const destructive = due.slice(interrupted.length, pace.replaceable);
   const unneeded = pace.isProceeding && !isStranded ? [...misplaced] : [];
   const refilled = [...interrupted.slice(pace.replaceable), ...pace.withdrawn].map(placeOf);
+  const leaving = new Map(stop.map(({ slot }) => [nodeOf(slot), slot]));
   const stopped = [...unneeded, ...pace.withdrawn];
   return {
     group,
@@ -78,7 +79,7 @@ export function* systemGroupPlan(input: SystemGroup): Steps<SystemGroupPlan> {
     resumed: [],
     desiredCanaries: pace.canaries,
     pace,
-    missing: pace.mayGrow ? [...refilled, ...vacant.map((node) => ({ node }))] : [],
+    missing: pace.mayGrow ? [...refilled, ...vacant.map((node) => ({ node, previous: leaving.get(node) }))] : [],
     steps: due.slice(0, pace.replaceable).map(placeOf),
     waiting: due.slice(interrupted.length + destructive.length),
     isStranded,
