@@ -14,6 +14,8 @@ export interface RestartOptions {
 }
 
 export function readRestartOptions({ flags, io }: Context): Result<RestartOptions> {
+  const whole = ["all-tasks", "reschedule"].find((name) => flags.bool(name));
+  if (whole && flags.has("task")) return err("invalid", `The -${whole} option cannot be used with -task`);
   const batchSize = readBatchSize(flags.text("batch-size") ?? "1");
   if (!batchSize.ok) return batchSize;
   const batchWait = readBatchWait(flags.text("batch-wait") ?? "0s");

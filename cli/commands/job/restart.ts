@@ -19,6 +19,11 @@ export const command: Command = {
   usesApi: true,
   flags: [
     {
+      name: "all-tasks",
+      type: "bool",
+      help: "Also runs the tasks again that have ended, in the order of their lifecycle.",
+    },
+    {
       name: "batch-size",
       type: "text",
       value: "n|n%",
@@ -31,12 +36,14 @@ export const command: Command = {
       help: "How long to wait between batches, such as 30s. With ask, you are asked before each batch.",
     },
     { name: "group", type: "list", value: "group", help: "Restarts only this group. May be repeated." },
+    { name: "no-shutdown-delay", type: "bool", help: "With -reschedule, does not wait for shutdown_delay." },
     {
       name: "on-error",
       type: "text",
       value: "ask|fail",
       help: "What to do when a batch fails: ask whether to continue, which is the default, or end.",
     },
+    { name: "reschedule", type: "bool", help: "Replaces the allocations instead of restarting their tasks." },
     { name: "task", type: "list", value: "task", help: "Restarts only this task. May be repeated." },
     { name: "verbose", type: "bool", help: "Shows ids in full." },
     { name: "yes", type: "bool", help: "Continues without asking, even if a batch fails." },
@@ -128,23 +135,35 @@ class Restart {
     }
   }
 
-  async #restart({ id, taskStates }: AllocListStub): Promise<Result<void>> {
-    const { api } = this.#context;
+  async #restart({ id, taskStates }: AllocListStub): Promise<Result<Allocation>> {
+    const { api, flags } = this.#context;
+    if (flags.bool("reschedule")) return this.#replace(id);
     const { tasks } = this.#options;
     const names = Object.entries(taskStates ?? {})
       .filter(([name, { state }]) => state === "running" && (tasks.length === 0 || tasks.includes(name)))
       .map(([name]) => name);
     this.#say(`Restarting allocation ${JSON.stringify(this.#show(id))}`);
-    for (const task of names) {
-      const asked = await api.call("allocation.restart", { params: { id }, body: encodeValue({ TaskName: task }) });
-      if (!asked.ok) return this.#failed(id, `task ${JSON.stringify(task)}: ${asked.failure.message}`);
+    const requests = flags.bool("all-tasks") ? [{ AllTasks: true }] : names.map((name) => ({ TaskName: name }));
+    for (const request of requests) {
+      const asked = await api.call("allocation.restart", { params: { id }, body: encodeValue(request) });
+      const task = "TaskName" in request ? `task ${JSON.stringify(request.TaskName)}: ` : "";
+      if (!asked.ok) return this.#failed(id, task + asked.failure.message);
     }
     const before = new Map(names.map((name) => [name, taskStates?.[name]?.restarts ?? 0]));
-    return this.#awaitTasks(id, before);
+    return this.#await(id, (alloc) => [...before].every(([task, restarts]) => isBack(alloc, task, restarts)));
   }
 
-  /** Waits until each task has been restarted, and runs or has ended well. */
-  async #awaitTasks(id: string, before: ReadonlyMap<string, number>): Promise<Result<void>> {
+  async #replace(id: string): Promise<Result<Allocation>> {
+    const { api, flags } = this.#context;
+    this.#say(`Rescheduling allocation ${JSON.stringify(this.#show(id))}`);
+    const query = { no_shutdown_delay: flags.bool("no-shutdown-delay") };
+    const asked = await api.call("allocation.stop", { params: { id }, query });
+    if (!asked.ok) return this.#failed(id, asked.failure.message);
+    const old = await this.#await(id, ({ nextAllocation }) => nextAllocation !== "");
+    return old.ok ? this.#await(old.value.nextAllocation, ({ clientStatus }) => clientStatus !== "pending") : old;
+  }
+
+  async #await(id: string, isDone: (alloc: Allocation) => boolean): Promise<Result<Allocation>> {
     for (let waitedMs = 0; waitedMs < BATCH_MS_MAX; waitedMs += POLL_MS) {
       await this.#context.sleep(POLL_MS);
       if (this.#context.signal.aborted) return this.#failed(id, "interrupted");
@@ -152,13 +171,9 @@ class Restart {
         this.#context.api.read("allocation.read", Allocation, { params: { id } }),
       );
       if (!read.ok) return this.#failed(id, read.failure.message);
-      const { clientStatus, clientDescription, taskStates } = read.value;
+      const { clientStatus, clientDescription } = read.value;
       if (clientStatus === "failed" || clientStatus === "lost") return this.#failed(id, clientDescription);
-      const isBack = ([task, restarts]: readonly [string, number]): boolean => {
-        const state = taskStates?.[task];
-        return state !== undefined && state.restarts > restarts && state.state !== "pending";
-      };
-      if ([...before].every(isBack)) return ok(undefined);
+      if (isDone(read.value)) return read;
     }
     return this.#failed(id, `its tasks do not run again after ${BATCH_MS_MAX / 60_000} minutes`);
   }
@@ -174,4 +189,10 @@ class Restart {
   #say(text: string): void {
     this.#context.io.out(`==> ${timestamp(this.#context.nowMs())}: ${text}\n`);
   }
+}
+
+/** Whether a task has been restarted, and runs or has ended well. */
+function isBack({ taskStates }: Allocation, task: string, restarts: number): boolean {
+  const state = taskStates?.[task];
+  return state !== undefined && state.restarts > restarts && state.state !== "pending";
 }
