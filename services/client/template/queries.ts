@@ -86,7 +86,8 @@ class Query {
   async #ask(): Promise<void> {
     const { timers, random, logger } = this.#options;
     if (this.#blocking.size < BLOCKING_MAX) this.#blocking.add(this);
-    const usualMs = this.#blocking.has(this) ? PAUSE_MS : POLL_MS;
+    // A server with too many connections refuses queries that wait, and then this pause makes the node poll.
+    const usualMs = this.#blocking.has(this) && this.#failures === 0 ? PAUSE_MS : POLL_MS;
     const read = await this.#read().catch((thrown: unknown) => err("unavailable", failureOf(thrown).message));
     this.#timer.cancel();
     if (this.listeners.size === 0) return;

@@ -3,6 +3,9 @@ import type { ByteStream } from "./byte-stream.ts";
 
 /** The largest number of tunnelled connections from agents that do not run a server. Templates keep some open. */
 const TUNNELS_MAX = 8_192;
+/** Above this number, nodes may not wait for changes of services, and poll instead. The rest is left for DNS and commands. */
+const WAITING_TUNNELS_MAX = 7_168;
+const WAITS_FOR_SERVICES = /^GET \/v1\/service\S*[?&]index=[1-9]/;
 
 /** Passes HTTP connections that arrive inside RPC streams to an HTTP server, which treats them like sockets. */
 export class HttpTunnel {
@@ -29,5 +32,9 @@ export class HttpTunnel {
       stream.end();
     });
     this.#connected(socket);
+    if (this.#open <= WAITING_TUNNELS_MAX) return;
+    socket.once("data", (start: Buffer) => {
+      if (WAITS_FOR_SERVICES.test(start.toString("latin1"))) socket.destroy();
+    });
   }
 }
