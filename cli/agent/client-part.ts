@@ -5,7 +5,7 @@ import type { ServerLink } from "#client/link";
 import { type ClientConfig, ClientNode, defaultGarbage, type LeaveOptions, stopTasks } from "#client/node";
 import type { ReadApi } from "#client/template";
 import type { DataDirectory } from "./data-directory.ts";
-import { templateSettings } from "./hook-settings.ts";
+import { artifactSettings, templateSettings } from "./hook-settings.ts";
 import type { AgentOptions } from "./options.ts";
 import { systemTimers } from "#cli/platform";
 import type { Machine } from "./server-part.ts";
@@ -88,6 +88,7 @@ function clientConfig(options: AgentOptions, directory: DataDirectory): ClientCo
     },
     options: client.options ?? {},
     plugins: pluginsOf(options),
+    artifact: artifactSettings(client, isDev),
     template: templateSettings(client),
     chrootEnv: client.chroot_env,
     cgroupParent: client.cgroup_parent,

@@ -1,4 +1,5 @@
 import type { AgentSettings } from "#core/config";
+import { type ArtifactSettings, defaultArtifactSettings } from "#client/artifact";
 import type { TemplateSettings } from "#client/template";
 
 type ClientSettings = NonNullable<AgentSettings["client"]>;
@@ -10,5 +11,26 @@ export function templateSettings({ template = {} }: ClientSettings): TemplateSet
     wait: { minMs: template.wait?.min, maxMs: template.wait?.max },
     waitBounds: { minMs: template.wait_bounds?.min, maxMs: template.wait_bounds?.max },
     queryWaitMs: template.block_query_wait,
+  };
+}
+
+/** Downloads always get the variables with which they find programs and trusted certificates. */
+const DOWNLOAD_VARIABLES = ["PATH", "SSL_CERT_FILE", "SSL_CERT_DIR", "NODE_EXTRA_CA_CERTS"];
+
+export function artifactSettings({ artifact = {} }: ClientSettings, isDev: boolean): ArtifactSettings {
+  const usual = defaultArtifactSettings;
+  const names = [...DOWNLOAD_VARIABLES, ...(artifact.set_environment_variables?.match(/[^\s,]+/g) ?? [])];
+  return {
+    timeoutsMs: {
+      http: artifact.http_read_timeout ?? usual.timeoutsMs.http,
+      git: artifact.git_timeout ?? usual.timeoutsMs.git,
+      s3: artifact.s3_timeout ?? usual.timeoutsMs.s3,
+      gcs: artifact.gcs_timeout ?? usual.timeoutsMs.gcs,
+    },
+    downloadBytesMax: artifact.http_max_size ?? usual.downloadBytesMax,
+    unpackedBytesMax: artifact.decompression_size_limit ?? usual.unpackedBytesMax,
+    unpackedFilesMax: artifact.decompression_file_count_limit ?? usual.unpackedFilesMax,
+    allowsLoopback: artifact.allow_loopback ?? isDev,
+    env: Object.fromEntries(names.map((name) => [name, process.env[name]])),
   };
 }

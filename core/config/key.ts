@@ -3,7 +3,7 @@
  * kind `any` is kept as written. `cores` is a list of processor cores, written as `0,2-4`.
  */
 export type Key =
-  | { readonly kind: "text" | "bool" | "int" | "float" | "duration" | "cores" | "list" | "map" | "any" }
+  | { readonly kind: "text" | "bool" | "int" | "float" | "duration" | "bytes" | "cores" | "list" | "map" | "any" }
   | { readonly kind: "block" | "labelled"; readonly keys: Keys };
 
 export type Keys = { readonly [name: string]: Key };
@@ -16,7 +16,7 @@ type Value<K extends Key> = K extends { readonly kind: "block"; readonly keys: i
       ? string
       : K extends { readonly kind: "bool" }
         ? boolean
-        : K extends { readonly kind: "int" | "float" }
+        : K extends { readonly kind: "int" | "float" | "bytes" }
           ? number
           : K extends { readonly kind: "duration" }
             ? DurationMs

@@ -39,13 +39,14 @@ const serverJoinKeys = {
 
 const artifactKeys = {
   http_read_timeout: { kind: "duration" },
-  http_max_size: { kind: "text" },
+  allow_loopback: { kind: "bool" },
+  http_max_size: { kind: "bytes" },
   gcs_timeout: { kind: "duration" },
   git_timeout: { kind: "duration" },
   hg_timeout: { kind: "duration" },
   s3_timeout: { kind: "duration" },
   decompression_file_count_limit: { kind: "int" },
-  decompression_size_limit: { kind: "text" },
+  decompression_size_limit: { kind: "bytes" },
   disable_artifact_inspection: { kind: "bool" },
   disable_filesystem_isolation: { kind: "bool" },
   filesystem_isolation_extra_paths: { kind: "text" },

@@ -16,7 +16,7 @@ import {
   plainValue,
   type Span,
 } from "#core/hcl";
-import { parseCoreList, parseDuration } from "#core/values";
+import { parseBytes, parseCoreList, parseDuration } from "#core/values";
 import type { Key, Keys } from "./key.ts";
 import { agentKeys } from "./keys.ts";
 
@@ -129,6 +129,11 @@ class Reader {
         return this.#number(value, key.kind, attribute, path);
       case "duration":
         return this.#duration(value, attribute, path);
+      case "bytes":
+        return (
+          parseBytes(typeof value === "string" || typeof value === "number" ? String(value) : "?") ??
+          this.#refuse(attribute, path, 'a size such as "100MB"')
+        );
       case "cores":
         return (
           parseCoreList(typeof value === "string" || typeof value === "number" ? String(value) : "?") ??

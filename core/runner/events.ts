@@ -56,6 +56,9 @@ export const events = {
     draft("Driver Failure", driverError, { driverError, details: { driver_error: driverError } }),
   driverMessage: (driverMessage: string) =>
     draft("Driver", driverMessage, { driverMessage, details: { driver_message: driverMessage } }),
+  downloading: (message: string) => draft("Downloading Artifacts", message),
+  downloadFailed: (downloadError: string) =>
+    draft("Failed Artifact Download", downloadError, { downloadError, details: { download_error: downloadError } }),
   template: (message: string) => draft("Template", message),
   hookMessage: (message: string) => draft("Task hook message", message),
   hookFailed: (message: string) => draft("Task hook failed", message, { message, details: { message } }),

@@ -4,6 +4,7 @@ import { mkdtempSync } from "node:fs";
 import { type Clock, err, type Logger, ok, type Result } from "#core/base";
 import { AllocatedResources, Allocation, Job, LogConfig, type Node, RestartPolicy, Task, TaskGroup } from "#core/model";
 import { empty } from "#core/schema";
+import { defaultArtifactSettings } from "#client/artifact";
 import type { AllocationBatch, AllocationUpdate, Lease, ServerLink } from "#client/link";
 import { type ClientConfig, ClientNode, defaultGarbage } from "#client/node";
 import { MemoryLogger, realClock, realRandom, realTimers } from "./machine.ts";
@@ -156,6 +157,7 @@ export function clientConfig(directory = mkdtempSync(join(tmpdir(), "drover-clie
     },
     options: { "driver.allowlist": "raw_exec" },
     plugins: { raw_exec: { enabled: true } },
+    artifact: defaultArtifactSettings,
     template: {},
     maxKillTimeoutMs: 30_000,
     garbage: defaultGarbage,

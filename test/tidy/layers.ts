@@ -62,6 +62,7 @@ export const allowedPackages: Readonly<Record<string, readonly string[]>> = {
   "core/store": ["sorted-btree"],
   "core/hcl": ["@noble/hashes", "bcryptjs", "yaml"],
   "core/template": ["@noble/hashes", "bcryptjs", "handlebars", "yaml"],
+  "services/client/artifact": ["aws4fetch", "tar-stream", "yauzl"],
   "services/client/link": ["@grpc/grpc-js"],
   "services/client/driver/docker": ["dockerode"],
   "services/server/http": ["fastify", "ws"],

@@ -1,6 +1,7 @@
 import type { Clock, Logger, Random, Timers } from "#core/base";
 import type { Allocation, Job, Node, OfferedService, Task, TaskGroup, TaskState } from "#core/model";
 import type { DescribedStatus } from "#core/runner";
+import type { Downloader } from "#client/artifact";
 import type { Prober } from "#client/checks";
 import type { Driver } from "#client/driver/contract";
 import type { NodeTemplates } from "#client/template";
@@ -32,6 +33,7 @@ export interface AllocEnvironment {
   readonly allocDirectory: string;
   readonly stateDirectory: string;
   readonly region: string;
+  readonly downloader: Downloader;
   readonly templates: () => Promise<NodeTemplates>;
   /** The current `max_kill_timeout`. A `-dev` agent lowers it when it stops. */
   readonly maxKillTimeoutNs: () => number;

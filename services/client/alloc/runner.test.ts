@@ -6,6 +6,7 @@ import { err, type Logger, ok, Prng } from "#core/base";
 import { Allocation } from "#core/model";
 import { empty } from "#core/schema";
 import { AllocRunner, AllocStore } from "#client/alloc";
+import { defaultArtifactSettings, Downloader } from "#client/artifact";
 import { Prober } from "#client/checks";
 import type { Driver } from "#client/driver/contract";
 import { NodeVolumes } from "#client/volume";
@@ -38,6 +39,7 @@ function runWith(driver: Partial<Driver>, time: ManualTime): AllocRunner {
     allocDirectory: folder,
     stateDirectory: folder,
     region: "global",
+    downloader: new Downloader(defaultArtifactSettings, time),
     templates: () => Promise.reject(new Error("the job has no templates")),
     maxKillTimeoutNs: () => 0,
     hostEnv: {},

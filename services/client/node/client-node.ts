@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { type Clock, err, failureOf, type Logger, ok, type Random, type Result, type Timers } from "#core/base";
 import type { Node } from "#core/model";
 import { type AllocEnvironment, AllocStore } from "#client/alloc";
+import { Downloader } from "#client/artifact";
 import { Prober } from "#client/checks";
 import type { Driver } from "#client/driver/contract";
 import { fingerprintMachine, watchDriver } from "#client/fingerprint";
@@ -302,6 +303,7 @@ export class ClientNode {
       allocDirectory: config.allocDirectory,
       stateDirectory: config.stateDirectory,
       region: config.region,
+      downloader: new Downloader(config.artifact, timers),
       templates: lazyTemplates({ ...this.#options, settings: config.template, region: config.region }),
       maxKillTimeoutNs: () => this.#maxKillTimeoutMs * 1e6,
       hostEnv: passedOn(config.hostEnv, config.options),

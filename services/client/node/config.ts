@@ -1,3 +1,4 @@
+import type { ArtifactSettings } from "#client/artifact";
 import type { FingerprintConfig } from "#client/fingerprint";
 import type { TemplateSettings } from "#client/template";
 import type { VolumesConfig } from "#client/volume";
@@ -17,6 +18,7 @@ export interface ClientConfig {
   readonly options: Readonly<Record<string, string>>;
   /** The `config` blocks of the agent's `plugin` blocks, by the names of their drivers. */
   readonly plugins: Readonly<Record<string, Readonly<Record<string, unknown>>>>;
+  readonly artifact: ArtifactSettings;
   readonly template: TemplateSettings;
   readonly chrootEnv?: Readonly<Record<string, string>> | undefined;
   readonly cgroupParent?: string | undefined;

@@ -1,3 +1,4 @@
+import { artifacts } from "./artifacts.ts";
 import type { HookList } from "./contract.ts";
 import { allocFolders, dispatchPayload, taskFolders } from "./folders.ts";
 import { templates } from "./templates.ts";
@@ -18,6 +19,7 @@ export const hookList: HookList = {
     mountVolumes,
     // The following hooks fill the folders. Each one may use or replace the files of those before it.
     dispatchPayload,
+    artifacts,
     templates,
   ],
 };

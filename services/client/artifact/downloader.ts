@@ -1,0 +1,96 @@
+import { fork } from "node:child_process";
+import { err, ok, type Result, type Timers } from "#core/base";
+import { goDuration } from "#core/runner";
+import type { ArtifactSettings, Download, Notice } from "./protocol.ts";
+
+/** Each download has a process, so the others wait. */
+const DOWNLOADS_MAX = 8;
+const HEAP_MIB_MAX = 256;
+const TIMER_MS_MAX = 2 ** 31 - 1;
+const STOPPED = err("cancelled", "the download was stopped");
+/** The program is the compiled file, even if this file runs from source. */
+const ENTRY = new URL(
+  import.meta.url.endsWith(".ts") ? "../../../dist/services/client/artifact/main.js" : "main.js",
+  import.meta.url,
+);
+
+/** Runs the downloads of a node. */
+export class Downloader {
+  readonly #settings: ArtifactSettings;
+  readonly #timers: Timers;
+  readonly #waiting = new Set<() => void>();
+  #running = 0;
+
+  constructor(settings: ArtifactSettings, timers: Timers) {
+    this.#settings = settings;
+    this.#timers = timers;
+  }
+
+  /** Resolves when the process of the download has ended, so that nothing is written afterwards. */
+  async get(download: Download, signal: AbortSignal, onProgress: (bytes: number) => void): Promise<Result<void>> {
+    while (this.#running >= DOWNLOADS_MAX && !signal.aborted) await this.#turn(signal);
+    this.#running++;
+    try {
+      return signal.aborted ? STOPPED : await this.#run(download, signal, onProgress);
+    } finally {
+      const [next] = this.#waiting;
+      if (--this.#running < DOWNLOADS_MAX) next?.();
+    }
+  }
+
+  #turn(signal: AbortSignal): Promise<void> {
+    return new Promise((resolve) => {
+      const wake = (): void => {
+        this.#waiting.delete(wake);
+        signal.removeEventListener("abort", wake);
+        resolve();
+      };
+      this.#waiting.add(wake);
+      signal.addEventListener("abort", wake);
+    });
+  }
+
+  async #run(download: Download, signal: AbortSignal, onProgress: (bytes: number) => void): Promise<Result<void>> {
+    const settings = this.#settings;
+    const execArgv = [
+      `--max-old-space-size=${HEAP_MIB_MAX}`,
+      ...(process.platform === "linux" ? ["--use-openssl-ca"] : []),
+    ];
+    const child = fork(ENTRY, {
+      cwd: "/",
+      detached: true,
+      env: settings.env,
+      execArgv,
+      stdio: ["ignore", "ignore", "ignore", "ipc"],
+    });
+    let result: Result<void> | undefined;
+    const end = (outcome: Result<void>): Result<void> => {
+      if (result === undefined && child.pid !== undefined) killGroup(child.pid);
+      return (result ??= outcome);
+    };
+    const stop = (): void => void end(STOPPED);
+    const limitMs = Math.min(settings.timeoutsMs[download.source.kind] || Infinity, TIMER_MS_MAX);
+    const tooSlow = `it took more than ${goDuration(limitMs * 1e6)}, which is the limit in the client's artifact block`;
+    const timer = this.#timers.after(limitMs, () => end(err("timeout", tooSlow)));
+    signal.addEventListener("abort", stop);
+    child.on("error", (error) => end(err("io", `the download cannot be started: ${error.message}`)));
+    child.on("message", (notice: Notice) => {
+      if (notice.kind === "progress") onProgress(notice.bytes);
+      else end(notice.kind === "done" ? ok(undefined) : err("io", notice.message));
+    });
+    child.once("spawn", () => child.send({ ...download, settings }));
+    await new Promise((resolve) => child.once("close", resolve));
+    timer.cancel();
+    signal.removeEventListener("abort", stop);
+    return end(err("io", `the process of the download ended unexpectedly (${child.signalCode ?? child.exitCode})`));
+  }
+}
+
+/** Also ends a git whose download has crashed, so the leader of the group need not be alive. */
+function killGroup(leader: number): void {
+  try {
+    process.kill(-leader, "SIGKILL");
+  } catch {
+    // All processes of the group have ended already.
+  }
+}

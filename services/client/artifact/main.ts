@@ -1,0 +1,34 @@
+/** The program that downloads one artifact. It leads a process group, which the agent kills when it has the result. */
+import { failureOf } from "#core/base";
+import { install } from "./install.ts";
+import type { Notice, Order } from "./protocol.ts";
+
+/** A task keeps only its last ten events, so each report comes after three times as long as the one before. */
+const FIRST_PROGRESS_MS = 5_000;
+const MESSAGE_LENGTH_MAX = 1000;
+const progress = { bytes: 0 };
+
+function tell(notice: Notice): void {
+  if (process.connected) process.send?.(notice);
+}
+
+function fail(thrown: unknown): void {
+  const { message } = failureOf(thrown instanceof AggregateError ? thrown.errors[0] : thrown);
+  tell({ kind: "failed", message: message.replaceAll(/\p{Cc}+/gu, " ").slice(0, MESSAGE_LENGTH_MAX) });
+}
+
+function reportAfter(delayMs: number): void {
+  setTimeout(() => {
+    tell({ kind: "progress", bytes: progress.bytes });
+    reportAfter(delayMs * 3);
+  }, delayMs).unref();
+}
+
+// The next agent begins the download again, so it must not outlive this one.
+process.on("disconnect", () => process.kill(-process.pid, "SIGKILL"));
+process.on("uncaughtException", fail);
+process.on("message", (order: Order) => {
+  if (!process.connected) return;
+  reportAfter(FIRST_PROGRESS_MS);
+  install(order, progress).then(() => tell({ kind: "done" }), fail);
+});

@@ -1,0 +1,49 @@
+import type { Owner } from "#client/confined";
+import type { Source } from "./source.ts";
+
+/** The `artifact` block of the client's configuration. A limit of 0 means that there is none. */
+export interface ArtifactSettings {
+  readonly timeoutsMs: Readonly<Record<Source["kind"], number>>;
+  readonly downloadBytesMax: number;
+  readonly unpackedBytesMax: number;
+  readonly unpackedFilesMax: number;
+  readonly allowsLoopback: boolean;
+  /** The variables of the agent that downloads may use, such as credentials. */
+  readonly env: Readonly<Record<string, string | undefined>>;
+}
+
+const TIMEOUT_MS = 30 * 60_000;
+const BYTES_MAX = 100e9;
+const FILES_MAX = 4096;
+
+export const defaultArtifactSettings: ArtifactSettings = {
+  timeoutsMs: { http: TIMEOUT_MS, git: TIMEOUT_MS, s3: TIMEOUT_MS, gcs: TIMEOUT_MS },
+  downloadBytesMax: BYTES_MAX,
+  unpackedBytesMax: BYTES_MAX,
+  unpackedFilesMax: FILES_MAX,
+  allowsLoopback: false,
+  env: {},
+};
+
+/** An artifact whose values have been interpolated. */
+export interface Download {
+  readonly source: Source;
+  readonly mode: string;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly isInsecure: boolean;
+  /** The folder of the allocation, to which only the agent can write. */
+  readonly root: string;
+  readonly destination: string;
+  readonly owner: Owner | undefined;
+  /** A path that does not exist yet, at which git may work. The caller removes it. */
+  readonly scratch: string;
+}
+
+export interface Order extends Download {
+  readonly settings: ArtifactSettings;
+}
+
+export type Notice =
+  | { readonly kind: "progress"; readonly bytes: number }
+  | { readonly kind: "done" }
+  | { readonly kind: "failed"; readonly message: string };

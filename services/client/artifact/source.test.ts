@@ -1,0 +1,33 @@
+import { expect, test } from "vitest";
+import { parseSource } from "./source.ts";
+
+test.each([
+  [
+    "https://u:p@example.com/a.zip//bin?sig=a%20b~&archive=zip",
+    "http",
+    "https://u:p@example.com/a.zip?sig=a%20b~",
+    "bin",
+  ],
+  ["github.com/org/app", "git", "https://github.com/org/app.git", ""],
+  ["github.com/org/app.git//docs?ref=v1", "git", "https://github.com/org/app.git", "docs"],
+  ["git@example.com:org/app.git", "git", "ssh://git@example.com/org/app.git", ""],
+  ["b.s3-eu-west-1.amazonaws.com/k", "s3", "https://b.s3-eu-west-1.amazonaws.com/k", ""],
+  ["s3://b/k?aws_access_key_secret=x", "s3", "https://s3.amazonaws.com/b/k", ""],
+  ["gs://b/k", "gcs", "https://www.googleapis.com/storage/v1/b/k", ""],
+])("%s is understood", (written, kind, url, subfolder) => {
+  expect(parseSource(written, {})).toMatchObject({
+    value: { kind, url, subfolder, shown: expect.not.stringMatching(/[@?]/) },
+  });
+});
+
+test.each([
+  "/etc/passwd",
+  "file:///etc",
+  "git::file://host/x",
+  "git::/srv/x",
+  "git::ext::sh -c id",
+  "git::--upload-pack=id",
+  "hg::http://a/b",
+  "constructor::http://a",
+  "http://[",
+])("%s is refused", (written) => expect(parseSource(written, {}).ok).toBe(false));

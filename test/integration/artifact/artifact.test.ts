@@ -1,0 +1,146 @@
+import { existsSync, mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { type AgentPorts, AgentProcess, freePorts, killStrays, until, WatchedJob } from "#test/support";
+import { Origin } from "./origin.ts";
+
+const CONFIG = `
+server { enabled = true }
+client {
+  enabled = true
+  gc_disk_usage_threshold = 100
+  artifact {
+    allow_loopback = true
+    http_max_size = "1MB"
+    decompression_size_limit = "2MB"
+    s3_timeout = "1s"
+  }
+}
+plugin "raw_exec" {
+  config { enabled = true }
+}`;
+const folder = mkdtempSync(join(tmpdir(), "drover-downloads-"));
+const origin = new Origin(join(folder, "origin"));
+await origin.listen();
+const repository = `git::${origin.url("app.git").replace("//", "//user:word@")}`;
+let agent: AgentProcess;
+let ports: AgentPorts;
+
+async function start(): Promise<void> {
+  writeFileSync(join(folder, "agent.hcl"), CONFIG);
+  ports ??= await freePorts();
+  agent = await AgentProcess.start(["-config", "agent.hcl", "-data-dir", join(folder, "data")], folder, ports);
+}
+
+beforeAll(start);
+afterAll(async () => {
+  await agent.stop();
+  origin.close();
+  killStrays(folder);
+  rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
+});
+
+function run(id: string, script: string, Artifacts: readonly object[], task: object = {}): Promise<WatchedJob> {
+  return WatchedJob.run(agent, join(folder, "data"), id, script, { task: { Artifacts, ...task } });
+}
+
+const from = (path: string, more: object = {}): object => ({ GetterSource: origin.url(path), ...more });
+
+describe.concurrent("an artifact", () => {
+  test.each(["tar", "tar.gz", "tar.bz2", "tar.xz", "tar.zst", "zip"])(
+    "is unpacked from %s, without the setuid bit",
+    async (ending) => {
+      const job = await run(ending, "local/link; local/hard", [from(`app.${ending}//*`)]);
+      await job.prints("hello\nhello\n");
+      expect(statSync(join(job.folder, "main/local/bin/run")).mode).toBe(0o100755);
+    },
+  );
+
+  test("can be a single file, which a template may use as its source", async () => {
+    const artifacts = [
+      from("plain.txt", { GetterOptions: { checksum: `file:${origin.url("SUMS")}` } }),
+      from("plain.txt.gz", { GetterMode: "file", RelativeDest: "${NOMAD_ALLOC_DIR}/renamed" }),
+      from("name.tpl"),
+    ];
+    const Templates = [{ SourcePath: "local/name.tpl", DestPath: "local/name" }];
+    const job = await run("single", "cat local/plain.txt ../alloc/renamed local/name", artifacts, { Templates });
+    await job.prints("plain\nplain\nsingle\n");
+  });
+
+  test("with a template that needs Consul fails the task", async () => {
+    const job = await run("consul", "true", [from("consul.tpl")], {
+      Templates: [{ SourcePath: "local/consul.tpl", DestPath: "x" }],
+    });
+    expect(await job.reports("Killing")).toContain("cannot read from Consul in templates yet");
+  });
+
+  test("sends its headers only to its own server", async () => {
+    const path = `moved?to=${origin.url("plain.txt?moved", "https")}`;
+    const job = await run("headers", "cat local/moved", [
+      from(path, { GetterInsecure: true, GetterHeaders: { Token: "${NOMAD_JOB_ID}" } }),
+    ]);
+    await job.prints("plain");
+    expect([path, "plain.txt?moved"].map((each) => origin.asked(each)[0]?.headers["token"])).toEqual([
+      "headers",
+      undefined,
+    ]);
+  });
+
+  test.skipIf(process.getuid?.() !== 0)("belongs to the task's user with chown", async () => {
+    const job = await run("chown", "true", [from("app.zip", { Chown: true })], { User: "nobody" });
+    await job.ends();
+    expect(["app", "app/hard"].map((name) => statSync(join(job.folder, "main/local", name)).uid)).toEqual([
+      65_534, 65_534,
+    ]);
+  });
+
+  test("is cloned with git, with submodules or as a part", async () => {
+    const job = await run("git", "local/all/lib/app/link; local/run; git -C local/all describe --tags", [
+      { GetterSource: `${repository}?ref=v2`, RelativeDest: "local/all" },
+      { GetterSource: `${repository}//app/bin`, GetterOptions: { ref: "v1", depth: "1" } },
+    ]);
+    await job.prints("hello\nhello\nv2\n");
+  });
+
+  test.each([
+    ["missing", from("none?token=word"), "404 Not Found"],
+    ["checksum", from(`plain.txt?checksum=md5:${"0".repeat(32)}`), "checksums do not match"],
+    ["certificate", { GetterSource: origin.url("plain.txt", "https") }, "self-signed certificate"],
+    ["large", from("large"), "artifact.http_max_size"],
+    ["bomb", from("large.gz"), "artifact.decompression_size_limit"],
+    ["slow", { GetterSource: `s3::${origin.url("bucket/stall")}` }, "it took more than 1s"],
+    ["redirect", from("x?to=file:///etc/passwd"), "to file: is not followed"],
+    ["escape", from("plain.txt", { RelativeDest: "${UP}" }), "escapes alloc directory"],
+    ["filename", from("plain.txt?filename=../../../x"), "leads out of the artifact"],
+    ["option", { GetterSource: `${repository}?ref=--upload-pack=id` }, "must name a branch"],
+    ["submodule", { GetterSource: `${repository}?ref=evil` }, "must have a plain address"],
+  ])("fails its task with the reason and without secrets: %s", async (id, artifact, reason) => {
+    const job = await run(id, "true", [artifact], { Env: { UP: "../.." } });
+    const event = await job.reports("Failed Artifact Download");
+    expect(event).toContain(reason);
+    expect(event).not.toContain("word");
+    expect([await job.ends(), existsSync(join(job.folder, "main/local/plain.txt"))]).toEqual(["failed", false]);
+  });
+
+  test("reports its progress, and ends when the job is stopped", async () => {
+    const job = await run("stopped", "true", [from("plain.txt?stall=1")]);
+    await job.reports("Received 0.5 MiB");
+    await agent.call("/v1/job/stopped", undefined, "DELETE");
+    expect(await job.ends()).toBe("complete");
+    await until("the connection is closed", () => origin.asked("plain.txt?stall=1")[0]?.socket.destroyed);
+  });
+});
+
+test("the next agent repeats an interrupted download, and a restart of the task does not", async () => {
+  const path = "plain.txt?stall=2";
+  const job = await run("killed", "cat local/plain.txt; exec sleep 600", [from(path)]);
+  const first = await until("the download begins", () => origin.asked(path)[0]);
+  await agent.kill();
+  await until("the download ends with its agent", () => first.socket.destroyed);
+  await start();
+  await Promise.all([job.reports("Started"), job.prints("plain\n")]);
+  await agent.call(`/v1/client/allocation/${(await job.allocation()).ID}/restart`, {});
+  await job.prints("plain\nplain\n");
+  expect(origin.asked(path)).toHaveLength(2);
+});

@@ -1,0 +1,80 @@
+import { type ChildProcess, spawn } from "node:child_process";
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { AwsClient } from "aws4fetch";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { systemTimers } from "#cli/platform";
+import { defaultArtifactSettings, Downloader, parseSource } from "#client/artifact";
+import { component, freeTcpPorts, until } from "#test/support";
+
+const minio = component("minio");
+const [accessKeyId, secretAccessKey] = ["tester", "a-test-password"];
+const keys = { aws_access_key_id: accessKeyId, aws_access_key_secret: secretAccessKey };
+const PUBLIC = { Effect: "Allow", Principal: "*", Action: "s3:GetObject", Resource: "arn:aws:s3:::bucket/public" };
+let folder: string;
+let address: string;
+let server: ChildProcess;
+
+async function startServer(): Promise<void> {
+  folder = mkdtempSync(join(tmpdir(), "drover-buckets-"));
+  const host = `127.0.0.1:${(await freeTcpPorts(1))[0]}`;
+  address = `http://${host}`;
+  const quiet = { MINIO_BROWSER: "off", MINIO_UPDATE: "off" };
+  const env = { HOME: folder, MINIO_ROOT_USER: accessKeyId, MINIO_ROOT_PASSWORD: secretAccessKey, ...quiet };
+  server = spawn(minio ?? "", ["server", "--address", host, join(folder, "store")], { env, stdio: "ignore" });
+  const client = new AwsClient({ accessKeyId, secretAccessKey, service: "s3", region: "us-east-1" });
+  const put = async (path: string, body = ""): Promise<boolean> =>
+    (await client.fetch(`${address}/bucket${path}`, { method: "PUT", body })).ok;
+  await until("the bucket exists", () => put("").catch(() => false));
+  for (const key of ["site/index", "site/deep/a & b", "site-old", "public"]) await put(`/${key}`, key);
+  await put("?policy", JSON.stringify({ Version: "2012-10-17", Statement: [PUBLIC] }));
+}
+
+/** Returns the downloaded files with their contents, or the reason for the failure. */
+async function download(written: string, options = {}, env = {}): Promise<string[] | string> {
+  const source = parseSource(written, options);
+  if (!source.ok) return source.failure.message;
+  const root = mkdtempSync(join(folder, "task-"));
+  const downloader = new Downloader({ ...defaultArtifactSettings, allowsLoopback: true, env }, systemTimers);
+  const wanted = { source: source.value, mode: "any", headers: {}, isInsecure: false, owner: undefined, scratch: "" };
+  const done = await downloader.get(
+    { ...wanted, root, destination: root },
+    new AbortController().signal,
+    () => undefined,
+  );
+  if (!done.ok) return done.failure.message;
+  const names = readdirSync(root, { recursive: true, encoding: "utf8" }).filter((name) => name !== "deep");
+  return names.sort().map((name) => `${name}: ${readFileSync(join(root, name), "utf8")}`);
+}
+
+describe.skipIf(minio === undefined).concurrent("a bucket of a real S3 server", () => {
+  beforeAll(startServer);
+  afterAll(() => {
+    server.kill("SIGKILL");
+    rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
+  });
+
+  test("gives a folder to a job with credentials", async () => {
+    expect(await download(`s3::${address}/bucket/site`, keys)).toEqual([
+      "deep/a & b: site/deep/a & b",
+      "index: site/index",
+    ]);
+  });
+
+  test("gives an object to a node with credentials", async () => {
+    const env = { AWS_ACCESS_KEY_ID: accessKeyId, AWS_SECRET_ACCESS_KEY: secretAccessKey };
+    expect(await download(`s3::${address}/bucket/site/index`, {}, env)).toEqual(["index: site/index"]);
+  });
+
+  test("refuses a wrong secret", async () => {
+    expect(await download(`s3::${address}/bucket/site/index`, { ...keys, aws_access_key_secret: "x" })).toContain(
+      "403",
+    );
+  });
+
+  test("answers the requests for Google Cloud Storage, without getting the node's token, which it would refuse", async () => {
+    const env = { GOOGLE_OAUTH_ACCESS_TOKEN: "only for Google" };
+    expect(await download(`gcs::${address}/storage/v1/bucket/public`, {}, env)).toEqual(["public: public"]);
+  });
+});
