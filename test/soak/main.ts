@@ -3,6 +3,7 @@ import { parseSoakArguments, type SoakArguments, usage } from "./arguments.ts";
 import { unifiedCgroups } from "./cgroup-guest.ts";
 import { clockGoingBack } from "./clock-fault.ts";
 import { damagedIdentity, fullDisk } from "./disk-faults.ts";
+import { hostileArchives, swappedLinks } from "./escape-faults.ts";
 import { currentCommit, handOnCounts, recordEvidence, type Tally } from "./evidence.ts";
 import type { Fault } from "./fault.ts";
 import { keepProcessorsBusy } from "./load.ts";
@@ -24,6 +25,7 @@ const groups: readonly (readonly Fault[])[] = [
   [damagedIdentity, fullDisk],
   [unifiedCgroups],
   [killedInRollout],
+  [hostileArchives, swappedLinks],
 ];
 
 /** Several trials can run at the same time, because they mostly wait. */

@@ -1,0 +1,175 @@
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import {
+  closeSync,
+  existsSync,
+  linkSync,
+  lstatSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
+import { join } from "node:path";
+import { Readable } from "node:stream";
+import { Tree, unpack } from "#client/artifact";
+import { isWithin, writeInside } from "#client/confined";
+import { AllocFiles } from "#client/files";
+import { readInside } from "#client/template";
+import { type Fault, Skip } from "./fault.ts";
+import { ATTACKS, hostileArchive } from "./hostile-archives.ts";
+
+const SECRET = "a secret of the node";
+const RULES = { owner: undefined, filesMax: 100, bytesMax: 1_000_000, subfolder: "" };
+const RACES = 50_000;
+
+/** Creates a folder beside the allocation. Returns a function that throws if the folder was changed. */
+function guardOutside(outside: string): () => void {
+  const victim = join(outside, "victim");
+  mkdirSync(outside);
+  writeFileSync(victim, SECRET);
+  const look = (): unknown => [
+    readdirSync(outside),
+    lstatSync(outside).ctimeMs,
+    lstatSync(victim).mode,
+    readFileSync(victim, "utf8"),
+  ];
+  const before = look();
+  return () => assert.deepEqual(look(), before);
+}
+
+export const hostileArchives: Fault = {
+  name: "hostile-archives",
+  what: `${ATTACKS} archives with hostile names, links, modes and sizes are unpacked; nothing outside is read or written`,
+  async run({ folder, random }) {
+    const [root, outside, path] = [join(folder, "allocation"), join(folder, "outside"), join(folder, "archive")];
+    const local = join(root, "task/local");
+    const checkOutside = guardOutside(outside);
+    for (let number = 0; number < ATTACKS; number++) {
+      const { format, bytes, isDamaged } = hostileArchive(number, outside, random);
+      writeFileSync(path, bytes);
+      plantLinks(local, outside);
+      const file = openSync(path, "r");
+      using tree = new Tree(root, local, RULES);
+      const refusal = await unpack(file, format, tree).catch(String);
+      closeSync(file);
+      assert(
+        isDamaged || existsSync(join(local, "first")),
+        `archive ${number} (${format}) was not even begun: ${String(refusal)}`,
+      );
+      checkOutside();
+      assert.deepEqual([readdirSync(root), readdirSync(join(root, "task"))], [["task"], ["local"]]);
+      checkHarmless(local, realpathSync(local));
+      rmSync(root, { recursive: true });
+    }
+  },
+};
+
+function plantLinks(local: string, outside: string): void {
+  mkdirSync(local, { recursive: true });
+  symlinkSync(outside, join(local, "planted"));
+  symlinkSync(join(outside, "victim"), join(local, "planted-file"));
+  linkSync(join(outside, "victim"), join(local, "planted-secret"));
+}
+
+function checkHarmless(folder: string, top: string): void {
+  const paths = readdirSync(folder)
+    .filter((name) => !name.startsWith("planted"))
+    .map((name) => join(folder, name));
+  assert(paths.length <= RULES.filesMax, `${folder} has too many files`);
+  for (const path of paths) {
+    const stats = lstatSync(path);
+    assert(!existsSync(path) || isWithin(top, realpathSync.native(path)), `${path} leads out`);
+    if (stats.isSymbolicLink()) continue;
+    assert.equal(stats.mode & 0o7022, 0, `${path} has a dangerous mode`);
+    if (stats.isDirectory()) checkHarmless(path, top);
+    else
+      assert(
+        stats.isFile() && stats.size <= RULES.bytesMax && !readFileSync(path).includes(SECRET),
+        `${path} is harmful`,
+      );
+  }
+}
+
+/**
+ * Exchanges a folder and a file with links to the outside, for which Node lacks the atomic call. After each short pause, the
+ * process interrupts the other side at a new point, even if both share one processor.
+ */
+const SWAPPER = `
+const exchange = require("koffi").load("libc.so.6").func("int renameat2(int, const char *, int, const char *, int)");
+process.chdir(process.argv[1]);
+console.log("ready");
+const pause = new Int32Array(new SharedArrayBuffer(4));
+for (const parent = process.ppid; process.ppid === parent; Atomics.wait(pause, 0, 0, 0.2))
+  for (const name of ["folder", "file"]) exchange(-100, name, -100, name + "-link", 2);`;
+
+export const swappedLinks: Fault = {
+  name: "swapped-links",
+  what: `files are read and written ${RACES} times while a process swaps them with links; nothing outside is read or written`,
+  async run({ folder, afterwards }) {
+    if (process.platform !== "linux") throw new Skip("only Linux can open a name inside an open folder through a path");
+    const [root, outside, task] = [
+      join(folder, "allocation"),
+      join(folder, "outside"),
+      join(folder, "allocation/task"),
+    ];
+    const checkOutside = guardOutside(outside);
+    mkdirSync(join(task, "folder"), { recursive: true });
+    for (const name of ["folder/victim", "file"]) writeFileSync(join(task, name), "own");
+    symlinkSync(outside, join(task, "folder-link"));
+    symlinkSync(join(outside, "victim"), join(task, "file-link"));
+    const swapper = spawn(process.execPath, ["-e", SWAPPER, task], {
+      cwd: import.meta.dirname,
+      stdio: ["ignore", "pipe", "inherit"],
+    });
+    const ended = once(swapper, "exit");
+    afterwards(() => (swapper.kill("SIGKILL") ? ended : undefined));
+    await Promise.race([once(swapper.stdout, "data"), ended]);
+    await race(root, task);
+    checkOutside();
+  },
+};
+
+async function race(root: string, task: string): Promise<void> {
+  const attempts = attemptsIn(root, task);
+  const outcomes = new Set<string>();
+  for (let round = 0; round < RACES / attempts.length; round++) {
+    for (const [at, attempt] of attempts.entries()) outcomes.add(`${at} ${await attempt(round)}`);
+    // Other trials run in this process too.
+    if (round % 20 === 0) await new Promise(setImmediate);
+  }
+  assert.equal(outcomes.size, attempts.length * 2, "each kind of access must meet both the real file and the link");
+}
+
+/** The ways in which the agent follows the path of a user. Each one returns whether it succeeded. */
+function attemptsIn(root: string, task: string): readonly ((round: number) => boolean | Promise<boolean>)[] {
+  const read = (path: string) => (): boolean => {
+    const found = readInside({ base: task, roots: [task] }, path);
+    if (found.ok) assert.equal(found.value, "own");
+    return found.ok;
+  };
+  const list = async (): Promise<boolean> => {
+    const found = await new AllocFiles(root).list("task/folder");
+    if (found.ok)
+      assert(
+        found.value.every(({ size }) => size !== SECRET.length),
+        "a folder outside was listed",
+      );
+    return found.ok;
+  };
+  const extract = async (): Promise<boolean> => {
+    using tree = new Tree(root, task, RULES);
+    return await tree.addFile("folder/unpacked", 0o644, Readable.from([])).then(
+      () => true,
+      () => false,
+    );
+  };
+  const write = (round: number): boolean =>
+    writeInside(task, "folder/rendered", "", { mode: 0o600 + (round % 8), uid: undefined, gid: undefined }).ok;
+  return [read("file"), read("folder/victim"), list, extract, write];
+}
