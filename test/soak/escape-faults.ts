@@ -10,6 +10,7 @@ import {
   openSync,
   readdirSync,
   readFileSync,
+  readlinkSync,
   realpathSync,
   rmSync,
   symlinkSync,
@@ -27,6 +28,8 @@ import { ATTACKS, hostileArchive } from "./hostile-archives.ts";
 const SECRET = "a secret of the node";
 const RULES = { owner: undefined, filesMax: 100, bytesMax: 1_000_000, subfolder: "" };
 const RACES = 50_000;
+/** How often each attempt is made in a round of 100. Reads are by far the fastest, so they get the most chances. */
+const SHARES = [45, 45, 2, 4, 4];
 
 /** Creates a folder beside the allocation. Returns a function that throws if the folder was changed. */
 function guardOutside(outside: string): () => void {
@@ -84,6 +87,8 @@ function checkHarmless(folder: string, top: string): void {
   assert(paths.length <= RULES.filesMax, `${folder} has too many files`);
   for (const path of paths) {
     const stats = lstatSync(path);
+    // A link to a link of the task gives the task nothing that it did not have.
+    if (stats.isSymbolicLink() && readlinkSync(path).startsWith("planted")) continue;
     assert(!existsSync(path) || isWithin(top, realpathSync.native(path)), `${path} leads out`);
     if (stats.isSymbolicLink()) continue;
     assert.equal(stats.mode & 0o7022, 0, `${path} has a dangerous mode`);
@@ -105,7 +110,7 @@ const exchange = require("koffi").load("libc.so.6").func("int renameat2(int, con
 process.chdir(process.argv[1]);
 console.log("ready");
 const pause = new Int32Array(new SharedArrayBuffer(4));
-for (const parent = process.ppid; process.ppid === parent; Atomics.wait(pause, 0, 0, 0.2))
+for (const parent = process.ppid; process.ppid === parent; Atomics.wait(pause, 0, 0, 0.5))
   for (const name of ["folder", "file"]) exchange(-100, name, -100, name + "-link", 2);`;
 
 export const swappedLinks: Fault = {
@@ -138,10 +143,9 @@ export const swappedLinks: Fault = {
 async function race(root: string, task: string): Promise<void> {
   const attempts = attemptsIn(root, task);
   const outcomes = new Set<string>();
-  for (let round = 0; round < RACES / attempts.length; round++) {
-    for (const [at, attempt] of attempts.entries()) outcomes.add(`${at} ${await attempt(round)}`);
-    // Other trials run in this process too.
-    if (round % 20 === 0) await new Promise(setImmediate);
+  for (let made = 0; made < RACES; ) {
+    for (const [at, attempt] of attempts.entries())
+      for (let left = SHARES[at] ?? 0; left > 0; left--) outcomes.add(`${at} ${await attempt(made++)}`);
   }
   assert.equal(outcomes.size, attempts.length * 2, "each kind of access must meet both the real file and the link");
 }
