@@ -232,8 +232,9 @@ export class AllocRunner {
 
   /** The runs of this allocation that may still have a process. */
   claimedRuns(): readonly string[] {
-    const open = [...this.#machine.tasks].filter((machine) => !machine.isDead && machine.run > 0);
-    return open.map((machine) => this.#task(machine.spec.name).runId(machine.run));
+    const open = [...this.#machine.tasks].filter((machine) => !machine.isDead);
+    // A task whose state was lost begins again with run 1, and finds that process once its hooks have run.
+    return open.map((machine) => this.#task(machine.spec.name).runId(Math.max(1, machine.run)));
   }
 
   async signal(task: string, signal: string): Promise<Result<void>> {
