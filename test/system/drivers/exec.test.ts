@@ -110,8 +110,9 @@ suite("files", () => {
     await expect(harness.start(request)).rejects.toThrow("symbolic link");
   });
 
-  test("a volume can neither replace /proc nor create a folder on the node", async () => {
+  test("a volume cannot replace /proc, follow a link, or create a folder on the node", async () => {
     await expect(harness.run("true", { mounts: [volume("/x/../proc")] })).rejects.toThrow("nothing can be mounted");
+    await expect(harness.run("true", { mounts: [volume("/etc/os-release")] })).rejects.toThrow("symbolic link");
     await expect(harness.run("true", { mounts: [volume("/etc/drover-probe")] })).rejects.toThrow("read-only");
   });
 

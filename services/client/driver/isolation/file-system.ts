@@ -53,11 +53,15 @@ export function fileSystemOf(request: LaunchRequest, ofNode: readonly TaskMount[
   const reserved = mounts.find(({ taskPath }) => isReserved(taskPath));
   if (reserved) return err("invalid", `nothing can be mounted at ${reserved.taskPath}; choose another destination`);
   const files = { root: request.taskDirectory, mounts, hidden: ["/private", ...otherAllocations(request, ofNode)] };
-  const linked = [...KERNEL_FOLDERS, ...mounts.map(({ taskPath }) => taskPath)].find((path) =>
-    isLinked(files, path, ofNode),
-  );
+  // The node's own folders have links, such as /etc/resolv.conf. A job must not use them to steer a volume.
+  const linked =
+    [...KERNEL_FOLDERS, ...mounts.map(({ taskPath }) => taskPath)].find((path) => isLinked(files, path, ofNode)) ??
+    volumes.find(({ taskPath }) => isLinked(files, taskPath, []))?.taskPath;
   if (linked === undefined) return ok(files);
-  return err("denied", `cannot mount ${linked}, because the task's files have a symbolic link in that path; remove it`);
+  return err(
+    "denied",
+    `cannot mount ${linked}, because that path has a symbolic link; remove it, or choose another path`,
+  );
 }
 
 function isReserved(taskPath: string): boolean {
