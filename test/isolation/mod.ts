@@ -1,4 +1,4 @@
-/** What the tests of exec, java and qemu share with the soak runs: a real driver, checks of limits, a jar and a virtual machine. */
+/** Helpers for tests and soak runs of exec, java and qemu: a real driver, checks of limits, a jar and a virtual machine. */
 export { canIsolate, DriverHarness } from "./harness.ts";
 export { buildJar, jarTask } from "./jar.ts";
 export { limitChecks } from "./limits.ts";

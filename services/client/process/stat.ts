@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 
-/** What Linux says about a process in /proc/PID/stat (see proc(5)). */
+/** Some fields of /proc/PID/stat (see proc(5)). */
 interface ProcessStat {
   readonly pid: number;
   readonly hasEnded: boolean;

@@ -1,5 +1,5 @@
 /**
- * What the drivers exec, java and qemu have in common: they run a program in a container that runc makes from the task's
+ * The common part of the drivers exec, java and qemu. They run a program in a container that runc makes from the task's
  * folder and some folders of the node. See docs/isolation.md.
  */
 export { IsolatingDriver, type Program } from "./driver.ts";

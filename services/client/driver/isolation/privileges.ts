@@ -5,7 +5,7 @@ import { findUser, groupsOf, type User } from "#client/process";
 export type IsolationOptions = SettingValues<typeof isolationPlugin>;
 export type IsolationWishes = Partial<SettingValues<typeof isolationTask>>;
 
-/** What the operator of a node allows the tasks of one driver. */
+/** The rules that the operator of a node has set for the tasks of one driver. */
 export interface Policy {
   readonly driver: string;
   readonly options: IsolationOptions;

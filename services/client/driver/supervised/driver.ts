@@ -24,7 +24,7 @@ import { readSurroundings, runBesideTask } from "./commands.ts";
 import { prefixOf, type Surroundings } from "./host.ts";
 import { groupUsage } from "./usage.ts";
 
-/** What the supervisor must start for a task. Only a task without isolation has `surroundings`. */
+/** The command that the supervisor must start for a task. Only a task without isolation has `surroundings`. */
 export type RunPlan = Omit<RunRequest, "runId" | "stdout" | "stderr"> & { readonly surroundings?: Surroundings };
 
 interface HostProgram {

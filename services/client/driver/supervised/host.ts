@@ -3,7 +3,7 @@ import { findUser } from "#client/process";
 import { findTool } from "#client/supervisor";
 import { becomeUser } from "./user.ts";
 
-/** Where and as whom a task without isolation runs. Commands in the task share all this. */
+/** The folder, variables, user and network of a task without isolation. Commands in the task share them. */
 export interface Surroundings {
   readonly cwd: string;
   readonly env: Readonly<Record<string, string>>;
