@@ -11,11 +11,11 @@ interface Hierarchies {
   readonly roots: readonly string[];
 }
 
-let known: Hierarchies | undefined;
+/** A machine mounts its control groups when it boots, before it starts services. */
+const mounted = findHierarchies();
 
 export function hierarchies(): Hierarchies {
-  known ??= findHierarchies();
-  return known;
+  return mounted;
 }
 
 function findHierarchies(): Hierarchies {

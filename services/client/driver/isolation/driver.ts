@@ -12,7 +12,7 @@ import {
 } from "#client/driver/contract";
 import { launchFailure, makeExecutable, type RunPlan, SupervisedDriver } from "#client/driver/supervised";
 import type { User } from "#client/process";
-import { bindMount, chrootMounts, fileSystemOf, findInside } from "./file-system.ts";
+import { bindMount, chrootMounts, fileSystemOf, findInside, shellLibraries } from "./file-system.ts";
 import { findRuntime, SYSTEM_PATH } from "./machine.ts";
 import { DEFAULT_USER, grantPrivileges, type IsolationOptions, type IsolationWishes } from "./privileges.ts";
 import { execInContainer } from "./session.ts";
@@ -39,6 +39,7 @@ export abstract class IsolatingDriver<Options extends IsolationOptions = Isolati
   /** Whether the driver is of use without isolation. It then works only where raw_exec is enabled, which allows as much. */
   protected abstract readonly worksUnisolated: boolean;
   #runtime: Result<string>;
+  #shellLibraries: readonly string[] | undefined;
 
   constructor(options: Options, context: DriverContext) {
     super(context);
@@ -94,7 +95,9 @@ export abstract class IsolatingDriver<Options extends IsolationOptions = Isolati
       program,
     );
     if (!privileges.ok) return privileges;
-    const ofNode = [...chrootMounts(chrootEnv, readable), ...writable.map((path) => bindMount(path, path, false))];
+    this.#shellLibraries ??= shellLibraries();
+    const needed = [...readable, ...this.#shellLibraries];
+    const ofNode = [...chrootMounts(chrootEnv, needed), ...writable.map((path) => bindMount(path, path, false))];
     const files = fileSystemOf(request, ofNode);
     if (!files.ok) return files;
     const binary = findInside(files.value, program.command, request.env["PATH"] ?? SYSTEM_PATH);

@@ -26,19 +26,14 @@ export function bindMount(hostPath: string, taskPath = hostPath, isReadOnly = tr
 export function chrootMounts(chrootEnv: Readonly<Record<string, string>>, needed: readonly string[]): TaskMount[] {
   const chosen = Object.entries(chrootEnv).map(([hostPath, taskPath]) => bindMount(hostPath, resolve("/", taskPath)));
   const mounts = chosen.length > 0 ? chosen : DEFAULT_CHROOT.map((path) => bindMount(path));
-  const missing = [...needed, ...(chosen.length > 0 ? shellLibraries() : [])].filter(
-    (path) => !mounts.some(({ taskPath }) => isWithin(taskPath, path)),
-  );
+  const missing = needed.filter((path) => !mounts.some(({ taskPath }) => isWithin(taskPath, path)));
   return [...mounts, ...missing.map((path) => bindMount(path))].filter(({ hostPath }) => existsSync(hostPath));
 }
 
-let knownLibraries: readonly string[] | undefined;
-
 /** The first process of a container is the node's shell, which needs its libraries. ldd fails for a static shell. */
-function shellLibraries(): readonly string[] {
+export function shellLibraries(): readonly string[] {
   try {
-    knownLibraries ??= execFileSync("ldd", ["/bin/sh"], { encoding: "utf8", stdio: "pipe" }).match(/\/\S+/g) ?? [];
-    return knownLibraries;
+    return execFileSync("ldd", ["/bin/sh"], { encoding: "utf8", stdio: "pipe" }).match(/\/\S+/g) ?? [];
   } catch {
     return [];
   }
