@@ -3,18 +3,33 @@ import { randomUUID } from "node:crypto";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Logger, Timers } from "#core/base";
 import type { Exit } from "#core/runner";
 import type { Driver, DriverContext, DriverPlugin, LaunchRequest } from "#client/driver/contract";
 import { exec } from "#client/driver/exec";
 import { SupervisorLink } from "#client/supervisor";
 import { allocPlaces, makeAllocDirectory, makeTaskDirectory, taskPlaces } from "#client/task";
-import { MemoryLogger, realClock, realTimers } from "#test/clients";
-import { rootComponents, until } from "#test/support";
 
 const NOBODY = { uid: 65_534, gid: 65_534 };
 
-export function canIsolate(...programs: readonly string[]): boolean {
-  return rootComponents("/usr/sbin/runc", ...programs);
+// This file also runs in an emulated guest, where loading the usual helpers of tests would take minutes.
+const SLOWNESS = 20;
+const WAIT_MS = 120_000;
+const silent: Logger = { log: () => {}, child: () => silent };
+const patientTimers: Timers = {
+  after(delayMs, run) {
+    const timer = setTimeout(run, delayMs * SLOWNESS);
+    return { cancel: () => clearTimeout(timer) };
+  },
+};
+
+export async function until(what: string, holds: () => Promise<boolean> | boolean): Promise<void> {
+  const deadlineMs = performance.now() + WAIT_MS;
+  while (!(await holds())) {
+    assert.ok(performance.now() < deadlineMs, `${what}: not within ${WAIT_MS} ms`);
+    await sleep(50);
+  }
 }
 
 interface StartedTask {
@@ -29,11 +44,10 @@ interface StartedTask {
 /** Runs tasks with real drivers and a real supervisor, but without an agent. */
 export class DriverHarness {
   readonly folder = mkdtempSync(join(tmpdir(), "drover-driver-"));
-  readonly #logger = new MemoryLogger();
   readonly #supervisor = new SupervisorLink({
     directory: join(this.folder, "supervisor"),
-    timers: realTimers,
-    logger: this.#logger,
+    timers: patientTimers,
+    logger: silent,
   });
   readonly exec = this.driver(exec);
 
@@ -51,9 +65,9 @@ export class DriverHarness {
       hostEnv: process.env,
       ownUid: 0,
       isolation: { chrootEnv: {}, cgroupParent: "drover.slice", clientOptions: {}, isOptional: false, ...isolation },
-      clock: realClock,
-      timers: realTimers,
-      logger: this.#logger,
+      clock: { nowMs: () => Date.now(), monotonicMs: () => performance.now() },
+      timers: patientTimers,
+      logger: silent,
       closed: new AbortController().signal,
       ...more,
     });

@@ -6,8 +6,7 @@ import type { TaskUsage } from "#client/driver/contract";
 import { exec } from "#client/driver/exec";
 import { rawExec } from "#client/driver/raw-exec";
 import { identify } from "#client/process";
-import { until } from "#test/support";
-import type { DriverHarness } from "./harness.ts";
+import { type DriverHarness, until } from "./harness.ts";
 
 const MIB = 1024 * 1024;
 

@@ -2,7 +2,7 @@ import { execFile } from "node:child_process";
 import { copyFileSync, cpSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { component } from "#test/support";
+import { component, rootComponents } from "#test/support";
 
 /** Modules are loaded in several rounds, because some of them need others. */
 const BOOT = `#!/bin/busybox sh
@@ -24,6 +24,10 @@ echo booted
 dd bs=24 count=1 <&3 >/dev/null 2>&1
 kill $!; echo "shutting down"; sleep 0.2; poweroff -f
 `;
+
+export function canIsolate(...programs: readonly string[]): boolean {
+  return rootComponents("/usr/sbin/runc", ...programs);
+}
 
 /** Returns the path of Debian's kernel, beside which `.ci/components` has put the modules that guests need. */
 export function guestKernel(): string | undefined {

@@ -1,5 +1,5 @@
 /** Helpers for tests and soak runs of exec, java and qemu: a real driver, checks of limits, a jar and a virtual machine. */
-export { canIsolate, DriverHarness } from "./harness.ts";
+export { DriverHarness } from "./harness.ts";
 export { buildJar, jarTask } from "./jar.ts";
 export { limitChecks } from "./limits.ts";
-export { buildInitramfs, buildMachine, guestKernel, machineTask } from "./machine.ts";
+export { buildInitramfs, buildMachine, canIsolate, guestKernel, machineTask } from "./machine.ts";

@@ -11,12 +11,13 @@ const GUEST_MS = 900_000;
 
 /** Makes a disk from busybox, this machine's shell, runc and Node with their libraries, and the built checkout. */
 const MAKE_DISK = `set -e
-mkdir -p root/bin root/etc root/proc root/sys root/dev root/run root/tmp root/drover
+mkdir -p root/bin root/etc root/proc root/sys root/dev root/run root/tmp root/drover/node_modules
 cp /bin/busybox /bin/sh /usr/sbin/runc root/bin; cp "$1" root/bin/node
 for name in $(busybox --list); do [ -e "root/bin/$name" ] || ln -s busybox "root/bin/$name"; done
 cp --parents $(for program in sh runc node; do ldd root/bin/$program; done | grep -o '/[^ ]*' | sort -u) root
 printf 'root:x:0:0::/:/bin/sh\\nnobody:x:65534:65534::/:/bin/sh\\n' >root/etc/passwd
-cp -RH "$0/package.json" "$0/dist" "$0/node_modules" root/drover
+cp -RH "$0/package.json" "$0/dist" root/drover
+for package in @noble bcryptjs sorted-btree yaml; do cp -R "$0/node_modules/$package" root/drover/node_modules; done
 /usr/sbin/mke2fs -q -t ext4 -d root disk.img 2G`;
 
 /** The guest leaves its initramfs, because runc cannot use pivot_root(2) there. */
@@ -38,7 +39,13 @@ export const unifiedCgroups: Fault = {
     await run("/bin/sh", ["-c", MAKE_DISK, checkout, process.execPath], { cwd: folder });
     const machine = "-m 1024 -smp 2 -nic none -nographic -no-reboot -kernel vmlinuz -initrd initramfs".split(" ");
     const disk = `file=${join(folder, "disk.img")},format=raw,if=virtio`;
-    const args = [...machine, "-drive", disk, "-append", "console=ttyS0 loglevel=1 no_timer_check panic=-1"];
+    const args = [
+      ...machine,
+      "-drive",
+      disk,
+      "-append",
+      "console=ttyS0 loglevel=1 no_timer_check mitigations=off cryptomgr.notests panic=-1",
+    ];
     const { stdout } = await run(QEMU, args, { cwd: folder, timeout: GUEST_MS });
     for (const name of limitChecks.keys()) assert.ok(stdout.includes(`passed under version 2: ${name}`), stdout);
   },
