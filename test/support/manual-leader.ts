@@ -5,6 +5,7 @@ import { Store } from "#core/store";
 import { Leader, type LeaderOptions, type NodeChange, nodeEvaluations } from "#server/leader";
 import { NodeChanges, Nodes } from "#server/nodes";
 import { PlanApplier, Turns, Worker, type WorkerPorts } from "#server/worker";
+import { soundPlan } from "./plan-checker.ts";
 import { ManualTime } from "#test/clients";
 
 const options: LeaderOptions = {
@@ -54,7 +55,7 @@ export class ManualLeader {
       turns: new Turns(),
       nextTurn: () => new Promise((resolve) => setImmediate(resolve)),
       inFlight: () => this.#applier.inFlight(),
-      submit: (plan) => this.#applier.submit(plan),
+      submit: (plan) => this.#submit(plan),
       dequeue: (types) => this.leader.dequeue(types),
       holds: (delivery) => this.leader.holds(delivery),
       ack: (delivery) => this.leader.ack(delivery),
@@ -96,6 +97,13 @@ export class ManualLeader {
     return new Promise((resolve) =>
       this.#held.push({ apply: () => resolve(this.#apply(command)), refuse: () => resolve(refusal) }),
     );
+  }
+
+  /** A plan can only be judged if the state has not changed since the worker began to make it. */
+  #submit(plan: Parameters<PlanApplier["submit"]>[0]): ReturnType<PlanApplier["submit"]> {
+    const isCurrent = plan.finished[0]?.snapshotIndex === this.store.lastIndex;
+    if (isCurrent) soundPlan(this.store, plan.decision);
+    return this.#applier.submit(plan);
   }
 
   #apply(command: Command): Result<{ readonly index: number; readonly outcome: Outcome }> {
