@@ -3,7 +3,7 @@ import { checkPlan } from "#core/pipeline";
 import { computedClassOf, type Decision } from "#core/scheduler";
 import type { RegionBook } from "#test/support";
 import { cpuSeconds, report } from "../ratio.ts";
-import { decide, jobOf, NODE_SIZE, nodeOf, regionOf, run, spreadOver, verify } from "./region.ts";
+import { decide, fillerOf, jobOf, NODE_SIZE, nodeOf, regionOf, run, spreadOver, verify } from "./region.ts";
 import { scanSeconds } from "./table-scan.ts";
 
 const RUNS = 9;
@@ -107,7 +107,7 @@ function slope(xs: readonly number[], ys: readonly number[]): number {
 function fullAgainstEmpty(): boolean {
   const size = NODE_SIZE / 100;
   const filled = regionOf(1000);
-  for (let number = 0; number < 95; number++) run(filled, jobOf(1000, size, { id: `filler-${number}` }), 1000);
+  for (let number = 0; number < 95; number++) run(filled, fillerOf(number, size), 1000);
   const [vacant, full] = [caseOf(regionOf(1000), 1000, size), caseOf(filled, 1000, size)];
   const values = repeat(() => secondsPerPlacement([vacant], 10) / secondsPerPlacement([full], 10));
   return report({ name: "rate at 95 % full ÷ empty", values, atLeast: 0.9 });

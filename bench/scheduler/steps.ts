@@ -4,8 +4,9 @@ import type { Decision } from "#core/scheduler";
 import { empty } from "#core/schema";
 import { type Store, UsageChanges } from "#core/store";
 import type { RegionBook } from "#test/support";
-import { cpuSeconds, report } from "../ratio.ts";
-import { entriesOf, jobOf, NODE_SIZE, regionOf, run, scheduling, spreadOver, verify } from "./region.ts";
+import { report } from "../ratio.ts";
+import { entriesOf, fillerOf, jobOf, NODE_SIZE, regionOf, run, scheduling, spreadOver, verify } from "./region.ts";
+import { threadMs } from "./thread-time.ts";
 
 const NODES = 10_000;
 const RUNS = 5;
@@ -26,8 +27,7 @@ function busyRegion(): RegionBook {
   const { preemptionConfig, ...rest } = defaultSchedulerConfiguration();
   const configuration = { ...rest, preemptionConfig: { ...preemptionConfig, serviceSchedulerEnabled: true } };
   book.apply({ name: "schedulerConfigure", payload: { configuration, enforceIndex: false, checkIndex: 0 } });
-  for (let number = 0; number < 100; number++)
-    run(book, jobOf(1000, 3000, { id: `low-${number}`, priority: 20 }), 1000);
+  for (let number = 0; number < 100; number++) run(book, fillerOf(number, 3000), 1000);
   return book;
 }
 
@@ -93,13 +93,10 @@ function measure(book: RegionBook, name: string, job: Job, placed: number): bool
   return report({ name: `${name}, longest step in ms`, values, atMost: STEP_MS_MAX });
 }
 
-/**
- * Returns an upper bound of the time for which this thread has worked. The real time includes other programs, and the
- * processor time includes the threads of the compiler and the garbage collector, so the smaller one counts.
- */
 function blockingMs(work: () => void): number {
-  const beginMs = performance.now();
-  return Math.min(cpuSeconds(work) * 1000, performance.now() - beginMs);
+  const beginMs = threadMs();
+  work();
+  return threadMs() - beginMs;
 }
 
 /** Measures how long it takes to find out that the end of 250 allocations helps none of 1000 waiting jobs. */
