@@ -57,6 +57,7 @@ export function* checkPlanInSteps(
     yield;
     checkPart(store, part, new UsageChanges(store.nodes, inFlight), refused);
   }
+  yield;
   if (refused.size === 0) return { accepted: placed, taken: placements, refused };
   const accepted = placed.map((group) => ({
     ...group,

@@ -72,6 +72,7 @@ export class NewRoom {
   readonly #nodesOfClass = new Map<string, number[]>();
   /** The results of `#mostFor`, by priority. */
   readonly #most = new Map<number, Room>();
+  #classes: readonly string[] | undefined;
   #checksLeft = CHECKS_MAX;
 
   constructor(store: Store, { nodes, jobs }: Pick<RoomGain, "nodes" | "jobs">) {
@@ -95,7 +96,7 @@ export class NewRoom {
     const isConstrained = waiting.some(({ name }) => (failed?.[name]?.nodesFiltered ?? 0) > 0);
     const counts = isConstrained ? this.#store.allocations.countsOf(namespace, jobId) : undefined;
     if (counts && this.#jobs.has(counts)) return true;
-    const classes = [...this.#nodesOfClass.keys()];
+    const classes = (this.#classes ??= [...this.#nodesOfClass.keys()]);
     if (!job || waiting.length === 0) return classes.some((each) => mayUse(evaluation, each));
     const most = this.#mostFor(evictablePriority(this.#store, job));
     // A later version may replace the allocations of an earlier one, whose resources are not in the sums.

@@ -3,9 +3,9 @@ import type { NodeScores, Store } from "#core/store";
 import { type Fit, type Given, noPenalties, type Refusal } from "./fit.ts";
 import { NodeTally } from "./node-tally.ts";
 import { ScoreHeap } from "./score-heap.ts";
-import { Shortlist } from "./shortlist.ts";
 import { SpreadRanking } from "./spread-ranking.ts";
 
+const TOP_SCORES = 5;
 /** If every node has a class of its own, checking this many takes about a millisecond. */
 const NODES_PER_STEP = 200;
 
@@ -23,7 +23,6 @@ export class Placer {
   readonly #fit: Fit;
   readonly #tally: NodeTally;
   readonly #heap: ScoreHeap | SpreadRanking;
-  readonly #shortlist = new Shortlist();
   readonly #exhausted: number[] = [];
   /** The scores that the latest placement has reported. Most of its runners-up are reported by the next one too. */
   #reported: readonly NodeScores[] = [];
@@ -89,7 +88,7 @@ export class Placer {
         this.#drop(node, refusal);
         continue;
       }
-      const scores = this.#bestScores(node, penalties);
+      const scores = this.#heap.top(TOP_SCORES).map((slot) => this.#scoresOf(slot, penalties));
       const given = this.#fit.give(node);
       if ("kind" in given) {
         this.#drop(node, given);
@@ -100,16 +99,6 @@ export class Placer {
       return { shared: given.shared, cores: given.cores, usage: given.usage, node, scores };
     }
     return undefined;
-  }
-
-  #bestScores(chosen: number, penalties: ReadonlySet<number>): NodeScores[] {
-    const list = this.#shortlist;
-    list.clear();
-    this.#heap.nominate(list);
-    const scores = [this.#scoresOf(chosen, penalties)];
-    for (let at = 0; at < list.size && scores.length < list.size; at++)
-      if (list.at(at) !== chosen) scores.push(this.#scoresOf(list.at(at), penalties));
-    return scores.slice();
   }
 
   #scoresOf(slot: number, penalties: ReadonlySet<number>): NodeScores {

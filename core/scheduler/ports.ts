@@ -23,17 +23,18 @@ export function assignPorts(
 ): PortAssignment {
   const network = group.networks?.[0];
   if (!network) return noPorts;
-  const hosts = hostNetworks(node);
+  const host = hostOf(node);
   const chosen: AllocatedPortMapping[] = [];
   const wanted = portsOf(network);
   // A single port cannot collide with others of the same allocation.
   const own = wanted.length > 1 ? new Set<string>() : undefined;
   const isFree = (port: HostPort): boolean => !isTaken(port) && !own?.has(keyOf(port));
   for (const port of wanted) {
+    const { addresses } = host;
     const isStatic = port.value > 0;
     const found = isStatic
-      ? onAnyAddress(addressesOf(hosts), port.value, isFree)
-      : pickDynamic(node, hosts[0]?.ip ?? "", seed + chosen.length, isFree);
+      ? onAnyAddress(addresses, port.value, isFree)
+      : pickDynamic(host, addresses[0] ?? "", seed + chosen.length, isFree);
     if (!found)
       return {
         ok: false,
@@ -52,7 +53,7 @@ export function assignPorts(
   }
   // An array that has grown has room for 17 items, and the plan keeps this one.
   const ports = chosen.slice();
-  return { ok: true, shared: describe(hosts[0], network, ports), ports };
+  return { ok: true, shared: describe(host, network, ports), ports };
 }
 
 function portsOf({ reservedPorts, dynamicPorts }: NetworkResource): readonly Port[] {
@@ -74,13 +75,11 @@ function onAnyAddress(
 }
 
 function pickDynamic(
-  node: Node,
+  { low, high }: Host,
   hostIp: string,
   seed: number,
   isFree: (port: HostPort) => boolean,
 ): HostPort | undefined {
-  const low = node.nodeResources?.minDynamicPort || DYNAMIC_MIN_DEFAULT;
-  const high = node.nodeResources?.maxDynamicPort || DYNAMIC_MAX_DEFAULT;
   const range = high - low + 1;
   for (let step = 0; step < range; step++) {
     const port = { hostIp, value: low + ((seed + step) % range) };
@@ -91,13 +90,11 @@ function pickDynamic(
 
 /** The fields are copied by name, because spreading these objects would take a fifth of the time of a placement. */
 function describe(
-  host: NetworkResource | undefined,
+  { device, ip }: Host,
   network: NetworkResource,
   ports: readonly AllocatedPortMapping[],
 ): SharedNetworks {
   const { mode, cidr, hostname, mBits, dns, cni } = network;
-  const device = host?.device ?? "";
-  const ip = host?.ip ?? "";
   const reservedPorts = filled(network.reservedPorts, ports, 0);
   const dynamicPorts = filled(network.dynamicPorts, ports, reservedPorts?.length ?? 0);
   return { networks: [{ mode, device, cidr, ip, hostname, mBits, dns, reservedPorts, dynamicPorts, cni }], ports };
@@ -112,11 +109,29 @@ function filled(ports: readonly Port[] | null, chosen: readonly HostPort[], offs
   });
 }
 
-/** Returns the networks on which host ports are reachable. The preferred one is first. */
-function hostNetworks(node: Node): NetworkResource[] {
-  return (node.nodeResources?.networks ?? []).filter((network) => network.ip !== "" && network.mode !== "bridge");
+/** The preferred network of a node, the addresses on which its ports are reachable, and its range of dynamic ports. */
+interface Host {
+  readonly device: string;
+  readonly ip: string;
+  readonly addresses: readonly string[];
+  readonly low: number;
+  readonly high: number;
 }
 
-function addressesOf(hosts: readonly NetworkResource[]): string[] {
-  return hosts.length === 0 ? [""] : hosts.map(({ ip }) => ip);
+/** These values lie deep in the row of a node, which is rarely in the processor's cache. A row never changes. */
+const hosts = new WeakMap<Node, Host>();
+
+function hostOf(node: Node): Host {
+  const known = hosts.get(node);
+  if (known) return known;
+  const networks = (node.nodeResources?.networks ?? []).filter(({ ip, mode }) => ip !== "" && mode !== "bridge");
+  const host = {
+    device: networks[0]?.device ?? "",
+    ip: networks[0]?.ip ?? "",
+    addresses: networks.length === 0 ? [""] : networks.map(({ ip }) => ip),
+    low: node.nodeResources?.minDynamicPort || DYNAMIC_MIN_DEFAULT,
+    high: node.nodeResources?.maxDynamicPort || DYNAMIC_MAX_DEFAULT,
+  };
+  hosts.set(node, host);
+  return host;
 }

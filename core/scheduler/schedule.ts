@@ -177,7 +177,7 @@ function stopDecision(
 
 const PLACES_PER_STEP = 50;
 /** With spreads, each placement compares all combinations of attribute values. */
-const SPREAD_PLACES_PER_STEP = 4;
+const COMBINATIONS_PER_STEP = 5000;
 
 class Scheduling {
   readonly #evaluation: Evaluation;
@@ -304,6 +304,7 @@ class Scheduling {
   }
 
   *#stopGroup(plan: GroupPlan): Steps<void> {
+    yield;
     yield* eachInSteps(plan.stop, (stop) => this.#stop(stop));
     yield* eachInSteps(plan.destructive, (slot) => this.#stop(stopOf(this.#store, slot, reasons.updated)));
   }
@@ -414,7 +415,7 @@ class Scheduling {
     const metric = placer.metric();
     const placements: PlannedPlacement[] = [];
     let evicting: EvictingPlacer | undefined;
-    const perStep = fit.hasSpreads ? SPREAD_PLACES_PER_STEP : PLACES_PER_STEP;
+    const perStep = Math.min(PLACES_PER_STEP, Math.ceil(COMBINATIONS_PER_STEP / (1 + fit.spreads.size)));
     for (const [at, { nameIndex, previous }] of batch.places.entries()) {
       if (at % perStep === 0) yield;
       const tracker = previous === undefined ? null : this.#trackerAfter(previous, runs);

@@ -1,5 +1,5 @@
-import type { Shortlist } from "./shortlist.ts";
-import { withBoost } from "./spread.ts";
+/** The positions that `top` still has to compare. All heaps share the list, because `top` runs for each placement. */
+const pending: number[] = [];
 
 /**
  * A heap of node slots, ordered by score. Each placement takes O(log n), because only the chosen node is scored again.
@@ -49,16 +49,25 @@ export class ScoreHeap {
     this.#sink(this.#slots[last] as number, this.#scores[last] as number, this.#ties[last] as number);
   }
 
-  /**
-   * Offers the best slots to a shortlist. Their scores are means of `terms` values, to which `boost` is added. If the list
-   * refuses a slot, it would refuse all slots below it too.
-   */
-  nominate(list: Shortlist, terms = 1, boost = 0, at = 0): void {
-    if (at >= this.#size) return;
-    const score = withBoost(this.#scores[at] as number, terms, boost);
-    if (!list.offer(this.#slots[at] as number, score, this.#ties[at] as number)) return;
-    this.nominate(list, terms, boost, 2 * at + 1);
-    this.nominate(list, terms, boost, 2 * at + 2);
+  /** Returns the best `count` slots, best first, without removing them. */
+  top(count: number): number[] {
+    const found = this.#slots.slice(0, Math.min(count, this.#size));
+    let length = 1;
+    pending[0] = 0;
+    for (let place = 0; place < found.length; place++) {
+      let best = 0;
+      for (let other = 1; other < length; other++) {
+        const leader = pending[best] as number;
+        if (this.#isBefore(pending[other] as number, this.#scores[leader] as number, this.#ties[leader] as number))
+          best = other;
+      }
+      const at = pending[best] as number;
+      found[place] = this.#slots[at] as number;
+      pending[best] = pending[--length] as number;
+      if (2 * at + 1 < this.#size) pending[length++] = 2 * at + 1;
+      if (2 * at + 2 < this.#size) pending[length++] = 2 * at + 2;
+    }
+    return found;
   }
 
   clear(): void {

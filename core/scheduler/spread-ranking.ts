@@ -1,6 +1,5 @@
 import type { Fit } from "./fit.ts";
 import { ScoreHeap } from "./score-heap.ts";
-import type { Shortlist } from "./shortlist.ts";
 import { type Combination, withBoost } from "./spread.ts";
 
 /** Nodes that get the same boost, because they have the same values. */
@@ -80,14 +79,11 @@ export class SpreadRanking {
     this.#bestChanged(zone);
   }
 
-  /** Lists the best node of each leading zone. If too few zones compete, their other nodes are listed too. */
-  nominate(list: Shortlist): void {
-    this.#orderedLeaders().nominate(list);
-    if (list.isFull) return list.translate((position) => bestHeap(this.#zones[position] as Zone).bestSlot());
-    const zones: Zone[] = [];
-    for (let at = 0; at < list.size; at++) zones.push(this.#zones[list.at(at)] as Zone);
-    list.clear();
-    for (const { buckets, boost } of zones) for (const { heap, terms } of buckets) heap.nominate(list, terms, boost);
+  /** Returns the best node of each leading zone, best first, or the best nodes of the only zone that competes. */
+  top(count: number): number[] {
+    const leaders = this.#orderedLeaders();
+    if (leaders.size === 1) return bestHeap(this.#bestZone()).top(count);
+    return leaders.top(count).map((position) => bestHeap(this.#zones[position] as Zone).bestSlot());
   }
 
   #bestZone(): Zone {

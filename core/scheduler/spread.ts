@@ -49,6 +49,11 @@ export class Spreads {
     return this.#allocations;
   }
 
+  /** The number of combinations of values that the nodes so far have. */
+  get size(): number {
+    return this.#combinations.size;
+  }
+
   combinationAt(slot: number): Combination {
     return this.#ofNodes.at(slot) ?? this.#rules.map(() => MISSING);
   }
