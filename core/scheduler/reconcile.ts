@@ -6,6 +6,7 @@ import { Departures } from "./departures.ts";
 import { type Delayed, findBroken, type Moment } from "./reschedule.ts";
 import type { Residence } from "./residence.ts";
 import { type Pace, paceOf, type Rollout, unlimited } from "./rollout.ts";
+import { withoutPauses } from "./steps.ts";
 import { reasons, type Stop, stopOf } from "./stops.ts";
 
 export interface Place {
@@ -77,7 +78,7 @@ export function reconcileGroup(
   const surplus = [...doubles, ...here.slice(group.count)].filter(
     (slot) => rollout || store.allocations.isLiveAt(slot),
   );
-  const sorted = moment.residence.sort(group, sortByUpdate(store, job, staying, kindOf));
+  const sorted = withoutPauses(moment.residence.sort(group, sortByUpdate(store, job, staying, kindOf)));
   const used = new Set(staying.map((slot) => store.allocations.columns.nameIndex.get(slot)));
   const names = freeNames(Math.max(0, group.count - staying.length), used);
   const left = names.length > moving.length ? leftBehind(store, slots, rollout) : [];

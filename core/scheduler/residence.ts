@@ -5,6 +5,7 @@ import type { UpdateKind } from "./changes.ts";
 import type { TextSearch } from "./constraint.ts";
 import { DistinctProperties, type NodeCounts } from "./distinct.ts";
 import { constraintsOf, distinctHosts, Feasibility, isDistinct } from "./feasibility.ts";
+import { eachInSteps, type Steps } from "./steps.ts";
 import { VolumeNeeds } from "./volumes.ts";
 
 /**
@@ -42,7 +43,10 @@ export class Residence {
   }
 
   /** Moves the allocations that cannot stay from the updates in place to the destructive ones. */
-  sort(group: TaskGroup, sorted: Readonly<Record<UpdateKind, number[]>>): Readonly<Record<UpdateKind, number[]>> {
+  *sort(
+    group: TaskGroup,
+    sorted: Readonly<Record<UpdateKind, number[]>>,
+  ): Steps<Readonly<Record<UpdateKind, number[]>>> {
     const { allocations } = this.#store;
     const nodeOf = (slot: number): number => allocations.columns.node.get(slot);
     const counts = { job: this.#jobNodes, group: new Map<number, number>() };
@@ -56,14 +60,14 @@ export class Residence {
     const properties = new DistinctProperties(this.#job, group, this.#store, counts);
     const suits = this.#suitable(group, counts);
     const [staying, leaving]: [number[], number[]] = [[], []];
-    for (const slot of sorted["in-place"]) {
+    yield* eachInSteps(sorted["in-place"], (slot) => {
       const node = this.#store.nodes.at(nodeOf(slot));
       if (node && suits(node, nodeOf(slot)) && properties.refuse(node) === undefined) {
         count(nodeOf(slot));
         properties.add(node);
         staying.push(slot);
       } else leaving.push(slot);
-    }
+    });
     return { ...sorted, "in-place": staying, destructive: [...sorted.destructive, ...leaving] };
   }
 

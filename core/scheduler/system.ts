@@ -49,7 +49,7 @@ export function* systemGroupPlan(input: SystemGroup): Steps<SystemGroupPlan> {
   const placeOf = (previous: number): NodePlace => ({ node: nodeOf(previous), previous });
   const { here, away, stop, absent } = yield* residentsOf(input);
   yield;
-  const { current, inPlace, changed } = compareVersions(input, here);
+  const { current, inPlace, changed } = yield* compareVersions(input, here);
   yield;
   const suits = moment.residence.suitability(group);
   const { vacant, interrupted } = yield* vacanciesOf(input, new Set([...here, ...away].map(nodeOf)), suits);
@@ -60,6 +60,7 @@ export function* systemGroupPlan(input: SystemGroup): Steps<SystemGroupPlan> {
   const due = [...interrupted, ...worstFirst(store, outdated)];
   yield;
   const pace = systemPaceOf(input, { current, away, inPlace, due });
+  yield;
   const destructive = due.slice(interrupted.length, pace.replaceable);
   const unneeded = pace.isProceeding && !isStranded ? [...misplaced] : [];
   const refilled = [...interrupted.slice(pace.replaceable), ...pace.withdrawn].map(placeOf);
@@ -115,6 +116,7 @@ function* residentsOf({ store, job, group, slots, candidates, moment, rollout }:
   const holders = yield* filterInSteps(slots, (slot) => covers(store, job, slot));
   holders.sort((left, right) => createIndex.get(left) - createIndex.get(right));
   const newest = new Map(holders.map((slot) => [node.get(slot), slot]));
+  yield;
   const departures = new Departures(store, findBroken(store, holders, moment, rollout), moment.nowMs);
   const [here, away, stop]: [number[], number[], Stop[]] = [[], [], []];
   yield* eachInSteps(holders, (slot) => {
@@ -136,11 +138,11 @@ function notNeeded(store: Store, slot: number): Stop {
 }
 
 /** A canary of an earlier rollout is never updated in place, because it would remain a canary that nobody can promote. */
-function compareVersions(
+function* compareVersions(
   { store, job, group, moment, rollout }: SystemGroup,
   here: readonly number[],
-): Readonly<Record<"current" | "inPlace" | "changed", readonly number[]>> {
-  const sorted = moment.residence.sort(group, sortByUpdate(store, job, here, kindFinder(job, group)));
+): Steps<Readonly<Record<"current" | "inPlace" | "changed", readonly number[]>>> {
+  const sorted = yield* moment.residence.sort(group, sortByUpdate(store, job, here, kindFinder(job, group)));
   const isCanary = (slot: number): boolean => rollout?.canaries.has(slot) ?? false;
   return {
     current: sorted.none,
