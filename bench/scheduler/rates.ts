@@ -36,7 +36,7 @@ export function schedulerRates(): boolean {
     growth(sizes, 1000, 0.25),
     growth(sizes, 1),
     fullAgainstEmpty(),
-    planCheckShare(plain),
+    planCheckShare(plain.slice(0, NODE_COUNTS.length * JOB_SIZES.length)),
     classes(),
   ].every((isMet) => isMet);
 }
