@@ -21,6 +21,10 @@ export function usageOn({ usage, cores }: Ask, node: Node): Usage {
 
 /** Returns the first resource of which the node would have too little after `changes`. Ports are not checked. */
 export function shortageOn(ask: Ask, node: Node, slot: number, changes: UsageChanges): string | undefined {
-  const hasCores = ask.cores.length === 0 || assignCores(node, ask.cores, (core) => changes.isCoreTaken(slot, core));
-  return hasCores ? changes.lacks(slot, usageOn(ask, node)) : "cores";
+  if (ask.cores.length === 0) return changes.lacks(slot, ask.usage);
+  return hasCores(ask, node, slot, changes) ? changes.lacks(slot, usageOn(ask, node)) : "cores";
+}
+
+function hasCores({ cores }: Ask, node: Node, slot: number, changes: UsageChanges): boolean {
+  return assignCores(node, cores, (core) => changes.isCoreTaken(slot, core)) !== undefined;
 }

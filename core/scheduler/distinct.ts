@@ -42,6 +42,10 @@ export class DistinctProperties {
     this.#properties = [...read(job.constraints, counts.job), ...read(group.constraints, counts.group)];
   }
 
+  get isEmpty(): boolean {
+    return this.#properties.length === 0;
+  }
+
   /** Returns the reason why no further allocation may run on the node, or undefined if one may. */
   refuse(node: Node): string | undefined {
     for (const { target, limit, used } of this.#properties) {

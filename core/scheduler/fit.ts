@@ -127,7 +127,7 @@ export class Fit {
 
   /** Returns the reason why `distinct_property` forbids another allocation on the node, if it does. */
   refuseProperty(node: Node): string | undefined {
-    return this.#properties.refuse(node);
+    return this.#properties.isEmpty ? undefined : this.#properties.refuse(node);
   }
 
   /** Whether the node would have room and ports after `changes`, which include those of the plan. */
@@ -153,7 +153,7 @@ export class Fit {
     if (!ports.ok) return { kind: "exhausted", reason: ports.dimension };
     const cores = assignCores(node, this.ask.cores, (core) => changes.isCoreTaken(slot, core));
     if (!cores) return { kind: "exhausted", reason: "cores" };
-    const known = ports.ports.length === 0 ? this.ask.usage : { ...this.ask.usage, ports: ports.ports };
+    const known = ports.ports.length === 0 ? this.ask.usage : withPorts(this.ask.usage, ports.ports);
     const usage = withCores(known, cores);
     changes.take(slot, usage);
     collisions.set(slot, (collisions.get(slot) ?? 0) + 1);
@@ -208,7 +208,7 @@ export class Fit {
       freeCpu: this.#freeCpu(slot),
       freeMemory: this.#freeMemory(slot),
       antiAffinity: this.#antiAffinity(slot),
-      hasPenalty: penalties.has(slot),
+      hasPenalty: penalties.size > 0 && penalties.has(slot),
       affinity: this.#affinities.isEmpty ? undefined : this.#affinities.scoreAt(slot),
       boost: this.spreads.boostAt(slot),
     });
@@ -243,6 +243,12 @@ export class Fit {
 
   #portSeed(slot: number): number {
     const { seed, collisions } = this.#context;
-    return (Math.imul(seed ^ slot, 0x9e3779b1) >>> 0) + (collisions.get(slot) ?? 0);
+    return (Math.imul(seed ^ slot, 0x9e3779b1) >>> 2) + (collisions.get(slot) ?? 0);
   }
+}
+
+/** A literal is several times as fast as a copy, and most groups have no volumes. */
+function withPorts(usage: Usage, ports: Usage["ports"]): Usage {
+  const { cpuMhz, memoryMib, diskMib } = usage;
+  return usage.volumes ? { ...usage, ports } : { cpuMhz, memoryMib, diskMib, ports };
 }

@@ -37,7 +37,7 @@ export class Placer {
   *consider(candidates: readonly number[]): Generator<undefined, void, undefined> {
     for (let at = 0; at < candidates.length; at += NODES_PER_STEP) {
       yield;
-      this.#considerAll(candidates.slice(at, at + NODES_PER_STEP));
+      this.#considerAll(candidates, at, Math.min(candidates.length, at + NODES_PER_STEP));
     }
   }
 
@@ -110,8 +110,9 @@ export class Placer {
     return this.#fit.scores(slot);
   }
 
-  #considerAll(slots: readonly number[]): void {
-    for (const slot of slots) {
+  #considerAll(slots: readonly number[], begin: number, end: number): void {
+    for (let at = begin; at < end; at++) {
+      const slot = slots[at] as number;
       const refusal = this.#tally.check(slot);
       if (refusal) this.#refused(slot, refusal);
       else this.#heap.add(slot, this.#fit.rank(slot));

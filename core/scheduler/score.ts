@@ -24,10 +24,10 @@ export function exactFit(freeCpu: number, freeMemory: number, algorithm: Algorit
 }
 
 function tablePower(fraction: number): number {
-  return powersOfTen[(Math.min(1, Math.max(0, fraction)) * TABLE_SIZE + 0.5) | 0] as number;
+  return powersOfTen[Math.min(TABLE_SIZE, fraction > 0 ? (fraction * TABLE_SIZE + 0.5) | 0 : 0)] as number;
 }
 
 function normalise(total: number, algorithm: Algorithm): number {
   const score = algorithm === "binpack" ? 20 - total : total - 2;
-  return Math.min(SCORE_MAX, Math.max(0, score)) / SCORE_MAX;
+  return score > SCORE_MAX ? 1 : score > 0 ? score / SCORE_MAX : 0;
 }

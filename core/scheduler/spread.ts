@@ -103,6 +103,8 @@ class SpreadRule {
   /** The lowest and the highest number of allocations that any value in use has. */
   #least = 0;
   #most = 0;
+  /** The number of values that have the lowest number. That number is only searched again when none is left. */
+  #atLeast = 0;
   #lowestBoost = WORST;
   #isStale = true;
 
@@ -126,9 +128,11 @@ class SpreadRule {
 
   add(value: number, count: number): void {
     if (value === MISSING) return;
-    this.#counts[value] = (this.#counts[value] as number) + count;
+    const before = this.#counts[value] as number;
+    this.#counts[value] = before + count;
+    this.#most = Math.max(this.#most, before + count);
     this.#lowestBoost = Math.min(this.#lowestBoost, this.#targetBoost(value));
-    this.#isStale = true;
+    if (before === 0 || (before === this.#least && --this.#atLeast === 0)) this.#isStale = true;
   }
 
   countOf(value: number): number {
@@ -148,19 +152,22 @@ class SpreadRule {
   }
 
   #evenBoost(count: number): number {
-    if (this.#isStale) this.#findExtremes();
+    if (this.#isStale) this.#findLeast();
     const least = this.#least;
     if (least === 0) return 0;
     if (count !== least) return (least - count) / least;
     return least === this.#most ? WORST : (this.#most - least) / least;
   }
 
-  #findExtremes(): void {
+  #findLeast(): void {
     this.#isStale = false;
     this.#least = 0;
     for (const count of this.#counts) {
-      if (count > 0 && (count < this.#least || this.#least === 0)) this.#least = count;
-      if (count > this.#most) this.#most = count;
+      if (count > 0 && (count < this.#least || this.#least === 0)) {
+        this.#least = count;
+        this.#atLeast = 0;
+      }
+      if (count === this.#least) this.#atLeast++;
     }
   }
 }

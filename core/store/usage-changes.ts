@@ -26,6 +26,9 @@ export class UsageChanges {
   readonly #changes = new Map<number, NodeChange>();
   readonly #taken = new Claims();
   readonly #freed = new Claims();
+  /** The latest lookup in `#changes`. A placement asks about the same node a dozen times in a row. */
+  #latestSlot = -1;
+  #latest: NodeChange | undefined;
   #volumeUses: VolumeCounts | undefined;
 
   /** `beneath` contains other changes that must be counted too. */
@@ -44,6 +47,7 @@ export class UsageChanges {
     const change = this.#add(slot, usage, -1);
     this.#taken.delete(slot, usage);
     if (change.cpuMhz === 0 && change.memoryMib === 0 && change.diskMib === 0) this.#changes.delete(slot);
+    this.#latestSlot = -1;
   }
 
   /** Frees the resources of an allocation that the plan stops. Placements in the same plan may use them. */
@@ -110,7 +114,7 @@ export class UsageChanges {
 
   /** Returns the sum of these changes and those beneath them. */
   #total(slot: number): Readonly<NodeChange> {
-    const own = this.#changes.size === 0 ? undefined : this.#changes.get(slot);
+    const own = this.#changes.size === 0 ? undefined : this.#changeOf(slot);
     const others = this.#beneath === undefined ? unchanged : this.#beneath.#total(slot);
     if (own === undefined) return others;
     if (others === unchanged) return own;
@@ -121,10 +125,17 @@ export class UsageChanges {
     };
   }
 
+  #changeOf(slot: number): NodeChange | undefined {
+    if (slot !== this.#latestSlot) this.#latest = this.#changes.get(slot);
+    this.#latestSlot = slot;
+    return this.#latest;
+  }
+
   #add(slot: number, usage: Usage, sign: 1 | -1): NodeChange {
-    const known = this.#changes.get(slot);
+    const known = this.#changeOf(slot);
     const change = known ?? { cpuMhz: 0, memoryMib: 0, diskMib: 0 };
     if (!known) this.#changes.set(slot, change);
+    this.#latest = change;
     change.cpuMhz += sign * usage.cpuMhz;
     change.memoryMib += sign * usage.memoryMib;
     change.diskMib += sign * usage.diskMib;
