@@ -1,9 +1,11 @@
-import { type ChildProcess, spawn } from "node:child_process";
+import { type ChildProcess, type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { once } from "node:events";
+import { closeSync, openSync } from "node:fs";
 import { constants } from "node:os";
 import { PassThrough, pipeline, Readable, type Writable } from "node:stream";
 import { finished } from "node:stream/promises";
 import { err, failureOf, ok, type Result } from "#core/base";
+import { inheritedDescriptors } from "./descriptors.ts";
 import { openTerminal, type TerminalSize } from "./terminal.ts";
 
 export interface SessionCommand {
@@ -58,10 +60,11 @@ done`;
  */
 export async function startSession(request: SessionCommand, signal: AbortSignal): Promise<Result<ProcessSession>> {
   try {
-    const { child, streams } = request.terminal ? await onTerminal(request, request.terminal) : await onPipes(request);
+    const started = request.terminal ? await onTerminal(request, request.terminal) : await onPipes(request);
+    const { child, streams } = started;
     // A command may end without reading its input.
     streams.stdin.on("error", () => undefined);
-    return ok({ ...streams, pid: child.pid as number, exited: supervise(child, streams, signal, request.leaderFile) });
+    return ok({ ...streams, pid: child.pid as number, exited: supervise(started, signal, request.leaderFile) });
   } catch (cause) {
     return err("io", `cannot run ${JSON.stringify(request.command[0])} in ${request.cwd}: ${failureOf(cause).message}`);
   }
@@ -69,17 +72,42 @@ export async function startSession(request: SessionCommand, signal: AbortSignal)
 
 interface Started {
   readonly child: ChildProcess;
+  readonly exitCode: Promise<number>;
   readonly streams: Streams;
 }
 
-async function onPipes({ command: [program = "", ...args], cwd, env }: SessionCommand): Promise<Started> {
-  const child = spawn(program, args, { cwd, env, detached: true });
-  await once(child, "spawn");
-  // Node discards the output of a process that has ended unless something already reads it.
-  const [stdout, stderr] = [buffered(child.stdout), buffered(child.stderr)];
-  return { child, streams: { stdin: child.stdin, stdout, stderr, resize: () => undefined } };
+/** Whoever started the agent has left these files open. A command gets /dev/null in their place. */
+const INHERITED = inheritedDescriptors();
+
+async function launch(
+  { command: [program = "", ...args], cwd, env }: Omit<SessionCommand, "terminal">,
+  streams: "pipe" | "ignore",
+): Promise<Omit<Started, "streams">> {
+  const nothing = openSync("/dev/null", "r");
+  const stdio = Array.from({ length: Math.max(2, ...INHERITED) + 1 }, (_, descriptor) => {
+    if (descriptor <= 2) return streams;
+    return INHERITED.includes(descriptor) ? nothing : "ignore";
+  });
+  try {
+    const child = spawn(program, args, { cwd, env, detached: true, stdio });
+    const exitCode = exitCodeOf(child);
+    await once(child, "spawn");
+    return { child, exitCode };
+  } finally {
+    closeSync(nothing);
+  }
 }
 
+async function onPipes(request: SessionCommand): Promise<Started> {
+  const launched = await launch(request, "pipe");
+  const { stdin, stdout, stderr } = launched.child as ChildProcessWithoutNullStreams;
+  return {
+    ...launched,
+    streams: { stdin, stdout: buffered(stdout), stderr: buffered(stderr), resize: () => undefined },
+  };
+}
+
+/** Node discards the output of a process that has ended unless something already reads it. */
 function buffered(output: Readable): Readable {
   return pipeline(output, new PassThrough(), () => undefined);
 }
@@ -87,12 +115,15 @@ function buffered(output: Readable): Readable {
 async function onTerminal({ command, cwd, env }: SessionCommand, size: TerminalSize): Promise<Started> {
   const terminal = await openTerminal(size);
   try {
-    const args = ["-c", ON_TERMINAL, terminal.path, ...command];
-    const child = spawn("/bin/sh", args, { cwd, env: { TERM: "xterm", ...env }, detached: true, stdio: "ignore" });
-    await once(child, "spawn");
-    child.once("exit", () => terminal.close());
+    const words = ["/bin/sh", "-c", ON_TERMINAL, terminal.path, ...command];
+    const { child, exitCode } = await launch({ command: words, cwd, env: { TERM: "xterm", ...env } }, "ignore");
+    void exitCode.then(() => terminal.close());
     const resize = (rows: number, columns: number): void => terminal.resize({ rows, columns });
-    return { child, streams: { stdin: terminal.input, stdout: terminal.output, stderr: Readable.from([]), resize } };
+    return {
+      child,
+      exitCode,
+      streams: { stdin: terminal.input, stdout: terminal.output, stderr: Readable.from([]), resize },
+    };
   } catch (cause) {
     terminal.close();
     throw cause;
@@ -101,8 +132,7 @@ async function onTerminal({ command, cwd, env }: SessionCommand, size: TerminalS
 
 /** Resolves with the exit code as soon as the command has ended and the rest of its session has been killed. */
 async function supervise(
-  child: ChildProcess,
-  { stdout, stderr }: Streams,
+  { child, exitCode, streams: { stdout, stderr } }: Started,
   signal: AbortSignal,
   leaderFile?: string,
 ): Promise<number> {
@@ -121,7 +151,7 @@ async function supervise(
   };
   if (signal.aborted) abort();
   signal.addEventListener("abort", abort, { once: true });
-  const code = await exitCodeOf(child);
+  const code = await exitCode;
   guard.stdin?.destroy();
   await guardEnded;
   void Promise.allSettled([finished(stdout), finished(stderr)]).then(() => signal.removeEventListener("abort", abort));

@@ -3,7 +3,7 @@
  * the background. It ends by itself when there are no runs and no agent.
  */
 import { rmSync } from "node:fs";
-import { closeInherited } from "./descriptors.ts";
+import { closeInherited } from "#client/process";
 import { linuxKernel } from "./kernel.ts";
 import type { Mover } from "./pipe.ts";
 import { supervisorPlaces } from "./places.ts";

@@ -138,6 +138,18 @@ describe.concurrent("through an agent without a server", { timeout: 90_000 }, ()
     }
   });
 
+  test.runIf(process.getuid?.() === 0)("the programs that change the user do not see the job's variables", async () => {
+    const task = {
+      User: "nobody",
+      Env: { LD_DEBUG: "libs" },
+      Config: { command: "/bin/sleep", args: ["900"], work_dir: "/" },
+    };
+    await client.call("/v1/jobs", scriptJob("unprivileged", "", { task }));
+    const { out } = await run("alloc", "exec", ...(await allocationsOf(client, "unprivileged")), "/usr/bin/id");
+    expect(out).toContain("(nobody)");
+    expect(out.match(/(?<=transferring control: )\S+/g)).toEqual(["/usr/bin/id"]);
+  });
+
   test("an action runs, and the error for an unknown one lists the others", async () => {
     expect(await run("job", "action", "-job", "web", "-group", "work", "greet")).toEqual({ code: 0, out: "hello\n" });
     expect((await run("job", "action", "-job", "web", "-alloc", allocId, "wave")).out).toContain(

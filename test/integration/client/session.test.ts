@@ -1,8 +1,10 @@
+import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { readdirSync, readlinkSync } from "node:fs";
 import { text } from "node:stream/consumers";
 import { describe, expect, it } from "vitest";
 import { identify, type ProcessSession, startSession } from "#client/process";
+import { checkout } from "#test/support";
 
 const SIZE = { rows: 30, columns: 100 };
 const PATIENT = { timeout: 20_000 };
@@ -36,6 +38,14 @@ describe("a command on pipes", () => {
   it("fails if the program does not exist", async () => {
     const request = { command: ["/no/such"], cwd: "/", env: {}, terminal: undefined };
     expect(await startSession(request, new AbortController().signal)).toMatchObject({ ok: false });
+  });
+
+  it.runIf(process.platform === "linux")("does not get the files that the agent has inherited", () => {
+    const agent = `const { startSession } = await import("#client/process");
+      const request = { command: ["/bin/readlink", "/proc/self/fd/200"], cwd: "/", env: {} };
+      (await startSession(request, new AbortController().signal)).value.stdout.pipe(process.stdout);`;
+    const args = ["-c", '"$0" --input-type=module -e "$1" 200</etc/passwd', process.execPath, agent];
+    expect(execFileSync("bash", args, { cwd: checkout, encoding: "utf8" })).toBe("/dev/null\n");
   });
 
   it("takes its background processes with it", async () => {

@@ -18,7 +18,23 @@ export function runBesideTask(
   const env = { ...surroundings.env, ...extraEnv };
   const binary = findBinary({ command, taskDirectory: cwd, path: env["PATH"] ?? "", uid });
   if (!binary.ok) return Promise.resolve(binary);
-  return startSession({ command: [...words, binary.value, ...args], cwd, env, terminal }, signal);
+  const wrapped = wrapEnv(env);
+  return startSession(
+    { command: [...words, ...wrapped.words, binary.value, ...args], cwd, env: wrapped.env, terminal },
+    signal,
+  );
+}
+
+/**
+ * The programs that change the user run as root, so they must not see variables of the job, such as LD_PRELOAD. The
+ * variables pass through them under harmless names, and `words` restores them afterwards. They are not passed as
+ * arguments, which every user can read. As for the task itself, only names that a shell accepts arrive.
+ */
+function wrapEnv(env: Surroundings["env"]): { readonly env: Surroundings["env"]; readonly words: readonly string[] } {
+  const variables = Object.entries(env).filter(([name]) => /^[A-Za-z_]\w*$/.test(name));
+  const wrapped = variables.map(([name, value], index) => [`_DROVER_${index}`, `${name}=${value}`] as const);
+  const steps = wrapped.map(([name]) => `command export "$${name}"; unset ${name}; `);
+  return { env: Object.fromEntries(wrapped), words: ["/bin/sh", "-c", `${steps.join("")}exec "$@"`, "sh"] };
 }
 
 /**

@@ -1,5 +1,4 @@
-import { closeSync, readdirSync, readFileSync } from "node:fs";
-import { platform } from "node:os";
+import { closeSync, existsSync, readdirSync, readFileSync } from "node:fs";
 
 /** The flag O_CLOEXEC, which Node has no name for. It closes the file when another program is started. */
 const CLOSE_ON_EXEC = 0o2000000;
@@ -9,9 +8,14 @@ const CLOSE_ON_EXEC = 0o2000000;
  * it starts a program. Inherited ones come from whoever started the agent, and tasks would inherit them too.
  */
 export function closeInherited(): void {
-  if (platform() !== "linux") return;
-  for (const descriptor of readdirSync("/proc/self/fd").map(Number))
-    if (descriptor > 2 && isInheritable(descriptor)) closeSync(descriptor);
+  for (const descriptor of inheritedDescriptors()) closeSync(descriptor);
+}
+
+export function inheritedDescriptors(): number[] {
+  if (!existsSync("/proc/self/fd")) return [];
+  return readdirSync("/proc/self/fd")
+    .map(Number)
+    .filter((descriptor) => descriptor > 2 && isInheritable(descriptor));
 }
 
 /**
