@@ -100,6 +100,8 @@ function clientConfig(options: AgentOptions, directory: DataDirectory): ClientCo
       diskUsagePercent: client.gc_disk_usage_threshold ?? defaultGarbage.diskUsagePercent,
       inodeUsagePercent: client.gc_inode_usage_threshold ?? defaultGarbage.inodeUsagePercent,
       maxAllocs: client.gc_max_allocs ?? defaultGarbage.maxAllocs,
+      keepLogsBytes: (client.gc_keep_logs_mb ?? 0) * 1024 * 1024,
+      keepLogsAgeMs: client.gc_keep_logs_age ?? defaultGarbage.keepLogsAgeMs,
     },
     volumes: volumesConfig(options, directory),
     nodeMaxAllocs: client.node_max_allocs ?? 0,

@@ -87,6 +87,8 @@ const actedOn = new Set([
   "client.gc_disk_usage_threshold",
   "client.gc_inode_usage_threshold",
   "client.gc_max_allocs",
+  "client.gc_keep_logs_mb",
+  "client.gc_keep_logs_age",
   "client.gc_volumes_on_node_gc",
   "client.host_volume",
   "client.host_volume.path",

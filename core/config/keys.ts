@@ -316,6 +316,8 @@ const clientKeys = {
   gc_disk_usage_threshold: { kind: "float" },
   gc_inode_usage_threshold: { kind: "float" },
   gc_max_allocs: { kind: "int" },
+  gc_keep_logs_mb: { kind: "int" },
+  gc_keep_logs_age: { kind: "duration" },
   gc_volumes_on_node_gc: { kind: "bool" },
   no_host_uuid: { kind: "bool" },
   disable_remote_exec: { kind: "bool" },

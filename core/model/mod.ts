@@ -437,3 +437,14 @@ export {
   type VolumeUse,
   volumeUse,
 } from "./volume-use.ts";
+export {
+  KEEPS_LOGS,
+  KeptAllocation,
+  type LogLines,
+  LogPage,
+  LogPages,
+  LogPagesRequest,
+  type LogPosition,
+  LOGS_PER_REQUEST_MAX,
+  type WantedLog,
+} from "./log-pages.ts";

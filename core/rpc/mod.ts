@@ -11,6 +11,7 @@ export {
   CommandInput,
   type CommandRequest,
   FileRequest,
+  type KeptLogsRequest,
   type MetaRequest,
 } from "./node-requests.ts";
 export {

@@ -1,10 +1,12 @@
 import { HostVolume } from "#core/model";
+import { LogPagesRequest } from "#core/model";
 import { bool, bytes, int, ref, struct, text, type DraftFields, type InferFields, type Struct } from "#core/schema";
 import { WireFailure } from "./failure.ts";
 import {
   type CommandInput,
   CommandRequest,
   FileRequest,
+  KeptLogsRequest,
   MetaRequest,
   SignalRequest,
   TaskRequest,
@@ -70,6 +72,8 @@ const openRequestFields = {
   collect: text(28),
   collectAll: bool(29),
   hostStats: bool(30),
+  logPages: ref(31, () => LogPagesRequest, { nullable: true }),
+  keptLogs: ref(32, () => KeptLogsRequest, { nullable: true }),
 };
 /** Asks a node to open a call on its second connection, because a server cannot connect to a node. */
 export interface OpenRequest extends InferFields<typeof openRequestFields> {}

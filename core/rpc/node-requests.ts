@@ -45,6 +45,14 @@ export const FileRequest: Struct<FileRequest, DraftFields<typeof fileRequestFiel
   fileRequestFields,
 );
 
+const keptLogsRequestFields = { namespace: text(1), idPrefix: text(2), jobId: text(3) };
+/** Asks for the allocations whose logs a node has kept. Empty members, and the namespace `*`, match all. */
+export interface KeptLogsRequest extends InferFields<typeof keptLogsRequestFields> {}
+export const KeptLogsRequest: Struct<KeptLogsRequest, DraftFields<typeof keptLogsRequestFields>> = struct(
+  "RpcKeptLogsRequest",
+  keptLogsRequestFields,
+);
+
 const metaRequestFields = { set: map(1, text), unset: list(2, text) };
 /** Changes the metadata of a node. A request without changes only reads it. */
 export interface MetaRequest extends InferFields<typeof metaRequestFields> {}
@@ -76,7 +84,7 @@ const commandInputFields = {
   isLast: bool(2),
   size: ref(3, () => WindowSize, { nullable: true }),
 };
-/** What a server sends to a running command. */
+/** Input for a running command, or a new size of its terminal. */
 export interface CommandInput extends InferFields<typeof commandInputFields> {}
 export const CommandInput: Struct<CommandInput, DraftFields<typeof commandInputFields>> = struct(
   "RpcCommandInput",

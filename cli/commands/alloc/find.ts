@@ -1,5 +1,5 @@
 import { err, ok, product, type Result } from "#core/base";
-import { Allocation, AllocListStub } from "#core/model";
+import { Allocation, AllocListStub, type KeptAllocation } from "#core/model";
 import { findJob } from "#cli/commands/job";
 import { allocationTable, canBeginId, searchablePrefix } from "#cli/render";
 import type { Context, Flag } from "#cli/shell";
@@ -73,11 +73,9 @@ export async function allocationOfJob(context: Context, wanted: string): Promise
   return findAllocation(context, chosen.id);
 }
 
-export function taskOf(alloc: Allocation, named: string | undefined): Result<string> {
+export function taskOf(alloc: Allocation | KeptAllocation, named: string | undefined): Result<string> {
   if (named !== undefined) return ok(named);
-  const names = Object.keys(alloc.taskStates ?? {});
-  if (names.length === 1) return ok(names[0] as string);
-  const declared = declaredTasks(alloc);
+  const declared = "tasks" in alloc ? (alloc.tasks ?? []) : declaredTasks(alloc);
   if (declared.length === 1) return ok(declared[0] as string);
   return err(
     "invalid",

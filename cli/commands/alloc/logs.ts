@@ -1,4 +1,5 @@
-import type { Allocation } from "#core/model";
+import { err, type Failure, ok, type Result } from "#core/base";
+import { type Allocation, KeptAllocation } from "#core/model";
 import { type Command, type Context, fail, failUsage } from "#cli/shell";
 import { byJobFlags, chooseAllocation, missingArgument, taskOf } from "./find.ts";
 import { Tail, tailFlags, tailOf } from "./tail.ts";
@@ -27,21 +28,47 @@ async function run(context: Context): Promise<number> {
   const wanted = args[0];
   if (wanted === undefined) return failUsage(context, missingArgument(context));
   if (args.length > 2) return failUsage(context, "This command takes one or two arguments");
+  const named = flags.text("task") ?? args[1];
   const alloc = await chooseAllocation(context, wanted);
-  if (!alloc.ok) return fail(context, "", alloc.failure);
-  const task = taskOf(alloc.value, flags.text("task") ?? args[1]);
+  const source = alloc.ok ? alloc : await findKept(context, wanted, alloc.failure);
+  if (!source.ok) return fail(context, "", source.failure);
+  const task = taskOf(source.value, named);
   if (!task.ok) return fail(context, "Failed to validate task: ", task.failure);
-  return print(context, alloc.value, task.value);
+  return print(context, source.value, task.value);
 }
 
-async function print(context: Context, alloc: Allocation, task: string): Promise<number> {
+/** Asks the nodes for the logs of an allocation that the servers no longer know. */
+async function findKept(
+  { api, flags, namespace }: Context,
+  wanted: string,
+  failure: Failure,
+): Promise<Result<KeptAllocation>> {
+  if (failure.code !== "not_found") return { ok: false, failure };
+  const query = flags.bool("job") ? { job: wanted } : { prefix: wanted, namespace: namespace || "*" };
+  const kept = await api.list("client.logs.kept", KeptAllocation, { query });
+  const found = (kept.ok ? kept.value : []).filter(({ taskGroup }) => taskGroup === (flags.text("group") ?? taskGroup));
+  if (found.length > 1 && !flags.bool("job"))
+    return err(
+      "invalid",
+      `Prefix matched multiple allocations\n\n${found.map(({ id, name }) => `${id}  ${name}`).join("\n")}`,
+    );
+  const chosen = found.at(-1);
+  return chosen ? ok(chosen) : { ok: false, failure };
+}
+
+async function print(context: Context, alloc: Allocation | KeptAllocation, task: string): Promise<number> {
   const { flags } = context;
   const streams = flags.bool("stderr") ? (flags.bool("stdout") ? ["stdout", "stderr"] : ["stderr"]) : ["stdout"];
   const codes = await Promise.all(streams.map((stream) => printStream(context, alloc, task, stream)));
   return Math.max(...codes);
 }
 
-async function printStream(context: Context, alloc: Allocation, task: string, type: string): Promise<number> {
+async function printStream(
+  context: Context,
+  alloc: Allocation | KeptAllocation,
+  task: string,
+  type: string,
+): Promise<number> {
   const { flags, io } = context;
   const tail = tailOf(context);
   const query = new URLSearchParams({
@@ -51,6 +78,7 @@ async function printStream(context: Context, alloc: Allocation, task: string, ty
     follow: String(flags.bool("f")),
     namespace: alloc.namespace,
   });
+  if ("tasks" in alloc) query.set("kept_on", alloc.nodeId);
   if (tail) {
     query.set("origin", "end");
     query.set("offset", String(tail.bytes));

@@ -11,7 +11,7 @@ export interface LogPlace {
   readonly prefix: string;
 }
 
-const FOLDER = "alloc/logs";
+export const LOG_FOLDER = "alloc/logs";
 
 interface Position {
   readonly index: number;
@@ -27,7 +27,7 @@ export async function* streamLogs(
   request: StreamRequest,
   signal: AbortSignal,
 ): AsyncGenerator<StreamFrame> {
-  const folder = join(place.root, FOLDER);
+  const folder = join(place.root, LOG_FOLDER);
   using watch = request.follow ? new FolderWatch(folder) : undefined;
   let position = await firstPosition(folder, place.prefix, request);
   while (!signal.aborted) {
@@ -48,7 +48,7 @@ async function* readOne(
   watch: FolderWatch | undefined,
   signal: AbortSignal,
 ): AsyncGenerator<StreamFrame, Position | undefined> {
-  const name = `${FOLDER}/${logFileName(place.prefix, index)}`;
+  const name = `${LOG_FOLDER}/${logFileName(place.prefix, index)}`;
   const opened = await openInside(place.root, name);
   if (!opened.ok) return nextAfter(place, index);
   const handle = opened.value;
@@ -74,7 +74,7 @@ async function* pause(watch: FolderWatch | undefined, signal: AbortSignal): Asyn
 }
 
 function nextAfter(place: LogPlace, index: number): Position | undefined {
-  const next = logIndexes(join(place.root, FOLDER), place.prefix).find((candidate) => candidate > index);
+  const next = logIndexes(join(place.root, LOG_FOLDER), place.prefix).find((candidate) => candidate > index);
   return next === undefined ? undefined : { index: next, at: 0 };
 }
 

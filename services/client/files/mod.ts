@@ -4,3 +4,5 @@
  */
 export { AllocFiles, type LogStream } from "./alloc-files.ts";
 export type { StreamFrame, StreamRequest } from "./frames.ts";
+export { KeptLogs } from "./kept-logs.ts";
+export { readLogPage } from "./log-pages.ts";

@@ -79,7 +79,10 @@ test("a symbolic link in the place of the log folder is not followed either", ()
   renameSync(logs, join(folder, "moved"));
   symlinkSync(elsewhere, logs);
   log.write(Buffer.from("5678"));
-  expect([readdirSync(elsewhere), readdirSync(join(folder, "moved"))]).toEqual([[], ["t.stdout.0", "t.stdout.1"]]);
+  expect([readdirSync(elsewhere), readdirSync(join(folder, "moved"))]).toEqual([
+    [],
+    [".t-stdout-0.times", ".t-stdout-1.times", "t.stdout.0", "t.stdout.1"],
+  ]);
   const late = new RotatingLog({ ...rules(3, 4), directory: logs });
   expect(late.write(Buffer.from("9"))).toMatchObject({ written: 0, error: { code: "ENOTDIR" } });
   log.close();

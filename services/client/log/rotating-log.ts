@@ -1,9 +1,10 @@
-import { closeSync, constants, fstatSync, openSync, unlinkSync, writeSync } from "node:fs";
+import { closeSync, constants, fstatSync, openSync, rmSync, unlinkSync, writeSync } from "node:fs";
 import { platform } from "node:os";
-import { basename, dirname, join } from "node:path";
-import { assert, FailureError } from "#core/base";
-import { pinInside } from "#client/confined";
+import { join } from "node:path";
+import { assert } from "#core/base";
 import { logFileName, logIndexes } from "./log-files.ts";
+import { openRegular } from "./open-regular.ts";
+import { marksFileName, TimeMarker } from "./time-marks.ts";
 
 export interface RotationRules {
   readonly directory: string;
@@ -39,6 +40,7 @@ export class RotatingLog {
   #index: number;
   #descriptor: number | undefined;
   #folder: number | undefined;
+  #marker: TimeMarker | undefined;
 
   constructor(rules: RotationRules) {
     assert(rules.maxFiles >= 1 && rules.maxFileSizeBytes >= 1, "a log has at least one file of one byte");
@@ -51,6 +53,7 @@ export class RotatingLog {
     if (this.#descriptor !== undefined) return;
     this.#folder ??= openSync(this.#rules.directory, FOLDER_FLAGS);
     this.#descriptor = openRegular(this.#path(this.#index));
+    this.#marker = new TimeMarker(this.#path(this.#index, marksFileName));
   }
 
   /** The number of bytes in the log, including files that have been removed. Errors of the file system are thrown. */
@@ -63,6 +66,7 @@ export class RotatingLog {
   append(put: Put): Appended {
     try {
       const offset = this.#end();
+      this.#marker?.mark(offset, Date.now());
       return { written: put(this.#descriptor as number, offset, this.#rules.maxFileSizeBytes - offset) };
     } catch (error) {
       return { written: 0, error: error as Error };
@@ -107,11 +111,14 @@ export class RotatingLog {
   #removeOld(): void {
     const oldest = this.#index - this.#rules.maxFiles + 1;
     for (const index of logIndexes(this.#rules.directory, this.#rules.prefix)) {
-      if (index < oldest) unlinkSync(this.#path(index));
+      if (index >= oldest) continue;
+      unlinkSync(this.#path(index));
+      rmSync(this.#path(index, marksFileName), { force: true });
     }
   }
 
   #closeFile(): void {
+    this.#marker?.close();
     if (this.#descriptor !== undefined) closeSync(this.#descriptor);
     this.#descriptor = undefined;
   }
@@ -120,25 +127,8 @@ export class RotatingLog {
    * Returns the path of a log file. On Linux, it goes through the folder that was opened, whatever is at the folder's
    * path now.
    */
-  #path(index: number): string {
+  #path(index: number, nameOf = logFileName): string {
     const folder = platform() === "linux" ? `/proc/self/fd/${this.#folder}` : this.#rules.directory;
-    return join(folder, logFileName(this.#rules.prefix, index));
+    return join(folder, nameOf(this.#rules.prefix, index));
   }
-}
-
-/**
- * Creates a file, or opens it if it is a regular one. A task can put a link or a pipe in the place of a log, and root in a
- * container even a device, through which its output would overwrite a disk of the node.
- */
-function openRegular(path: string): number {
-  try {
-    return openSync(path, "wx", 0o644);
-  } catch (cause) {
-    if ((cause as NodeJS.ErrnoException).code !== "EEXIST") throw cause;
-  }
-  const found = pinInside(dirname(path), basename(path));
-  if (!found.ok) throw new FailureError(found.failure);
-  using file = found.value;
-  if (!file.stats.isFile()) throw new Error(`${basename(path)} is not a regular file`);
-  return openSync(file.path, constants.O_WRONLY | constants.O_NONBLOCK);
 }

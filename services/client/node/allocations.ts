@@ -18,6 +18,7 @@ export interface AllocationsOptions {
   readonly region: RegionMemory;
   readonly report: (report: AllocReport) => void;
   readonly forget: (allocId: string) => void;
+  readonly keepLogs: (allocId: string) => Promise<void>;
   /** Called once it is known for every task of an earlier agent whether it has ended. */
   readonly recovered: () => void;
 }
@@ -199,6 +200,7 @@ export class Allocations {
       return false;
     }
     runner.detach();
+    await this.#options.keepLogs(allocId);
     await this.#removeFiles(allocId);
     this.#options.store.remove(allocId);
     this.#runners.delete(allocId);

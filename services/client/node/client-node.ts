@@ -24,6 +24,7 @@ import { GarbageCollector } from "./garbage.ts";
 import { loadIdentity, type NodeIdentity, saveIdentity } from "./identity.ts";
 import { lazyTemplates } from "./lazy-templates.ts";
 import { lockDirectory } from "./lock.ts";
+import { NodeLogs } from "./node-logs.ts";
 import { type NodeMeta, nodeMeta, nodeRecord, withForgotten } from "./node-record.ts";
 import { Presence } from "./presence.ts";
 import { RegionMemory } from "./region-memory.ts";
@@ -73,6 +74,7 @@ export class ClientNode {
   readonly allocations: Allocations;
   readonly garbage: GarbageCollector;
   readonly commands: ClientCommands;
+  readonly logs: NodeLogs;
   readonly volumes: NodeVolumes;
   readonly #options: ClientNodeOptions;
   readonly #supervisor: SupervisorLink;
@@ -104,16 +106,19 @@ export class ClientNode {
     this.#node = withForgotten(parts.volumes.describe(parts.node), this.#region.forgottenCount);
     this.#maxKillTimeoutMs = config.maxKillTimeoutMs;
     this.#reporter = new StatusReporter({ link, nodeId: this.#node.id, clock, timers, logger, signal });
+    this.logs = new NodeLogs({ config, runnerOf: (allocId) => this.allocations.get(allocId), clock, logger });
     this.allocations = new Allocations({
       environment: this.#environment(parts),
       store: new AllocStore({ stateDirectory: config.stateDirectory, timers, logger }),
       region: this.#region,
       report: (report) => this.#reporter.report(report),
       forget: (allocId) => this.#reporter.forget(allocId),
+      keepLogs: (allocId) => this.logs.keep(allocId),
       recovered: () => this.#settle(),
     });
     this.garbage = new GarbageCollector({
       config: config.garbage,
+      removeExpiredLogs: () => this.logs.removeExpired(),
       allocations: this.allocations,
       allocDirectory: config.allocDirectory,
       timers,

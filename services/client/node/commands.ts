@@ -1,10 +1,10 @@
 import { join } from "node:path";
-import { type Clock, err, ok, ownMember, type Result, type Timers } from "#core/base";
+import { type Clock, err, ok, type Result, type Timers } from "#core/base";
 import { type AllocResourceUsage, CheckResult, type HostStats } from "#core/model";
 import type { CommandRequest, NodeAnswer } from "#core/rpc";
 import { encodeJson, jsonText } from "#core/wire";
 import type { AllocRunner } from "#client/alloc";
-import { AllocFiles, type LogStream, type StreamFrame, type StreamRequest } from "#client/files";
+import { AllocFiles } from "#client/files";
 import type { Allocations } from "./allocations.ts";
 import type { GarbageCollector } from "./garbage.ts";
 import { HostSampler } from "./host-stats.ts";
@@ -39,22 +39,6 @@ export class ClientCommands {
   files(allocId: string): Result<AllocFiles> {
     const runner = this.#runner(allocId);
     return runner.ok ? ok(new AllocFiles(join(this.#options.allocDirectory, allocId))) : runner;
-  }
-
-  logs(
-    allocId: string,
-    of: { readonly task: string; readonly stream: LogStream },
-    request: StreamRequest,
-    signal: AbortSignal,
-  ): Result<AsyncIterable<StreamFrame>> {
-    const runner = this.#runner(allocId);
-    if (!runner.ok) return runner;
-    const state = ownMember(runner.value.report.taskStates, of.task);
-    if (state === undefined) return err("bad_request", `unknown task name "${of.task}"`);
-    if (!request.follow && (state.startedAtMs ?? 0) === 0)
-      return err("not_found", `task "${of.task}" not started yet. No logs available`);
-    const files = new AllocFiles(join(this.#options.allocDirectory, allocId));
-    return ok(files.logs(of.task, of.stream, request, signal));
   }
 
   async exec(request: CommandRequest, signal: AbortSignal): Promise<Result<NodeAnswer>> {

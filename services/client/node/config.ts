@@ -39,6 +39,8 @@ export interface GarbageConfig {
   readonly diskUsagePercent: number;
   readonly inodeUsagePercent: number;
   readonly maxAllocs: number;
+  readonly keepLogsBytes: number;
+  readonly keepLogsAgeMs: number;
 }
 
 export const defaultGarbage: GarbageConfig = {
@@ -47,6 +49,8 @@ export const defaultGarbage: GarbageConfig = {
   diskUsagePercent: 80,
   inodeUsagePercent: 70,
   maxAllocs: 50,
+  keepLogsBytes: 0,
+  keepLogsAgeMs: 72 * 3_600_000,
 };
 
 /** The default metadata of a node about its mesh proxies, as on a Nomad node. */

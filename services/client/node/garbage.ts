@@ -7,6 +7,7 @@ export interface GarbageOptions {
   readonly config: GarbageConfig;
   readonly allocations: Allocations;
   readonly allocDirectory: string;
+  readonly removeExpiredLogs?: () => Promise<void>;
   readonly timers: Timers;
   readonly logger: Logger;
 }
@@ -23,6 +24,7 @@ export class GarbageCollector {
 
   start(): void {
     this.#timer = this.#options.timers.after(this.#options.config.intervalMs, () => {
+      void this.#options.removeExpiredLogs?.();
       void this.collect().finally(() => {
         if (!this.#isStopped) this.start();
       });

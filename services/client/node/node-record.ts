@@ -1,5 +1,5 @@
 import { empty } from "#core/schema";
-import { Node } from "#core/model";
+import { KEEPS_LOGS, Node } from "#core/model";
 import type { Fingerprint } from "#client/fingerprint";
 import { type ClientConfig, connectMeta } from "./config.ts";
 import type { NodeIdentity } from "./identity.ts";
@@ -26,7 +26,7 @@ export function nodeRecord(config: ClientConfig, identity: NodeIdentity, fingerp
     datacenter: config.datacenter,
     name: config.name,
     httpAddr: config.fingerprint.advertiseAddress,
-    attributes: { ...fingerprint.attributes },
+    attributes: { ...fingerprint.attributes, ...(config.garbage.keepLogsBytes > 0 && { [KEEPS_LOGS]: "true" }) },
     nodeResources: fingerprint.resources,
     reservedResources: fingerprint.reserved,
     links: {},

@@ -1,6 +1,7 @@
 import { err, FailureError, ok, type Result } from "#core/base";
-import { AllocFileInfo, AllocResourceUsage, HostStats, HostVolume } from "#core/model";
+import { AllocFileInfo, AllocResourceUsage, HostStats, HostVolume, KeptAllocation, LogPages } from "#core/model";
 import type { AnswerFrame, FileRequest, LogsRequest, MetaRequest, NodeAnswer, OpenRequest } from "#core/rpc";
+import type { Struct } from "#core/schema";
 import { encodeJson } from "#core/wire";
 import type { AllocFiles, StreamRequest } from "#client/files";
 import type { ClientNode } from "./client-node.ts";
@@ -20,6 +21,8 @@ export async function answerRequest(
   const { commands } = node;
   if (open.exec) return commands.exec(open.exec, signal);
   if (open.logs) return answerLogs(node, open.logs, signal);
+  if (open.logPages) return asText(ok(await node.logs.pages(open.logPages)), (pages) => encodeJson(LogPages, pages));
+  if (open.keptLogs) return asText(ok(node.logs.listKept(open.keptLogs)), listEncoder(KeptAllocation));
   if (open.restart) return done(commands.restart(open.restart.allocId, open.restart.task, open.restart.allTasks));
   if (open.signal) return done(await commands.signal(open.signal.allocId, open.signal.task, open.signal.signal));
   if (open.checks) return asText(commands.checks(open.checks.allocId), (json) => json);
@@ -38,9 +41,9 @@ export async function answerRequest(
   return files.ok ? answerFile(files.value, open, file, signal) : files;
 }
 
-function answerLogs({ commands }: ClientNode, request: LogsRequest, signal: AbortSignal): Answer {
+function answerLogs({ logs }: ClientNode, request: LogsRequest, signal: AbortSignal): Answer {
   const log = { task: request.task, stream: request.stream === "stderr" ? "stderr" : "stdout" } as const;
-  const frames = commands.logs(request.allocId, log, streamRequest(request), signal);
+  const frames = logs.stream(request.allocId, log, streamRequest(request), signal);
   return frames.ok ? ok({ frames: frames.value }) : frames;
 }
 
@@ -51,9 +54,8 @@ async function answerFile(
   signal: AbortSignal,
 ): Promise<Answer> {
   const { path, offset, limitBytes } = request;
-  const encode = (info: AllocFileInfo): string => encodeJson(AllocFileInfo, info);
-  if (open.listFolder) return asText(await files.list(path), (infos) => `[${infos.map(encode).join(",")}]`);
-  if (open.statFile) return asText(await files.stat(path), encode);
+  if (open.listFolder) return asText(await files.list(path), listEncoder(AllocFileInfo));
+  if (open.statFile) return asText(await files.stat(path), (info) => encodeJson(AllocFileInfo, info));
   if (open.readFile) {
     const chunks = await files.read(path, offset, limitBytes || undefined);
     return chunks.ok ? ok({ frames: framesOf(chunks.value) }) : chunks;
@@ -87,6 +89,10 @@ function answerMeta(node: ClientNode, { set, unset }: MetaRequest): Answer {
 /** The answer to a request that only asks for something to be done. */
 function done(result: Result<unknown>): Answer {
   return asText(result, () => "");
+}
+
+function listEncoder<T>(noun: Struct<T>): (items: readonly T[]) => string {
+  return (items) => `[${items.map((item) => encodeJson(noun, item)).join(",")}]`;
 }
 
 function asText<T>(result: Result<T>, encode: (value: T) => string): Answer {

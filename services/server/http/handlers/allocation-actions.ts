@@ -8,7 +8,7 @@ import type { Handler, Handlers } from "./handler.ts";
 
 const RestartBody = struct("AllocationRestartRequest", { taskName: text(1), allTasks: bool(2) });
 const SignalBody = struct("AllocationSignalRequest", { task: text(1), signal: text(2) });
-/** What a node does is not written to the log, so it has no index. */
+/** The actions of a node are not written to the log, so they have no index. */
 const DONE = json('{"Index":0}');
 
 const restart: Handler = (request, ports) => {

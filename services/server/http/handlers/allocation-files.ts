@@ -55,7 +55,9 @@ const logs: Handler = async (request, ports) => {
   if (!wanted.ok) return failed(wanted.failure);
   const plain = flagOf(request, "plain", false);
   if (!plain.ok) return failed(plain.failure);
-  const answer = await askAllocation({ logs: wanted.value }, request, ports);
+  // The servers may have forgotten an allocation whose logs are kept, so the caller names its node.
+  const [nodeId, wish] = [request.query("kept_on"), { logs: wanted.value }];
+  const answer = await (nodeId ? ports.clients.ask(nodeId, wish, request.signal) : askAllocation(wish, request, ports));
   if (!answer.ok) return failed(answer.failure);
   return streamed(answer.value, plain.value ? "text/plain" : "application/json", plain.value);
 };

@@ -8,6 +8,7 @@ import { deploymentWrites } from "./deployments.ts";
 import { evaluationReads } from "./evaluations.ts";
 import type { Handlers } from "./handler.ts";
 import { jobLaunches } from "./job-launches.ts";
+import { jobLogs } from "./job-logs.ts";
 import { jobParts } from "./job-parts.ts";
 import { jobPlans } from "./job-plans.ts";
 import { jobStatuses } from "./job-statuses.ts";
@@ -30,6 +31,7 @@ export const handlers: Handlers = {
   ...jobReads,
   ...jobStatuses,
   ...jobParts,
+  ...jobLogs,
   ...jobWrites,
   ...jobLaunches,
   ...jobPlans,

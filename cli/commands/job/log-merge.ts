@@ -1,0 +1,139 @@
+import { type Failure, Heap, type Result, slicesOf } from "#core/base";
+import {
+  type LogLines,
+  type LogPage,
+  type LogPages,
+  type LogPosition,
+  LOGS_PER_REQUEST_MAX,
+  type WantedLog,
+} from "#core/model";
+
+/** A command has four connections to its agent, and one of them waits for new allocations. */
+const REQUESTS_AT_ONCE_MAX = 3;
+/** A node that has failed slowly is left out for this many times as long, so that it rarely delays the others. */
+const REST_FACTOR = 5;
+
+/** One output stream of one task. */
+export interface TaskLog {
+  readonly allocId: string;
+  readonly allocName: string;
+  readonly nodeId: string;
+  readonly task: string;
+  readonly type: string;
+  /** Whether the log only has to be read up to its present end. */
+  readonly isFinal: boolean;
+}
+
+export interface MergePorts {
+  readonly read: (nodeId: string, logs: readonly WantedLog[]) => Promise<Result<LogPages>>;
+  readonly print: (log: TaskLog, lines: LogLines) => void;
+  readonly warn: (log: TaskLog, message: string) => void;
+  /** Called when a node stops answering, but not again until it has answered. */
+  readonly nodeFailed: (nodeId: string, reason: Failure) => void;
+  readonly nowMs: () => number;
+  readonly signal: AbortSignal;
+}
+
+interface Reader {
+  log: TaskLog;
+  readonly lastLines: number | null;
+  next: LogPosition | null;
+  /** The lines that were read but not printed, with times on the clock of this machine. */
+  readonly waiting: LogLines[];
+  hasMore: boolean;
+  isDone: boolean;
+}
+
+/**
+ * Prints many logs in the order of their times, with about one page of each in memory. The agents keep no state for it: it
+ * asks for the lines after the positions that it has reached, so nothing is lost or repeated when an agent restarts.
+ */
+export class LogMerge {
+  readonly #ports: MergePorts;
+  #readers = new Map<string, Reader>();
+  /** The time from which each node that has failed is asked again. */
+  readonly #failedNodes = new Map<string, number>();
+
+  constructor(ports: MergePorts) {
+    this.#ports = ports;
+  }
+
+  /** Sets the logs to read. A new one begins with its last lines, or at its start if `lastLines` is null. */
+  setLogs(logs: readonly TaskLog[], lastLines: number | null): void {
+    const before = this.#readers;
+    this.#readers = new Map([...before].filter(([, { waiting }]) => waiting.length > 0));
+    for (const log of logs) {
+      const key = `${log.allocId}/${log.task}/${log.type}`;
+      const reader = before.get(key) ?? { log, lastLines, next: null, waiting: [], hasMore: false, isDone: false };
+      reader.log = log;
+      this.#readers.set(key, reader);
+    }
+  }
+
+  /**
+   * Prints the lines that were written before this call. Later ones wait for the next call, because a node that was
+   * asked earlier may have lines that belong before them. With `isLast`, there is no next call.
+   */
+  async printNews(isLast: boolean): Promise<void> {
+    const { nowMs, print, signal } = this.#ports;
+    const untilMs = nowMs();
+    const readers = [...this.#readers.values()];
+    await this.#readAll(readers.filter(({ isDone, hasMore, waiting }) => !isDone && !(hasMore && waiting.length > 0)));
+    const heap = new Heap<Reader>((left, right) => nextTimeOf(left) < nextTimeOf(right));
+    for (const reader of readers) heap.push(reader);
+    for (let reader = heap.pop(); reader && !signal.aborted; reader = heap.pop()) {
+      const isDue = nextTimeOf(reader) <= untilMs;
+      const lines = isDue || isLast ? reader.waiting.shift() : undefined;
+      if (!lines) return;
+      print(reader.log, lines);
+      if (isDue && reader.hasMore && reader.waiting.length === 0) await this.#read(reader.log.nodeId, [reader]);
+      heap.push(reader);
+    }
+  }
+
+  async #readAll(readers: readonly Reader[]): Promise<void> {
+    const byNode = new Map<string, Reader[]>(readers.map(({ log }) => [log.nodeId, []]));
+    for (const reader of readers) byNode.get(reader.log.nodeId)?.push(reader);
+    const nodes = byNode.entries();
+    const work = async (): Promise<void> => {
+      for (const [nodeId, ofNode] of nodes)
+        for (const slice of slicesOf(ofNode, LOGS_PER_REQUEST_MAX)) await this.#read(nodeId, slice);
+    };
+    await Promise.all(Array.from({ length: REQUESTS_AT_ONCE_MAX }, work));
+  }
+
+  async #read(nodeId: string, readers: readonly Reader[]): Promise<void> {
+    const { read, nowMs, nodeFailed, signal } = this.#ports;
+    const sentMs = nowMs();
+    if (signal.aborted || sentMs < (this.#failedNodes.get(nodeId) ?? 0)) return;
+    const answer = await read(nodeId, readers.map(wishOf));
+    if (!answer.ok) {
+      if (!this.#failedNodes.has(nodeId)) nodeFailed(nodeId, answer.failure);
+      this.#failedNodes.set(nodeId, nowMs() + REST_FACTOR * (nowMs() - sentMs));
+      return;
+    }
+    this.#failedNodes.delete(nodeId);
+    const { pages, time: nodeMs } = answer.value;
+    // The node has read its clock during the request. If that time lies outside of it, the clocks differ.
+    const skewMs = nodeMs - Math.min(Math.max(nodeMs, sentMs), nowMs());
+    // A line from the future would hold up the rest of its log, so it gets the time of the Unix epoch.
+    const localTime = (timeMs: number): number => (timeMs > nodeMs ? 0 : timeMs - skewMs);
+    for (const [at, reader] of readers.entries()) if (pages?.[at]) this.#take(reader, pages[at], localTime);
+  }
+
+  #take(reader: Reader, page: LogPage, localTime: (timeMs: number) => number): void {
+    if (page.hasGap) this.#ports.warn(reader.log, "some lines were removed before they could be read");
+    for (const { time, text } of page.lines ?? []) reader.waiting.push({ time: localTime(time), text });
+    reader.next = page.next ?? reader.next;
+    reader.hasMore = page.hasMore;
+    reader.isDone = reader.log.isFinal && !page.hasMore;
+  }
+}
+
+function nextTimeOf({ waiting }: Reader): number {
+  return waiting[0]?.time ?? Infinity;
+}
+
+function wishOf({ log: { allocId, task, type, isFinal }, next, lastLines }: Reader): WantedLog {
+  return { allocId, task, type, from: next, lastLines, waitsForLineEnd: !isFinal };
+}

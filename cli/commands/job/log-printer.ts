@@ -1,0 +1,55 @@
+import { crc32c, shortId, utf8Encode } from "#core/base";
+import type { LogLines } from "#core/model";
+import type { Context } from "#cli/shell";
+import type { TaskLog } from "./log-merge.ts";
+
+const ESCAPE = "\u001b";
+/** The codes of the terminal's colours, without red, which would look like an error. */
+const COLOURS = [32, 33, 34, 35, 36, 92, 93, 94, 95, 96];
+/** Matches a sequence that sets a colour, or else any control character except the tab. */
+const CONTROL = new RegExp(`(${ESCAPE}\\[[\\d;]*m)|(?!\\t)\\p{Cc}`, "gu");
+
+export function labelOf({ allocId, allocName, task }: TaskLog): string {
+  return `${shortId(allocId)} ${allocName} ${task}`;
+}
+
+/** Prints the lines of many logs, each after the name of its task. */
+export class LogPrinter {
+  readonly #context: Context;
+  readonly #isColoured: boolean;
+  #width = 0;
+
+  constructor(context: Context) {
+    const { flags, io, env } = context;
+    this.#context = context;
+    this.#isColoured = !flags.bool("no-color") && (flags.bool("force-color") || (io.isTerminal && !env["NO_COLOR"]));
+  }
+
+  makeRoomFor(logs: readonly TaskLog[]): void {
+    for (const log of logs) this.#width = Math.max(this.#width, labelOf(log).length);
+  }
+
+  print(log: TaskLog, { time, text }: LogLines): void {
+    const { flags, io } = this.#context;
+    const when = new Date(time).toISOString();
+    const facts = { Time: when, AllocID: log.allocId, Name: log.allocName, Task: log.task, Type: log.type };
+    const prefix = (flags.bool("timestamps") ? `${when} ` : "") + this.#prefixOf(log);
+    const format = (line: string): string =>
+      flags.bool("json") ? JSON.stringify({ ...facts, Text: line }) : this.#harmless(`${prefix} ${line}`);
+    io.out(`${text.replace(/\n$/, "").split("\n").map(format).join("\n")}\n`);
+  }
+
+  #prefixOf(log: TaskLog): string {
+    const label = labelOf(log);
+    const prefix = `${label.padEnd(this.#width)} ${log.type === "stderr" ? "!" : "|"}`;
+    return this.#isColoured
+      ? `${ESCAPE}[${COLOURS[crc32c(utf8Encode(label)) % COLOURS.length]}m${prefix}${ESCAPE}[0m`
+      : prefix;
+  }
+
+  /** On a terminal, a task may colour its own line, but it must not overwrite the prefix or the lines of others. */
+  #harmless(line: string): string {
+    if (!this.#context.io.isTerminal) return line;
+    return this.#isColoured ? `${line.replace(CONTROL, "$1")}${ESCAPE}[0m` : line.replace(CONTROL, "");
+  }
+}

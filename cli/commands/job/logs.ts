@@ -1,0 +1,104 @@
+import { shortId } from "#core/base";
+import { LogPages, LogPagesRequest } from "#core/model";
+import { encodeJson } from "#core/wire";
+import { type Command, type Context, fail, failUsage } from "#cli/shell";
+import { LogMerge, type MergePorts } from "./log-merge.ts";
+import { labelOf, LogPrinter } from "./log-printer.ts";
+import { LogSources } from "./log-sources.ts";
+
+const FOLLOWED_LINES = 10;
+/** The pause between two rounds is as long as a round, within these limits, so that large jobs cause little load. */
+const PAUSE_MS_MIN = 250;
+const PAUSE_MS_MAX = 3000;
+/** At most one node is reported in this time, because all of them fail at once if the agent is away. */
+const WARNING_PAUSE_MS = 5000;
+const EXIT_INCOMPLETE = 2;
+
+export const command: Command = {
+  path: ["job", "logs"],
+  summary: "Show the merged logs of all instances of a job",
+  usage: "[options] <job>",
+  help: "Prints the output of all tasks of a job in the order in which it was written. Each line begins with its allocation and\nits task, followed by | for standard output or ! for error output. The exit code is 2 if a node did not answer.",
+  usesApi: true,
+  takesLateOptions: true,
+  flags: [
+    { name: "all", type: "bool", help: "Includes the logs that nodes have kept of collected allocations." },
+    { name: "f", type: "bool", help: "Continues to print new lines, also those of instances that start later." },
+    { name: "group", type: "text", value: "name", help: "Shows only this group." },
+    { name: "json", type: "bool", help: "Prints each line as a JSON object." },
+    {
+      name: "n",
+      type: "int",
+      value: "lines",
+      help: "Begins with this many last lines of each log, or -1 for all. Default all, and 10 with -f.",
+    },
+    { name: "stderr", type: "bool", help: "Shows only the error output." },
+    { name: "stdout", type: "bool", help: "Shows only the standard output." },
+    { name: "task", type: "text", value: "name", help: "Shows only tasks with this name." },
+    { name: "timestamps", type: "bool", help: "Shows when each line was written." },
+  ],
+  run,
+};
+
+async function run(context: Context): Promise<number> {
+  const { args, flags, io } = context;
+  if (args[0] === undefined || args.length > 1) return failUsage(context, "This command takes one argument: <job>");
+  const found = await LogSources.find(context, args[0]);
+  if (!found.ok) return fail(context, "", found.failure);
+  const { logs, job } = found.value;
+  if (logs.length === 0) io.err(`No task of job "${job.id}" has started yet.\n`);
+  const printer = new LogPrinter(context);
+  const failedNodes = new Set<string>();
+  const merge = new LogMerge(mergePorts(context, job.namespace, printer, failedNodes));
+  const lastLines = flags.int("n") ?? (flags.bool("f") ? FOLLOWED_LINES : -1);
+  printer.makeRoomFor(logs);
+  merge.setLogs(logs, lastLines < 0 ? null : lastLines);
+  if (flags.bool("f")) return follow(context, found.value, merge, printer);
+  await merge.printNews(true);
+  if (failedNodes.size > 1) io.err(`The logs on ${failedNodes.size} nodes are missing.\n`);
+  return failedNodes.size > 0 ? EXIT_INCOMPLETE : 0;
+}
+
+async function follow(
+  { signal, nowMs, sleep }: Context,
+  sources: LogSources,
+  merge: LogMerge,
+  printer: LogPrinter,
+): Promise<number> {
+  const watching = sources.watch();
+  while (!signal.aborted) {
+    const beganMs = nowMs();
+    await merge.printNews(false);
+    await sleep(Math.min(Math.max(nowMs() - beganMs, PAUSE_MS_MIN), PAUSE_MS_MAX));
+    const { logs } = sources;
+    printer.makeRoomFor(logs);
+    merge.setLogs(logs, null);
+  }
+  await watching;
+  return 0;
+}
+
+function mergePorts(
+  { api, io, flags, nowMs, signal }: Context,
+  namespace: string,
+  printer: LogPrinter,
+  failedNodes: Set<string>,
+): MergePorts {
+  let quietUntilMs = 0;
+  return {
+    read(nodeId, logs) {
+      const body = encodeJson(LogPagesRequest, { namespace, logs });
+      return api.read("client.logs.pages", LogPages, { query: { node_id: nodeId, namespace }, body });
+    },
+    print: (log, lines) => printer.print(log, lines),
+    warn: (log, message) => io.err(`${labelOf(log)}: ${message}\n`),
+    nodeFailed(nodeId, { message }) {
+      failedNodes.add(nodeId);
+      if (nowMs() < quietUntilMs) return;
+      quietUntilMs = nowMs() + WARNING_PAUSE_MS;
+      io.err(`Cannot read the logs on node ${shortId(nodeId)}${flags.bool("f") ? " for now" : ""}: ${message}\n`);
+    },
+    nowMs,
+    signal,
+  };
+}

@@ -1,0 +1,157 @@
+import { existsSync, readdirSync } from "node:fs";
+import { mkdir, rm, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { type Clock, FailureError, failureOf, type Logger } from "#core/base";
+import type { KeptAllocation } from "#core/model";
+import { readChecked, writeChecked } from "#client/state";
+import { AllocFiles } from "./alloc-files.ts";
+import { LOG_FOLDER } from "./follow-logs.ts";
+import { type LogFile, logFiles } from "./log-pages.ts";
+import { findInside } from "./open.ts";
+
+/** The number of allocations whose logs a node keeps, however small they are. */
+const KEPT_MAX = 10_000;
+const VERSIONS = { current: 1, oldest: 1 };
+/** This file is written last and removed first. A folder without it was left by an agent that was killed. */
+const RECORD = "allocation.json";
+
+export interface KeptLogsOptions {
+  readonly directory: string;
+  /** The size of all kept logs together. If it is 0, none are kept. */
+  readonly maxBytes: number;
+  readonly maxAgeMs: number;
+  readonly clock: Pick<Clock, "nowMs">;
+  readonly logger: Pick<Logger, "log">;
+}
+
+interface Kept {
+  readonly allocation: KeptAllocation;
+  readonly sizeBytes: number;
+  readonly keptAtMs: number;
+}
+
+/**
+ * Keeps the logs of collected allocations, and removes the oldest when they exceed their size or age. The files are
+ * copied, because a file that was only moved could be a link, or could still grow through a process of the task.
+ */
+export class KeptLogs {
+  readonly #options: KeptLogsOptions;
+  /** The oldest is first. */
+  readonly #kept = new Map<string, Kept>();
+  #sizeBytes = 0;
+  #work: Promise<void> = Promise.resolve();
+
+  constructor(options: KeptLogsOptions) {
+    this.#options = options;
+    void this.#inTurn("read the kept logs", () => this.#load());
+  }
+
+  get all(): KeptAllocation[] {
+    return [...this.#kept.values()].map(({ allocation }) => allocation);
+  }
+
+  /** `root` has the same layout as the directory of an allocation. */
+  find(allocId: string): { readonly allocation: KeptAllocation; readonly root: string } | undefined {
+    const kept = this.#kept.get(allocId);
+    return kept && { allocation: kept.allocation, root: this.#rootOf(allocId) };
+  }
+
+  /** Copies the logs out of the directory of an allocation. A failure is only logged, so that a full disk can be freed. */
+  keep(allocation: KeptAllocation, source: string): Promise<void> {
+    return this.#inTurn(`keep the logs of ${allocation.id}`, async () => {
+      if (this.#options.maxBytes <= 0 || this.#kept.has(allocation.id)) return;
+      try {
+        await this.#copy(allocation, source);
+      } catch (error) {
+        await this.#remove(allocation.id);
+        throw error;
+      }
+    });
+  }
+
+  removeExpired(): Promise<void> {
+    return this.#inTurn("remove kept logs", () => this.#makeRoom(0));
+  }
+
+  #inTurn(purpose: string, work: () => Promise<void>): Promise<void> {
+    const { logger, directory } = this.#options;
+    this.#work = this.#work
+      .then(work)
+      .catch((error: unknown) => logger.log("warn", `cannot ${purpose} in ${directory}: ${failureOf(error).message}`));
+    return this.#work;
+  }
+
+  async #load(): Promise<void> {
+    const { directory } = this.#options;
+    const ids = existsSync(directory) ? readdirSync(directory) : [];
+    const records = ids.map((id) => readChecked(join(directory, id, RECORD), VERSIONS));
+    const found = records.flatMap((record) => (record.ok && record.value ? [record.value.body as Kept] : []));
+    for (const kept of found.toSorted((left, right) => left.keptAtMs - right.keptAtMs)) this.#add(kept);
+    for (const id of ids) if (!this.#kept.has(id)) await this.#remove(id);
+    await this.#makeRoom(0);
+  }
+
+  async #copy(allocation: KeptAllocation, source: string): Promise<void> {
+    const sizes = newestFiles(source, allocation.tasks ?? [], this.#options.maxBytes);
+    if (sizes.size === 0) return;
+    const sizeBytes = [...sizes.values()].reduce((sum, size) => sum + size);
+    await this.#makeRoom(sizeBytes);
+    const root = this.#rootOf(allocation.id);
+    await mkdir(join(root, LOG_FOLDER), { recursive: true, mode: 0o700 });
+    for (const [path, size] of sizes) {
+      const content = await new AllocFiles(source).read(path, 0, size);
+      if (content.ok) await writeFile(join(root, path), content.value);
+    }
+    const kept: Kept = { allocation, sizeBytes, keptAtMs: this.#options.clock.nowMs() };
+    const written = writeChecked(join(root, RECORD), VERSIONS.current, kept);
+    if (!written.ok) throw new FailureError(written.failure);
+    this.#add(kept);
+  }
+
+  async #makeRoom(neededBytes: number): Promise<void> {
+    const { maxBytes, maxAgeMs, clock } = this.#options;
+    for (const [id, { keptAtMs }] of this.#kept) {
+      const hasRoom = this.#sizeBytes + neededBytes <= maxBytes && this.#kept.size < KEPT_MAX;
+      if (hasRoom && clock.nowMs() - keptAtMs < maxAgeMs) return;
+      await this.#remove(id);
+    }
+  }
+
+  #add(kept: Kept): void {
+    this.#kept.set(kept.allocation.id, kept);
+    this.#sizeBytes += kept.sizeBytes;
+  }
+
+  async #remove(allocId: string): Promise<void> {
+    this.#sizeBytes -= this.#kept.get(allocId)?.sizeBytes ?? 0;
+    this.#kept.delete(allocId);
+    await rm(join(this.#rootOf(allocId), RECORD), { force: true });
+    await rm(this.#rootOf(allocId), { recursive: true, force: true });
+  }
+
+  #rootOf(allocId: string): string {
+    return join(this.#options.directory, allocId);
+  }
+}
+
+/** Chooses the newest log files that fit into `maxBytes`, with their time marks. Returns their sizes by their paths. */
+function newestFiles(root: string, tasks: readonly string[], maxBytes: number): Map<string, number> {
+  const prefixes = tasks.flatMap((task) => [`${task}.stdout`, `${task}.stderr`]);
+  const files = prefixes.flatMap((prefix) => logFiles({ root, prefix })).filter(({ sizeBytes }) => sizeBytes > 0);
+  const sizes = new Map<string, number>();
+  let room = maxBytes;
+  for (const file of files.toSorted((left, right) => right.modifiedMs - left.modifiedMs || right.index - left.index)) {
+    const marksBytes = sizeOfMarks(root, file);
+    if (file.sizeBytes + marksBytes > room) continue;
+    room -= file.sizeBytes + marksBytes;
+    sizes.set(file.path, file.sizeBytes).set(file.marksPath, marksBytes);
+  }
+  return sizes;
+}
+
+function sizeOfMarks(root: string, { marksPath }: LogFile): number {
+  const found = findInside(root, marksPath, "stat");
+  if (!found.ok) return 0;
+  using marks = found.value;
+  return marks.stats.size;
+}

@@ -1,0 +1,21 @@
+import { constants, openSync } from "node:fs";
+import { basename, dirname } from "node:path";
+import { FailureError } from "#core/base";
+import { pinInside } from "#client/confined";
+
+/**
+ * Creates a file, or opens it if it is a regular one. A task can put a link or a pipe in the place of a log, and root in a
+ * container even a device, through which its output would overwrite a disk of the node.
+ */
+export function openRegular(path: string): number {
+  try {
+    return openSync(path, "wx", 0o644);
+  } catch (cause) {
+    if ((cause as NodeJS.ErrnoException).code !== "EEXIST") throw cause;
+  }
+  const found = pinInside(dirname(path), basename(path));
+  if (!found.ok) throw new FailureError(found.failure);
+  using file = found.value;
+  if (!file.stats.isFile()) throw new Error(`${basename(path)} is not a regular file`);
+  return openSync(file.path, constants.O_WRONLY | constants.O_NONBLOCK);
+}
