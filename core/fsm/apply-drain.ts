@@ -5,7 +5,7 @@ import type { Store } from "#core/store";
 import { slotsOf } from "./apply-allocations.ts";
 import { putEvaluation } from "./apply-evaluations.ts";
 import { event, unknownNode, withEvent } from "./apply-nodes.ts";
-import type { AllocationEviction } from "./maintenance-commands.ts";
+import type { AllocationReplace } from "./maintenance-commands.ts";
 import type { AllocationMigration, DrainCompletion, DrainDeadline, NodeDrain } from "./node-commands.ts";
 import type { Applying, Outcome } from "./outcome.ts";
 
@@ -88,9 +88,9 @@ export function applyAllocationMigration(applying: Applying, migration: Allocati
   return ok({});
 }
 
-export function applyAllocationEviction(
+export function applyAllocationReplace(
   applying: Applying,
-  { id, noShutdownDelay, evaluation }: AllocationEviction,
+  { id, noShutdownDelay, evaluation }: AllocationReplace,
 ): Result<Outcome> {
   const { store } = applying;
   const slot = store.allocations.slotOf(id);

@@ -43,7 +43,7 @@ import {
   NodePoolDelete,
   NodePoolPut,
 } from "./node-commands.ts";
-import { AllocationEviction, EvaluationsDelete, SummariesRepair } from "./maintenance-commands.ts";
+import { AllocationReplace, EvaluationsDelete, SummariesRepair } from "./maintenance-commands.ts";
 import { NamespaceDelete, NamespacePut } from "./namespace-commands.ts";
 import { ServiceDelete } from "./service-commands.ts";
 import { volumeCommandTypes } from "./volume-commands.ts";
@@ -397,7 +397,7 @@ export const commandTypes = {
   namespaceDelete: { number: 71, payload: NamespaceDelete },
   evaluationsDelete: { number: 72, payload: EvaluationsDelete },
   summariesRepair: { number: 73, payload: SummariesRepair },
-  allocationEviction: { number: 78, payload: AllocationEviction },
+  allocationReplace: { number: 78, payload: AllocationReplace },
   ...volumeCommandTypes,
 } as const;
 

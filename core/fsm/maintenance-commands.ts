@@ -29,10 +29,10 @@ export const SummariesRepair: Struct<SummariesRepair, DraftFields<typeof summari
   summariesRepairFields,
 );
 
-const allocationEvictionFields = { id: text(1), noShutdownDelay: bool(2), evaluation: ref(3, () => Evaluation) };
+const allocationReplaceFields = { id: text(1), noShutdownDelay: bool(2), evaluation: ref(3, () => Evaluation) };
 /** Marks an allocation that a user wants replaced. The evaluation lets the scheduler stop it and place another. */
-export interface AllocationEviction extends InferFields<typeof allocationEvictionFields> {}
-export const AllocationEviction: Struct<AllocationEviction, DraftFields<typeof allocationEvictionFields>> = struct(
-  "AllocationEviction",
-  allocationEvictionFields,
+export interface AllocationReplace extends InferFields<typeof allocationReplaceFields> {}
+export const AllocationReplace: Struct<AllocationReplace, DraftFields<typeof allocationReplaceFields>> = struct(
+  "AllocationReplace",
+  allocationReplaceFields,
 );

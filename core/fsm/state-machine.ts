@@ -9,7 +9,7 @@ import { applyJobDeregister, applyJobRegister } from "./apply-jobs.ts";
 import { applyJobDispatch, applyPeriodicLaunches } from "./apply-launches.ts";
 import { applyNodeDeregister, applyNodeEligibility, applyNodeRegister, applyNodeStatus } from "./apply-nodes.ts";
 import {
-  applyAllocationEviction,
+  applyAllocationReplace,
   applyAllocationMigration,
   applyDrainCompletion,
   applyDrainDeadline,
@@ -179,7 +179,7 @@ const rules: { readonly [N in CommandName]: Rule<N> } = {
   nodeDrain: applyNodeDrain,
   drainCompletion: applyDrainCompletion,
   drainDeadline: applyDrainDeadline,
-  allocationEviction: applyAllocationEviction,
+  allocationReplace: applyAllocationReplace,
   allocationMigration: applyAllocationMigration,
   nodePoolPut: applyNodePoolPut,
   nodePoolDelete: applyNodePoolDelete,

@@ -28,7 +28,7 @@ export class Maintenance {
     if (!job) return err("not_found", `job "${owner.id}" was purged, which has stopped its allocations already`);
     const birth = { id: uuidFrom(random), nowMs: clock.nowMs() };
     const evaluation = newEvaluation(job, "alloc-stop", birth, { jobModifyIndex: job.jobModifyIndex });
-    const written = await propose({ name: "allocationEviction", payload: { id, noShutdownDelay, evaluation } });
+    const written = await propose({ name: "allocationReplace", payload: { id, noShutdownDelay, evaluation } });
     return written.ok ? ok({ evalId: evaluation.id, index: written.value.index }) : written;
   }
 
