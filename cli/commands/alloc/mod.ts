@@ -1,2 +1,3 @@
-/** Other commands use these functions to show allocations. */
+/** Other commands use these functions to find and show allocations. */
+export { allocationOfJob, existingTask, findAllocation } from "./find.ts";
 export { runAllocStatus } from "./status.ts";
