@@ -104,8 +104,9 @@ function clientsPort(
     ownNodeId,
     isConnected,
     async ask(nodeId, wish, signal) {
-      if (!(await isTrueWithin(RECONNECT_MS, () => isConnected(nodeId), timers, signal)))
-        return notConnected(server, nodeId);
+      // Status commands do without the usage, and `job logs` asks again, so one absent node must not delay them.
+      const waitMs = wish.usage || wish.hostStats || wish.logPages ? 0 : RECONNECT_MS;
+      if (!(await isTrueWithin(waitMs, () => isConnected(nodeId), timers, signal))) return notConnected(server, nodeId);
       const own = client();
       return own?.node.id === nodeId ? answerRequest(own, wish, signal) : streams.ask(nodeId, wish, signal);
     },

@@ -12,7 +12,7 @@ export interface ClientsPort {
   /** The id of the node in this agent, if it has one. */
   ownNodeId(): string | undefined;
   isConnected(nodeId: string): boolean;
-  /** Waits a few seconds for a node that is not connected. The answer ends when `signal` aborts. */
+  /** Most requests wait a few seconds for a node that is not connected. The answer ends when `signal` aborts. */
   ask(nodeId: string, wish: Partial<OpenRequest>, signal: AbortSignal): Promise<Result<NodeAnswer>>;
 }
 

@@ -16,8 +16,6 @@ const pages: Handler = ({ body, query, namespace, signal }, { clients }) => {
   if (logs.length > LOGS_PER_REQUEST_MAX)
     return failed(failure("too_large", `a request may name at most ${LOGS_PER_REQUEST_MAX} logs`));
   const nodeId = query("node_id") || (clients.ownNodeId() ?? "");
-  // Waiting for this node would delay the logs of all others. The caller asks again anyway.
-  if (!clients.isConnected(nodeId)) return failed(failure("unavailable", "the node is not connected"));
   return relay(clients.ask(nodeId, { logPages: { namespace, logs } }, signal));
 };
 
@@ -27,7 +25,9 @@ const kept: Handler = async ({ query, options, namespace, signal }, { clients, s
   const ask = async (nodeId: string): Promise<unknown[]> => {
     const answer = await textOf(await clients.ask(nodeId, { keptLogs }, signal));
     const list = answer.ok ? parseJson(answer.value) : answer;
-    return list.ok && Array.isArray(list.value) ? list.value.map((allocation: object) => ({ ...allocation, NodeID: nodeId })) : [];
+    return list.ok && Array.isArray(list.value)
+      ? list.value.map((allocation: object) => ({ ...allocation, NodeID: nodeId }))
+      : [];
   };
   const keeping = [...state.store().nodes.values()].filter(
     ({ id, attributes }) => attributes?.[KEEPS_LOGS] && clients.isConnected(id),
