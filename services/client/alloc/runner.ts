@@ -7,6 +7,7 @@ import {
   type AllocRules,
   type AllocSnapshot,
   type EventDraft,
+  events,
   judgeHealth,
   type TaskInput,
   type TaskMachine,
@@ -240,6 +241,7 @@ export class AllocRunner {
   async signal(task: string, signal: string): Promise<Result<void>> {
     const live = this.liveTasks().find((candidate) => candidate.task === task);
     if (live === undefined) return err("invalid", "Task not running");
+    this.#feed(task, { kind: "note", event: events.signaling(signal, "User requested the signal") });
     return live.driver.signal(live.runId, signal);
   }
 
