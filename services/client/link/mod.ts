@@ -10,4 +10,3 @@ export type {
   ServerLink,
 } from "./contract.ts";
 export { RpcLink } from "./rpc-link.ts";
-export type { NodeRequests } from "./calls.ts";

@@ -76,7 +76,7 @@ interface Started {
   readonly streams: Streams;
 }
 
-/** Whoever started the agent has left these files open. A command gets /dev/null in their place. */
+/** The agent has inherited these files from its parent. A command gets /dev/null in their place. */
 const INHERITED = inheritedDescriptors();
 
 async function launch(
