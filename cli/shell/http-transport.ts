@@ -88,6 +88,8 @@ export class HttpTransport implements ApiTransport {
     const headers = {
       ...(this.#token !== "" && { "X-Nomad-Token": this.#token }),
       ...(request.body !== undefined && { "Content-Type": "application/json" }),
+      // Node adds no length to a DELETE request, so its body would be read as the next request.
+      ...(request.body !== undefined && { "Content-Length": Buffer.byteLength(request.body) }),
     };
     return new Promise((resolve) => {
       const failed = (error: Error): void => resolve(this.#unreachable(request, error));
