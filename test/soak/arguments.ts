@@ -8,6 +8,8 @@ export interface SoakArguments {
    */
   readonly isShort: boolean;
   readonly times: number;
+  /** The number of rounds in a takeover trial. Each kills the agent at least once. */
+  readonly kills: number;
   readonly seed: number;
   /** No trial begins after this number of minutes. */
   readonly minutes: number | undefined;
@@ -18,8 +20,10 @@ export interface SoakArguments {
 export const usage = `usage: npm run soak -- faults [options]   repeat every fault on a busy machine, and add the result to docs/evidence.md
        npm run soak -- rollout [options]  kill agents 100 times during rollouts (ten trials), and add the result too
        npm run soak -- ci                 every fault once
+       npm run soak -- takeover [options] kill an agent 1,000 times while tasks of all drivers run; needs root
 
   -times N    repeat each fault N times (default 20)
+  -kills N    kill the agent in N rounds of a takeover trial (default 1000 with takeover, otherwise 5)
   -minutes N  begin no trial after N minutes
   -seed N     begin with this seed (default: chosen at random)
   -only ITEM  one fault, by its name or the number of its group
@@ -30,6 +34,7 @@ exit codes: 0 every promise held, 1 a trial failed, 2 usage
 const TIMES: ReadonlyMap<string, number> = new Map([
   ["faults", 20],
   ["rollout", 10],
+  ["takeover", 1],
   ["ci", 1],
 ]);
 const SEED_MAX = 2 ** 31;
@@ -42,6 +47,7 @@ export function parseSoakArguments(args: readonly string[], anySeed: () => numbe
       allowPositionals: true,
       options: {
         times: { type: "string" },
+        kills: { type: "string" },
         minutes: { type: "string" },
         seed: { type: "string" },
         only: { type: "string" },
@@ -49,12 +55,21 @@ export function parseSoakArguments(args: readonly string[], anySeed: () => numbe
     });
     const [name, ...rest] = positionals;
     const usualTimes = TIMES.get(name ?? "");
-    if (usualTimes === undefined || rest.length > 0) return err("bad_request", "name one of: faults, rollout, ci");
+    if (usualTimes === undefined || rest.length > 0)
+      return err("bad_request", "name one of: faults, rollout, takeover, ci");
     const isShort = name === "ci";
     const times = wholeNumber("times", values.times) ?? usualTimes;
     const seed = wholeNumber("seed", values.seed) ?? anySeed();
     const minutes = wholeNumber("minutes", values.minutes);
-    return ok({ isShort, times, seed, minutes, only: name === "rollout" ? name : values.only });
+    const kills = wholeNumber("kills", values.kills) ?? (name === "takeover" ? 1000 : 5);
+    return ok({
+      isShort,
+      times,
+      kills,
+      seed,
+      minutes,
+      only: name === "rollout" || name === "takeover" ? name : values.only,
+    });
   } catch (error) {
     return err("bad_request", (error as Error).message);
   }

@@ -4,6 +4,8 @@ import type { Prng } from "#core/base";
 export interface Trial {
   readonly folder: string;
   readonly random: Prng;
+  /** The number of rounds, for a fault that kills an agent again and again. */
+  readonly kills: number;
   /**
    * Registers a cleanup, which runs when the trial has ended, whatever its outcome. The last one that was registered
    * runs first.

@@ -9,6 +9,7 @@ import type { Fault } from "./fault.ts";
 import { keepProcessorsBusy } from "./load.ts";
 import { flippedByte, secondStart, truncatedLog } from "./log-faults.ts";
 import { killedInRollout } from "./rollout-fault.ts";
+import { takeover } from "./takeover.ts";
 import { finishedWhileCutOff, forgottenRegion, replayingServer, stoppedAgent } from "./task-faults.ts";
 import { abandonTrials, type Outcome, runTrial } from "./trials.ts";
 
@@ -26,6 +27,7 @@ const groups: readonly (readonly Fault[])[] = [
   [unifiedCgroups],
   [killedInRollout],
   [hostileArchives, swappedLinks],
+  [takeover],
 ];
 
 /** Several trials can run at the same time, because they mostly wait. */
@@ -42,7 +44,10 @@ function chosen(only: string | undefined): readonly Fault[] {
 }
 
 /** Runs every fault once before it repeats any of them, so that an interrupted run has tried as many as possible. */
-async function runAll(faults: readonly Fault[], { times, seed, minutes = Infinity }: SoakArguments): Promise<Tally> {
+async function runAll(
+  faults: readonly Fault[],
+  { times, kills, seed, minutes = Infinity }: SoakArguments,
+): Promise<Tally> {
   const tally: Tally = { passed: 0, skipped: 0, failures: [] };
   const pending = Array.from({ length: times }, (_, repetition) =>
     faults.map((fault) => ({ fault, seed: seed + repetition })),
@@ -52,7 +57,7 @@ async function runAll(faults: readonly Fault[], { times, seed, minutes = Infinit
     for (let next = pending.shift(); next !== undefined; next = pending.shift()) {
       const startedMs = performance.now();
       if (startedMs > endMs) return;
-      const outcome = await runTrial(next.fault, next.seed);
+      const outcome = await runTrial(next.fault, next.seed, kills);
       note(tally, next.fault, next.seed, outcome, performance.now() - startedMs);
     }
   };
@@ -88,11 +93,12 @@ async function main(argv: readonly string[]): Promise<number> {
     process.stderr.write(`${parsed.ok ? "no such fault" : parsed.failure.message}\n\n${usage}\n${names.join("\n")}\n`);
     return 2;
   }
-  const { isShort, seed, times, only } = parsed.value;
+  const { isShort, seed, times, kills, only } = parsed.value;
   write(`${faults.length} faults, each ${times} times, from seed ${seed}`);
-  const run = isShort ? undefined : { started: new Date(), commit: currentCommit(), what: only ?? "all faults", seed };
-  // The twelve agents of three rollouts keep the processors busy by themselves.
-  const load = run && only !== killedInRollout.name ? keepProcessorsBusy() : undefined;
+  const what = only === takeover.name ? `${only} with ${kills} kills` : (only ?? "all faults");
+  const run = isShort ? undefined : { started: new Date(), commit: currentCommit(), what, seed };
+  // Rollouts and takeovers start so many agents that they keep the processors busy by themselves.
+  const load = run && only !== killedInRollout.name && only !== takeover.name ? keepProcessorsBusy() : undefined;
   const tally = await runAll(faults, parsed.value);
   load?.[Symbol.dispose]();
   const { passed, skipped, failures } = tally;

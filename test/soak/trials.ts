@@ -22,14 +22,14 @@ export function abandonTrials(): void {
 }
 
 /** Runs a fault once. If it fails, its folder is kept, with the logs of its agents and the reason. */
-export async function runTrial(fault: Fault, seed: number): Promise<Outcome> {
+export async function runTrial(fault: Fault, seed: number, kills: number): Promise<Outcome> {
   const folder = mkdtempSync(join(tmpdir(), `drover-soak-${fault.name}-`));
   open.add(folder);
   const cleanups: (() => Promise<unknown> | void)[] = [];
   const afterwards = (cleanup: () => Promise<unknown> | void): void => void cleanups.unshift(cleanup);
   let outcome: Outcome = { type: "passed" };
   try {
-    await fault.run({ folder, random: new Prng(seed), afterwards });
+    await fault.run({ folder, random: new Prng(seed), kills, afterwards });
   } catch (error) {
     outcome = outcomeOf(error, folder);
   }

@@ -38,13 +38,17 @@ async function run(program: string, ...args: string[]): Promise<string> {
 export class ContainerDaemon {
   readonly kind: Kind;
   readonly endpoint: string;
-  readonly #folder = mkdtempSync(join(tmpdir(), "drover-daemon-"));
+  /** Another process can continue the daemon with these values. */
+  readonly home: { readonly kind: Kind; readonly unique: number; readonly folder: string };
+  readonly #folder: string;
   readonly #bridge: string;
   /** The first three numbers of the addresses on the bridge. */
   readonly #subnet: string;
   #child: ChildProcess | undefined;
 
-  private constructor(kind: Kind, unique: number) {
+  private constructor(kind: Kind, unique: number, folder = mkdtempSync(join(tmpdir(), "drover-daemon-"))) {
+    this.home = { kind, unique, folder };
+    this.#folder = folder;
     this.kind = kind;
     this.endpoint = `unix://${this.#folder}/api.sock`;
     this.#bridge = `ctrtest${unique}`;
@@ -67,6 +71,15 @@ export class ContainerDaemon {
       await daemon.stop();
       throw error;
     }
+  }
+
+  /** Starts a daemon again on a simulated machine that has lost its processes, its network and its runtime files. */
+  static async afterReboot({ kind, unique, folder }: ContainerDaemon["home"]): Promise<ContainerDaemon> {
+    const daemon = new ContainerDaemon(kind, unique, folder);
+    for (const name of ["run", "tmp", "addresses"]) rmSync(daemon.#path(name), { recursive: true, force: true });
+    await daemon.#addBridge();
+    await daemon.resume();
+    return daemon;
   }
 
   /** Returns the block for an agent's configuration. `more` contains further options. */
@@ -136,6 +149,11 @@ export class ContainerDaemon {
     return join(this.#folder, name);
   }
 
+  async #addBridge(): Promise<void> {
+    await run("ip", "link", "add", this.#bridge, "up", "type", "bridge");
+    await run("ip", "address", "add", `${this.#subnet}.1/24`, "dev", this.#bridge);
+  }
+
   async #prepare(): Promise<void> {
     for (const folder of ["image/bin", "image/etc", "image/tmp", "networks"])
       mkdirSync(this.#path(folder), { recursive: true });
@@ -143,8 +161,7 @@ export class ContainerDaemon {
     for (const name of (await run(BUSYBOX, "--list")).split("\n"))
       if (name !== "busybox") symlinkSync("busybox", this.#path(`image/bin/${name}`));
     await run("tar", "-C", this.#path("image"), "-cf", this.#path("image.tar"), ".");
-    await run("ip", "link", "add", this.#bridge, "up", "type", "bridge");
-    await run("ip", "address", "add", `${this.#subnet}.1/24`, "dev", this.#bridge);
+    await this.#addBridge();
     if (this.kind === "docker") writeFileSync(this.#path("daemon.json"), "{}");
     else this.#configurePodman();
   }
