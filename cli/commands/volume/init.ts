@@ -26,9 +26,9 @@ name = "data"
 # The built-in plugin mkdir creates a folder. Other plugins can also obey capacity_min and capacity_max.
 plugin_id = "mkdir"
 
-# The folder belongs to the user of the agent. Set uid and gid if the task runs as another user.
+# This mode lets a task write whatever its user is. If you know that user, set uid and gid and a stricter mode.
 parameters {
-  mode = "0755"
+  mode = "0777"
 }
 
 # With single-node-single-writer, only one allocation at a time may write.
@@ -49,7 +49,7 @@ const JSON_FORM = {
   type: "host",
   name: "data",
   plugin_id: "mkdir",
-  parameters: { mode: "0755" },
+  parameters: { mode: "0777" },
   capability: [{ access_mode: "single-node-writer", attachment_mode: "file-system" }],
 };
 

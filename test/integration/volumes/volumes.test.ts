@@ -109,7 +109,7 @@ describe.concurrent("dynamic host volumes", () => {
     await cli("volume", "init");
     expect(await cli("volume", "create", "volume.hcl")).toContain('Volume "data" ready');
     const path = /Host Path = (.*)/.exec(await cli("volume", "status", "data"))?.[1] ?? "";
-    expect(statSync(path).mode & 0o777).toBe(0o755);
+    expect(statSync(path).mode & 0o777).toBe(0o777);
     writeFileSync(join(path, "file"), "");
     expect(await cli("volume", "delete", "data")).toContain("Successfully deleted");
     expect(existsSync(path)).toBe(false);
