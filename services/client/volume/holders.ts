@@ -1,6 +1,6 @@
 import { EventEmitter, once } from "node:events";
 import { join } from "node:path";
-import { type Logger, ok, type Result } from "#core/base";
+import { err, type Logger, ok, type Result } from "#core/base";
 import { areRivalUses, type VolumeUse } from "#core/model";
 import { readOrSetAside, writeChecked } from "#client/state";
 
@@ -45,9 +45,12 @@ export class VolumeHolders {
     return [...this.#uses].find(([id, uses]) => id !== allocId && uses.some(isRival))?.[0];
   }
 
-  /** Takes all volumes at once as soon as no rival is left. Rejects if the signal aborts first. */
+  /** Takes all volumes at once as soon as no rival is left. Fails if the signal aborts first. */
   async acquire(allocId: string, uses: readonly VolumeUse[], signal: AbortSignal): Promise<Result<void>> {
-    while (this.rivalOf(allocId, uses) !== undefined) await once(this.#events, "released", { signal });
+    while (this.rivalOf(allocId, uses) !== undefined) {
+      await once(this.#events, "released", { signal }).catch(() => undefined);
+      if (signal.aborted) return err("cancelled", "the task was stopped while it waited for a volume");
+    }
     this.#uses.set(allocId, uses);
     return this.#save();
   }
