@@ -4,6 +4,8 @@ import { existsSync, readdirSync, readFileSync, readlinkSync, rmdirSync, writeFi
 import { basename, join } from "node:path";
 
 const CGROUPS = "/sys/fs/cgroup";
+/** The machine starts with copies of the real mounts. They vanish when other programs remove their folders. */
+const inherited: ReadonlySet<string> = new Set(mountPoints());
 
 /** The number of things of each description. Descriptions contain no ids or numbers, because a reboot changes them. */
 export type Census = Readonly<Record<string, number>>;
@@ -42,7 +44,7 @@ export function takeCensus(folder: string, containers: readonly string[]): Censu
   const things = {
     container: containers,
     process: running.map(({ name }) => name).filter((name) => name !== "sleep"),
-    mount: linesOf(readFileSync("/proc/self/mounts", "utf8")).map((line) => line.split(" ")[1] ?? ""),
+    mount: mountPoints().filter((path) => !inherited.has(path)),
     cgroup: cgroupFolders(folder),
     namespace: [...new Set(running.flatMap(({ namespaces }) => namespaces))],
     interface: readdirSync("/sys/class/net").map((name) => name.replace(/^veth.*/, "veth")),
@@ -103,6 +105,10 @@ function subfolders(path: string): string[] {
   return readdirSync(path, { withFileTypes: true })
     .filter((entry) => entry.isDirectory())
     .map(({ name }) => join(path, name));
+}
+
+function mountPoints(): string[] {
+  return linesOf(readFileSync("/proc/self/mounts", "utf8")).map((line) => line.split(" ")[1] ?? "");
 }
 
 function linesOf(text: string): string[] {
