@@ -8,7 +8,7 @@ export const schedulerMutants: readonly Mutant[] = [
     file: "core/store/usage-changes.js",
     from: '? "disk" : undefined',
     to: "? undefined : undefined",
-    witness: { history: 0 },
+    witness: { history: 18 },
   },
   {
     name: "staysAnywhere",
@@ -17,7 +17,7 @@ export const schedulerMutants: readonly Mutant[] = [
     file: "core/scheduler/residence.js",
     from: " && feasibility.refuse(node) === undefined",
     to: "",
-    witness: { history: 0 },
+    witness: { history: 7 },
   },
   {
     name: "staysOutOfReach",
@@ -26,7 +26,7 @@ export const schedulerMutants: readonly Mutant[] = [
     file: "core/scheduler/residence.js",
     from: " && this.#candidacy.isInDatacenter(node)",
     to: "",
-    witness: { history: 0 },
+    witness: { history: 9 },
   },
   {
     name: "heapForgetsRight",
@@ -35,7 +35,7 @@ export const schedulerMutants: readonly Mutant[] = [
     file: "core/scheduler/score-heap.js",
     from: "isRightBetter ? left + 1 : left",
     to: "left",
-    witness: { history: 0 },
+    witness: { history: 10 },
   },
   {
     name: "staleBoosts",
@@ -44,7 +44,7 @@ export const schedulerMutants: readonly Mutant[] = [
     file: "core/scheduler/spread-ranking.js",
     from: "spreads.allocations === this.#allocations",
     to: "true",
-    witness: { history: 0 },
+    witness: { history: 72 },
   },
   {
     name: "softSpread",
