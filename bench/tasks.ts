@@ -23,7 +23,7 @@ export async function tasks(): Promise<boolean> {
 }
 
 /** Both sides end when dockerd has started the later container, by its own record. */
-export async function containerStart(): Promise<boolean> {
+async function containerStart(): Promise<boolean> {
   if (!ContainerDaemon.isAvailable("docker")) {
     process.stdout.write(
       "missed  the start of containers can only be measured as root, with dockerd and busybox-static\n",
@@ -69,7 +69,7 @@ async function lastStartMs(daemon: ContainerDaemon, ids: readonly string[]): Pro
   return Math.max(...times.split("\n").map((time) => Date.parse(time)));
 }
 
-export async function shortTasks(): Promise<boolean> {
+async function shortTasks(): Promise<boolean> {
   const [ratios, seconds]: [number[], number[]] = [[], []];
   for (let pair = 0; pair < SHORT_PAIRS; pair++)
     await withAgent(async (agent) => {
@@ -83,7 +83,7 @@ export async function shortTasks(): Promise<boolean> {
   return report({ name: `${SHORT_TASKS} short tasks ÷ spawning their processes`, values: ratios, atMost: 3 });
 }
 
-export function taskMemory(): Promise<boolean> {
+function taskMemory(): Promise<boolean> {
   return withAgent(async (agent, folder) => {
     await runJob(agent, "first", "exec sleep 900", FIRST_TASKS, "Running");
     const beforeMib = ownMemoryMib(folder);

@@ -30,6 +30,7 @@ export class ContainerNode {
       return new ContainerNode(daemon, folder, ports, await startAgent(folder, ports));
     } catch (error) {
       await daemon.stop();
+      rmSync(folder, { recursive: true });
       throw error;
     }
   }
