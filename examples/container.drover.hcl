@@ -15,6 +15,8 @@ variable "greeting" {
 
 job "web" {
   group "web" {
+    shutdown_delay = "1s"
+
     network {
       port "http" {
         to = 8080
@@ -30,7 +32,7 @@ job "web" {
         type     = "http"
         path     = "/"
         interval = "1s"
-        timeout  = "1s"
+        timeout  = "10s"
       }
     }
 
