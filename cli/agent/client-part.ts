@@ -6,6 +6,7 @@ import { type ClientConfig, ClientNode, defaultGarbage, type LeaveOptions, stopT
 import type { ReadApi } from "#client/template";
 import type { DataDirectory } from "./data-directory.ts";
 import { artifactSettings, templateSettings } from "./hook-settings.ts";
+import { hostNetworksOf, networkConfig } from "./network-settings.ts";
 import type { AgentOptions } from "./options.ts";
 import { systemTimers } from "#cli/platform";
 import type { Machine } from "./server-part.ts";
@@ -72,9 +73,12 @@ function clientConfig(options: AgentOptions, directory: DataDirectory): ClientCo
     meta: client.meta ?? {},
     stateDirectory: directory.clientState,
     allocDirectory: directory.allocations,
+    network: networkConfig(client),
     fingerprint: {
       networkInterface: client.network_interface ?? "",
       loopbackOnly: isDev,
+      hostNetworks: hostNetworksOf(client),
+      prefersIpv6: client.preferred_address_family === "ipv6",
       networkSpeedMbits: client.network_speed ?? 0,
       cpuTotalComputeMhz: client.cpu_total_compute ?? 0,
       memoryTotalMib: client.memory_total_mb ?? 0,

@@ -65,7 +65,7 @@ function checksOfService(service: Service, owner: ServiceOwner, from: OfferedFro
   const of = (text: string): string => from.resolve(text, owner);
   const key = serviceKey(service, owner, from);
   return (service.checks ?? []).flatMap((check) => {
-    const place = placeOf(of(check.portLabel || service.portLabel), owner, from);
+    const place = placeOf(of(check.portLabel || service.portLabel), check.addressMode, owner, from);
     if (place === undefined) return [];
     const name = of(check.name) || `service: ${JSON.stringify(of(service.name))} check`;
     return {

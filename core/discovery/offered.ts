@@ -1,6 +1,8 @@
+import { ownMember } from "#core/base";
 import type {
   AllocatedPortMapping,
   Allocation,
+  AllocNetworkStatus,
   NetworkResource,
   OfferedService,
   Service,
@@ -11,12 +13,21 @@ import type { Serving } from "./serving.ts";
 /** The part of an allocation that a service belongs to: one of its tasks, or the group if this is undefined. */
 export type ServiceOwner = string | undefined;
 
+interface DriverAddress {
+  readonly ip: string;
+  readonly ports: Readonly<Record<string, number>>;
+}
+
 export interface OfferedFrom {
   readonly allocation: Allocation;
   readonly group: TaskGroup;
   readonly serving: Serving;
   /** The address of services that have no port. */
   readonly nodeAddress: string;
+  /** The addresses of the group, if it has a network of its own. */
+  readonly network?: AllocNetworkStatus | undefined;
+  /** The addresses that drivers have given to tasks, by the names of the tasks. */
+  readonly driverAddresses?: ReadonlyMap<string, DriverAddress | undefined>;
   /** Replaces references such as `${NOMAD_ALLOC_INDEX}` in a text of this owner's services. */
   readonly resolve: (text: string, owner: ServiceOwner) => string;
 }
@@ -51,12 +62,12 @@ export function serviceKey(
   return `${owner ?? `group-${group.name}`}-${resolve(name, owner)}-${resolve(portLabel, owner)}`;
 }
 
-/** Returns undefined if the service has a port that the allocation does not have. */
+/** Returns undefined if the service has a port or address that the allocation does not have. */
 function offer(service: Service, owner: ServiceOwner, from: OfferedFrom): OfferedService | undefined {
   const { allocation, resolve } = from;
   const of = (text: string): string => resolve(text, owner);
   const [name, portLabel] = [of(service.name), of(service.portLabel)];
-  const place = placeOf(portLabel, owner, from);
+  const place = placeOf(portLabel, service.addressMode, owner, from);
   if (place === undefined) return undefined;
   const isCanary = allocation.deploymentStatus?.canary === true && (service.canaryTags ?? []).length > 0;
   return {
@@ -74,31 +85,42 @@ export interface Place {
   readonly port: number;
 }
 
-/** Finds the address and port for the label of a port, or for a number. */
-export function placeOf(
-  label: string,
-  owner: ServiceOwner,
-  { allocation, nodeAddress }: Pick<OfferedFrom, "allocation" | "nodeAddress">,
-): Place | undefined {
-  if (label === "") return { address: nodeAddress, port: 0 };
-  const port = portsOf(allocation, owner).find((candidate) => candidate.label === label);
-  if (port) return { address: port.hostIp || nodeAddress, port: port.value };
-  return /^\d{1,5}$/.test(label) ? { address: nodeAddress, port: Number(label) } : undefined;
+/** Finds the address and port for the label of a port, or for a number. `mode` is the setting `address_mode`. */
+export function placeOf(label: string, mode: string, owner: ServiceOwner, from: OfferedFrom): Place | undefined {
+  const mapping = portsOf(from.allocation, owner).find((candidate) => candidate.label === label);
+  const number = /^\d{0,5}$/.test(label) ? Number(label) : undefined;
+  const inner = innerAddress(mode, owner, from);
+  if (inner === undefined) return placeAt(mapping?.hostIp || from.nodeAddress, mapping?.value ?? number);
+  const mapped = mapping && (mapping.to > 0 ? mapping.to : mapping.value);
+  return inner.ip === "" ? undefined : placeAt(inner.ip, ownMember(inner.ports, label) ?? mapped ?? number);
 }
 
-function portsOf(
-  { allocatedResources }: Allocation,
-  owner: ServiceOwner,
-): Pick<AllocatedPortMapping, "label" | "value" | "hostIp">[] {
+function placeAt(address: string, port: number | undefined): Place | undefined {
+  return port === undefined ? undefined : { address, port };
+}
+
+/** Returns undefined if the node's address is meant. That is also the address of a task that has no other network. */
+function innerAddress(mode: string, owner: ServiceOwner, from: OfferedFrom): DriverAddress | undefined {
+  if (mode !== "driver" && !mode.startsWith("alloc")) return undefined;
+  const ofDriver = mode === "driver" ? from.driverAddresses?.get(owner ?? "") : undefined;
+  if (ofDriver?.ip) return ofDriver;
+  const { network } = from;
+  return network && { ip: mode === "alloc_ipv6" ? network.addressIPv6 : network.address, ports: {} };
+}
+
+type Mapping = Pick<AllocatedPortMapping, "label" | "value" | "to" | "hostIp">;
+
+function portsOf({ allocatedResources }: Allocation, owner: ServiceOwner): Mapping[] {
   const own = owner === undefined ? undefined : allocatedResources?.tasks?.[owner];
   const shared = allocatedResources?.shared;
   return [...(shared?.ports ?? (shared?.networks ?? []).flatMap(portsIn)), ...(own?.networks ?? []).flatMap(portsIn)];
 }
 
-function portsIn({
-  ip,
-  reservedPorts,
-  dynamicPorts,
-}: NetworkResource): Pick<AllocatedPortMapping, "label" | "value" | "hostIp">[] {
-  return [...(reservedPorts ?? []), ...(dynamicPorts ?? [])].map(({ label, value }) => ({ label, value, hostIp: ip }));
+function portsIn({ ip, reservedPorts, dynamicPorts }: NetworkResource): Mapping[] {
+  return [...(reservedPorts ?? []), ...(dynamicPorts ?? [])].map(({ label, value, to }) => ({
+    label,
+    value,
+    to,
+    hostIp: ip,
+  }));
 }

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { Job, NetworkResource, Service, Template, VolumeRequest } from "#core/model";
+import { Job, Service, Template, VolumeRequest } from "#core/model";
 import { empty } from "#core/schema";
 import { decodeJson } from "#core/wire";
 import { sampleGroup, sampleJob, sampleTask } from "#test/support";
@@ -20,14 +20,12 @@ test("each missing block is listed once, with its place in the job and in the AP
   const group = sampleGroup({
     tasks: [sampleTask(), task],
     volumes: { data: empty(VolumeRequest) },
-    networks: [empty(NetworkResource, { mode: "bridge" })],
     services: [empty(Service, { provider: "nomad" })],
   });
   const job = sampleJob({ taskGroups: [group] });
   const missing = missingFeatures(job, (name) => name === sampleTask().driver);
   expect(missing.filter(({ effect }) => effect === "fails").map(({ field, title }) => `${field}: ${title}`)).toEqual([
     'Job.TaskGroups[0].Volumes["data"]: volume "data"',
-    'Job.TaskGroups[0].Networks[0].Mode: network.mode = "bridge"',
     'Job.TaskGroups[0].Tasks[1].Driver: driver = "lxc"',
     "Job.TaskGroups[0].Tasks[1].Templates[0]: template",
   ]);
@@ -42,16 +40,6 @@ test("a service needs Consul unless it names another provider", () => {
       .filter(({ block }) => block === "service")
       .map(({ effect }) => effect);
   expect([effects(""), effects("consul"), effects("nomad")]).toEqual([["fails"], ["fails"], []]);
-});
-
-test("a service can only have the address of its node", () => {
-  const fails = (addressMode: string) => {
-    const services = [empty(Service, { provider: "nomad", addressMode })];
-    return missingFeatures(sampleJob({ taskGroups: [sampleGroup({ services })] }), () => true).map(
-      ({ title }) => title,
-    );
-  };
-  expect(["auto", "host", "alloc"].map(fails)).toEqual([[], [], ['service.address_mode = "alloc"']]);
 });
 
 test("a driver is missing if neither this version nor a node has it; periodic and parameterized jobs are supported", () => {

@@ -1,4 +1,4 @@
-import type { NetworkResource, Service, VolumeRequest, WorkloadIdentity } from "#core/model";
+import type { Service, VolumeRequest, WorkloadIdentity } from "#core/model";
 import { readsConsul, readsVariables, readsVault } from "./template-calls.ts";
 
 /** A feature that a job may ask for and that this version lacks. */
@@ -22,7 +22,6 @@ export interface Row {
   readonly explanation?: string;
 }
 
-const isNamespaced = (mode: NetworkResource["mode"]): boolean => mode !== "" && mode !== "host";
 const isOtherCluster = (cluster: string): boolean => cluster !== "" && cluster !== "default";
 /** Every task has a default identity. It matters only if the task wants to see it. */
 const isShown = ({ env, file }: WorkloadIdentity): boolean => env || file;
@@ -35,13 +34,6 @@ const consulServices = {
   isWanted: isOfConsul,
   explanation:
     'does not register services with Consul yet. With provider = "nomad" in the service block, it keeps the service itself',
-} as const;
-const isOfAllocation = (mode: string): boolean => mode === "driver" || mode.startsWith("alloc");
-const allocationAddresses = {
-  effect: "fails",
-  isWanted: isOfAllocation,
-  explanation:
-    "gives allocations no addresses of their own. Without address_mode, the service has the address of its node",
 } as const;
 
 /** An old setting that the compatible system ignores without a word. */
@@ -70,15 +62,11 @@ export const rows: readonly Row[] = [
     isWanted: ({ type }: VolumeRequest) => type !== "host",
     explanation: 'does not support CSI volumes yet. Use a volume with type = "host"',
   },
-  { in: "group", block: "network.mode", path: "networks.mode", effect: "fails", isWanted: isNamespaced },
-  { in: "group", block: "network.dns", path: "networks.dns.servers", effect: "fails" },
   { in: "group", block: "consul.namespace", path: "consul.namespace", effect: "fails" },
   { in: "group", block: "consul.partition", path: "consul.partition", effect: "fails" },
   { in: "group", block: "consul.cluster", path: "consul.cluster", effect: "fails", isWanted: isOtherCluster },
   { in: "group", block: "service.connect", path: "services.connect", effect: "fails" },
   { in: "group", ...consulServices },
-  { in: "group", block: "service.address_mode", path: "services.addressMode", ...allocationAddresses },
-  { in: "group", block: "check.address_mode", path: "services.checks.addressMode", ...allocationAddresses },
   templateThat(readsConsul, "from Consul"),
   templateThat(readsVault, "from Vault"),
   templateThat(readsVariables, "variables"),
@@ -99,8 +87,6 @@ export const rows: readonly Row[] = [
   { in: "task", block: "resources.secrets", path: "resources.secretsMb", effect: "fails" },
   { in: "task", block: "service.connect", path: "services.connect", effect: "fails" },
   { in: "task", ...consulServices },
-  { in: "task", block: "service.address_mode", path: "services.addressMode", ...allocationAddresses },
-  { in: "task", block: "check.address_mode", path: "services.checks.addressMode", ...allocationAddresses },
   { in: "task", block: "identity", path: "identity", effect: "fails", isWanted: isShown },
   { in: "task", block: "identity", path: "identities", effect: "fails", isWanted: isShown },
 

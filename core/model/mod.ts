@@ -448,3 +448,4 @@ export {
   LOGS_PER_REQUEST_MAX,
   type WantedLog,
 } from "./log-pages.ts";
+export { HOST_NETWORK_ATTRIBUTE, isOwnNetwork, MODE_ATTRIBUTE, NETWORK_AVAILABLE } from "./network-modes.ts";

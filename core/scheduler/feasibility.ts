@@ -1,6 +1,7 @@
 import type { Constraint, Job, Node, TaskGroup } from "#core/model";
 import { escapesClass } from "./computed-class.ts";
 import { constraintText, meets, type TextSearch } from "./constraint.ts";
+import { NetworkNeeds } from "./networks.ts";
 
 const DISTINCT = new Set(["distinct_hosts", "distinct_property"]);
 export const INELIGIBLE_CLASS = "computed class ineligible";
@@ -19,6 +20,8 @@ export interface Unmet {
  * similar nodes are checked only once. Constraints on values that differ within a class are checked for each node.
  */
 export class Feasibility {
+  readonly networks: NetworkNeeds;
+  readonly #doNetworksEscape: boolean;
   readonly #search: TextSearch;
   readonly #drivers: readonly string[];
   readonly #devices: readonly string[];
@@ -32,6 +35,8 @@ export class Feasibility {
     const escapes = (constraint: Constraint): boolean =>
       escapesClass(constraint.lTarget) || escapesClass(constraint.rTarget);
     this.#search = search;
+    this.networks = new NetworkNeeds(group.networks?.[0]);
+    this.#doNetworksEscape = this.networks.hostNetworks.some(escapesClass);
     this.#drivers = [...new Set((group.tasks ?? []).map((task) => task.driver))];
     this.#devices = [
       ...new Set((group.tasks ?? []).flatMap((task) => task.resources?.devices ?? []).map(({ name }) => name)),
@@ -44,7 +49,7 @@ export class Feasibility {
    * Whether the outcome depends on more than the classes of nodes. If so, a blocked evaluation must wake for any node.
    */
   get escapesClass(): boolean {
-    return this.#escaping.length > 0;
+    return this.#escaping.length > 0 || this.#doNetworksEscape;
   }
 
   /** The classes that were checked, and whether they can run the group. */
@@ -61,9 +66,9 @@ export class Feasibility {
       this.#byClass.set(node.computedClass, reason === undefined);
       if (reason !== undefined) return reason;
     }
-    if (this.#escaping.length === 0) return undefined;
+    if (!this.escapesClass) return undefined;
     const unmet = this.#escaping.find((constraint) => !meets(node, constraint, this.#search));
-    return unmet && constraintText(unmet);
+    return unmet ? constraintText(unmet) : this.networks.refuse(node);
   }
 
   /** Returns all reasons, while `refuse` stops at the first one. */
@@ -84,7 +89,8 @@ export class Feasibility {
     const unmet = this.#shared.find((constraint) => !meets(node, constraint, this.#search));
     if (unmet) return constraintText(unmet);
     if (this.#devices.some((device) => lacksDevice(node, device))) return "missing devices";
-    return this.#drivers.some((driver) => lacksDriver(node, driver)) ? "missing drivers" : undefined;
+    if (this.#drivers.some((driver) => lacksDriver(node, driver))) return "missing drivers";
+    return this.#doNetworksEscape ? undefined : this.networks.refuse(node);
   }
 }
 

@@ -13,3 +13,4 @@ export { withoutPauses } from "./steps.ts";
 export { type Stop } from "./stops.ts";
 export { evictablePriority, mayEvict } from "./victims.ts";
 export { allowsAccess, MISSING_VOLUMES, type VolumeFault, VolumeNeeds } from "./volumes.ts";
+export type { MissingNetwork } from "./networks.ts";

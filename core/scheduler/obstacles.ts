@@ -4,6 +4,7 @@ import { Candidacy } from "./candidates.ts";
 import { resolveTarget, TextSearch } from "./constraint.ts";
 import { freeCores } from "./cores.ts";
 import { Fit, type FitContext } from "./fit.ts";
+import type { MissingNetwork } from "./networks.ts";
 import { assignPorts } from "./ports.ts";
 import type { Decision } from "./schedule.ts";
 import { covers } from "./system.ts";
@@ -37,6 +38,7 @@ export type Obstacle =
   | { readonly kind: "distinct-property"; readonly text: string }
   | { readonly kind: "volume"; readonly fault: VolumeFault }
   | { readonly kind: "busy-volume"; readonly use: VolumeUse }
+  | MissingNetwork
   | Shortage
   | { readonly kind: "port"; readonly port: number }
   | { readonly kind: "dynamic-ports" };
@@ -194,8 +196,13 @@ function unsuitable(fit: Fit, slot: number, node: Node): Obstacle[] {
   const { constraints, drivers, devices } = fit.feasibility.unmetBy(node);
   const fault = fit.volumes.faultOn(node);
   const property = fit.refuseProperty(node);
+  const network = fit.feasibility.networks.missingOn(node);
+  // A bridge implies a constraint for each of its plugins. They would only repeat that the mode does not work.
+  const isRepeated = ({ lTarget }: Constraint): boolean =>
+    network?.kind === "network-mode" && lTarget.startsWith("${attr.plugins.cni.");
+  const unmet = constraints.filter((constraint) => !isRepeated(constraint));
   return [
-    ...constraints.slice(0, CONSTRAINTS_MAX).map(
+    ...unmet.slice(0, CONSTRAINTS_MAX).map(
       (constraint): Obstacle => ({
         kind: "constraint",
         constraint,
@@ -204,6 +211,7 @@ function unsuitable(fit: Fit, slot: number, node: Node): Obstacle[] {
     ),
     ...devices.slice(0, CONSTRAINTS_MAX).map((device): Obstacle => ({ kind: "device", device })),
     ...drivers.map((driver): Obstacle => ({ kind: "driver", driver })),
+    ...(network ? [network] : []),
     ...(fault ? [{ kind: "volume", fault } as const] : []),
     ...(fit.refuseHost(slot) === undefined ? [] : [{ kind: "distinct-hosts" } as const]),
     ...(property === undefined ? [] : [{ kind: "distinct-property", text: property } as const]),
@@ -211,7 +219,7 @@ function unsuitable(fit: Fit, slot: number, node: Node): Obstacle[] {
 }
 
 function missingPorts(fit: Fit, slot: number, node: Node, changes: UsageChanges): Obstacle[] {
-  if (fit.hasPorts(slot, changes)) return [];
+  if (fit.hasPorts(slot, changes) || fit.feasibility.networks.missingOn(node)) return [];
   const { group } = fit.ask;
   const network = group.networks?.[0];
   const taken = (network?.reservedPorts ?? []).filter((port) => {

@@ -1,5 +1,14 @@
-import type { AllocatedPortMapping, NetworkResource, Node, Port, SharedNetworks, TaskGroup } from "#core/model";
+import {
+  type AllocatedPortMapping,
+  isOwnNetwork,
+  type NetworkResource,
+  type Node,
+  type Port,
+  type SharedNetworks,
+  type TaskGroup,
+} from "#core/model";
 import type { HostPort } from "#core/store";
+import { DEFAULT_HOST_NETWORK, hostNetworkOn } from "./networks.ts";
 
 const DYNAMIC_MIN_DEFAULT = 20_000;
 const DYNAMIC_MAX_DEFAULT = 32_000;
@@ -30,7 +39,10 @@ export function assignPorts(
   const own = wanted.length > 1 ? new Set<string>() : undefined;
   const isFree = (port: HostPort): boolean => !isTaken(port) && !own?.has(keyOf(port));
   for (const port of wanted) {
-    const { addresses } = host;
+    const name = hostNetworkOn(node, port.hostNetwork);
+    const all = name === DEFAULT_HOST_NETWORK ? host.addresses : namedAddresses(node, name);
+    // A mapped port may answer on all addresses of the node, so a second address does not make room for another one.
+    const addresses = all.length > 1 && isOwnNetwork(network) ? all.slice(0, 1) : all;
     const isStatic = port.value > 0;
     const found = isStatic
       ? onAnyAddress(addresses, port.value, isFree)
@@ -125,13 +137,22 @@ function hostOf(node: Node): Host {
   const known = hosts.get(node);
   if (known) return known;
   const networks = (node.nodeResources?.networks ?? []).filter(({ ip, mode }) => ip !== "" && mode !== "bridge");
+  const named = namedAddresses(node, DEFAULT_HOST_NETWORK);
+  const addresses = named.length > 0 ? named : networks.map(({ ip }) => ip);
   const host = {
     device: networks[0]?.device ?? "",
     ip: networks[0]?.ip ?? "",
-    addresses: networks.length === 0 ? [""] : networks.map(({ ip }) => ip),
+    addresses: addresses.length === 0 ? [""] : addresses,
     low: node.nodeResources?.minDynamicPort || DYNAMIC_MIN_DEFAULT,
     high: node.nodeResources?.maxDynamicPort || DYNAMIC_MAX_DEFAULT,
   };
   hosts.set(node, host);
   return host;
+}
+
+function namedAddresses(node: Node, name: string): string[] {
+  const named: string[] = [];
+  for (const network of node.nodeResources?.nodeNetworks ?? [])
+    for (const { alias, address } of network.addresses ?? []) if (alias === name) named.push(address);
+  return named;
 }

@@ -223,6 +223,10 @@ export class NodeTable {
     columns.diskMib.set(slot, (total?.disk.diskMb ?? 0) - (reserved?.disk.diskMb ?? 0));
     const ports = parsePortRanges(reserved?.networks.reservedHostPorts ?? "");
     if (ports.length > 0 || this.#ports[slot]) this.portsAt(slot).reserve(ports);
+    const addresses = (total?.nodeNetworks ?? []).flatMap((network) => network.addresses ?? []);
+    const reserving = addresses.filter(({ reservedPorts }) => reservedPorts !== "");
+    for (const { address, reservedPorts } of reserving.slice(0, RESERVING_ADDRESSES_MAX))
+      this.portsAt(slot).reserveOn(address, parsePortRanges(reservedPorts));
   }
 
   #dropNames(slot: number): void {
@@ -231,6 +235,8 @@ export class NodeTable {
   }
 }
 
+/** Each address with reserved ports takes 8 KiB. */
+const RESERVING_ADDRESSES_MAX = 64;
 const DOWN = codeOf(nodeStatuses, "down");
 
 function makeColumns(): NodeColumns {

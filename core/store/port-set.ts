@@ -11,7 +11,7 @@ export interface HostPort {
 /** The ports in use on a node. Each address has one bit for every port, which takes 8 KiB. */
 export class PortSet {
   readonly #byAddress = new Map<string, Uint32Array>();
-  /** The ports that the node keeps for itself, on all its addresses. */
+  /** The ports that the node keeps for itself. */
   #reserved: PortSet | undefined;
 
   /** Replaces the reserved ports. Those of allocations stay in use. */
@@ -20,8 +20,14 @@ export class PortSet {
     for (const value of values) this.#reserved?.add({ hostIp: ANY_ADDRESS, value });
   }
 
+  /** Adds reserved ports of one address, until `reserve` replaces them. */
+  reserveOn(hostIp: string, values: readonly number[]): void {
+    this.#reserved ??= new PortSet();
+    for (const value of values) this.#reserved.add({ hostIp, value });
+  }
+
   has({ hostIp, value }: HostPort): boolean {
-    if (this.#reserved !== undefined && this.#reserved.#isSet(ANY_ADDRESS, value)) return true;
+    if (this.#reserved?.has({ hostIp, value })) return true;
     return this.#isSet(hostIp, value) || (hostIp !== ANY_ADDRESS && this.#isSet(ANY_ADDRESS, value));
   }
 

@@ -216,3 +216,20 @@ describe("the nodes of a group", () => {
     ]);
   });
 });
+
+test("a node says why it lacks a network, without the constraints that the mode implies", () => {
+  const networks = [
+    empty(NetworkResource, { mode: "bridge", dynamicPorts: [empty(Port, { label: "db", hostNetwork: "private" })] }),
+  ];
+  const constraints = [constraint("${attr.plugins.cni.version.bridge}", "semver", ">= 0.4.0")];
+  const attributes = { "network.mode.bridge": "available", "plugins.cni.version.bridge": "v1.0.0" };
+  const nodes = [
+    sampleNode(1, { attributes: { "network.mode.bridge": "the agent must run as root" } }),
+    sampleNode(2, { attributes, computedClass: "v1:2" }),
+  ];
+  const book = region(nodes, job("web", 100, {}, { networks, constraints }));
+  expect([...obstaclesOn(book, 1), ...obstaclesOn(book, 2)]).toEqual([
+    expect.stringContaining("network mode bridge does not work: the agent must run as root"),
+    expect.stringContaining('host network private is missing: add `host_network "private"`'),
+  ]);
+});

@@ -27,6 +27,8 @@ const weights: Readonly<Record<Exclude<Obstacle["kind"], "cores" | "cpu" | "memo
   constraint: 4,
   driver: 4,
   device: 4,
+  "network-mode": 4,
+  "host-network": 4,
   volume: 4,
   status: 8,
 };

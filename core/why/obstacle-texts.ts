@@ -2,6 +2,7 @@ import { shortId } from "#core/base";
 import type { Node, NodeObstacle } from "#core/model";
 import { constraintText, type Obstacle, type Shortage } from "#core/scheduler";
 import { portHolder, roomRemedy } from "./holders.ts";
+import { networkMessage, networkRemedy } from "./network-texts.ts";
 import { clipped, type Place } from "./situation.ts";
 import { describeBusyVolume, describeVolumeFault, volumeTitle } from "./volume-texts.ts";
 
@@ -65,6 +66,9 @@ function messageOf({ job, node }: Pick<Place, "job" | "node">, obstacle: Obstacl
       return clipped(`the node has no device ${obstacle.device}`);
     case "driver":
       return driverMessage(node, obstacle.driver);
+    case "network-mode":
+    case "host-network":
+      return networkMessage(obstacle);
     case "volume":
       return describeVolumeFault({ job }, obstacle.fault).message;
     case "busy-volume":
@@ -123,6 +127,9 @@ function remedyOf(place: Place, obstacle: Exclude<Obstacle, { kind: "volume" | "
       return `remove the device block from job ${job.id}, because nodes do not detect devices yet`;
     case "driver":
       return `install or enable the driver on the node, or use one that \`drover node status -verbose ${id}\` lists`;
+    case "network-mode":
+    case "host-network":
+      return networkRemedy(obstacle);
     case "distinct-hosts":
     case "distinct-property":
       return `add a node, or remove the constraint from job ${job.id}`;

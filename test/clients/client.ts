@@ -7,6 +7,7 @@ import { empty } from "#core/schema";
 import { defaultArtifactSettings } from "#client/artifact";
 import type { AllocationBatch, AllocationUpdate, Lease, ServerLink } from "#client/link";
 import { type ClientConfig, ClientNode, defaultGarbage } from "#client/node";
+import { defaultNetwork } from "#client/network";
 import { MemoryLogger, realClock, realRandom, realTimers } from "./machine.ts";
 
 interface ClientParts {
@@ -141,9 +142,12 @@ export function clientConfig(directory = mkdtempSync(join(tmpdir(), "drover-clie
     meta: { rack: "r1" },
     stateDirectory: join(directory, "state"),
     allocDirectory: join(directory, "alloc"),
+    network: { ...defaultNetwork, cniPath: "" },
     fingerprint: {
       networkInterface: "",
       loopbackOnly: true,
+      hostNetworks: [],
+      prefersIpv6: false,
       networkSpeedMbits: 0,
       cpuTotalComputeMhz: 4000,
       memoryTotalMib: 4096,

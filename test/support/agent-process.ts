@@ -39,16 +39,28 @@ export class AgentProcess {
     child.once("close", () => log.end());
   }
 
-  /** Starts an agent on loopback with these arguments. Resolves when it has reached the state `until`. */
+  /**
+   * Starts an agent on loopback with these arguments. Resolves when it has reached the state `until`. `wrapper` is a
+   * command such as nsenter, which replaces itself with the agent.
+   */
   static async start(
     args: readonly string[],
     folder: string,
     ports?: AgentPorts,
     until: Readiness = "node",
+    wrapper: readonly string[] = [],
   ): Promise<AgentProcess> {
     const own = ports ?? (await freePorts());
     const flags = ["-bind", "127.0.0.1", "-http-port", own.http, "-rpc-port", own.rpc, "-serf-port", own.serf];
-    const child = spawn(process.execPath, [join(checkout, "bin/drover"), "agent", ...args, ...flags].map(String), {
+    const [program, ...words] = [
+      ...wrapper,
+      process.execPath,
+      join(checkout, "bin/drover"),
+      "agent",
+      ...args,
+      ...flags,
+    ];
+    const child = spawn(String(program), words.map(String), {
       cwd: folder,
       stdio: ["ignore", "pipe", "pipe"],
     });

@@ -1,11 +1,12 @@
 import type { Clock, Logger, Random, Timers } from "#core/base";
-import type { Allocation, Job, Node, OfferedService, Task, TaskGroup, TaskState } from "#core/model";
+import type { Allocation, AllocNetworkStatus, Job, Node, OfferedService, Task, TaskGroup, TaskState } from "#core/model";
 import type { DescribedStatus } from "#core/runner";
 import type { Downloader } from "#client/artifact";
 import type { Prober } from "#client/checks";
 import type { Driver } from "#client/driver/contract";
 import type { NodeTemplates } from "#client/template";
 import type { NodeVolumes } from "#client/volume";
+import type { Networks } from "#client/network";
 
 /** A task of an allocation, with the job and the group that it belongs to. */
 export interface TaskInJob {
@@ -30,6 +31,7 @@ export interface AllocEnvironment {
   /** Asks services whether they work. */
   readonly prober: Prober;
   readonly volumes: NodeVolumes;
+  readonly networks: Networks;
   readonly allocDirectory: string;
   readonly stateDirectory: string;
   readonly region: string;
@@ -46,6 +48,8 @@ export interface AllocEnvironment {
 /** The client's report to the servers about an allocation. */
 export interface AllocReport {
   readonly allocation: Allocation;
+  /** The addresses of the group, if it has a network of its own. */
+  readonly network?: AllocNetworkStatus | undefined;
   readonly status: DescribedStatus;
   readonly taskStates: Readonly<Record<string, TaskState>>;
   /** The services that the allocation offers now. Null if its job has none that Drover registers. */

@@ -56,6 +56,7 @@ export function scopeOf(of: TaskInJob, environment: AllocEnvironment, hookEnv?: 
     ...of,
     hookEnv,
     node: environment.node(),
+    network: environment.networks.statusOf(of.allocation.id),
     region: environment.region,
     // The PATH and HOME of the node would hide those of an image.
     hostEnv: filesystem === "image" ? {} : environment.hostEnv,

@@ -10,6 +10,7 @@ import { defaultArtifactSettings, Downloader } from "#client/artifact";
 import { Prober } from "#client/checks";
 import type { Driver } from "#client/driver/contract";
 import { NodeVolumes } from "#client/volume";
+import { defaultNetwork, Networks } from "#client/network";
 import { ManualTime } from "#test/clients";
 import { sampleJob, sampleNode } from "#test/support";
 
@@ -36,6 +37,7 @@ function runWith(driver: Partial<Driver>, time: ManualTime): AllocRunner {
       timers: time,
       logger: quiet,
     }),
+    networks: new Networks({ config: defaultNetwork, stateDirectory: folder, drivers: new Map(), timers: time, logger: quiet }),
     allocDirectory: folder,
     stateDirectory: folder,
     region: "global",

@@ -14,7 +14,7 @@ import {
   type TaskSpec,
   taskSpec,
 } from "#core/runner";
-import type { Driver } from "#client/driver/contract";
+import type { Driver, TaskAddress } from "#client/driver/contract";
 import { allocPlaces } from "#client/task";
 import { Ages } from "./ages.ts";
 import type { AllocEnvironment, AllocObserver, AllocReport, GroupInJob } from "./contract.ts";
@@ -131,6 +131,7 @@ export class AllocRunner {
       allocation,
       status: allocation.clientStatus === "lost" ? this.#machine.statusOfLost() : this.#machine.status(),
       taskStates: this.#machine.taskStates(),
+      network: this.#services.network,
       services: this.#services.offered(this.#group),
     };
   }
@@ -231,6 +232,10 @@ export class AllocRunner {
     });
   }
 
+  #driverAddresses(): Map<string, TaskAddress | undefined> {
+    return new Map(this.liveTasks().map(({ task, runId, driver }) => [task, driver.address?.(runId)]));
+  }
+
   /** The runs of this allocation that may still have a process. */
   claimedRuns(): readonly string[] {
     const open = [...this.#machine.tasks].filter((machine) => !machine.isDead);
@@ -293,7 +298,7 @@ export class AllocRunner {
     this.#isTurning = true;
     for (let next = this.#turns.shift(); next !== undefined; next = this.#turns.shift()) {
       const effects = next();
-      this.#services.follow(this.#inJob(), this.#machine);
+      this.#services.follow(this.#inJob(), this.#machine, () => this.#driverAddresses());
       this.#judgeHealth();
       this.#persist();
       this.#observer.changed(this.report);

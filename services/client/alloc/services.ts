@@ -1,13 +1,23 @@
 import { type Check, checksOf, offeredServices, type Serving, servingNow } from "#core/discovery";
-import { type Allocation, type CheckResult, type OfferedService, type TaskGroup, Task } from "#core/model";
+import {
+  type Allocation,
+  type AllocNetworkStatus,
+  type CheckResult,
+  type OfferedService,
+  type TaskGroup,
+  Task,
+} from "#core/model";
 import type { AllocMachine, ChecksHealth } from "#core/runner";
 import { empty } from "#core/schema";
+import type { TaskAddress } from "#client/driver/contract";
 import { interpolate, type Scope } from "#client/task";
 import { AllocChecks, type CheckHooks } from "./checks.ts";
 import type { AllocEnvironment, GroupInJob } from "./contract.ts";
 import { scopeOf } from "./launch.ts";
 
 const ADDRESS = "unique.network.ip-address";
+
+type DriverAddresses = ReadonlyMap<string, TaskAddress | undefined>;
 
 interface Found {
   readonly allocation: Allocation;
@@ -22,6 +32,7 @@ export class AllocServices {
   /** Whether the allocation was healthy when this agent took it over, and its services have not been looked at yet. */
   #isTrusted: boolean;
   #found: Found | undefined;
+  #network: AllocNetworkStatus | undefined;
 
   constructor(environment: AllocEnvironment, hooks: CheckHooks, isTrusted: boolean) {
     this.#environment = environment;
@@ -33,12 +44,14 @@ export class AllocServices {
    * Finds out which services the allocation offers after a change. Interpolation takes much longer than the rest of a turn, so it
    * happens only if the allocation or the tasks that answer have changed.
    */
-  follow(of: GroupInJob, machine: AllocMachine): void {
+  follow(of: GroupInJob, machine: AllocMachine, addressesOf: () => DriverAddresses): void {
+    this.#network = this.#environment.networks.statusOf(of.allocation.id) ?? this.#network;
     if (!hasServices(of.group)) return;
     const serving = servingNow(machine);
-    const text = JSON.stringify(serving);
+    const addresses = addressesOf();
+    const text = JSON.stringify([serving, this.#network, [...addresses]]);
     if (this.#found?.allocation === of.allocation && this.#found.serving === text) return;
-    const { offered, checks } = this.#find(of, serving);
+    const { offered, checks } = this.#find(of, serving, addresses);
     this.#found = { allocation: of.allocation, serving: text, offered };
     this.#checks.update(checks, this.#isTrusted);
     this.#isTrusted = false;
@@ -49,6 +62,11 @@ export class AllocServices {
     if (!hasServices(group)) return null;
     const { notReady } = this.#checks;
     return (this.#found?.offered ?? []).map((each) => ({ ...each, notReady: notReady.has(each.key) }));
+  }
+
+  /** The addresses that the group has, or had last, in a network of its own. */
+  get network(): AllocNetworkStatus | undefined {
+    return this.#network;
   }
 
   get health(): ChecksHealth {
@@ -63,7 +81,11 @@ export class AllocServices {
     this.#checks.update([], false);
   }
 
-  #find(of: GroupInJob, serving: Serving): { offered: OfferedService[]; checks: Check[] } {
+  #find(
+    of: GroupInJob,
+    serving: Serving,
+    driverAddresses: DriverAddresses,
+  ): { offered: OfferedService[]; checks: Check[] } {
     const scopes = new Map<string | undefined, Scope>();
     const scopeFor = (owner: string | undefined): Scope => {
       const task = (of.group.tasks ?? []).find(({ name }) => name === owner) ?? empty(Task);
@@ -74,6 +96,8 @@ export class AllocServices {
     const from = {
       ...of,
       serving,
+      network: this.#network,
+      driverAddresses,
       nodeAddress: this.#environment.node().attributes?.[ADDRESS] ?? "",
       resolve: (text: string, owner: string | undefined) => interpolate(text, scopeFor(owner)),
     };

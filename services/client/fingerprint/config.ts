@@ -1,3 +1,5 @@
+import type { ClientHostNetworkConfig } from "#core/model";
+
 /** The part of the agent's configuration that describes this machine. If a value is 0 or empty, it is measured. */
 export interface FingerprintConfig {
   readonly allocDirectory: string;
@@ -5,6 +7,9 @@ export interface FingerprintConfig {
   readonly networkInterface: string;
   /** Whether to use only the loopback interface, as `-dev` does. */
   readonly loopbackOnly: boolean;
+  readonly hostNetworks: readonly ClientHostNetworkConfig[];
+  /** Whether ports get an IPv6 address on interfaces that have both kinds. */
+  readonly prefersIpv6: boolean;
   readonly networkSpeedMbits: number;
   readonly cpuTotalComputeMhz: number;
   readonly memoryTotalMib: number;

@@ -1,16 +1,10 @@
 import { empty } from "#core/schema";
 import { ok, product, type Result } from "#core/base";
-import {
-  type DriverInfo,
-  NetworkResource,
-  NodeNetworkAddress,
-  NodeNetworkResource,
-  type NodeReservedResources,
-  type NodeResources,
-} from "#core/model";
+import { type DriverInfo, NetworkResource, type NodeReservedResources, type NodeResources } from "#core/model";
 import type { Driver } from "#client/driver/contract";
 import { type FingerprintConfig, isAllowed } from "./config.ts";
 import { examineDriver } from "./drivers.ts";
+import { type NamedNetworks, namedNetworks, nodeNetwork } from "./host-networks.ts";
 import { type HostNetwork, measureNetwork } from "./network.ts";
 import { measureProcessor, type Processor, topologyOf, usableCores } from "./processor.ts";
 import { diskSpace, memoryBytes, systemAttributes } from "./system.ts";
@@ -34,6 +28,8 @@ export async function fingerprintMachine(
 ): Promise<Result<Fingerprint>> {
   const network = measureNetwork(config);
   if (!network.ok) return network;
+  const named = namedNetworks(config);
+  if (!named.ok) return named;
   const processor = measureProcessor();
   const disk = diskSpace(config.allocDirectory);
   const found = await fingerprintDrivers(config, drivers, nowMs);
@@ -46,6 +42,7 @@ export async function fingerprintMachine(
     ...systemAttributes(),
     ...processorAttributes(processor, reservableCores(config), totalMhz),
     ...found.attributes,
+    ...named.value.attributes,
     "kernel.arch": processor.arch,
     "memory.totalbytes": String(memoryMib * MIB),
     "unique.network.ip-address": address,
@@ -57,7 +54,7 @@ export async function fingerprintMachine(
     "nomad.service_discovery": "true",
     [`${product.name}.version`]: product.version,
   };
-  const resources = resourcesOf(config, processor, network.value, { totalMhz, memoryMib, freeMib });
+  const resources = resourcesOf(config, processor, network.value, named.value, { totalMhz, memoryMib, freeMib });
   const reserved = reservedOf(config, Math.floor(totalMhz / processor.cores));
   return ok({ attributes, resources, reserved, drivers: found.drivers, address });
 }
@@ -105,6 +102,7 @@ function resourcesOf(
   config: FingerprintConfig,
   processor: Processor,
   network: HostNetwork,
+  named: NamedNetworks,
   amounts: Amounts,
 ): NodeResources {
   return {
@@ -117,7 +115,8 @@ function resourcesOf(
     memory: { memoryMb: amounts.memoryMib },
     disk: { diskMb: amounts.freeMib },
     devices: null,
-    nodeNetworks: [nodeNetwork(network)],
+    // A host network that is named `default` takes precedence over the default interface.
+    nodeNetworks: [...named.networks, nodeNetwork(network)],
     networks: [empty(NetworkResource, { mode: "bridge" }), ...hostNetworks(network)],
     minDynamicPort: config.minDynamicPort,
     maxDynamicPort: config.maxDynamicPort,
@@ -134,18 +133,6 @@ function hostNetworks(network: HostNetwork): NetworkResource[] {
       mBits: network.mbits,
     }),
   );
-}
-
-function nodeNetwork(network: HostNetwork): NodeNetworkResource {
-  return empty(NodeNetworkResource, {
-    mode: "host",
-    device: network.device,
-    macAddress: network.mac,
-    speed: network.mbits,
-    addresses: network.addresses.map(({ family, address }) =>
-      empty(NodeNetworkAddress, { family, alias: "default", address }),
-    ),
-  });
 }
 
 /** The cores that tasks may have for themselves: those of the configuration, as far as this process may use them. */

@@ -22,12 +22,20 @@ export function measureNetwork(config: FingerprintConfig): Result<HostNetwork> {
   const device = chooseDevice(config, interfaces);
   const found = device === undefined ? undefined : ownMember(interfaces, device);
   if (device === undefined || found === undefined) return err("not_found", unknownDevice(config, interfaces));
-  return ok({
+  return ok(describe(config, device, found));
+}
+
+export function measureInterfaces(config: FingerprintConfig): HostNetwork[] {
+  return Object.entries(networkInterfaces()).map(([device, found]) => describe(config, device, found ?? []));
+}
+
+function describe(config: FingerprintConfig, device: string, found: readonly NetworkInterfaceInfo[]): HostNetwork {
+  return {
     device,
     mac: found[0]?.mac ?? "",
     mbits: config.networkSpeedMbits || speedOf(device) || DEFAULT_MBITS,
-    addresses: addressesOf(found),
-  });
+    addresses: addressesOf(found, config.prefersIpv6 ? "ipv6" : "ipv4"),
+  };
 }
 
 type Interfaces = NodeJS.Dict<NetworkInterfaceInfo[]>;
@@ -69,13 +77,16 @@ function speedOf(device: string): number {
 }
 
 /**
- * Returns the usable addresses, with IPv4 first. Link-local IPv6 addresses are left out, because they cannot be used
- * without their zone.
+ * Returns the usable addresses, with the preferred family first. Link-local IPv6 addresses are left out, because they cannot
+ * be used without their zone.
  */
-function addressesOf(found: readonly NetworkInterfaceInfo[]): NetworkAddress[] {
+function addressesOf(found: readonly NetworkInterfaceInfo[], preferred: NetworkAddress["family"]): NetworkAddress[] {
   const all = found.map(
     (entry): NetworkAddress => ({ family: entry.family === "IPv4" ? "ipv4" : "ipv6", address: entry.address }),
   );
   const usable = all.filter(({ address }) => !address.toLowerCase().startsWith("fe80:"));
-  return [...usable.filter(({ family }) => family === "ipv4"), ...usable.filter(({ family }) => family === "ipv6")];
+  return [
+    ...usable.filter(({ family }) => family === preferred),
+    ...usable.filter(({ family }) => family !== preferred),
+  ];
 }

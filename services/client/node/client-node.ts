@@ -9,6 +9,7 @@ import { Downloader } from "#client/artifact";
 import { Prober } from "#client/checks";
 import type { Driver } from "#client/driver/contract";
 import { fingerprintMachine, watchDriver } from "#client/fingerprint";
+import { Networks } from "#client/network";
 import { SupervisorLink } from "#client/supervisor";
 import { passedOn, removeTree } from "#client/task";
 import type { ReadApi } from "#client/template";
@@ -79,6 +80,7 @@ export class ClientNode {
   readonly #options: ClientNodeOptions;
   readonly #supervisor: SupervisorLink;
   readonly #drivers: readonly Driver[];
+  readonly #networks: Networks;
   readonly #presence: Presence;
   readonly #reporter: StatusReporter;
   readonly #abort: AbortController;
@@ -100,10 +102,11 @@ export class ClientNode {
     this.#drivers = [...parts.drivers.values()];
     this.#lock = parts.lock;
     this.volumes = parts.volumes;
+    this.#networks = parts.networks;
     this.#identity = parts.identity;
     this.#region = parts.region;
     this.#contact = parts.contact;
-    this.#node = withForgotten(parts.volumes.describe(parts.node), this.#region.forgottenCount);
+    this.#node = withForgotten(parts.networks.describe(parts.volumes.describe(parts.node)), this.#region.forgottenCount);
     this.#maxKillTimeoutMs = config.maxKillTimeoutMs;
     this.#reporter = new StatusReporter({ link, nodeId: this.#node.id, clock, timers, logger, signal });
     this.logs = new NodeLogs({ config, runnerOf: (allocId) => this.allocations.get(allocId), clock, logger });
@@ -163,7 +166,8 @@ export class ClientNode {
 
   static async #openLocked(options: ClientNodeOptions, lock: Disposable): Promise<Result<ClientNode>> {
     const { config, random, logger, timers } = options;
-    const identity = loadIdentity(config.stateDirectory, random, logger);
+    const { stateDirectory } = config;
+    const identity = loadIdentity(stateDirectory, random, logger);
     if (!identity.ok) return identity;
     const region = RegionMemory.open(config.stateDirectory, logger);
     if (!region.ok) return region;
@@ -201,7 +205,10 @@ export class ClientNode {
     if (!fingerprint.ok) return fingerprint;
 
     const node = nodeRecord(config, identity.value, fingerprint.value);
+    const networks = await Networks.open({ config: config.network, stateDirectory, drivers, timers, logger });
+    if (!networks.ok) return networks;
     const client = new ClientNode(options, {
+      networks: networks.value,
       abort,
       supervisor,
       lock,
@@ -235,6 +242,10 @@ export class ClientNode {
     for (const driver of this.#drivers) watchDriver(driver, watch);
     this.volumes.holders.keepOnly([...this.allocations.all].map(({ allocation }) => allocation.id));
     this.volumes.start(() => changed(this.volumes.describe(this.#node)));
+    this.#networks.watch({
+      isLive: (allocId) => this.allocations.get(allocId)?.isDone === false,
+      changed: () => changed(this.#networks.describe(this.#node)),
+    });
   }
 
   get meta(): NodeMeta {
@@ -263,6 +274,7 @@ export class ClientNode {
   async leave(options: LeaveOptions): Promise<Result<void>> {
     this.garbage.stop();
     this.volumes.close();
+    this.#networks.stop();
     const stopped = options.stopTasks ? await this.#stopTasks(options) : ok(undefined);
     await this.#flushReports(options.hurry);
     this.#watch?.[Symbol.dispose]();
@@ -305,6 +317,7 @@ export class ClientNode {
       usableDrivers: { has: (name) => this.#node.drivers?.[name]?.detected === true },
       prober: new Prober(timers),
       volumes: this.volumes,
+      networks: this.#networks,
       allocDirectory: config.allocDirectory,
       stateDirectory: config.stateDirectory,
       region: config.region,
@@ -391,6 +404,7 @@ export class ClientNode {
 }
 
 interface Parts {
+  readonly networks: Networks;
   readonly abort: AbortController;
   readonly supervisor: SupervisorLink;
   readonly lock: Disposable;

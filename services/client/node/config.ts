@@ -2,6 +2,7 @@ import type { ArtifactSettings } from "#client/artifact";
 import type { FingerprintConfig } from "#client/fingerprint";
 import type { TemplateSettings } from "#client/template";
 import type { VolumesConfig } from "#client/volume";
+import type { NetworkConfig } from "#client/network";
 
 /** The client's part of the agent's configuration, with all defaults. */
 export interface ClientConfig {
@@ -14,6 +15,7 @@ export interface ClientConfig {
   /** Contains the identity of the node, its allocations, and the files of the supervisor. */
   readonly stateDirectory: string;
   readonly allocDirectory: string;
+  readonly network: NetworkConfig;
   readonly fingerprint: Omit<FingerprintConfig, "allocDirectory" | "options">;
   readonly options: Readonly<Record<string, string>>;
   /** The `config` blocks of the agent's `plugin` blocks, by the names of their drivers. */

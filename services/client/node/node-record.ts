@@ -20,6 +20,7 @@ export function nodeMeta(config: ClientConfig, identity: NodeIdentity): NodeMeta
 
 /** Creates the record with which the node registers. */
 export function nodeRecord(config: ClientConfig, identity: NodeIdentity, fingerprint: Fingerprint): Node {
+  const hostNetworks = config.fingerprint.hostNetworks.map((network) => [network.name, network] as const);
   return empty(Node, {
     id: identity.id,
     secretId: identity.secretId,
@@ -29,6 +30,7 @@ export function nodeRecord(config: ClientConfig, identity: NodeIdentity, fingerp
     attributes: { ...fingerprint.attributes, ...(config.garbage.keepLogsBytes > 0 && { [KEEPS_LOGS]: "true" }) },
     nodeResources: fingerprint.resources,
     reservedResources: fingerprint.reserved,
+    hostNetworks: hostNetworks.length === 0 ? null : Object.fromEntries(hostNetworks),
     links: {},
     meta: nodeMeta(config, identity).meta,
     nodeClass: config.nodeClass,

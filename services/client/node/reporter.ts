@@ -85,7 +85,7 @@ export class StatusReporter {
     this.#timer?.cancel();
   }
 
-  #updateOf({ allocation, status, taskStates, services }: AllocReport): AllocationUpdate {
+  #updateOf({ allocation, status, taskStates, services, network }: AllocReport): AllocationUpdate {
     return {
       id: allocation.id,
       nodeId: this.#options.nodeId,
@@ -95,7 +95,7 @@ export class StatusReporter {
       clientDescription: status.description,
       taskStates,
       deploymentStatus: allocation.deploymentStatus,
-      networkStatus: allocation.networkStatus ?? empty(AllocNetworkStatus),
+      networkStatus: network ?? allocation.networkStatus ?? empty(AllocNetworkStatus),
       modifyTimeMs: this.#options.clock.nowMs(),
       services,
     };

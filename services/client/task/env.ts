@@ -1,4 +1,13 @@
-import type { AllocatedPortMapping, Allocation, Job, NetworkResource, Node, Task, TaskGroup } from "#core/model";
+import type {
+  AllocatedPortMapping,
+  Allocation,
+  AllocNetworkStatus,
+  Job,
+  NetworkResource,
+  Node,
+  Task,
+  TaskGroup,
+} from "#core/model";
 import { formatCoreList } from "#core/values";
 import type { TaskPort } from "#client/driver/contract";
 import { interpolate, type Scope } from "./interpolate.ts";
@@ -40,6 +49,8 @@ export interface TaskContext {
   readonly group: TaskGroup;
   readonly task: Task;
   readonly node: Node;
+  /** The addresses of the group, if it has a network of its own. */
+  readonly network?: AllocNetworkStatus | undefined;
   readonly region: string;
   /** The variables that tasks inherit from the agent's environment. */
   readonly hostEnv: Readonly<Record<string, string>>;
@@ -88,7 +99,7 @@ function ownVariables(context: TaskContext): Env {
   return {
     ...identityVariables(context),
     ...resourceVariables(context),
-    ...portVariables(context.allocation),
+    ...portVariables(context),
     ...otherTasksVariables(context.allocation),
     ...metaVariables(context),
     NOMAD_ALLOC_DIR: context.directories.alloc,
@@ -131,8 +142,8 @@ function resourceVariables({ allocation, task }: TaskContext): Env {
   };
 }
 
-function portVariables(allocation: Allocation): Env {
-  return Object.assign({}, ...groupPorts(allocation).map(variablesOfPort)) as Env;
+function portVariables({ allocation, network }: TaskContext): Env {
+  return Object.assign({}, ...groupPorts(allocation).map((port) => variablesOfPort(port, network))) as Env;
 }
 
 function groupPorts(allocation: Allocation): readonly AllocatedPortMapping[] {
@@ -161,7 +172,11 @@ function portsOf(network: NetworkResource): AllocatedPortMapping[] {
   }));
 }
 
-function variablesOfPort({ label: written, value, to, hostIp }: AllocatedPortMapping): Env {
+function variablesOfPort(
+  { label: written, value, to, hostIp }: AllocatedPortMapping,
+  network?: AllocNetworkStatus,
+): Env {
+  const allocIp = network === undefined ? hostIp : network.address || "127.0.0.1";
   const label = sanitized(written);
   const inside = to > 0 ? to : value;
   const host = socketAddress(hostIp, value);
@@ -172,9 +187,10 @@ function variablesOfPort({ label: written, value, to, hostIp }: AllocatedPortMap
     [`NOMAD_HOST_IP_${label}`]: hostIp,
     [`NOMAD_HOST_PORT_${label}`]: String(value),
     [`NOMAD_HOST_ADDR_${label}`]: host,
-    [`NOMAD_ALLOC_IP_${label}`]: hostIp,
+    [`NOMAD_ALLOC_IP_${label}`]: allocIp,
     [`NOMAD_ALLOC_PORT_${label}`]: String(inside),
-    [`NOMAD_ALLOC_ADDR_${label}`]: socketAddress(hostIp, inside),
+    [`NOMAD_ALLOC_ADDR_${label}`]: socketAddress(allocIp, inside),
+    ...(network && { [`NOMAD_ALLOC_INTERFACE_${label}`]: network.interfaceName || "lo" }),
   };
 }
 

@@ -3,6 +3,7 @@ import type { HookList } from "./contract.ts";
 import { allocFolders, dispatchPayload, taskFolders } from "./folders.ts";
 import { templates } from "./templates.ts";
 import { holdVolumes, mountVolumes } from "./volumes.ts";
+import { groupNetwork, hostDns } from "./network.ts";
 
 /**
  * The steps before the start of a task, in their order. The hooks of the allocation come first, and its tasks share their
@@ -13,6 +14,8 @@ export const hookList: HookList = {
     // All other hooks may write into these folders.
     allocFolders,
     holdVolumes,
+    groupNetwork,
+    hostDns,
   ],
   task: [
     taskFolders,

@@ -50,13 +50,15 @@ export function readSurroundings(pid: number, ownUid: number): Result<Surroundin
       .split("\0")
       .filter((pair) => pair.includes("="));
     const env = Object.fromEntries(variables.map(nameAndValue));
-    const network = `/proc/${pid}/ns/net`;
-    const networkNamespace = readlinkSync(network) === readlinkSync("/proc/self/ns/net") ? undefined : network;
+    // Root must not run programs in the task's mount namespace, which the task may control. Only its network is joined.
+    const namespacePath = `/proc/${pid}/ns/net`;
+    const isOfNode = readlinkSync(namespacePath) === readlinkSync("/proc/self/ns/net");
     return ok({
       cwd: readlinkSync(`/proc/${shell}/cwd`),
       env,
       user: uid === ownUid ? "" : String(uid),
-      networkNamespace,
+      network: isOfNode ? undefined : { namespacePath, hostname: "", hostsFile: undefined, resolvFile: undefined },
+      resolvFile: undefined,
     });
   } catch (cause) {
     return err(

@@ -120,7 +120,7 @@ export abstract class SupervisedDriver implements Driver {
     const { taskDirectory, env, user, cores } = request;
     const { ownUid } = this.context;
     const cwd = program.work_dir || taskDirectory;
-    const surroundings = { cwd, env, user, networkNamespace: request.network?.namespacePath };
+    const surroundings = { cwd, env, user, network: request.network, resolvFile: request.resolvFile };
     const prefix = prefixOf(surroundings, ownUid);
     if (!prefix.ok) return launchFailure(prefix.failure);
     const search = { command: program.command, taskDirectory, path: env["PATH"] ?? "", uid: prefix.value.uid };

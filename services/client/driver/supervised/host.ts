@@ -1,16 +1,15 @@
-import { err, ok, type Result } from "#core/base";
+import { ok, type Result } from "#core/base";
+import type { LaunchRequest } from "#client/driver/contract";
 import { findUser } from "#client/process";
-import { findTool } from "#client/supervisor";
+import { enterNetwork } from "./network.ts";
 import { becomeUser } from "./user.ts";
 
 /** The folder, variables, user and network of a task without isolation. Commands in the task share them. */
-export interface Surroundings {
+export interface Surroundings extends Pick<LaunchRequest, "network" | "resolvFile"> {
   readonly cwd: string;
   readonly env: Readonly<Record<string, string>>;
   /** The name or the number of the user. It is empty for the agent's own user. */
   readonly user: string;
-  /** It is undefined for the network of the node. */
-  readonly networkNamespace: string | undefined;
 }
 
 /** The words before a command that take it into its surroundings, and the id of the user that then runs it. */
@@ -19,13 +18,11 @@ interface Prefix {
   readonly uid: number;
 }
 
-export function prefixOf({ user, networkNamespace }: Surroundings, ownUid: number): Result<Prefix> {
-  const prefix = userPrefix(user, ownUid);
-  if (!prefix.ok || networkNamespace === undefined) return prefix;
-  const nsenter = findTool("nsenter");
-  if (nsenter === undefined)
-    return err("unavailable", "nsenter (util-linux) is needed to join the network of the group");
-  return ok({ ...prefix.value, words: [nsenter, `--net=${networkNamespace}`, "--", ...prefix.value.words] });
+export function prefixOf(surroundings: Surroundings, ownUid: number): Result<Prefix> {
+  const prefix = userPrefix(surroundings.user, ownUid);
+  if (!prefix.ok) return prefix;
+  const entering = enterNetwork(surroundings);
+  return entering.ok ? ok({ ...prefix.value, words: [...entering.value, ...prefix.value.words] }) : entering;
 }
 
 function userPrefix(user: string, ownUid: number): Result<Prefix> {

@@ -1,0 +1,27 @@
+import type { AgentSettings } from "#core/config";
+import type { ClientHostNetworkConfig } from "#core/model";
+import { defaultNetwork, type NetworkConfig } from "#client/network";
+
+type ClientSettings = NonNullable<AgentSettings["client"]>;
+
+export function networkConfig(client: ClientSettings): NetworkConfig {
+  return {
+    cniPath: client.cni_path ?? defaultNetwork.cniPath,
+    cniConfigDirectory: client.cni_config_dir ?? defaultNetwork.cniConfigDirectory,
+    bridgeName: client.bridge_network_name ?? defaultNetwork.bridgeName,
+    bridgeSubnet: client.bridge_network_subnet ?? defaultNetwork.bridgeSubnet,
+    bridgeSubnetIpv6: client.bridge_network_subnet_ipv6 ?? defaultNetwork.bridgeSubnetIpv6,
+    hasHairpin: client.bridge_network_hairpin_mode ?? defaultNetwork.hasHairpin,
+    // With host networks, another allocation may have the same port on another address.
+    mapsAllAddresses: hostNetworksOf(client).length === 0 && client.bind_wildcard_default_host_network !== false,
+  };
+}
+
+export function hostNetworksOf(client: ClientSettings): ClientHostNetworkConfig[] {
+  return Object.entries(client.host_network ?? {}).map(([name, block]) => ({
+    name,
+    cidr: block.cidr ?? "",
+    interface: block.interface ?? "",
+    reservedPorts: block.reserved_ports ?? "",
+  }));
+}

@@ -1,0 +1,43 @@
+import { existsSync, statfsSync, statSync } from "node:fs";
+import { err, ok, type Result } from "#core/base";
+import type { CniRequest } from "./cni.ts";
+import { runLocked } from "./programs.ts";
+
+const NSFS_MAGIC = 0x6e736673;
+
+type Place = Pick<CniRequest, "allocId" | "folder">;
+
+/** With this path, operators can look into the network with `ip netns exec ALLOCATION`. */
+export function namespacePath(allocId: string): string {
+  return `/run/netns/${allocId}`;
+}
+
+/** Whether the allocation has a namespace, and whether it is the same one as `origin`. */
+export function hasNamespace(allocId: string, origin = namespacePath(allocId)): boolean {
+  const path = namespacePath(allocId);
+  try {
+    return statfsSync(path).type === NSFS_MAGIC && statSync(path).ino === statSync(origin).ino;
+  } catch {
+    return false;
+  }
+}
+
+export async function createNamespace({ allocId, folder }: Place): Promise<Result<unknown>> {
+  const created = await runLocked(folder, ["ip", "netns", "add", allocId]);
+  return created.ok ? runLocked(folder, ["ip", "-netns", allocId, "link", "set", "lo", "up"]) : created;
+}
+
+/**
+ * Gives the namespace of a process the path of the allocation. Plugins never get the path under /proc, because it leads to
+ * another namespace once the pid has been reused.
+ */
+export async function adoptNamespace({ allocId, folder }: Place, origin: string): Promise<Result<unknown>> {
+  const pid = /^\/proc\/(\d+)\/ns\/net$/.exec(origin)?.[1];
+  if (pid === undefined) return err("internal", `${origin} is not the network namespace of a process`);
+  return runLocked(folder, ["ip", "netns", "attach", allocId, pid]);
+}
+
+export async function removeNamespace({ allocId, folder }: Place): Promise<Result<unknown>> {
+  const removed = await runLocked(folder, ["ip", "netns", "delete", allocId]);
+  return existsSync(namespacePath(allocId)) ? removed : ok(undefined);
+}

@@ -1,0 +1,175 @@
+import { createHash } from "node:crypto";
+import { rmSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { err, failureOf, type Logger, ok, type Result, type TimerHandle, type Timers } from "#core/base";
+import type { AllocNetworkStatus, Node } from "#core/model";
+import type { Driver, TaskPort } from "#client/driver/contract";
+import { Attachment, type NetworkPlan } from "./attachment.ts";
+import { bridgeRules } from "./bridge.ts";
+import { namesIn, readCatalog } from "./catalog.ts";
+import type { PortMapping } from "./cni.ts";
+import { checkedConfig, type NetworkConfig } from "./config.ts";
+import { NetworkFingerprint, withModes } from "./fingerprint.ts";
+import { isLoopback } from "./name-files.ts";
+import { Queues } from "./queues.ts";
+
+const RECORDS = "/run/drover-networks";
+const CHECK_INTERVAL_MS = 5_000;
+/** The plugin portmap runs iptables a dozen times for each port, while other allocations wait. */
+const PORTS_MAX = 128;
+
+interface NetworksOptions {
+  readonly config: NetworkConfig;
+  readonly stateDirectory: string;
+  readonly drivers: ReadonlyMap<string, Driver>;
+  readonly timers: Timers;
+  readonly logger: Logger;
+}
+
+interface NetworkRequest extends Pick<NetworkPlan, "allocId" | "hostname" | "driver" | "args"> {
+  readonly mode: string;
+  readonly ports: readonly TaskPort[];
+}
+
+interface Watcher {
+  /** Whether the allocation has tasks that run or that will run. */
+  isLive(allocId: string): boolean;
+  /** Called when `describe` has something new to say. */
+  changed(): void;
+}
+
+/** The networks of the allocations of one node. */
+export class Networks {
+  readonly #options: NetworksOptions;
+  readonly #fingerprint: NetworkFingerprint;
+  /** The names of this node's records begin with this prefix, because several agents may share a machine. */
+  readonly #prefix: string;
+  readonly #work = new Queues();
+  /** The allocations that have a record. Those whose network is incomplete have no status. */
+  readonly #known = new Map<string, AllocNetworkStatus | undefined>();
+  #attributes: Readonly<Record<string, string>> = {};
+  #warnings: readonly string[] = [];
+  #timer: TimerHandle | undefined;
+  #isStopped = false;
+
+  constructor(options: NetworksOptions) {
+    this.#options = options;
+    this.#fingerprint = new NetworkFingerprint(options.config.cniPath);
+    this.#prefix = `${createHash("sha256").update(resolve(options.stateDirectory)).digest("hex").slice(0, 12)}-`;
+    for (const name of namesIn(RECORDS).filter((each) => each.startsWith(this.#prefix))) {
+      const found = Attachment.find(join(RECORDS, name));
+      this.#known.set(name.slice(this.#prefix.length), found?.isIntact ? found.status : undefined);
+    }
+  }
+
+  static async open(options: NetworksOptions): Promise<Result<Networks>> {
+    const config = checkedConfig(options.config);
+    if (!config.ok) return config;
+    const networks = new Networks({ ...options, config: config.value });
+    await networks.#examine();
+    return ok(networks);
+  }
+
+  describe(node: Node): Node {
+    return withModes(node, this.#attributes);
+  }
+
+  statusOf(allocId: string): AllocNetworkStatus | undefined {
+    return this.#known.get(allocId);
+  }
+
+  plan({ mode, ports, ...request }: NetworkRequest): Result<NetworkPlan> {
+    const { config } = this.#options;
+    const network = readCatalog(config).modes.get(mode);
+    if (network === undefined) return err("unavailable", `no file in ${config.cniConfigDirectory} describes it`);
+    if (!network.ok) return network;
+    if (ports.length > PORTS_MAX)
+      return err("invalid", `at most ${PORTS_MAX} ports can be mapped; use mode "host" for more`);
+    return ok({
+      ...request,
+      folder: this.#folderOf(request.allocId),
+      cniPath: config.cniPath,
+      network: network.value,
+      portMappings: ports.flatMap((port) => mappingsOf(port, config)),
+      sharedRules: mode === "bridge" ? bridgeRules(config) : [],
+    });
+  }
+
+  /** Creates a network. One that already works is kept, because tasks may use it although the agent has lost its state. */
+  create(plan: NetworkPlan, signal: AbortSignal): Promise<Result<AllocNetworkStatus>> {
+    return this.#work.run(plan.allocId, async () => {
+      const found = Attachment.find(plan.folder);
+      if (found?.isIntact) return ok(found.status);
+      const removed = found ? await this.#remove(plan.allocId, found) : ok(undefined);
+      if (!removed.ok) return removed;
+      const attachment = Attachment.of(plan);
+      this.#known.set(plan.allocId, undefined);
+      const created = await attachment.create(this.#options.drivers, signal);
+      if (!created.ok) return created;
+      this.#known.set(plan.allocId, attachment.status);
+      return ok(attachment.status);
+    });
+  }
+
+  remove(plan: NetworkPlan): Promise<Result<void>> {
+    return this.#work.run(plan.allocId, () => this.#remove(plan.allocId, Attachment.of(plan)));
+  }
+
+  /** Regularly looks for new plugins and configurations, and removes networks that no allocation uses. */
+  watch(watcher: Watcher, delayMs = 0): void {
+    if (this.#isStopped) return;
+    this.#timer = this.#options.timers.after(delayMs, () => {
+      void this.#check(watcher)
+        .catch((thrown: unknown) => this.#warn(`cannot check the networks: ${failureOf(thrown).message}`))
+        .then(() => this.watch(watcher, CHECK_INTERVAL_MS));
+    });
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#timer?.cancel();
+  }
+
+  async #check(watcher: Watcher): Promise<void> {
+    const before = JSON.stringify(this.#attributes);
+    await this.#examine();
+    if (!this.#isStopped && JSON.stringify(this.#attributes) !== before) watcher.changed();
+    for (const allocId of this.#known.keys()) {
+      if (this.#isStopped || watcher.isLive(allocId) || this.#work.isBusy(allocId)) continue;
+      const removed = await this.#work.run(allocId, () =>
+        this.#remove(allocId, Attachment.find(this.#folderOf(allocId))),
+      );
+      if (!removed.ok) this.#warn(`cannot remove the network of ${allocId} yet: ${removed.failure.message}`);
+    }
+  }
+
+  async #examine(): Promise<void> {
+    const catalog = readCatalog(this.#options.config);
+    for (const warning of catalog.warnings) if (!this.#warnings.includes(warning)) this.#warn(warning);
+    this.#warnings = catalog.warnings;
+    this.#attributes = await this.#fingerprint.attributes(catalog);
+  }
+
+  async #remove(allocId: string, attachment: Attachment | undefined): Promise<Result<void>> {
+    this.#known.set(allocId, undefined);
+    // A folder has no record if its agent was killed before it created anything else.
+    if (attachment === undefined) rmSync(this.#folderOf(allocId), { recursive: true, force: true });
+    const removed = (await attachment?.remove(this.#options.drivers, this.#options.logger)) ?? ok(undefined);
+    if (removed.ok) this.#known.delete(allocId);
+    return removed;
+  }
+
+  #folderOf(allocId: string): string {
+    return join(RECORDS, this.#prefix + allocId);
+  }
+
+  #warn(message: string): void {
+    this.#options.logger.log("warn", message);
+  }
+}
+
+/** A port on loopback is never opened to other machines, so that the tasks of a `-dev` agent stay private. */
+function mappingsOf({ hostIp, hostPort, to }: TaskPort, { mapsAllAddresses }: NetworkConfig): PortMapping[] {
+  const address = mapsAllAddresses && !isLoopback(hostIp) ? "" : hostIp;
+  return ["tcp", "udp"].map((protocol) => ({ hostPort, containerPort: to, protocol, hostIP: address }));
+}

@@ -1,0 +1,183 @@
+import { type ChildProcess, execFile, spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { createServer, type Server, type Socket } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import {
+  type AgentPorts,
+  AgentProcess,
+  type AllocRow,
+  freePorts,
+  killStrays,
+  rootComponents,
+  scriptJob,
+  until,
+} from "#test/support";
+
+export const PLUGINS = "/usr/lib/cni";
+export const canRun = rootComponents(`${PLUGINS}/bridge`, "/usr/sbin/iptables", "/bin/busybox");
+
+/** The machine has two networks. A neighbour at 10.1.0.2 and 10.2.0.2 is in both. As with Docker, forwarding is denied. */
+const BOOT = `set -e
+mount -t tmpfs run /run
+[ -e /etc/resolv.conf ] || install -D /dev/null "$(readlink -m /etc/resolv.conf)"
+cat /proc/sys/kernel/random/uuid >/run/boot_id
+mount --bind /run/boot_id /proc/sys/kernel/random/boot_id
+echo 0 >/proc/sys/net/ipv6/conf/default/accept_dad
+ip link set lo up
+ip netns add neighbour
+for n in 1 2; do
+  ip link add wire$n up type veth peer name wire$n netns neighbour
+  ip address add 10.$n.0.1/24 dev wire$n
+  ip -n neighbour address add 10.$n.0.2/24 dev wire$n
+  ip -n neighbour link set wire$n up
+done
+iptables -P FORWARD DROP
+echo booted
+exec cat`;
+
+/** Lists namespaces, interfaces, records, reserved addresses, and rules and chains that belong to single allocations. */
+const TRACES = `ls /run/netns | grep -v neighbour
+ip -o link | grep -o 'veth[0-9a-f]*'
+ls /run/drover-networks
+find /run/cni "$0/addresses" -type f ! -name lock ! -name 'last_reserved*'
+{ iptables-save; ip6tables-save; } | grep -E 'CNI-(DN-)?[0-9a-f]{20}|/32|/128'
+true`;
+
+export interface NetworkAlloc extends AllocRow {
+  readonly NetworkStatus: { InterfaceName: string; Address: string; AddressIPv6: string };
+  readonly AllocatedResources: { Shared: { Ports: { Value: number; HostIP: string }[] } };
+}
+
+/** An agent with its own network namespace and its own /run. Nothing that it does changes the network of the real machine. */
+export class Machine {
+  readonly folder = mkdtempSync(join(tmpdir(), "drover-network-"));
+  agent!: AgentProcess;
+  #ports!: AgentPorts;
+  #holder!: ChildProcess;
+  #relay!: Server;
+
+  /** `client` is added to the client block, and `plugins` follows it. */
+  async start(client = "", plugins = ""): Promise<void> {
+    for (const name of ["cni", "plugins"]) mkdirSync(this.path(name), { recursive: true });
+    const cni = `cni_config_dir = "${this.path("cni")}"\ncni_path = "${this.path("plugins")}:${PLUGINS}"`;
+    const blocks = [
+      "server { enabled = true }",
+      `client {\nenabled = true\nnetwork_interface = "wire1"\ngc_disk_usage_threshold = 100\n${cni}\n${client}\n}`,
+      'plugin "raw_exec" {\nconfig { enabled = true }\n}',
+    ];
+    writeFileSync(this.path("agent.hcl"), [...blocks, plugins].join("\n"));
+    this.#ports = await freePorts();
+    await this.#boot();
+    this.#relay = this.#relayApi();
+    await this.startAgent();
+  }
+
+  async startAgent(): Promise<void> {
+    const args = ["-config", this.path("agent.hcl"), "-data-dir", this.path("data")];
+    this.agent = await AgentProcess.start(args, this.folder, this.#ports, "node", ["nsenter", ...this.#entry]);
+  }
+
+  /** Loses all processes, the state of the kernel and /run, and keeps the disk. */
+  async reboot(): Promise<void> {
+    await this.#powerOff();
+    await this.#boot();
+    await this.startAgent();
+  }
+
+  async stop(): Promise<void> {
+    await this.#powerOff();
+    this.#relay.close();
+    rmSync(this.folder, { recursive: true, force: true, maxRetries: 5 });
+  }
+
+  path(name: string): string {
+    return join(this.folder, name);
+  }
+
+  async shell(script: string): Promise<string> {
+    return (await promisify(execFile)("nsenter", [...this.#entry, "sh", "-c", script, this.folder])).stdout.trim();
+  }
+
+  /** Fetches a page from the machine or from a named namespace. Returns undefined if that fails. */
+  get(address: string, namespace?: string): Promise<string | undefined> {
+    const from = namespace === undefined ? "" : `ip netns exec ${namespace}`;
+    return this.shell(`${from} timeout 5 busybox wget -Y off -qO- 'http://${address}/'`).catch(() => undefined);
+  }
+
+  page(address: string, namespace?: string): Promise<string> {
+    return until(`${address} answers`, () => this.get(address, namespace));
+  }
+
+  async traces(): Promise<string[]> {
+    return (await this.shell(TRACES)).split("\n").filter(Boolean);
+  }
+
+  /** Describes the network `cni/NAME`. Its addresses are reserved on disk, so a reboot does not free them. */
+  addNetwork(name: string, subnet: string, more: object = {}): void {
+    const ipam = { type: "host-local", subnet, dataDir: this.path("addresses") };
+    const plugins = [{ type: "bridge", bridge: name, isGateway: true, ipMasq: true, ipam, ...more }];
+    writeFileSync(this.path(`cni/${name}.conflist`), JSON.stringify({ cniVersion: "1.0.0", name, plugins }));
+  }
+
+  /** Registers a web server on the port `http`, whose page is the output of a script. */
+  async serve(id: string, network: object, script = `echo ${id}`, group: object = {}): Promise<void> {
+    const command = `{ ${script}; } >local/index.html; exec busybox httpd -f -p $NOMAD_PORT_http -h $NOMAD_TASK_DIR`;
+    const Networks = [{ DynamicPorts: [{ Label: "http", To: 80 }], ...network }];
+    const ReschedulePolicy = { Attempts: 0, Unlimited: false };
+    await this.agent.call("/v1/jobs", scriptJob(id, command, { group: { Networks, ReschedulePolicy, ...group } }));
+  }
+
+  allocation(jobId: string, status = "running"): Promise<NetworkAlloc> {
+    return until(`${jobId} is ${status}`, async () => {
+      const [found] = await this.agent.call<AllocRow[]>(`/v1/job/${jobId}/allocations`);
+      if (found?.ClientStatus === status) return this.agent.call<NetworkAlloc>(`/v1/allocation/${found.ID}`);
+      if (found?.ClientStatus === "failed") throw new Error(JSON.stringify(found.TaskStates));
+      return undefined;
+    });
+  }
+
+  async stopJobs(): Promise<void> {
+    for (const { ID } of await this.agent.call<{ ID: string }[]>("/v1/jobs"))
+      await this.agent.call(`/v1/job/${ID}`, undefined, "DELETE");
+  }
+
+  get #entry(): string[] {
+    return ["--target", String(this.#holder.pid), "--net", "--mount"];
+  }
+
+  async #boot(): Promise<void> {
+    const holder = spawn("unshare", ["--net", "--mount", "sh", "-c", BOOT], { stdio: ["pipe", "pipe", "inherit"] });
+    this.#holder = holder;
+    await once(holder.stdout, "data");
+  }
+
+  async #powerOff(): Promise<void> {
+    // There is no agent if its start has failed.
+    await this.agent?.kill();
+    killStrays(this.folder);
+    this.#holder.kill("SIGKILL");
+  }
+
+  /** Makes the agent's API available on the same port of the real loopback interface. */
+  #relayApi(): Server {
+    const { http } = this.#ports;
+    const relay = (socket: Socket): void => {
+      const child = spawn("nsenter", [...this.#entry, "busybox", "nc", "127.0.0.1", String(http)]);
+      socket.pipe(child.stdin).on("error", () => {});
+      child.stdout.pipe(socket);
+      child.once("close", () => socket.destroySoon());
+      socket.once("close", () => child.kill());
+    };
+    // The first fetch of a process can hang if its connection closes before the request is sent.
+    const accept = (socket: Socket) => socket.on("error", () => {}).once("readable", () => relay(socket));
+    return createServer(accept).listen(http, "127.0.0.1");
+  }
+}
+
+export function hostAddress({ AllocatedResources }: NetworkAlloc): string {
+  const [port] = AllocatedResources.Shared.Ports;
+  return `${port?.HostIP}:${port?.Value}`;
+}
