@@ -1,33 +1,45 @@
 import type { Duplex } from "node:stream";
 import { ok, type Result } from "#core/base";
-import type { Nodes } from "#server/nodes";
-import { HttpTunnel, NodeStreams, RpcServer } from "#server/rpc";
+import { answerRequest, type ClientNode } from "#client/node";
+import { DiskRelay } from "#server/nodes";
+import { answerDiskCall, HttpTunnel, NodeStreams, RpcServer } from "#server/rpc";
 import type { AgentOptions } from "./options.ts";
-import type { Machine } from "./server-part.ts";
+import type { Machine, ServerPart } from "./server-part.ts";
 
 /** The RPC server of this agent. */
 export interface RpcPart {
   readonly streams: NodeStreams;
+  readonly disks: DiskRelay;
   close(): void;
 }
 
 /** Listens on the RPC port. `connected` is called for HTTP connections that arrive through it. */
 export async function openRpc(
   options: AgentOptions,
-  nodes: Nodes,
+  { nodes, consensus }: ServerPart,
+  client: () => ClientNode | undefined,
   { timers, random, logger }: Machine,
   connected: (socket: Duplex) => void,
 ): Promise<Result<RpcPart>> {
   const log = logger.child("rpc");
   const streams = new NodeStreams({ nodes, region: options.region, timers, random, logger: log });
+  const disks = new DiskRelay({
+    store: () => consensus.store,
+    identify: (nodeId, secretId) => nodes.identify(nodeId, secretId),
+    ask(nodeId, wish, signal) {
+      const own = client();
+      return own?.node.id === nodeId ? answerRequest(own, wish, signal) : streams.ask(nodeId, wish, signal);
+    },
+  });
   const tunnel = new HttpTunnel(connected);
   const server = new RpcServer({
     nodeStream: (stream) => streams.accept(stream),
     nodeCall: (stream) => streams.acceptCall(stream),
+    disk: (stream) => void answerDiskCall(stream, disks, timers),
     http: (stream) => tunnel.accept(stream),
     timers,
     connectionsPerAddress: options.rpcConnectionsPerAddress,
   });
   const bound = await server.listen(options.rpcAddress, options.ports.rpc);
-  return bound.ok ? ok({ streams, close: () => server.close() }) : bound;
+  return bound.ok ? ok({ streams, disks, close: () => server.close() }) : bound;
 }

@@ -1,5 +1,6 @@
 import { rmSync } from "node:fs";
 import { ok, type Result } from "#core/base";
+import type { ServerLink } from "#client/link";
 import type { ClientNode } from "#client/node";
 import { HttpServer } from "#server/http";
 import type { HostVolumes } from "#server/volumes";
@@ -52,7 +53,13 @@ async function startParts(
 ): Promise<Result<Agent>> {
   const { server } = parts;
   const self = new SelfReport(options, { server, client: () => parts.client });
-  const rpc = await openRpc(options, server.nodes, machine, (socket) => parts.http?.connected(socket));
+  const rpc = await openRpc(
+    options,
+    server,
+    () => parts.client,
+    machine,
+    (socket) => parts.http?.connected(socket),
+  );
   if (!rpc.ok) return rpc;
   parts.rpc = rpc.value;
   const ports = httpPorts(options, server, rpc.value.streams, () => parts.client, self, machine);
@@ -71,7 +78,7 @@ async function startParts(
   parts.dns = dns.value;
   consensus.start();
   await established(server, machine);
-  const client = await startClient(options, directory, parts, machine);
+  const client = await startClient(options, directory, parts, inProcessLink(server.nodes, rpc.value.disks), machine);
   if (!client.ok) return client;
   return ok({ httpPort: bound.value, directory, leave: (hurry) => leaveAll(options, directory, parts, hurry) });
 }
@@ -80,11 +87,12 @@ async function startClient(
   options: AgentOptions,
   directory: DataDirectory,
   parts: Parts,
+  link: ServerLink,
   machine: Machine,
 ): Promise<Result<void>> {
   if (!options.clientEnabled) return ok(undefined);
   const readApi = apiReader(() => parts.http && connectInProcess(parts.http));
-  const client = await openClient(options, directory, inProcessLink(parts.server.nodes), readApi, machine);
+  const client = await openClient(options, directory, link, readApi, machine);
   if (!client.ok) return client;
   parts.client = client.value;
   client.value.start();

@@ -1,9 +1,9 @@
 import { packReport, PushReader, splitPush } from "#core/rpc";
 import type { AllocationBatch, NodeCredentials, ServerLink } from "#client/link";
-import type { Nodes } from "#server/nodes";
+import type { DiskRelay, Nodes } from "#server/nodes";
 
 /** Connects a client to the server in the same process. */
-export function inProcessLink(nodes: Nodes): ServerLink {
+export function inProcessLink(nodes: Nodes, disks: DiskRelay): ServerLink {
   let [nodeId, secretId] = ["", ""];
   const reveal = ({ secretId: secret }: NodeCredentials): string => secret.reveal("authenticate");
   return {
@@ -14,6 +14,7 @@ export function inProcessLink(nodes: Nodes): ServerLink {
     },
     heartbeat: (beat) => nodes.heartbeat(beat.nodeId, reveal(beat), beat.status),
     updateAllocations: (updates) => nodes.report(nodeId, secretId, updates.map(packReport)),
+    askForDisk: (request, signal) => disks.answer(request, signal),
     watchAllocations: (credentials, onBatch) => watch(nodes, credentials.nodeId, reveal(credentials), onBatch),
   };
 }

@@ -1,5 +1,5 @@
 import { hasEnded, isSystemJob, type Node, type TaskGroup } from "#core/model";
-import type { JobCounts, Store } from "#core/store";
+import { isDiskMoving, type JobCounts, type Store } from "#core/store";
 
 /** Says what must happen on a draining node now. */
 export type NodeStep =
@@ -17,8 +17,10 @@ export type NodeStep =
 export function nodeStep(store: Store, node: Node, nowMs: number): NodeStep {
   const { allocations, nodes } = store;
   const ignoresSystem = node.drainStrategy?.ignoreSystemJobs ?? false;
-  const isLeft = (slot: number): boolean =>
-    allocations.isLiveAt(slot) || (node.status !== "down" && !hasEnded(allocations.clientAt(slot)));
+  // Operators switch a node off when its drain is complete, so ephemeral disks must have left it by then.
+  const isBusy = (slot: number): boolean =>
+    !hasEnded(allocations.clientAt(slot)) || (!isOverdue(node, nowMs) && isDiskMoving(store, slot));
+  const isLeft = (slot: number): boolean => allocations.isLiveAt(slot) || (node.status !== "down" && isBusy(slot));
   const left = allocations
     .ofNode(nodes.slotOf(node.id))
     .filter((slot) => isLeft(slot) && !(ignoresSystem && isSystemJob(allocations.jobAt(slot))));

@@ -8,7 +8,7 @@ import {
   type Job,
   type Node,
 } from "#core/model";
-import { isBroken, rowKey, type Store } from "#core/store";
+import { isBroken, isDiskAwaited, rowKey, type Store } from "#core/store";
 
 /** The minimum age at which rows that are over may be removed. A forced collection uses zero. */
 export interface GarbageRules {
@@ -145,7 +145,8 @@ function isCollectableJob(store: Store, job: Job, rules: GarbageRules, nowMs: nu
 /**
  * The evaluations of a batch job that is not dead are kept, because their allocations are the record of the work that
  * is already done. Failed allocations that nothing has replaced are kept too. Without them, the job would seem to lack
- * allocations, and would get new ones although its `reschedule` block allows no further attempt.
+ * allocations, and would get new ones although its `reschedule` block allows no further attempt. A node deletes the
+ * files of a removed allocation, so one whose ephemeral disk has yet to migrate is kept as well.
  */
 function isCollectableEvaluation(
   store: Store,
@@ -160,7 +161,9 @@ function isCollectableEvaluation(
   const job = store.job(evaluation.namespace, evaluation.jobId);
   if (isBatch && job && !job.stop && job.status !== "dead") return false;
   const isNeeded = (slot: number): boolean =>
-    store.allocations.isLiveAt(slot) || (job !== undefined && !job.stop && isBroken(store, slot));
+    store.allocations.isLiveAt(slot) ||
+    isDiskAwaited(store, slot) ||
+    (job !== undefined && !job.stop && isBroken(store, slot));
   return !slots.some(isNeeded);
 }
 

@@ -17,6 +17,8 @@ export const methods = {
    * `CommandInput` if the request is for a command.
    */
   nodeCall: { path: "/drover.v1.Node/Call", purpose: "node call" },
+  /** A node asks about ephemeral disks on its second connection. It sends one `DiskRequest` and receives `CallUp`. */
+  disk: { path: "/drover.v1.Node/Disk", purpose: "disk migration" },
   /** This stream carries the bytes of one HTTP connection. Agents without a server use it to pass requests on. */
   http: { path: "/drover.v1.Agent/Http", purpose: "HTTP forwarding" },
 } as const satisfies Readonly<Record<string, Method>>;

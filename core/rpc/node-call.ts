@@ -1,6 +1,7 @@
 import { HostVolume } from "#core/model";
 import { LogPagesRequest } from "#core/model";
 import { bool, bytes, int, ref, struct, text, type DraftFields, type InferFields, type Struct } from "#core/schema";
+import { SendDisk } from "./disk.ts";
 import { WireFailure } from "./failure.ts";
 import {
   type CommandInput,
@@ -60,6 +61,7 @@ const openRequestFields = {
   checks: ref(5, () => ChecksRequest, { nullable: true }),
   /** Asks for the `operation` of this volume. The answer is the volume as JSON, with its path and capacity. */
   volume: ref(10, () => HostVolume, { nullable: true }),
+  sendDisk: ref(15, () => SendDisk, { nullable: true }),
   exec: ref(20, () => CommandRequest, { nullable: true }),
   signal: ref(21, () => SignalRequest, { nullable: true }),
   usage: ref(22, () => TaskRequest, { nullable: true }),

@@ -22,6 +22,7 @@ import { countNodes } from "./distinct.ts";
 import { Fit, type FitContext, type Given, noPenalties } from "./fit.ts";
 import { withoutExhausted } from "./metric.ts";
 import { type Found, Placer } from "./placer.ts";
+import { placeSticky } from "./sticky.ts";
 import { type EvictingPlace, EvictingPlacer, Preemptions } from "./preemption.ts";
 import { type GroupPlan, reconcileGroup } from "./reconcile.ts";
 import { Residence } from "./residence.ts";
@@ -410,6 +411,7 @@ class Scheduling {
     const runs = job ?? this.#job;
     const context = this.#fitContext(group, jobNodes);
     const fit = new Fit(runs, group, context, batch.places[0]?.nameIndex);
+    const sticky = yield* placeSticky(this.#store, fit, batch, nodes);
     const placer = new Placer(this.#store, fit, runs.nodePool, context.seed);
     yield* placer.consider(nodes);
     const metric = placer.metric();
@@ -420,7 +422,7 @@ class Scheduling {
       if (at % perStep === 0) yield;
       const tracker = previous === undefined ? null : this.#trackerAfter(previous, runs);
       const penalties = this.#penaltiesOf(tracker);
-      let found: Found | EvictingPlace | undefined = placer.place(penalties);
+      let found: Found | EvictingPlace | undefined = sticky.get(at) ?? placer.place(penalties);
       if (!found && this.#preemptions) {
         evicting ??= yield* EvictingPlacer.begin(this.#preemptions, fit, placer.exhausted, context.seed);
         found = yield* evicting.place(penalties);

@@ -31,3 +31,4 @@ export { UsageChanges } from "./usage-changes.ts";
 export { uuidWordsAt } from "./uuid-index.ts";
 export { volumeUsers } from "./volume-users.ts";
 export { type WatchKey, Watches, watchKey } from "./watch.ts";
+export { diskSources, isDiskAwaited, isDiskMoving } from "./disks.ts";

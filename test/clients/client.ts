@@ -58,6 +58,9 @@ export class RememberingServers implements ServerLink {
     this.regionId = regionId;
   }
 
+  /** These servers have no other node, and so no data to pass on. */
+  async *askForDisk(): AsyncGenerator<never> {}
+
   register(node: Node): Promise<Result<Lease>> {
     if (this.isAway) return Promise.resolve(err("unavailable", "away"));
     this.nodes.push(node);

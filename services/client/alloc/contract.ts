@@ -1,11 +1,21 @@
 import type { Clock, Logger, Random, Timers } from "#core/base";
-import type { Allocation, AllocNetworkStatus, Job, Node, OfferedService, Task, TaskGroup, TaskState } from "#core/model";
+import type {
+  Allocation,
+  AllocNetworkStatus,
+  Job,
+  Node,
+  OfferedService,
+  Task,
+  TaskGroup,
+  TaskState,
+} from "#core/model";
 import type { DescribedStatus } from "#core/runner";
 import type { Downloader } from "#client/artifact";
 import type { Prober } from "#client/checks";
 import type { Driver } from "#client/driver/contract";
 import type { NodeTemplates } from "#client/template";
 import type { NodeVolumes } from "#client/volume";
+import type { Disks } from "#client/migration";
 import type { Networks } from "#client/network";
 
 /** A task of an allocation, with the job and the group that it belongs to. */
@@ -31,6 +41,7 @@ export interface AllocEnvironment {
   /** Asks services whether they work. */
   readonly prober: Prober;
   readonly volumes: NodeVolumes;
+  readonly disks: Disks;
   readonly networks: Networks;
   readonly allocDirectory: string;
   readonly stateDirectory: string;

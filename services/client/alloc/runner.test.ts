@@ -10,6 +10,7 @@ import { defaultArtifactSettings, Downloader } from "#client/artifact";
 import { Prober } from "#client/checks";
 import type { Driver } from "#client/driver/contract";
 import { NodeVolumes } from "#client/volume";
+import { Disks } from "#client/migration";
 import { defaultNetwork, Networks } from "#client/network";
 import { ManualTime } from "#test/clients";
 import { sampleJob, sampleNode } from "#test/support";
@@ -37,7 +38,14 @@ function runWith(driver: Partial<Driver>, time: ManualTime): AllocRunner {
       timers: time,
       logger: quiet,
     }),
-    networks: new Networks({ config: defaultNetwork, stateDirectory: folder, drivers: new Map(), timers: time, logger: quiet }),
+    disks: new Disks({ clock: time, timers: time, signal: AbortSignal.abort(), async *ask() {} }),
+    networks: new Networks({
+      config: defaultNetwork,
+      stateDirectory: folder,
+      drivers: new Map(),
+      timers: time,
+      logger: quiet,
+    }),
     allocDirectory: folder,
     stateDirectory: folder,
     region: "global",

@@ -8,6 +8,7 @@ import type {
   OfferedService,
   TaskState,
 } from "#core/model";
+import type { AnswerFrame, DiskRequest } from "#core/rpc";
 
 /**
  * The client's connection to the servers. With `-dev` the server is in the same process; otherwise this is the node
@@ -22,6 +23,8 @@ export interface ServerLink {
    */
   heartbeat(beat: Heartbeat, signal: AbortSignal): Promise<Result<Lease>>;
   updateAllocations(updates: readonly AllocationUpdate[], signal: AbortSignal): Promise<Result<void>>;
+  /** Asks about the ephemeral disks of ended allocations. Reading the answer may throw a `FailureError`. */
+  askForDisk(request: DiskRequest, signal: AbortSignal): AsyncIterable<AnswerFrame>;
   /**
    * Delivers the allocations of this node until it is disposed: first all of them, and then those that have changed.
    * The link reconnects by itself. After that, it delivers all of them again.

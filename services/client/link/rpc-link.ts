@@ -2,6 +2,8 @@ import type { Duplex } from "node:stream";
 import {
   err,
   type Failure,
+  failure,
+  FailureError,
   type Logger,
   ok,
   type Random,
@@ -10,10 +12,19 @@ import {
   type Timers,
 } from "#core/base";
 import type { Node } from "#core/model";
-import { methods, type NodeDown, type NodeUp, type OpenRequest, PushReader } from "#core/rpc";
+import {
+  type AnswerFrame,
+  type DiskRequest,
+  methods,
+  type NodeDown,
+  type NodeUp,
+  type OpenRequest,
+  PushReader,
+} from "#core/rpc";
 import { answerCall, type NodeRequests } from "./calls.ts";
 import { Connections } from "./connection.ts";
 import type { AllocationBatch, AllocationUpdate, Heartbeat, Lease, NodeCredentials, ServerLink } from "./contract.ts";
+import { callForDisk } from "./disk-call.ts";
 import { Servers } from "./servers.ts";
 import { ServerStream } from "./server-stream.ts";
 import { TunnelSocket } from "./tunnel.ts";
@@ -109,6 +120,12 @@ export class RpcLink implements ServerLink {
   http(): Duplex | undefined {
     if (!this.#current()) return undefined;
     return this.#connections && new TunnelSocket(this.#connections.data(methods.http));
+  }
+
+  async *askForDisk(request: DiskRequest, signal: AbortSignal): AsyncGenerator<AnswerFrame> {
+    const connections = this.#current() && this.#connections;
+    if (!connections) throw new FailureError(failure("unavailable", "no server can be reached"));
+    yield* callForDisk(connections.data(methods.disk), request, signal);
   }
 
   close(): void {

@@ -1,6 +1,7 @@
 import { join } from "node:path";
-import { type Logger, ok, type Result } from "#core/base";
-import { type Allocation, hasEnded } from "#core/model";
+import { err, type Logger, ok, type Result } from "#core/base";
+import { type Allocation, hasEnded, type TaskGroup } from "#core/model";
+import type { NodeAnswer, SendDisk } from "#core/rpc";
 import { type AllocEnvironment, type AllocReport, AllocRunner, type AllocStore, undoAbandoned } from "#client/alloc";
 import { allocPlaces, handOnData, removeTree } from "#client/task";
 import type { AllocationBatch } from "#client/link";
@@ -63,7 +64,10 @@ export class Allocations {
 
   /** The ids of the finished allocations that can be removed. The one that ended first is first. */
   get endedIds(): readonly string[] {
-    return [...this.#ended.keys()].filter((id) => !this.#destroying.has(id) && !this.#waiting.has(id));
+    const { disks } = this.#options.environment;
+    return [...this.#ended.keys()].filter(
+      (id) => !disks.isHeld(id) && !this.#destroying.has(id) && !this.#waiting.has(id),
+    );
   }
 
   get isQuiet(): boolean {
@@ -175,6 +179,14 @@ export class Allocations {
     return this.#options.region.ended(listed, [...this.#runners.keys()], regionId);
   }
 
+  /** Sends the data of an ended allocation to its replacement on another node. */
+  sendDisk({ allocId, tasks }: SendDisk): Result<NodeAnswer> {
+    if (this.#runners.get(allocId)?.isDone === false) return err("conflict", "its tasks have not ended yet");
+    const { disks, allocDirectory } = this.#options.environment;
+    const isKept = (): boolean => this.#runners.has(allocId) && !this.#destroying.has(allocId);
+    return disks.send(allocPlaces(allocDirectory, allocId).root, tasks ?? [], isKept);
+  }
+
   stopAll(): void {
     this.#isStopping = true;
     for (const runner of this.#runners.values()) if (!runner.isDone) runner.stop(true);
@@ -280,8 +292,8 @@ export class Allocations {
   }
 
   #moveData({ allocation: previous }: AllocRunner, { allocation }: AllocRunner): Result<void> {
-    const group = allocation.job?.taskGroups?.find((candidate) => candidate.name === allocation.taskGroup);
-    if (group?.ephemeralDisk?.sticky !== true) return ok(undefined);
+    const group = groupIn(allocation);
+    if (!group?.ephemeralDisk?.sticky && !group?.ephemeralDisk?.migrate) return ok(undefined);
     const places = (allocId: string) => allocPlaces(this.#options.environment.allocDirectory, allocId);
     const tasks = (group.tasks ?? []).map((task) => task.name);
     return handOnData(places(previous.id), places(allocation.id), tasks);
@@ -321,6 +333,7 @@ export class Allocations {
     const { id } = report.allocation;
     if (this.#unsure.size > 0 && this.#runners.get(id)?.isUnsure === false) this.#becameSure(id);
     if (this.#ended.has(id) || this.#runners.get(id)?.isDone !== true) return;
+    if (groupIn(report.allocation)?.ephemeralDisk?.migrate) this.#options.environment.disks.hold(id);
     this.#ended.set(id, this.#options.environment.clock.nowMs());
     const ended = this.#runners.get(id);
     if (ended) this.#beginFollowers(ended, false);
@@ -340,6 +353,10 @@ export class Allocations {
     if (runner.isDone) return void this.destroy(allocId);
     runner.stop(false);
   }
+}
+
+function groupIn({ job, taskGroup }: Allocation): TaskGroup | undefined {
+  return job?.taskGroups?.find(({ name }) => name === taskGroup);
 }
 
 /**

@@ -9,6 +9,7 @@ import { Downloader } from "#client/artifact";
 import { Prober } from "#client/checks";
 import type { Driver } from "#client/driver/contract";
 import { fingerprintMachine, watchDriver } from "#client/fingerprint";
+import { Disks } from "#client/migration";
 import { Networks } from "#client/network";
 import { SupervisorLink } from "#client/supervisor";
 import { passedOn, removeTree } from "#client/task";
@@ -106,7 +107,10 @@ export class ClientNode {
     this.#identity = parts.identity;
     this.#region = parts.region;
     this.#contact = parts.contact;
-    this.#node = withForgotten(parts.networks.describe(parts.volumes.describe(parts.node)), this.#region.forgottenCount);
+    this.#node = withForgotten(
+      parts.networks.describe(parts.volumes.describe(parts.node)),
+      this.#region.forgottenCount,
+    );
     this.#maxKillTimeoutMs = config.maxKillTimeoutMs;
     this.#reporter = new StatusReporter({ link, nodeId: this.#node.id, clock, timers, logger, signal });
     this.logs = new NodeLogs({ config, runnerOf: (allocId) => this.allocations.get(allocId), clock, logger });
@@ -318,6 +322,7 @@ export class ClientNode {
       prober: new Prober(timers),
       volumes: this.volumes,
       networks: this.#networks,
+      disks: this.#createDisks(),
       allocDirectory: config.allocDirectory,
       stateDirectory: config.stateDirectory,
       region: config.region,
@@ -339,6 +344,17 @@ export class ClientNode {
       taskCommands: new TaskCommands({ isDisabled: config.disableRemoteExec ?? false, timers, logger }),
       clock,
       timers,
+    });
+  }
+
+  #createDisks(): Disks {
+    const { clock, timers, link } = this.#options;
+    const caller = { nodeId: this.#identity.id, secretId: this.#identity.secretId.reveal("authenticate") };
+    return new Disks({
+      clock,
+      timers,
+      signal: this.#abort.signal,
+      ask: (wish, signal) => link.askForDisk({ ...wish, ...caller }, signal),
     });
   }
 

@@ -97,6 +97,12 @@ export class Nodes {
     return node.ok ? ok(this.#pushes.watch(nodeId, push)) : node;
   }
 
+  /** Checks the secret of a node that calls outside its stream. */
+  async identify(nodeId: string, secretId: string): Promise<Result<Node>> {
+    await this.#ports.current();
+    return this.#authenticate(nodeId, secretId);
+  }
+
   changed(changes: ChangeSet): void {
     this.#pushes.changed(changes);
   }

@@ -5,3 +5,4 @@
 export { NodeStreams } from "./node-streams.ts";
 export { HttpTunnel } from "./http-tunnel.ts";
 export { RpcServer } from "./rpc-server.ts";
+export { answerDiskCall } from "./disk-call.ts";

@@ -19,6 +19,7 @@ const UNIMPLEMENTED = 12;
 export interface RpcServerOptions {
   readonly nodeStream: (stream: ByteStream) => void;
   readonly nodeCall: (stream: ByteStream) => void;
+  readonly disk: (stream: ByteStream) => void;
   readonly http: (stream: ByteStream) => void;
   readonly timers: Timers;
   /** `limits.rpc_max_conns_per_client`; 0 sets no limit of its own. */

@@ -3,6 +3,7 @@ import type { HookList } from "./contract.ts";
 import { allocFolders, dispatchPayload, taskFolders } from "./folders.ts";
 import { templates } from "./templates.ts";
 import { holdVolumes, mountVolumes } from "./volumes.ts";
+import { diskMigration } from "./migration.ts";
 import { groupNetwork, hostDns } from "./network.ts";
 
 /**
@@ -11,7 +12,9 @@ import { groupNetwork, hostDns } from "./network.ts";
  */
 export const hookList: HookList = {
   alloc: [
-    // All other hooks may write into these folders.
+    // The migrated data becomes the folder of the allocation, so that folder must not exist yet.
+    diskMigration,
+    // All later hooks may write into these folders.
     allocFolders,
     holdVolumes,
     groupNetwork,

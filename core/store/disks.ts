@@ -1,0 +1,72 @@
+import { type Allocation, hasEnded, type Node } from "#core/model";
+import { readAllocation } from "./read-allocation.ts";
+import type { Store } from "./store.ts";
+
+/** Data is passed on across at most this many replacements that ended before any of their tasks started. */
+const UNSTARTED_MAX = 10;
+
+interface DiskSource {
+  readonly allocId: string;
+  readonly node: Node | undefined;
+  readonly isOver: boolean;
+}
+
+/**
+ * Lists the allocations that may have the data for a replacement with `ephemeral_disk.migrate`, the latest first. A
+ * predecessor that never started may never have received the data, which is then still with the one before it.
+ */
+export function diskSources(store: Store, replacement: number): DiskSource[] {
+  if (!migrates(store, replacement) || store.allocations.clientAt(replacement) !== "pending") return [];
+  const sources: DiskSource[] = [];
+  let source = find(store, readAllocation(store, replacement).alloc.previousAllocation);
+  while (source && sources.length <= UNSTARTED_MAX) {
+    sources.push({ allocId: source.id, node: store.nodes.get(source.nodeId), isOver: hasEnded(source.clientStatus) });
+    source = hasStarted(source) ? undefined : find(store, source.previousAllocation);
+  }
+  return sources;
+}
+
+/** Whether a replacement needs the data of this allocation, or will need it when a failed allocation is rescheduled. */
+export function isDiskAwaited(store: Store, slot: number): boolean {
+  if (!migrates(store, slot)) return false;
+  const last = lastHeir(store, slot);
+  return last?.desiredStatus === "run" && (last.clientStatus === "pending" || awaitsRescheduling(store, last));
+}
+
+/** Whether a replacement has been placed, and has not yet started with the data of this allocation. */
+export function isDiskMoving(store: Store, slot: number): boolean {
+  if (!migrates(store, slot) || store.allocations.columns.isReplaced.get(slot) === 0) return false;
+  return lastHeir(store, slot)?.clientStatus === "pending";
+}
+
+/** Follows the replacements of an allocation to the last one. Returns undefined if one of them has started. */
+function lastHeir(store: Store, slot: number): Allocation | undefined {
+  let heir = readAllocation(store, slot).alloc;
+  for (let steps = 0; heir.nextAllocation !== ""; steps++) {
+    const next = find(store, heir.nextAllocation);
+    if (next === undefined || hasStarted(next) || steps > UNSTARTED_MAX) return undefined;
+    heir = next;
+  }
+  return heir;
+}
+
+/** A batch job is dead when it has no attempts left. */
+function awaitsRescheduling(store: Store, { clientStatus, namespace, jobId }: Allocation): boolean {
+  const job = store.job(namespace, jobId);
+  return clientStatus === "failed" && job !== undefined && !job.stop && job.status !== "dead";
+}
+
+function migrates({ allocations }: Store, slot: number): boolean {
+  return allocations.versionAt(slot).group.ephemeralDisk?.migrate === true;
+}
+
+function hasStarted({ taskStates, clientStatus }: Allocation): boolean {
+  return (
+    clientStatus === "running" || Object.values(taskStates ?? {}).some(({ startedAtMs }) => (startedAtMs ?? 0) > 0)
+  );
+}
+
+function find(store: Store, allocId: string): Allocation | undefined {
+  const slot = allocId === "" ? undefined : store.allocations.slotOf(allocId);
+  return slot === undefined ? undefined : readAllocation(store, slot).alloc;
+}

@@ -1,0 +1,31 @@
+import { failure, FailureError } from "#core/base";
+import { type AnswerFrame, CallUp, DiskRequest, fromWireFailure } from "#core/rpc";
+import { decodeBinary, encodeBinary } from "#core/wire";
+import { type ByteStream, reasonOf } from "./connection.ts";
+
+/** Sends a request, and reads the answer only as fast as the caller takes it. */
+export async function* callForDisk(
+  stream: ByteStream,
+  request: DiskRequest,
+  signal: AbortSignal,
+): AsyncGenerator<AnswerFrame> {
+  const cancel = (): void => stream.cancel();
+  signal.addEventListener("abort", cancel);
+  // Cancelling causes an error after the loop has ended.
+  stream.on("error", () => undefined);
+  try {
+    stream.write(Buffer.from(encodeBinary(DiskRequest, request)));
+    for await (const bytes of stream as AsyncIterable<Buffer>) {
+      const message = decodeBinary(CallUp, bytes);
+      if (!message.ok) throw new FailureError(message.failure);
+      if (message.value.failure) throw new FailureError(fromWireFailure(message.value.failure));
+      if (message.value.frame) yield message.value.frame;
+    }
+  } catch (error) {
+    if (error instanceof FailureError) throw error;
+    throw new FailureError(failure("unavailable", `the connection to the server broke: ${reasonOf(error as Error)}`));
+  } finally {
+    signal.removeEventListener("abort", cancel);
+    cancel();
+  }
+}

@@ -1,0 +1,121 @@
+import { execFile } from "node:child_process";
+import { chmod, mkdir, rename, statfs } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { promisify } from "node:util";
+import { type Clock, err, type Failure, type FailureCode, failureOf, ok, type Result, type Timers } from "#core/base";
+import { type AnswerFrame, DISK_TRANSFER_MS } from "#core/rpc";
+import { removeTree } from "#client/task";
+import { DiskWriter, type Received } from "./receive.ts";
+
+const SILENCE_MS = 60_000;
+const RETRY_FIRST_MS = 250;
+const RETRY_MAX_MS = 5_000;
+/** The number of attempts that may fail for other reasons than a node or server that is not ready. */
+const FAULTS_MAX = 5;
+
+const FINAL: ReadonlySet<FailureCode> = new Set(["not_found", "denied", "too_large", "corrupt", "not_built"]);
+const NOT_READY: ReadonlySet<FailureCode> = new Set([
+  "conflict",
+  "too_many",
+  "no_path",
+  "no_leader",
+  "unavailable",
+  "timeout",
+]);
+
+export interface Fetch {
+  /** The folder of the new allocation, which must not exist yet. */
+  readonly root: string;
+  readonly tasks: readonly string[];
+  readonly sizeMib: number;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly signal: AbortSignal;
+  open(signal: AbortSignal): AsyncIterable<AnswerFrame>;
+  /** Called once for each kind of failure after which the transfer is tried again. */
+  delayed(reason: Failure): void;
+}
+
+/** Returns the folder that holds the data of an allocation until it is complete. */
+export function stagingOf(root: string): string {
+  return `${root}.incoming`;
+}
+
+/** Creates the folder of an allocation with all data of its predecessor, or does not create it at all. */
+export async function fetchDisk(fetch: Fetch): Promise<Result<Received>> {
+  const { clock, signal } = fetch;
+  const deadlineMs = clock.monotonicMs() + DISK_TRANSFER_MS;
+  const told = new Set<FailureCode>();
+  for (let faults = 0, delayMs = RETRY_FIRST_MS; !signal.aborted; delayMs = Math.min(2 * delayMs, RETRY_MAX_MS)) {
+    const fetched = await attempt(fetch, deadlineMs);
+    if (fetched.ok || signal.aborted || FINAL.has(fetched.failure.code)) return fetched;
+    const { code, message } = fetched.failure;
+    if (clock.monotonicMs() >= deadlineMs)
+      return err("timeout", `it has not arrived within ${DISK_TRANSFER_MS / 60_000} minutes: ${message}`);
+    if (!NOT_READY.has(code) && ++faults === FAULTS_MAX) return fetched;
+    if (!told.has(code)) fetch.delayed(fetched.failure);
+    told.add(code);
+    await pause(fetch, delayMs);
+  }
+  return err("cancelled", "the allocation was stopped");
+}
+
+async function attempt(fetch: Fetch, deadlineMs: number): Promise<Result<Received>> {
+  const staging = stagingOf(fetch.root);
+  // The outer folder keeps the owners of the files out while root writes among them.
+  const inner = join(staging, "allocation");
+  try {
+    await removeTree(staging);
+    await mkdir(staging, 0o700);
+    await mkdir(inner);
+    await chmod(inner, 0o711);
+    const received = await new DiskWriter(inner, fetch.tasks, await bytesMax(fetch)).write(timely(fetch, deadlineMs));
+    // Otherwise, a power failure could keep the rename and lose the content.
+    await promisify(execFile)("/bin/sync", ["-f", inner], { signal: fetch.signal });
+    await rename(inner, fetch.root);
+    return ok(received);
+  } catch (thrown) {
+    return { ok: false, failure: failureOf(thrown) };
+  } finally {
+    await removeTree(staging);
+  }
+}
+
+/** Tasks may write more than the size of their disk. They do not lose that data as long as the node can easily hold it. */
+async function bytesMax({ root, sizeMib }: Fetch): Promise<number> {
+  const { bavail, bsize } = await statfs(dirname(root));
+  return Math.max(sizeMib * 2 ** 20, (bavail * bsize) / 2);
+}
+
+/** Reads the frames, and hangs up if they stop coming, if the deadline passes, or if the allocation is stopped. */
+async function* timely(fetch: Fetch, deadlineMs: number): AsyncGenerator<AnswerFrame> {
+  const { clock, timers, signal } = fetch;
+  const call = new AbortController();
+  const hangUp = (): void => call.abort();
+  let silence = timers.after(SILENCE_MS, hangUp);
+  signal.addEventListener("abort", hangUp);
+  try {
+    for await (const frame of fetch.open(call.signal)) {
+      silence.cancel();
+      if (signal.aborted || clock.monotonicMs() >= deadlineMs) return;
+      yield frame;
+      silence = timers.after(SILENCE_MS, hangUp);
+    }
+  } finally {
+    silence.cancel();
+    signal.removeEventListener("abort", hangUp);
+    hangUp();
+  }
+}
+
+function pause({ timers, signal }: Fetch, delayMs: number): Promise<void> {
+  return new Promise((resolve) => {
+    const end = (): void => {
+      timer.cancel();
+      signal.removeEventListener("abort", end);
+      resolve();
+    };
+    const timer = timers.after(delayMs, end);
+    signal.addEventListener("abort", end);
+  });
+}

@@ -1,0 +1,57 @@
+import { err, FailureError, type Result } from "#core/base";
+import { hasEnded, type Node } from "#core/model";
+import { type AnswerFrame, type DiskRequest, HELD_DISKS_MAX, type NodeAnswer, type OpenRequest } from "#core/rpc";
+import { diskSources, isDiskAwaited, type Store } from "#core/store";
+
+interface DiskRelayPorts {
+  readonly store: () => Store;
+  readonly identify: (nodeId: string, secretId: string) => Promise<Result<Node>>;
+  readonly ask: (nodeId: string, wish: Partial<OpenRequest>, signal: AbortSignal) => Promise<Result<NodeAnswer>>;
+}
+
+/** Passes the data of an ended allocation to the node of its replacement. Nodes may be unable to reach each other. */
+export class DiskRelay {
+  readonly #ports: DiskRelayPorts;
+
+  constructor(ports: DiskRelayPorts) {
+    this.#ports = ports;
+  }
+
+  /** Throws a `FailureError`. With `not_found` there is no data, and with `conflict` there is none yet. */
+  async *answer(request: DiskRequest, signal: AbortSignal): AsyncGenerator<AnswerFrame> {
+    const caller = await this.#ports.identify(request.nodeId, request.secretId);
+    if (!caller.ok) throw new FailureError(caller.failure);
+    if (request.replacementId === "") return yield* this.#released(request.heldIds ?? []);
+    const opened = await this.#open(request, signal);
+    if (!opened.ok) throw new FailureError(opened.failure);
+    yield* opened.value.frames;
+  }
+
+  #released(heldIds: readonly string[]): AnswerFrame[] {
+    const store = this.#ports.store();
+    return heldIds.slice(0, HELD_DISKS_MAX).flatMap((id) => {
+      const slot = store.allocations.slotOf(id);
+      const isNeeded =
+        slot !== undefined && (!hasEnded(store.allocations.clientAt(slot)) || isDiskAwaited(store, slot));
+      return isNeeded ? [] : { file: id, offset: 0 };
+    });
+  }
+
+  async #open({ nodeId, replacementId }: DiskRequest, signal: AbortSignal): Promise<Result<NodeAnswer>> {
+    const store = this.#ports.store();
+    const { allocations } = store;
+    const slot = allocations.slotOf(replacementId);
+    if (slot === undefined || allocations.columns.node.get(slot) !== store.nodes.slotOf(nodeId))
+      return err("denied", "only the node of the replacement may fetch it");
+    const tasks = (allocations.versionAt(slot).group.tasks ?? []).map(({ name }) => name);
+    let answer: Result<NodeAnswer> = err("not_found", "the servers no longer know that allocation");
+    for (const { allocId, node, isOver } of diskSources(store, slot)) {
+      if (node === undefined || node.status === "down" || node.status === "disconnected")
+        answer = err("not_found", `its node is ${node?.status ?? "gone"}`);
+      else if (isOver) answer = await this.#ports.ask(node.id, { sendDisk: { allocId, tasks } }, signal);
+      else answer = err("conflict", "its tasks have not ended yet");
+      if (answer.ok || answer.failure.code !== "not_found") break;
+    }
+    return answer;
+  }
+}
