@@ -11,13 +11,12 @@ const GUEST_MS = 900_000;
 
 /** Makes a disk from busybox, this machine's shell, runc and Node with their libraries, and the built checkout. */
 const MAKE_DISK = `set -e
-mkdir -p root/bin root/etc root/proc root/sys root/dev root/run root/tmp root/drover/node_modules
+mkdir -p root/bin root/etc root/proc root/sys root/dev root/run root/tmp root/drover
 cp /bin/busybox /bin/sh /usr/sbin/runc root/bin; cp "$1" root/bin/node
 for name in $(busybox --list); do [ -e "root/bin/$name" ] || ln -s busybox "root/bin/$name"; done
 cp --parents $(for program in sh runc node; do ldd root/bin/$program; done | grep -o '/[^ ]*' | sort -u) root
 printf 'root:x:0:0::/:/bin/sh\\nnobody:x:65534:65534::/:/bin/sh\\n' >root/etc/passwd
 cp -RH "$0/package.json" "$0/dist" root/drover
-for package in @noble bcryptjs sorted-btree yaml; do cp -R "$0/node_modules/$package" root/drover/node_modules; done
 /usr/sbin/mke2fs -q -t ext4 -d root disk.img 2G`;
 
 /** The guest leaves its initramfs, because runc cannot use pivot_root(2) there. */
