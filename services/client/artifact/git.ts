@@ -141,14 +141,14 @@ function submoduleUrl(address: string): URL {
 
 /** Git has no limit of its own, and a small repository can have a huge checkout. */
 async function limitSize({ scratch, settings }: Order, progress: Progress, signal: AbortSignal): Promise<never> {
-  const { unpackedBytesMax } = settings;
-  while (unpackedBytesMax === 0 || progress.bytes <= unpackedBytesMax) {
+  const bytesMax = settings.unpackedBytesMax || Infinity;
+  while (progress.bytes <= bytesMax) {
     await setTimeout(MEASURE_EVERY_MS, undefined, { signal });
     // du exits with an error if git removes a file in the meantime, but it still prints the sum.
     const output = outputOf(["sh", "-c", "du -sk . || true"], { cwd: join(scratch, "home") });
     progress.bytes = (Number.parseInt(await textOf(output, OUTPUT_BYTES_MAX, "the output of du"), 10) || 0) * 1024;
   }
-  throw overLimit(`${unpackedBytesMax} bytes`, "artifact.decompression_size_limit");
+  throw overLimit(`${bytesMax} bytes`, "artifact.decompression_size_limit");
 }
 
 async function copy(folder: string, within: string, tree: Tree): Promise<void> {
