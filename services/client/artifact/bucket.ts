@@ -81,11 +81,18 @@ export class Bucket {
     return token && url.origin === GOOGLE ? { authorization: `Bearer ${token}` } : {};
   }
 
+  /** A signed request shows the key id and the session token, so a job cannot choose who gets those of the node. */
+  #isTrusted({ hostname, origin }: URL): boolean {
+    const named = this.#order.settings.env["AWS_ENDPOINT_URL"] ?? "";
+    return AMAZON.test(hostname) || (URL.canParse(named) && new URL(named).origin === origin);
+  }
+
   async #signature(url: URL): Promise<Record<string, string>> {
-    const { source, settings } = this.#order;
+    const { source } = this.#order;
+    const env = this.#isTrusted(url) ? this.#order.settings.env : {};
     const [accessKeyId, secretAccessKey = "", sessionToken = ""] = source.options["aws_access_key_id"]
       ? ["aws_access_key_id", "aws_access_key_secret", "aws_access_token"].map((name) => source.options[name])
-      : ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"].map((name) => settings.env[name]);
+      : ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"].map((name) => env[name]);
     if (!accessKeyId) return {};
     const signer = new AwsV4Signer({
       url: url.href,

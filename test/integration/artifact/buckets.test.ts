@@ -62,9 +62,11 @@ describe.skipIf(minio === undefined).concurrent("a bucket of a real S3 server", 
     ]);
   });
 
-  test("gives an object to a node with credentials", async () => {
+  test("gives an object to a node with credentials only if the operator has named the server", async () => {
     const env = { AWS_ACCESS_KEY_ID: accessKeyId, AWS_SECRET_ACCESS_KEY: secretAccessKey };
-    expect(await download(`s3::${address}/bucket/site/index`, {}, env)).toEqual(["index: site/index"]);
+    expect(await download(`s3::${address}/bucket/site/index`, {}, env)).toContain("403");
+    const trusting = { ...env, AWS_ENDPOINT_URL: address };
+    expect(await download(`s3::${address}/bucket/site/index`, {}, trusting)).toEqual(["index: site/index"]);
   });
 
   test("refuses a wrong secret", async () => {
