@@ -12,7 +12,7 @@ import {
   type RescheduleTracker,
   type TaskGroup,
 } from "#core/model";
-import { type NodeScores, type Store, type Usage, UsageChanges } from "#core/store";
+import { type Store, UsageChanges } from "#core/store";
 import { annotationsOf, desiredUpdates, stopCounts } from "./annotations.ts";
 import { batchesOf, type PlaceBatch } from "./batches.ts";
 import { canStay } from "./can-stay.ts";
@@ -21,6 +21,7 @@ import { TextSearch } from "./constraint.ts";
 import { countNodes } from "./distinct.ts";
 import { Fit, type FitContext, type Given, noPenalties } from "./fit.ts";
 import { withoutExhausted } from "./metric.ts";
+import type { GroupPlacements, PlannedPlacement } from "./placements.ts";
 import { type Found, Placer } from "./placer.ts";
 import { placeSticky } from "./sticky.ts";
 import { type EvictingPlace, EvictingPlacer, Preemptions } from "./preemption.ts";
@@ -41,7 +42,7 @@ import { reasons, type Stop, stopAll, stopOf } from "./stops.ts";
 import { SystemPlacer } from "./system-placer.ts";
 import { type SystemGroupPlan, systemGroupPlan } from "./system.ts";
 import { evictablePriority } from "./victims.ts";
-import { splitByVolumes } from "./volumes.ts";
+import { splitByVolumes } from "./volume-batches.ts";
 
 export interface SchedulerInput {
   readonly store: Store;
@@ -51,29 +52,6 @@ export interface SchedulerInput {
   readonly inFlight?: UsageChanges;
   /** Schedules this job instead of the stored one, for a dry run. */
   readonly plannedJob?: Job;
-}
-
-/** A new allocation. Nodes and other allocations are named by their slots. */
-export interface PlannedPlacement {
-  readonly node: number;
-  readonly nameIndex: number;
-  /** The resources that the allocation takes from its node. */
-  readonly usage: Usage;
-  readonly scores: readonly NodeScores[];
-  /** The slots of the less important allocations that are evicted to make room. */
-  readonly preempted?: readonly number[];
-  /** Data that belongs only to this allocation, or null if there is none. */
-  readonly placement: AllocationPlacement | null;
-}
-
-export interface GroupPlacements {
-  readonly group: TaskGroup;
-  /** The version of the job to which the group belongs, if it is not the one being scheduled. */
-  readonly job?: Job | undefined;
-  readonly isCanary?: boolean;
-  /** The metric of the first placement. The metrics of the others are almost the same, apart from their scores. */
-  readonly metric: AllocMetric;
-  readonly placements: readonly PlannedPlacement[];
 }
 
 /**

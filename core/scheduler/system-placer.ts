@@ -4,7 +4,7 @@ import { Candidacy } from "./candidates.ts";
 import { Fit, type FitContext, type Given, type Refusal } from "./fit.ts";
 import { MetricBuilder } from "./metric.ts";
 import type { Preemptions } from "./preemption.ts";
-import type { GroupPlacements, PlannedPlacement } from "./schedule.ts";
+import type { GroupPlacements, PlannedPlacement } from "./placements.ts";
 import type { Steps } from "./steps.ts";
 import type { NodePlace, SystemGroupPlan } from "./system.ts";
 

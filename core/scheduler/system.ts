@@ -104,7 +104,7 @@ interface Residents {
   readonly here: readonly number[];
   /** The allocations that wait for their nodes to come back. */
   readonly away: readonly number[];
-  /** Those of `away` that are not marked as unknown yet. */
+  /** The allocations in `away` that are not marked as unknown yet. */
   readonly absent: readonly number[];
   readonly stop: readonly Stop[];
 }

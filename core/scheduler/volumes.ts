@@ -11,7 +11,6 @@ import {
   volumeUse,
 } from "#core/model";
 import type { Store } from "#core/store";
-import type { PlaceBatch } from "./batches.ts";
 
 export const MISSING_VOLUMES = "missing compatible host volumes";
 
@@ -98,59 +97,4 @@ export function allowsAccess({ requestedCapabilities }: HostVolume, { accessMode
     .map((each) => each.accessMode);
   if (accessMode !== "") return modes.includes(accessMode);
   return modes.some((mode) => readOnly || mode === "single-node-writer" || mode === "single-node-multi-writer");
-}
-
-/**
- * Splits a batch so that the instances in each part need the same volumes. An instance with a volume of its own gets only
- * the nodes that have it as candidates. Otherwise a job would cost the number of its instances times the number of nodes.
- */
-export function* splitByVolumes(
-  store: Store,
-  job: Job,
-  batch: PlaceBatch,
-  candidates: readonly number[],
-): Generator<readonly [PlaceBatch, readonly number[]]> {
-  const requests = hostVolumeRequests(batch.group);
-  if (!requests.some(({ perAlloc, sticky }) => perAlloc || sticky)) return yield [batch, candidates];
-  const nodesOf = instanceNodes(store, job, batch.group, candidates);
-  const instances = batch.places.map((place) => ({ place, nodes: nodesOf(place.nameIndex) }));
-  for (const { place, nodes } of instances) if (nodes?.length) yield [{ ...batch, places: [place] }, nodes];
-  const unbound = instances.filter(({ nodes }) => nodes === undefined).map(({ place }) => place);
-  if (unbound.length > 0) yield [{ ...batch, places: unbound }, candidates];
-  // Only the first failure of a group is explained to the user, so only that one needs to count the refused nodes.
-  for (const [at, { place }] of instances.filter(({ nodes }) => nodes?.length === 0).entries())
-    yield [{ ...batch, places: [place] }, at === 0 ? candidates : []];
-}
-
-/** Returns a function that lists the candidates to which an instance is limited, or returns undefined if it is not. */
-function instanceNodes(
-  store: Store,
-  job: Job,
-  group: TaskGroup,
-  candidates: readonly number[],
-): (nameIndex: number) => readonly number[] | undefined {
-  const own = hostVolumeRequests(group).find(({ perAlloc }) => perAlloc);
-  if (own) {
-    const byName = nodesByVolume(store, `${own.source}[`, candidates);
-    return (nameIndex) => byName.get(volumeUse(own, nameIndex).name) ?? [];
-  }
-  const open = new Set(candidates);
-  return (nameIndex) => {
-    const { claimedNodeId } = new VolumeNeeds(store, job, group, nameIndex);
-    if (claimedNodeId === undefined) return undefined;
-    const slot = store.nodes.slotOf(claimedNodeId);
-    return slot !== undefined && open.has(slot) ? [slot] : [];
-  };
-}
-
-function nodesByVolume({ nodes }: Store, prefix: string, candidates: readonly number[]): Map<string, number[]> {
-  const byName = new Map<string, number[]>();
-  for (const slot of candidates) {
-    for (const name of Object.keys(nodes.at(slot)?.hostVolumes ?? {})) {
-      const known = byName.get(name);
-      if (known) known.push(slot);
-      else if (name.startsWith(prefix)) byName.set(name, [slot]);
-    }
-  }
-  return byName;
 }
