@@ -10,7 +10,7 @@ import {
 } from "#core/model";
 import { AllocationPush, type PushedChanges, splitPush } from "#core/rpc";
 import { empty } from "#core/schema";
-import { encodeBinary, encodeMessage } from "#core/wire";
+import { encodeBinary, encodeShortLived } from "#core/wire";
 import type { Nodes } from "#server/nodes";
 
 export const NODE_CPU_MHZ = 4000;
@@ -81,7 +81,7 @@ export class SimulatedNodes {
 
   /** Receives allocations. They are encoded as for a node on another machine, so that this work is measured too. */
   #pushed(nodeId: string, secretId: string, batch: PushedChanges): void {
-    for (const part of splitPush(batch)) encodeMessage(AllocationPush, part);
+    for (const part of splitPush(batch)) encodeShortLived(AllocationPush, part);
     const reports = batch.changed
       .filter(({ allocation }) => allocation.desiredStatus === "run" && allocation.clientStatus === "pending")
       .map(({ allocation: { id } }) =>

@@ -6,7 +6,7 @@ import {
   decodeBinary,
   decodeJson,
   encodeBinary,
-  encodeMessage,
+  encodeShortLived,
   formatTime,
   indentJson,
   parseJson,
@@ -163,6 +163,6 @@ test("times survive formatting and parsing, and zero is the year 1", () => {
 test("messages that share a buffer do not overwrite each other", () => {
   const Note = struct("Note", { content: text(1) });
   const notes = Array.from({ length: 300 }, (_, at) => ({ content: `${at}`.repeat(at * 3) }));
-  const messages = notes.map((note) => encodeMessage(Note, note));
+  const messages = notes.map((note) => encodeShortLived(Note, note));
   expect(messages.map((bytes) => decodeBinary(Note, bytes))).toEqual(notes.map((value) => ({ ok: true, value })));
 });

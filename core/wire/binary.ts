@@ -52,10 +52,10 @@ export function encodeBinary<T>(struct: Struct<T>, value: T): Uint8Array {
 const messages = new Slab();
 
 /**
- * Like `encodeBinary`, but faster for short results, which share larger buffers. Keeping a result keeps its whole buffer in
- * memory, so use this only for messages that are sent at once.
+ * Like `encodeBinary`, but faster for short results, which share larger buffers. Keeping a result keeps its whole buffer
+ * in memory, so use this only for messages that are sent at once.
  */
-export function encodeMessage<T>(struct: Struct<T>, value: T): Uint8Array {
+export function encodeShortLived<T>(struct: Struct<T>, value: T): Uint8Array {
   const writer = new ByteWriter(messages);
   codecOf(struct).write(writer, value);
   return writer.finish();

@@ -3,7 +3,7 @@
  * are spelt as in Go, by one rule and a table of exceptions. The binary form is Drover's own and identifies fields by
  * their numbers.
  */
-export { decodeBinary, encodeBinary, encodeMessage, readBinary, writeBinary } from "./binary.ts";
+export { decodeBinary, encodeBinary, encodeShortLived, readBinary, writeBinary } from "./binary.ts";
 export { ByteReader, ByteWriter, Slab } from "./byte-stream.ts";
 export { decodeJson, jsonReader, jsonReaderOfType } from "./json-decode.ts";
 export { encodeJson, encodeJsonDraft, encodeJsonList, encodeValue, jsonText } from "./json-encode.ts";

@@ -9,7 +9,7 @@ import {
   toWireFailure,
 } from "#core/rpc";
 import { empty } from "#core/schema";
-import { decodeBinary, encodeBinary, encodeMessage } from "#core/wire";
+import { decodeBinary, encodeBinary, encodeShortLived } from "#core/wire";
 import type { ByteStream } from "./byte-stream.ts";
 import type { NodeLease } from "#server/nodes";
 import type { NodesPort } from "./ports.ts";
@@ -188,7 +188,7 @@ export class NodeStream {
       return false;
     }
     // Messages that queue up for a slow node must not keep shared buffers in memory.
-    const encode = this.#stream.writableLength === 0 ? encodeMessage : encodeBinary;
+    const encode = this.#stream.writableLength === 0 ? encodeShortLived : encodeBinary;
     const bytes = encode(NodeDown, empty(NodeDown, down));
     assert(bytes.length > 0 || down.callId === 0, "an answer names its call");
     this.#waitingBytes += bytes.length;
