@@ -1,11 +1,11 @@
 import { parseUnsigned, queryBool } from "#core/api";
 import { err, ok, type Result } from "#core/base";
 import { Deployment, Evaluation, Job, JobListStub, JobSubmission, JobSummary } from "#core/model";
-import { rowKey, type Store, watchKey } from "#core/store";
+import { type Store, watchKey } from "#core/store";
 import { encodeJson } from "#core/wire";
 import { byCreation, creationToken, fromToken, namespacedRows } from "../pages.ts";
 import { answer } from "../read.ts";
-import { ALL_NAMESPACES, type ApiRequest } from "../request.ts";
+import type { ApiRequest } from "../request.ts";
 import { jobStub } from "../stubs.ts";
 import { allocationList } from "./allocations.ts";
 import { filterOn, type Handler, type Handlers, readList, readOne, withFlags } from "./handler.ts";
@@ -59,11 +59,11 @@ const allocations = allocationList(
   (store, request) => {
     const slots = store.allocations.ofJob(request.namespace, idOf(request));
     // The allocations of a purged job remain for a while. They do not belong to a new job with the same name.
-    const createIndex = store.job(request.namespace, idOf(request))?.createIndex;
+    const createIndex = store.job(request.namespace, idOf(request))?.createIndex ?? Infinity;
     const all = queryBool(request.query, "all");
     return all.ok && all.value
       ? slots
-      : slots.filter((slot) => store.allocations.jobAt(slot).createIndex === createIndex);
+      : slots.filter((slot) => store.allocations.columns.createIndex.get(slot) >= createIndex);
   },
 );
 
