@@ -95,7 +95,8 @@ export function applyAllocationReplace(
   const { store } = applying;
   const slot = store.allocations.slotOf(id);
   if (slot === undefined) return err("not_found", "allocation not found");
-  if (store.allocations.isLiveAt(slot)) setTransition(store, slot, { migrate: true, reschedule: false, noShutdownDelay });
+  if (store.allocations.isLiveAt(slot))
+    setTransition(store, slot, { migrate: true, reschedule: false, noShutdownDelay });
   putEvaluation(applying, evaluation);
   return ok({});
 }

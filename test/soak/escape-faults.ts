@@ -28,7 +28,7 @@ import { ATTACKS, hostileArchive } from "./hostile-archives.ts";
 const SECRET = "a secret of the node";
 const RULES = { owner: undefined, filesMax: 100, bytesMax: 1_000_000, subfolder: "" };
 const RACES = 50_000;
-/** How often each attempt is made in a round of 100. Reads are by far the fastest, so they get the most chances. */
+/** The number of times that each attempt is made in a round of 100. Reads are by far the fastest, so they get the most chances. */
 const SHARES = [45, 45, 2, 4, 4];
 
 /** Creates a folder beside the allocation. Returns a function that throws if the folder was changed. */

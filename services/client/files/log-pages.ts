@@ -1,3 +1,4 @@
+import type { FileHandle } from "node:fs/promises";
 import { join } from "node:path";
 import type { LogLines, LogPage, LogPosition, WantedLog } from "#core/model";
 import { logFileName, logIndexes, marksFileName, readMarks, type TimeMark } from "#client/log";
@@ -89,7 +90,7 @@ async function readPieces(
 /** A file without marks has the time of its last change. */
 async function marksOf(root: string, file: LogFile, start: number, end: number): Promise<TimeMark[]> {
   const opened = await openInside(root, file.marksPath);
-  const marks = opened.ok ? await readMarks(opened.value, start, end).finally(() => opened.value.close()) : [];
+  const marks = opened.ok ? await thenClose(opened.value, (handle) => readMarks(handle, start, end)) : [];
   return marks.length > 0 ? marks : [{ offset: start, timeMs: file.modifiedMs }];
 }
 
@@ -97,8 +98,16 @@ async function marksOf(root: string, file: LogFile, start: number, end: number):
 async function readPart(root: string, path: string, position: number, length: number): Promise<Buffer> {
   const opened = length > 0 ? await openInside(root, path) : undefined;
   if (!opened?.ok) return Buffer.alloc(0);
-  const read = await opened.value.read({ buffer: Buffer.alloc(length), position }).finally(() => opened.value.close());
+  const read = await thenClose(opened.value, (handle) => handle.read({ buffer: Buffer.alloc(length), position }));
   return read.buffer.subarray(0, read.bytesRead);
+}
+
+async function thenClose<T>(handle: FileHandle, read: (handle: FileHandle) => Promise<T>): Promise<T> {
+  try {
+    return await read(handle);
+  } finally {
+    await handle.close();
+  }
 }
 
 /** A line has the time of the piece in which it ends. */

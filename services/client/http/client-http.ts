@@ -127,7 +127,7 @@ export class ClientHttp {
     const server = this.#ports.toServer();
     if (!server) return refuseUpgrade(caller, 500, "No path to region");
     const headers = { ...forwarded(request.headers), connection: "Upgrade", upgrade: "websocket" };
-    const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`);
+    const lines = Object.entries(headers).map(([name, value]) => `${name}: ${String(value)}\r\n`);
     server.write(`${request.method} ${request.url} HTTP/1.1\r\n${lines.join("")}\r\n`, "latin1");
     if (head.length > 0) server.write(head);
     const hangUp = (): void => void caller.end(() => caller.destroy());

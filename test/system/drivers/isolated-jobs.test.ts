@@ -202,10 +202,13 @@ suite("qemu", () => {
     expect(startMachine(config, { args_allowlist: ["-smp"], image_paths: ["/usr"] })).rejects.toThrow(message),
   );
 
-  test.for(["tcg", "kvm"])("a machine with a downloaded image starts as nobody with %s", async (accelerator, { skip }) => {
-    if (accelerator === "kvm" && !existsSync("/dev/kvm")) skip();
-    const task = await startMachine({ accelerator, args: ["-nic", "none"] });
-    await task.printed("SeaBIOS");
-    expect(statSync(`/proc/${task.pid}`).uid).toBe(65_534);
-  });
+  test.for(["tcg", "kvm"])(
+    "a machine with a downloaded image starts as nobody with %s",
+    async (accelerator, { skip }) => {
+      if (accelerator === "kvm" && !existsSync("/dev/kvm")) skip();
+      const task = await startMachine({ accelerator, args: ["-nic", "none"] });
+      await task.printed("SeaBIOS");
+      expect(statSync(`/proc/${task.pid}`).uid).toBe(65_534);
+    },
+  );
 });

@@ -12,7 +12,6 @@ export type {
   TaskUsage,
 } from "./driver.ts";
 export {
-  type GroupNetwork,
   isolatedDirectories,
   type LaunchRequest,
   type LogTarget,

@@ -6,7 +6,7 @@ import { partsOfServiceId, serviceInstances, type Store, type WatchKey, watchKey
 import { checkId, fromToken, wrongToken } from "../pages.ts";
 import type { HttpPorts } from "../ports.ts";
 import { indexHeaders } from "../read.ts";
-import { failed, json, type Reply, text } from "../reply.ts";
+import { failed, type Reply, text } from "../reply.ts";
 import { ALL_NAMESPACES, type ApiRequest } from "../request.ts";
 import { type Handler, type Handlers, readList } from "./handler.ts";
 
