@@ -21,9 +21,9 @@ const write = (line: string): void => void process.stdout.write(`${line}\n`);
 const benches = new Map<string, () => Promise<boolean>>(
   Object.entries({
     "c2m-core": () => c2mCore({ jobs: 2000, nodes: 6100, goals: c2mGoals }),
-    // CI runs this on a machine that is busy with other work, so only processor times have goals. The program has just
-    // started and is not compiled yet, which makes the longest turns longer than those of a server that has run for a while.
-    "c2m-core-short": () => c2mCore({ jobs: 100, nodes: 305, goals: { cpuMs: 0.1, turnMs: 100 } }),
+    // CI runs this on a machine that is busy with other work, so only processor times have goals. Compiling the code
+    // takes the same time in a run of any length, so without a warm-up it would count twenty times as much here.
+    "c2m-core-short": () => c2mCore({ jobs: 100, nodes: 305, warmUpJobs: 20, goals: { cpuMs: 0.1, turnMs: 100 } }),
     commits,
     "scheduler-rates": async () => schedulerRates(),
     "scheduler-steps": async () => schedulerSteps(),

@@ -43,6 +43,8 @@ export const c2mGoals: C2mGoals = { cpuMs: 0.1, residentKib: 0.6, lastToFirst: 0
 export interface C2mRun {
   readonly jobs: number;
   readonly nodes: number;
+  /** The number of jobs that run before the measurement begins, so that Node has compiled the code. */
+  readonly warmUpJobs?: number;
   readonly goals: C2mGoals;
 }
 
@@ -68,24 +70,25 @@ export async function c2mCore(run: C2mRun): Promise<boolean> {
 
 async function placeAll(
   directory: DataDirectory,
-  { jobs, nodes, goals }: C2mRun,
+  { jobs, nodes, warmUpJobs = 0, goals }: C2mRun,
 ): Promise<{ value: number; isMet: boolean }> {
   const server = await open(directory);
   const simulated = new SimulatedNodes(server.nodes);
   await simulated.start(nodes);
+  await runJobs(server, jobs, warmUpJobs);
   globalThis.gc?.();
   const count = jobs * ALLOCATIONS_PER_JOB;
   const before = { rss: process.memoryUsage.rss(), cpu: process.cpuUsage() };
   const cpuParts = new CpuParts();
   await cpuParts.start();
   const turns = new LoopTurns();
-  const tenths = await runJobs(server, jobs);
+  const tenths = await runJobs(server, 0, jobs);
   const loop = await turns.stop();
   const shares = await cpuParts.stop();
   const { user, system } = process.cpuUsage(before.cpu);
   globalThis.gc?.();
   const bytes = (process.memoryUsage.rss() - before.rss) / count;
-  check(server.consensus.store, count);
+  check(server.consensus.store, count + warmUpJobs * ALLOCATIONS_PER_JOB);
   const cpuMs = (user + system) / 1000 / count;
   const [first, last] = [tenths[0] as Tenth, tenths.at(-1) as Tenth];
   for (const [part, share] of shares)
@@ -128,13 +131,13 @@ interface Tenth {
 }
 
 /** Registers jobs until all of them run. */
-async function runJobs(server: ServerPart, count: number): Promise<Tenth[]> {
-  const random = new Prng(3);
+async function runJobs(server: ServerPart, firstNumber: number, count: number): Promise<Tenth[]> {
+  const random = new Prng(3 + firstNumber);
   const tenths: Tenth[] = [];
   let [next, done, beganMs, cpu] = [0, 0, performance.now(), process.cpuUsage()];
   const worker = async (): Promise<void> => {
     while (next < count) {
-      await runJob(server, `job-${next++}`, random);
+      await runJob(server, `job-${firstNumber + next++}`, random);
       if (++done % Math.max(1, Math.floor(count / PARTS_OF_RUN)) !== 0) continue;
       const { user, system } = process.cpuUsage(cpu);
       tenths.push({ seconds: (performance.now() - beganMs) / 1000, cpuSeconds: (user + system) / 1e6 });
