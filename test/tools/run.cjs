@@ -93,7 +93,7 @@ async function testAll({ isCi }) {
   if (isCi) {
     const args = [join(root, "dist/test/soak/main.js"), "ci"];
     runs.push(await runCounted("soak", process.execPath, args, { stdio: "inherit", folder, timeout: SOAK_MS }));
-    runs.push(benchAsTest("c2m-core-short"));
+    runs.push(repeatedBench("c2m-core-short", unsteady));
   }
   rmSync(folder, { recursive: true, force: true });
   const sum = (name) => runs.reduce((total, run) => total + run[name], 0);
@@ -147,6 +147,15 @@ function runCounted(name, command, args, { stdio, folder, timeout }) {
     });
     child.on("close", finish);
   });
+}
+
+/** Gives a benchmark the same second attempt as a test file, and adds it to `unsteady` if only that one passes. */
+function repeatedBench(name, unsteady) {
+  const first = benchAsTest(name);
+  if (!first.hasFailed) return first;
+  const second = benchAsTest(name);
+  if (!second.hasFailed) unsteady.push(`npm run bench -- ${name}`);
+  return second;
 }
 
 /** Runs a benchmark as a single test, which fails if a goal is missed. */
