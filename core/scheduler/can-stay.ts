@@ -1,12 +1,14 @@
 import { distinctHosts } from "./feasibility.ts";
-import type { FitContext } from "./fit.ts";
+import type { Fit, FitContext } from "./fit.ts";
 
 /** Whether the place of an allocation that the plan was going to stop is still free, by the rules of its own version. */
-export function canStay(slot: number, { store: { allocations }, changes, collisions, jobNodes }: FitContext): boolean {
+export function canStay(slot: number, fit: Fit, { store, changes, collisions, jobNodes }: FitContext): boolean {
+  const { allocations, nodes } = store;
   const [node, usage] = [allocations.columns.node.get(slot), allocations.usageAt(slot)];
-  const { job, group } = allocations.versionAt(slot);
-  const distinct = distinctHosts(job, group);
+  const [version, row] = [allocations.versionAt(slot), nodes.at(node)];
+  const distinct = distinctHosts(version.job, version.group);
   if (distinct && (distinct === "job" ? jobNodes : collisions).has(node)) return false;
+  if (row && !fit.earlierProperties.allows(version, row)) return false;
   const isTaken =
     usage.ports.some((port) => changes.isPortTaken(node, port)) ||
     usage.cores?.some((core) => changes.isCoreTaken(node, core));

@@ -1,9 +1,11 @@
 import type { Constraint, Job, Node, TaskGroup } from "#core/model";
-import type { Store } from "#core/store";
+import type { GroupVersion, Store } from "#core/store";
 import { resolveTarget } from "./constraint.ts";
 
 /** The number of live allocations on each node, by the slot of the node. */
 export type NodeCounts = ReadonlyMap<number, number>;
+
+type JobAndGroupCounts = Readonly<Record<"job" | "group", NodeCounts>>;
 
 export function countNodes(nodes: Iterable<number>): Map<number, number> {
   const counts = new Map<number, number>();
@@ -25,12 +27,7 @@ interface Property {
 export class DistinctProperties {
   readonly #properties: readonly Property[];
 
-  constructor(
-    job: Job,
-    group: TaskGroup,
-    store: Store,
-    counts: { readonly job: NodeCounts; readonly group: NodeCounts },
-  ) {
+  constructor(job: Job, group: TaskGroup, store: Store, counts: JobAndGroupCounts) {
     const read = (constraints: readonly Constraint[] | null, nodes: NodeCounts): Property[] =>
       (constraints ?? [])
         .filter(({ operand }) => operand === "distinct_property")
@@ -57,6 +54,15 @@ export class DistinctProperties {
     return undefined;
   }
 
+  /** Whether one more allocation on the node would exceed a limit, and by more than in `before`. */
+  wouldWorsen(node: Node, before: DistinctProperties): boolean {
+    return this.#properties.some(({ target, limit, used }, at) => {
+      const value = resolveTarget(node, target);
+      if (value === undefined) return false;
+      return (used.get(value) ?? 0) >= Math.max(limit, before.#properties[at]?.used.get(value) ?? 0);
+    });
+  }
+
   /** Counts a new allocation on the node, or with -1, one that leaves it. */
   add(node: Node, change: 1 | -1 = 1): void {
     for (const { target, used } of this.#properties) {
@@ -64,6 +70,43 @@ export class DistinctProperties {
       if (value !== undefined) used.set(value, (used.get(value) ?? 0) + change);
     }
   }
+}
+
+/** The `distinct_property` constraints of a group's earlier versions, which decide whether their allocations can stay. */
+export class EarlierProperties {
+  readonly #store: Store;
+  readonly #counts: JobAndGroupCounts;
+  readonly #versions = new Map<GroupVersion, Readonly<Record<"planned" | "stored", DistinctProperties>>>();
+
+  /** `counts` includes the changes of the plan. Call `add` whenever it changes. */
+  constructor(store: Store, counts: JobAndGroupCounts) {
+    this.#store = store;
+    this.#counts = counts;
+  }
+
+  /** A limit that was exceeded before the plan, for example because a node has changed, is no reason to stop what works. */
+  allows(version: GroupVersion, node: Node): boolean {
+    let known = this.#versions.get(version);
+    if (!known) {
+      const [store, { job, group }] = [this.#store, version];
+      const planned = new DistinctProperties(job, group, store, this.#counts);
+      if (planned.isEmpty) return true;
+      known = { planned, stored: new DistinctProperties(job, group, store, storedCounts(store, version)) };
+      this.#versions.set(version, known);
+    }
+    return !known.planned.wouldWorsen(node, known.stored);
+  }
+
+  add(node: Node, change: 1 | -1): void {
+    for (const { planned } of this.#versions.values()) planned.add(node, change);
+  }
+}
+
+function storedCounts({ allocations }: Store, { job, group }: GroupVersion): JobAndGroupCounts {
+  const nodeOf = (slot: number): number => allocations.columns.node.get(slot);
+  const live = allocations.ofJob(job.namespace, job.id).filter((slot) => allocations.isLiveAt(slot));
+  const ofGroup = live.filter((slot) => allocations.groupAt(slot) === group.name);
+  return { job: countNodes(live.map(nodeOf)), group: countNodes(ofGroup.map(nodeOf)) };
 }
 
 function usedValues(store: Store, target: string, nodes: NodeCounts): Map<string, number> {

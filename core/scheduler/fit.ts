@@ -4,7 +4,7 @@ import { Affinities } from "./affinity.ts";
 import { type Ask, askOf, shortageOn, usageOn } from "./ask.ts";
 import type { TextSearch } from "./constraint.ts";
 import { assignCores } from "./cores.ts";
-import { DistinctProperties } from "./distinct.ts";
+import { DistinctProperties, EarlierProperties } from "./distinct.ts";
 import { distinctHosts, Feasibility } from "./feasibility.ts";
 import { assignPorts } from "./ports.ts";
 import { type Algorithm, rankFit } from "./score.ts";
@@ -65,6 +65,7 @@ export class Fit {
   readonly #properties: DistinctProperties;
   readonly #affinities: Affinities;
   readonly #lists: ScoreLists;
+  #earlierProperties: EarlierProperties | undefined;
 
   /** `nameIndex` is the number of the instance, on which its volumes may depend. */
   constructor(job: Job, group: TaskGroup, context: FitContext, nameIndex?: number) {
@@ -80,6 +81,11 @@ export class Fit {
     this.#affinities = new Affinities(job, group, store, search);
     this.spreads = new Spreads(job, group, store, collisions);
     this.isKeptEven = this.spreads.isEven && this.#affinities.isEmpty;
+  }
+
+  get earlierProperties(): EarlierProperties {
+    const { store, collisions, jobNodes } = this.#context;
+    return (this.#earlierProperties ??= new EarlierProperties(store, { job: jobNodes, group: collisions }));
   }
 
   /** Whether each placement changes the scores of other nodes too. */
@@ -159,6 +165,7 @@ export class Fit {
     collisions.set(slot, (collisions.get(slot) ?? 0) + 1);
     jobNodes.set(slot, (jobNodes.get(slot) ?? 0) + 1);
     this.#properties.add(node);
+    this.#earlierProperties?.add(node, 1);
     this.spreads.add(slot);
     return { shared: ports.shared, cores, usage };
   }
@@ -171,7 +178,9 @@ export class Fit {
       else counts.delete(slot);
     }
     const node = this.#nodeAt(slot);
-    if (node) this.#properties.add(node, change);
+    if (!node) return;
+    this.#properties.add(node, change);
+    this.#earlierProperties?.add(node, change);
   }
 
   /**

@@ -124,3 +124,31 @@ test.each(["node-1", "node-2"])(
     expect(nodesOf(book, live).filter((each) => each === name)).toEqual([name]);
   },
 );
+
+describe("an old allocation with a distinct property whose replacement finds no place", () => {
+  const apart: Constraint = { lTarget: "${node.datacenter}", operand: "distinct_property", rTarget: "1" };
+
+  function nodesAfterUpdate(book: RegionBook, allowed: string): string[] {
+    book.register(web(2, { constraints: [apart, onlyOn(allowed)], meta: { changed: "yes" } }));
+    book.run();
+    const live = book.slots().filter((slot) => book.store.allocations.isLiveAt(slot));
+    return nodesOf(book, live);
+  }
+
+  test.each([
+    ["dc1", "node-1"],
+    ["dc2", "node-2"],
+  ])("does not stay beside a new one in %s", (datacenter, neighbour) => {
+    const book = running(web(2, { constraints: [apart] }));
+    book.addNodes(sampleNode(3, { datacenter }));
+    const nodes = nodesAfterUpdate(book, "node-3");
+    expect(nodes).toContain("node-3");
+    expect(nodes).not.toContain(neighbour);
+  });
+
+  test.each(["dc1", "dc2"])("stays if nothing was placed and the second node is now in %s", (datacenter) => {
+    const book = running(web(2, { constraints: [apart] }));
+    book.addNodes(sampleNode(2, { datacenter }));
+    expect(nodesAfterUpdate(book, "nowhere")).toEqual(["node-1", "node-2"]);
+  });
+});

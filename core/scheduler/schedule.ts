@@ -341,7 +341,7 @@ class Scheduling {
       context,
       preemptions: this.#preemptions,
       replace: (slot) => this.#stop(stopOf(this.#store, slot, reasons.updated)),
-      keep: (slot) => this.#keep(slot, context),
+      keep: (slot, fit) => this.#keep(slot, fit, context),
       fail: (metricNow) => this.#fail(plan.group.name, metricNow),
       placementOf: (given, previous) => this.#placementOf(given, previous),
       add: (placed) => this.#placed.push(placed),
@@ -353,16 +353,16 @@ class Scheduling {
    * Lets an allocation of an earlier version continue, because the new version has found no place. Otherwise a job that asks
    * for too much would lose what works. The allocation stops all the same if this plan has already used its resources.
    */
-  #keep(slot: number | undefined, context: FitContext, counts: readonly Map<number, number>[] = []): boolean {
+  #keep(slot: number | undefined, fit: Fit, context: FitContext): void {
     const { allocations } = this.#store;
     const stop = slot === undefined ? undefined : this.#stopped.get(slot);
-    if (slot === undefined || stop?.description !== reasons.updated || stop.clientStatus !== null) return false;
-    if (!allocations.isLiveAt(slot) || !canStay(slot, context)) return false;
+    if (slot === undefined || stop?.description !== reasons.updated || stop.clientStatus !== null) return;
+    if (!allocations.isLiveAt(slot) || !canStay(slot, fit, context)) return;
     const [node, usage] = [allocations.columns.node.get(slot), allocations.usageAt(slot)];
     this.#changes.take(node, usage);
-    for (const count of counts) count.set(node, (count.get(node) ?? 0) + 1);
+    fit.count(node, 1);
     this.#kept.push(slot);
-    return this.#stopped.delete(slot);
+    this.#stopped.delete(slot);
   }
 
   /** Remembers which classes of nodes suit any group, for an evaluation that has to wait for room. */
@@ -408,7 +408,7 @@ class Scheduling {
       if (found) placements.push(planned(found, nameIndex, this.#placementOf(found, previous, tracker)));
       else {
         this.#fail(group.name, () => placer.metric());
-        this.#keep(previous, context, [context.collisions, jobNodes]);
+        this.#keep(previous, fit, context);
       }
     }
     const [free, forced] = [placements.filter(isFree), placements.filter((placement) => !isFree(placement))];

@@ -17,8 +17,8 @@ export interface PlanDraft {
   readonly preemptions: Preemptions | undefined;
   /** Stops an allocation because the new version replaces it. */
   readonly replace: (slot: number) => void;
-  /** Lets such an allocation continue after all. Returns false if that is not possible. */
-  readonly keep: (slot: number | undefined) => boolean;
+  /** Lets such an allocation continue after all, if that is possible. */
+  readonly keep: (slot: number | undefined, fit: Fit) => void;
   readonly fail: (metricNow: () => AllocMetric) => void;
   readonly placementOf: (given: Given, previous: number | undefined) => PlannedPlacement["placement"];
   readonly add: (placed: GroupPlacements) => void;
@@ -78,7 +78,7 @@ export class SystemPlacer {
       }
       if (found.kind === "exhausted" || this.#plan.isStranded) {
         draft.fail(() => this.#metricOf(fit, node, found));
-        if (draft.keep(previous)) fit.count(node, 1);
+        draft.keep(previous, fit);
       } else if (!batch.job) this.#skipped++;
       // One node that is full must not keep the new version from all the others.
       const next = spare[queue.length - places.length];

@@ -1,5 +1,5 @@
 import type { Decision, PlannedPlacement } from "#core/scheduler";
-import { collide, fits, fitsApartFromPorts, hasRoom, isOpen, suits } from "./model-fit.ts";
+import { collide, crowds, fits, fitsApartFromPorts, hasRoom, isOpen, suits } from "./model-fit.ts";
 import { type Needs, needsOf } from "./model-needs.ts";
 import { Scoring } from "./model-score.ts";
 import {
@@ -38,12 +38,14 @@ export class Judge {
   readonly #decision: Decision;
   readonly #classOf: (node: ModelNode) => string;
   readonly #placed: ModelAlloc[] = [];
+  readonly #runningBefore: readonly ModelAlloc[];
 
   constructor(region: Region, job: ModelJob, decision: Decision, classOf: (node: ModelNode) => string) {
     this.#region = region;
     this.#job = job;
     this.#decision = decision;
     this.#classOf = classOf;
+    this.#runningBefore = this.#running;
   }
 
   /** Returns the new allocations, in the order of the plan. */
@@ -102,6 +104,7 @@ export class Judge {
 
   /** An allocation whose replacement has found no place continues, unless the plan has given its place away. */
   #canStay(alloc: ModelAlloc): boolean {
+    if (crowds(alloc, this.#running, this.#runningBefore)) return false;
     const { job, group, node } = alloc;
     const isRival = (other: ModelAlloc): boolean =>
       other.node === node &&

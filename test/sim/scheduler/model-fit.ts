@@ -57,6 +57,21 @@ export function isApart(work: Work, node: ModelNode, running: readonly ModelAllo
   return allows(work.job.wishes, ofJob) && allows(work.group.wishes, ofGroup);
 }
 
+/** Whether keeping an allocation would exceed its own `distinct_property`, and by more than before the plan. */
+export function crowds(alloc: ModelAlloc, running: readonly ModelAlloc[], before: readonly ModelAlloc[]): boolean {
+  const exceeds = ({ distinctProperty }: Wishes, isCounted: (other: ModelAlloc) => boolean): boolean => {
+    if (!distinctProperty) return false;
+    const { property, limit } = distinctProperty;
+    const count = (allocs: readonly ModelAlloc[]): number =>
+      allocs.filter((other) => isCounted(other) && other.node[property] === alloc.node[property]).length;
+    return alloc.node[property] !== undefined && count([...running, alloc]) > Math.max(limit, count(before));
+  };
+  return (
+    exceeds(alloc.job.wishes, ({ job }) => job.id === alloc.job.id) ||
+    exceeds(alloc.group.wishes, (other) => isOfGroup(other, alloc))
+  );
+}
+
 export function hasRoom(work: Work, node: ModelNode, running: readonly ModelAlloc[]): boolean {
   const { cpu, memory, disk, cores } = loadWith(work, node, running);
   return cpu <= node.cpu && memory <= node.memory && disk <= node.disk && cores <= CORES.length;
