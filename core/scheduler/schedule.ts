@@ -23,7 +23,7 @@ import { Fit, type FitContext, type Given, noPenalties } from "./fit.ts";
 import { withoutExhausted } from "./metric.ts";
 import type { GroupPlacements, PlannedPlacement } from "./placements.ts";
 import { type Found, Placer } from "./placer.ts";
-import { placeSticky } from "./sticky.ts";
+import { placeSticky, statefulFirst } from "./sticky.ts";
 import { type EvictingPlace, EvictingPlacer, Preemptions } from "./preemption.ts";
 import { type GroupPlan, reconcileGroup } from "./reconcile.ts";
 import { Residence } from "./residence.ts";
@@ -212,7 +212,7 @@ class Scheduling {
     yield;
     const jobNodes = this.#jobNodes();
     const targets: GroupTarget[] = [];
-    for (const plan of plans) {
+    for (const plan of statefulFirst(plans)) {
       const { group, desiredCanaries } = plan;
       const desiredTotal = yield* this.#placeGroup(plan, candidates, jobNodes);
       if (hasRollout(this.#job, group)) targets.push({ group: group.name, desiredTotal, desiredCanaries });

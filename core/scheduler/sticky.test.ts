@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
-import type { EphemeralDisk } from "#core/model";
+import { type EphemeralDisk, Resources, type TaskGroup, VolumeRequest } from "#core/model";
+import { empty } from "#core/schema";
 import { regionBook, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/support";
 
 const nodes = [1, 2].map((number) => sampleNode(number));
@@ -30,4 +31,23 @@ test("a replacement stays with its ephemeral disk although another node has a be
 
 test("a sticky replacement leaves a node that can no longer run it", () => {
   expect(nodeAfterUpdate({ sticky: true }, true)).toBe("node-2");
+});
+
+test.each<[string, Partial<TaskGroup>]>([
+  ["host volume", { volumes: { data: empty(VolumeRequest, { name: "data", type: "host", source: "data" }) } }],
+  ["sticky disk", { ephemeralDisk: { sticky: true, migrate: false, sizeMb: 300 } }],
+])("an update does not give the room of a group with a %s to another group", (_, storage) => {
+  const resources = empty(Resources, { cpu: 50, memoryMb: 5000 });
+  const group = (name: string, version: string, known: Partial<TaskGroup>) =>
+    sampleGroup({ name, count: 1, tasks: [sampleTask({ resources, env: { version } })], ...known });
+  const hostVolumes = { data: { name: "data", path: "/srv", readOnly: false, id: "" } };
+  const book = regionBook([sampleNode(1, { hostVolumes })], [sampleJob({ taskGroups: [group("db", "1", storage)] })]);
+  book.run();
+  book.addNodes(sampleNode(2));
+  const affinities = [{ lTarget: "${node.unique.name}", operand: "=", rTarget: "node-1", weight: 100 }];
+  book.register(sampleJob({ taskGroups: [group("app", "2", { affinities }), group("db", "2", storage)] }));
+  const places = book
+    .decide()
+    .placed.flatMap((each) => each.placements.map(({ node }) => [each.group.name, book.store.nodes.at(node)?.name]));
+  expect(Object.fromEntries(places)).toEqual({ db: "node-1", app: "node-2" });
 });

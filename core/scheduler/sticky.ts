@@ -1,9 +1,23 @@
+import { hostVolumeRequests, type TaskGroup } from "#core/model";
 import type { Store } from "#core/store";
 import type { PlaceBatch } from "./batches.ts";
 import type { Fit } from "./fit.ts";
 import type { Found } from "./placer.ts";
 
 const PLACES_PER_STEP = 100;
+
+/**
+ * Puts the groups with host volumes first, and then those with sticky disks. An update frees the room of all groups at once,
+ * and a group that can run anywhere must not take the room beside the data of another.
+ */
+export function statefulFirst<T extends { readonly group: TaskGroup }>(plans: readonly T[]): T[] {
+  const ties = ({ group }: T): number => (hostVolumeRequests(group).length > 0 ? 2 : Number(hasStickyDisk(group)));
+  return plans.toSorted((one, other) => ties(other) - ties(one));
+}
+
+function hasStickyDisk({ ephemeralDisk }: TaskGroup): boolean {
+  return ephemeralDisk !== null && (ephemeralDisk.sticky || ephemeralDisk.migrate);
+}
 
 /**
  * Places replacements on the nodes that have their ephemeral disks, as far as they fit there. This happens before all other
@@ -16,7 +30,7 @@ export function* placeSticky(
   candidates: readonly number[],
 ): Generator<undefined, ReadonlyMap<number, Found>, undefined> {
   const found = new Map<number, Found>();
-  if (!group.ephemeralDisk?.sticky && !group.ephemeralDisk?.migrate) return found;
+  if (!hasStickyDisk(group)) return found;
   const allowed = new Set(candidates);
   for (const [at, { previous }] of places.entries()) {
     if (at % PLACES_PER_STEP === 0) yield;
