@@ -115,9 +115,11 @@ function surplusFinder(
 }
 
 /** Whether an allocation was stopped and no longer matters. A failed one does, because somebody may want to see why. */
-function isSuperseded({ allocations }: Store, slot: number): boolean {
+function isSuperseded(store: Store, slot: number): boolean {
+  const { allocations } = store;
   const client = allocations.clientAt(slot);
   if (allocations.desiredAt(slot) === "run" || !hasEnded(client) || client === "failed") return false;
+  if (isDiskAwaited(store, slot)) return false;
   return allocations.columns.isReplaced.get(slot) === 1 || allocations.jobAt(slot).type === "system";
 }
 

@@ -1,4 +1,5 @@
 import { type Allocation, hasEnded, type Node } from "#core/model";
+import { groupOf } from "./group-version.ts";
 import { readAllocation } from "./read-allocation.ts";
 import type { Store } from "./store.ts";
 
@@ -26,11 +27,13 @@ export function diskSources(store: Store, replacement: number): DiskSource[] {
   return sources;
 }
 
-/** Whether a replacement needs the data of this allocation, or will need it when a failed allocation is rescheduled. */
+/** Whether a replacement needs the data of this allocation, or will need it when it has been placed. */
 export function isDiskAwaited(store: Store, slot: number): boolean {
   if (!migrates(store, slot)) return false;
   const last = lastHeir(store, slot);
-  return last?.desiredStatus === "run" && (last.clientStatus === "pending" || awaitsRescheduling(store, last));
+  if (last === undefined) return false;
+  if (last.desiredStatus !== "run") return lacksInstances(store, last);
+  return last.clientStatus === "pending" || awaitsRescheduling(store, last);
 }
 
 /** Whether a replacement has been placed, and has not yet started with the data of this allocation. */
@@ -54,6 +57,14 @@ function lastHeir(store: Store, slot: number): Allocation | undefined {
 function awaitsRescheduling(store: Store, { clientStatus, namespace, jobId }: Allocation): boolean {
   const job = store.job(namespace, jobId);
   return clientStatus === "failed" && job !== undefined && !job.stop && job.status !== "dead";
+}
+
+/** An allocation that was drained or evicted has no replacement as long as its group waits for room. */
+function lacksInstances(store: Store, { namespace, jobId, taskGroup }: Allocation): boolean {
+  const job = store.job(namespace, jobId);
+  if (job === undefined || job.stop || job.status === "dead") return false;
+  const live = store.allocations.countsOf(namespace, jobId)?.groups.get(taskGroup)?.live ?? 0;
+  return live < (groupOf(job, taskGroup)?.count ?? 0);
 }
 
 function migrates({ allocations }: Store, slot: number): boolean {
