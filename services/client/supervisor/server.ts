@@ -1,6 +1,7 @@
 import { existsSync, type FSWatcher, mkdirSync, readdirSync, rmSync, watch } from "node:fs";
 import { createServer, type Server, type Socket } from "node:net";
 import { dirname } from "node:path";
+import { setImmediate as nextIteration } from "node:timers/promises";
 import { assert, err, failureOf, ok, product, type Result } from "#core/base";
 import { identify } from "#client/process";
 import { writeChecked } from "#client/state";
@@ -56,6 +57,7 @@ export class Supervisor implements RunWatcher {
   #unchecked: string[] = [];
   #startsUnderway = 0;
   readonly #waitingStarts: (() => void)[] = [];
+  #latestTurn = Promise.resolve();
   #isIdentityRecorded = false;
 
   constructor(places: SupervisorPlaces, mover: Mover | undefined, onIdle: () => void) {
@@ -229,6 +231,9 @@ export class Supervisor implements RunWatcher {
   async #inTurn<T>(start: () => Promise<T>): Promise<T> {
     if (this.#startsUnderway < STARTS_MAX) this.#startsUnderway++;
     else await new Promise<void>((resolve) => this.#waitingStarts.push(resolve));
+    // Starting a process blocks the event loop, which must read output and send answers between two starts.
+    this.#latestTurn = this.#latestTurn.then(() => nextIteration());
+    await this.#latestTurn;
     try {
       return await start();
     } finally {
