@@ -1,16 +1,11 @@
 import { spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { parseSimArguments, type SimArguments, usage } from "./arguments.ts";
-import { writeReports } from "./canary/report.ts";
-import { runDeployments } from "./deployment-command.ts";
-import { runExhaustive } from "./exhaustive-command.ts";
-import { runGossip } from "./gossip-command.ts";
 import { runCrashPoints } from "./log/crash-points.ts";
 import { mutants } from "./mutants/patches.ts";
 import { faultKinds } from "./raft/swarm.ts";
 import { exitCodes, type SimOutput } from "./output.ts";
 import { isDeterministic, runRaft } from "./raft-command.ts";
-import { runScheduler } from "./scheduler-command.ts";
 
 const output: SimOutput = { write: (text) => void process.stdout.write(text) };
 
@@ -75,15 +70,22 @@ async function main(argv: readonly string[]): Promise<number> {
     return exitCodes.clean;
   }
   if (args.mutant !== undefined && process.env["DROVER_MUTANT"] === undefined) return runMutant(args.mutant, argv);
+  return simulate(args);
+}
+
+/** Loads most simulations on demand, because loading all of them takes longer than finding a mutant. */
+async function simulate(args: SimArguments): Promise<number> {
   if (args.command === "tour") return tour(args);
   if (args.command === "raft") return runRaft(args, output);
-  if (args.command === "gossip") return runGossip(args, output);
+  if (args.command === "gossip") return (await import("./gossip-command.ts")).runGossip(args, output);
   if (args.command === "log") return runLog();
-  if (args.command === "deployment") return runDeployments(args, output);
-  if (args.command === "scheduler") return runScheduler(args, output);
+  if (args.command === "deployment") return (await import("./deployment-command.ts")).runDeployments(args, output);
+  if (args.command === "scheduler") return (await import("./scheduler-command.ts")).runScheduler(args, output);
   if (args.command === "canary")
-    return writeReports(output, args.seeds, args.from) ? exitCodes.clean : exitCodes.safety;
-  return runExhaustive(args, output);
+    return (await import("./canary/report.ts")).writeReports(output, args.seeds, args.from)
+      ? exitCodes.clean
+      : exitCodes.safety;
+  return (await import("./exhaustive-command.ts")).runExhaustive(args, output);
 }
 
 process.exitCode = await main(process.argv.slice(2));
