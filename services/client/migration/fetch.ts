@@ -5,6 +5,7 @@ import { promisify } from "node:util";
 import { type Clock, err, type Failure, type FailureCode, failureOf, ok, type Result, type Timers } from "#core/base";
 import { type AnswerFrame, DISK_TRANSFER_MS } from "#core/rpc";
 import { removeTree } from "#client/task";
+import { sleep } from "#client/waiting";
 import { DiskWriter, type Received } from "./receive.ts";
 
 const SILENCE_MS = 60_000;
@@ -55,7 +56,7 @@ export async function fetchDisk(fetch: Fetch): Promise<Result<Received>> {
     if (!NOT_READY.has(code) && ++faults === FAULTS_MAX) return fetched;
     if (!told.has(code)) fetch.delayed(fetched.failure);
     told.add(code);
-    await pause(fetch, delayMs);
+    await sleep(fetch.timers, delayMs, signal);
   }
   return err("cancelled", "the allocation was stopped");
 }
@@ -106,16 +107,4 @@ async function* timely(fetch: Fetch, deadlineMs: number): AsyncGenerator<AnswerF
     signal.removeEventListener("abort", hangUp);
     hangUp();
   }
-}
-
-function pause({ timers, signal }: Fetch, delayMs: number): Promise<void> {
-  return new Promise((resolve) => {
-    const end = (): void => {
-      timer.cancel();
-      signal.removeEventListener("abort", end);
-      resolve();
-    };
-    const timer = timers.after(delayMs, end);
-    signal.addEventListener("abort", end);
-  });
 }

@@ -1,8 +1,8 @@
 import { createHash } from "node:crypto";
 import { ok, type Result } from "#core/base";
+import { Queues } from "#client/waiting";
 import type { CniRequest } from "./cni.ts";
 import { runLocked } from "./programs.ts";
-import { Queues } from "./queues.ts";
 
 const CHAIN_NAME_LENGTH = 28;
 

@@ -4,6 +4,7 @@ import { join, resolve } from "node:path";
 import { err, failureOf, type Logger, ok, type Result, type TimerHandle, type Timers } from "#core/base";
 import type { AllocNetworkStatus, Node } from "#core/model";
 import type { Driver, TaskPort } from "#client/driver/contract";
+import { Queues } from "#client/waiting";
 import { Attachment, type NetworkPlan } from "./attachment.ts";
 import { bridgeRules } from "./bridge.ts";
 import { namesIn, readCatalog } from "./catalog.ts";
@@ -11,7 +12,6 @@ import type { PortMapping } from "./cni.ts";
 import { checkedConfig, type NetworkConfig } from "./config.ts";
 import { NetworkFingerprint, withModes } from "./fingerprint.ts";
 import { isLoopback } from "./name-files.ts";
-import { Queues } from "./queues.ts";
 
 const RECORDS = "/run/drover-networks";
 const CHECK_INTERVAL_MS = 5_000;

@@ -2,7 +2,7 @@ import { execFile } from "node:child_process";
 import { statSync } from "node:fs";
 import { basename, join } from "node:path";
 import { err, ok, type Result } from "#core/base";
-import { Queues } from "./queues.ts";
+import { Queues } from "#client/waiting";
 
 const TIMEOUT_SECONDS = 60;
 const OUTPUT_BYTES_MAX = 64 * 1024 * 1024;

@@ -5,6 +5,7 @@ import type { NodeAnswer, SendDisk } from "#core/rpc";
 import { type AllocEnvironment, type AllocReport, AllocRunner, type AllocStore, undoAbandoned } from "#client/alloc";
 import { allocPlaces, handOnData, removeTree } from "#client/task";
 import type { AllocationBatch } from "#client/link";
+import { sleep } from "#client/waiting";
 import type { RegionMemory } from "./region-memory.ts";
 
 /** The interval at which the client tries again to move data while the disk has no room for it. */
@@ -143,7 +144,7 @@ export class Allocations {
       if (this.#isDetached) return;
       this.#take(allocation);
       if (clock.monotonicMs() < endMs) continue;
-      await new Promise<void>((resolve) => timers.after(0, resolve));
+      await sleep(timers, 0);
       endMs = clock.monotonicMs() + SLICE_MS;
     }
     if (this.#isDetached) return;

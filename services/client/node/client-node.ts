@@ -33,6 +33,7 @@ import { RegionMemory } from "./region-memory.ts";
 import { StatusReporter } from "./reporter.ts";
 import { TaskCommands } from "./task-commands.ts";
 import type { Lease, NodeCredentials, ServerLink } from "#client/link";
+import { sleep } from "#client/waiting";
 
 export interface ClientNodeOptions {
   readonly config: ClientConfig;
@@ -407,8 +408,7 @@ export class ClientNode {
     const { clock } = this.#options;
     const deadlineMs = clock.monotonicMs() + delayMs;
     const mayWait = (): boolean => clock.monotonicMs() < deadlineMs && hurry?.aborted !== true;
-    while (!this.allocations.isQuiet && mayWait())
-      await new Promise<void>((resolve) => void this.#options.timers.after(WAIT_STEP_MS, resolve));
+    while (!this.allocations.isQuiet && mayWait()) await sleep(this.#options.timers, WAIT_STEP_MS);
     return this.allocations.isQuiet;
   }
 

@@ -5,6 +5,7 @@ import type { CommandRequest, NodeAnswer } from "#core/rpc";
 import { encodeJson, jsonText } from "#core/wire";
 import type { AllocRunner } from "#client/alloc";
 import { AllocFiles } from "#client/files";
+import { sleep } from "#client/waiting";
 import type { Allocations } from "./allocations.ts";
 import type { GarbageCollector } from "./garbage.ts";
 import { HostSampler } from "./host-stats.ts";
@@ -117,7 +118,7 @@ export class ClientCommands {
   }
 
   #measuringTime(): Promise<void> {
-    return new Promise((resolve) => void this.#options.timers.after(MEASURE_MS, resolve));
+    return sleep(this.#options.timers, MEASURE_MS);
   }
 
   #runner(allocId: string): Result<AllocRunner> {

@@ -6,6 +6,7 @@ import { endContainers } from "#client/driver/docker";
 import { isSame } from "#client/process";
 import { type RunStatus, SupervisorLink } from "#client/supervisor";
 import { removeTree } from "#client/task";
+import { sleep } from "#client/waiting";
 import { refuseForeign } from "./foreign.ts";
 import { lockDirectory, lockHolder } from "./lock.ts";
 import { RegionMemory } from "./region-memory.ts";
@@ -119,7 +120,7 @@ async function endRuns(link: SupervisorLink, timers: Timers, signal: number, wit
   for (let waitedMs = 0; waitedMs < withinMs; waitedMs += END_STEP_MS) {
     live = await liveRuns(link);
     if (!live.ok || live.value.length === 0) break;
-    await new Promise<void>((resolve) => void timers.after(END_STEP_MS, resolve));
+    await sleep(timers, END_STEP_MS);
   }
   return live.ok ? live.value.length : 0;
 }

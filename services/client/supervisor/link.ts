@@ -3,6 +3,7 @@ import { createConnection, type Socket } from "node:net";
 import { constants } from "node:os";
 import { dirname } from "node:path";
 import { err, failureOf, type Logger, ok, product, type Result, type TimerHandle, type Timers } from "#core/base";
+import { sleep } from "#client/waiting";
 import { isPrivate, supervisorEntry, supervisorPlaces, type SupervisorPlaces } from "./places.ts";
 import {
   type Answer,
@@ -278,7 +279,7 @@ export class SupervisorLink {
         killSupervisor(this.#places);
         spawned = spawnSupervisor(this.#options.entry ?? supervisorEntry(), this.#places);
       }
-      await this.#pause(CONNECT_EVERY_MS);
+      await sleep(this.#options.timers, CONNECT_EVERY_MS);
       const reached = await this.#reach();
       if (reached) return reached;
     }
@@ -369,10 +370,6 @@ export class SupervisorLink {
   #failPending(message: string): void {
     for (const { settle } of this.#pending.values()) settle(err("unavailable", message));
     this.#pending.clear();
-  }
-
-  #pause(delayMs: number): Promise<void> {
-    return new Promise((resolve) => this.#options.timers.after(delayMs, resolve));
   }
 }
 

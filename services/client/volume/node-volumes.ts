@@ -1,6 +1,7 @@
 import { existsSync } from "node:fs";
 import { err, failureOf, isUuid, ok, type Result, shortId, type TimerHandle } from "#core/base";
 import { type ClientHostVolumeConfig, type HostVolume, type Node, VOLUME_PLUGIN_PREFIX } from "#core/model";
+import { Queues } from "#client/waiting";
 import { checkHostPath } from "./config.ts";
 import { VolumeHolders } from "./holders.ts";
 import { BUILT_IN, type PluginsOptions, VolumePlugins } from "./plugins.ts";
@@ -21,8 +22,8 @@ export class NodeVolumes {
   readonly #records: VolumeRecords;
   /** The ids of the dynamic volumes that were created or restored since the agent started. */
   readonly #usable = new Set<string>();
-  /** The latest operation for each name. A server that has restarted repeats a request which may still be running. */
-  readonly #operations = new Map<string, Promise<unknown>>();
+  /** Operations on one name take turns, because a restarted server repeats requests that may still be running. */
+  readonly #operations = new Queues();
   /** It is undefined before `start` and after `close`. */
   #onChange: (() => void) | undefined;
   #timer: TimerHandle | undefined;
@@ -110,13 +111,8 @@ export class NodeVolumes {
     return this.#options.config.configured.find((volume) => volume.name === name);
   }
 
-  async #inTurn<T>(name: string, work: () => Promise<Result<T>>): Promise<Result<T>> {
-    const earlier = this.#operations.get(name) ?? Promise.resolve();
-    const running = earlier.then(work).catch((thrown: unknown) => err("io", failureOf(thrown).message));
-    this.#operations.set(name, running);
-    const result = await running;
-    if (this.#operations.get(name) === running) this.#operations.delete(name);
-    return result;
+  #inTurn<T>(name: string, work: () => Promise<Result<T>>): Promise<Result<T>> {
+    return this.#operations.run(name, work).catch((thrown: unknown) => err("io", failureOf(thrown).message));
   }
 
   async #create(wanted: HostVolume): Promise<Result<HostVolume>> {

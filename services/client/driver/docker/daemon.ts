@@ -1,6 +1,7 @@
 import type { Readable } from "node:stream";
 import Docker from "dockerode";
 import { err, type FailureCode, ok, type Result, type Timers } from "#core/base";
+import { sleep } from "#client/waiting";
 import { connectionTo, type Endpoint } from "./endpoint.ts";
 
 /** A daemon under load can need minutes to create a container from a large image. */
@@ -85,16 +86,7 @@ export class Daemon {
 
   /** Waits before the next attempt, but no longer than until `signal` aborts. */
   pause(delayMs: number, signal: AbortSignal): Promise<void> {
-    return new Promise((resolve) => {
-      const end = (): void => {
-        timer.cancel();
-        signal.removeEventListener("abort", end);
-        resolve();
-      };
-      const timer = this.#timers.after(delayMs, end);
-      if (signal.aborted) end();
-      else signal.addEventListener("abort", end);
-    });
+    return sleep(this.#timers, delayMs, signal);
   }
 }
 
