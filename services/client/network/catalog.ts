@@ -2,6 +2,7 @@ import { execFile } from "node:child_process";
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { err, ok, type Result } from "#core/base";
+import { hasCapability } from "#client/process";
 import { bridgeNetwork } from "./bridge.ts";
 import type { CniNetwork, Plugin } from "./cni.ts";
 import type { NetworkConfig } from "./config.ts";
@@ -10,8 +11,6 @@ import { findProgram, type JsonObject, objectsIn, parseObject } from "./programs
 const FILES_MAX = 100;
 const FILE_BYTES_MAX = 64 * 1024;
 const VERSION_TIMEOUT_MS = 10_000;
-const CAP_NET_ADMIN = 1n << 12n;
-const CAP_SYS_ADMIN = 1n << 21n;
 const NAME = /^[A-Za-z0-9][\w.-]*$/;
 
 const namespaceTools = { ip: "iproute2", flock: "util-linux", nsenter: "util-linux", timeout: "coreutils" };
@@ -48,9 +47,8 @@ export function readCatalog(config: NetworkConfig): Catalog {
 function missingPrivilege(): string | undefined {
   if (process.platform !== "linux") return "network namespaces exist only on Linux";
   if (process.geteuid?.() !== 0) return "the agent must run as root";
-  const granted = BigInt(`0x${/CapEff:\s*(\w+)/.exec(readFileSync("/proc/self/status", "utf8"))?.[1] ?? 0}`);
-  const needed = CAP_NET_ADMIN | CAP_SYS_ADMIN;
-  return (granted & needed) === needed ? undefined : "the agent needs the capabilities NET_ADMIN and SYS_ADMIN";
+  const isCapable = hasCapability("NET_ADMIN") && hasCapability("SYS_ADMIN");
+  return isCapable ? undefined : "the agent needs the capabilities NET_ADMIN and SYS_ADMIN";
 }
 
 function missingTool(packages: Readonly<Record<string, string>>): string | undefined {

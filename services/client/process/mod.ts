@@ -2,6 +2,7 @@
  * Identifies processes, sends signals, looks up users, and runs commands on pipes or terminals. A process is identified
  * by its pid and its start time, because a pid can be assigned again.
  */
+export { hasCapability } from "./capabilities.ts";
 export { closeInherited } from "./descriptors.ts";
 export { bootId, identify, isSame, type ProcessIdentity } from "./identity.ts";
 export { type ProcessSession, startSession } from "./session.ts";

@@ -1,12 +1,11 @@
-import { readFileSync } from "node:fs";
 import { platform } from "node:os";
 import { err, ok, type Result } from "#core/base";
 import { canCreateCgroups, hierarchies } from "#client/cgroup";
 import { findTool } from "#client/supervisor";
+import { hasCapability } from "#client/process";
 
 export const SYSTEM_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 const CONTROLLERS = ["cpu", "cpuset", "memory", "pids"];
-const CAP_SYS_ADMIN = 1n << 21n;
 
 /** Returns the path of runc if this machine can isolate tasks, and otherwise says what it lacks. It starts no process. */
 export function findRuntime(ownUid: number): Result<string> {
@@ -18,16 +17,11 @@ export function findRuntime(ownUid: number): Result<string> {
       "unavailable",
       `/sys/fs/cgroup lacks the controllers ${missing}; mount them, or enable them in the kernel`,
     );
-  if (!canCreateCgroups() || !canCreateNamespaces())
+  if (!canCreateCgroups() || !hasCapability("SYS_ADMIN"))
     return err(
       "denied",
       "the agent may not create control groups or namespaces; in a container, it must be privileged",
     );
   const runc = findTool("runc") ?? findTool("runc", SYSTEM_PATH);
   return runc === undefined ? err("not_found", "runc was not found; install the package runc") : ok(runc);
-}
-
-function canCreateNamespaces(): boolean {
-  const effective = /^CapEff:\s*(\w+)/m.exec(readFileSync("/proc/self/status", "utf8"))?.[1] ?? "0";
-  return (BigInt(`0x${effective}`) & CAP_SYS_ADMIN) !== 0n;
 }
