@@ -70,6 +70,12 @@ export class FailureError extends Error {
   }
 }
 
+/** Returns the value of a result, or throws its failure. It is for code that cannot return a `Result`, such as a generator. */
+export function orThrow<T>(result: Result<T>): T {
+  if (!result.ok) throw new FailureError(result.failure);
+  return result.value;
+}
+
 /** Returns the `Failure` inside a thrown value. Any other error becomes the cause of an `internal` failure. */
 export function failureOf(thrown: unknown): Failure {
   if (thrown instanceof FailureError) return thrown.failure;

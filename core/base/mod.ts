@@ -33,6 +33,7 @@ export {
   httpStatus,
   err,
   ok,
+  orThrow,
 } from "./failure.ts";
 export { Heap } from "./heap.ts";
 export { isUuid, shortId, UUID_BYTES, uuidBytesFrom, uuidFromBytes, uuidFrom, uuidToBytes } from "./ids.ts";

@@ -3,7 +3,7 @@
  * version, evaluation, deployment, metric and node. The first row that uses a number comes after a record that defines
  * it.
  */
-import { FailureError, failure } from "#core/base";
+import { failure, FailureError, orThrow } from "#core/base";
 import { type ClientStatus, clientStatuses, type DesiredStatus, desiredStatuses, Job } from "#core/model";
 import { type FrozenStore, groupOf, type SharedMetric, type Store, versionKey } from "#core/store";
 import { type ByteReader, ByteWriter, readBinary, writeBinary } from "#core/wire";
@@ -146,9 +146,8 @@ export class AllocationDecoder {
   #readVersion(reader: ByteReader): { job: Job; group: string } {
     const group = reader.text();
     if (reader.byte() === 0) {
-      const job = readBinary(Job, reader.part());
-      if (!job.ok) throw new FailureError(job.failure);
-      return { job: job.value, group };
+      const job = orThrow(readBinary(Job, reader.part()));
+      return { job, group };
     }
     const [namespace, id, version] = [reader.text(), reader.text(), reader.uint()];
     const job = this.#store.jobVersion(namespace, id, version);

@@ -1,4 +1,4 @@
-import { FailureError } from "#core/base";
+import { orThrow } from "#core/base";
 import { Job } from "#core/model";
 import { type ByteReader, type ByteWriter, readBinary, writeBinary } from "#core/wire";
 import { corrupt } from "./snapshot-blocks.ts";
@@ -29,9 +29,7 @@ export class JobRowReader {
 
   read(reader: ByteReader): Job {
     const number = reader.uint();
-    const row = readBinary(Job, reader.part());
-    if (!row.ok) throw new FailureError(row.failure);
-    const job = row.value;
+    const job = orThrow(readBinary(Job, reader.part()));
     if (number === 0) {
       if (job.taskGroups !== null) this.#known.push(job.taskGroups);
       return job;

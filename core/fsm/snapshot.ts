@@ -1,4 +1,4 @@
-import { err, FailureError, failureOf, ok, type Result } from "#core/base";
+import { err, FailureError, failureOf, ok, orThrow, type Result } from "#core/base";
 import {
   Deployment,
   Evaluation,
@@ -258,9 +258,8 @@ function restoreRows(store: Store, number: number, reader: ByteReader, jobs: Job
       known.put(store, jobs.read(reader) as never);
       continue;
     }
-    const row = readBinary(known.noun, reader.part());
-    if (!row.ok) throw new FailureError(row.failure);
-    known.put(store, row.value as never);
+    const row = orThrow(readBinary(known.noun, reader.part()));
+    known.put(store, row as never);
   }
 }
 

@@ -4,12 +4,13 @@ import { join } from "node:path";
 import { unescape } from "node:querystring";
 import { setTimeout } from "node:timers/promises";
 import { pinInside } from "#client/confined";
+import { orThrow } from "#core/base";
 import { allowedAddresses } from "./addresses.ts";
 import { helperUser, outputOf } from "./programs.ts";
 import type { Order } from "./protocol.ts";
 import { parseSource } from "./source.ts";
 import { overLimit, type Progress, textOf } from "./streams.ts";
-import { contentOf, type Tree, valueOf } from "./tree.ts";
+import { contentOf, type Tree } from "./tree.ts";
 
 const OUTPUT_BYTES_MAX = 1024 * 1024;
 const SUBMODULE_DEPTH_MAX = 8;
@@ -25,7 +26,7 @@ export async function cloneInto(tree: Tree, order: Order, progress: Progress): P
   makeScratch(order);
   const cloned = new AbortController();
   await Promise.race([new Git(order).clone(), limitSize(order, progress, cloned.signal)]).finally(() => cloned.abort());
-  using top = valueOf(pinInside(order.scratch, join("home", CLONE)));
+  using top = orThrow(pinInside(order.scratch, join("home", CLONE)));
   await copy(top.path, "", tree);
 }
 
@@ -158,7 +159,7 @@ async function copy(folder: string, within: string, tree: Tree): Promise<void> {
       tree.addSymbolicLink(path, readlinkSync(join(folder, entry.name)));
       continue;
     }
-    using found = valueOf(pinInside(folder, entry.name));
+    using found = orThrow(pinInside(folder, entry.name));
     if (found.stats.isFile()) await tree.addFile(path, found.stats.mode, contentOf(found));
     if (!found.stats.isDirectory()) continue;
     tree.addFolder(path);

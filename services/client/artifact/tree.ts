@@ -10,7 +10,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import type { Result } from "#core/base";
+import { orThrow } from "#core/base";
 import { type Owner, type Pinned, pinInside, systemFailure } from "#client/confined";
 import { type Chunks, limited, overLimit } from "./streams.ts";
 
@@ -40,7 +40,7 @@ export class Tree implements Disposable {
 
   constructor(root: string, destination: string, rules: TreeRules) {
     this.#rules = rules;
-    this.#top = valueOf(pinInside(root, destination, { createsFolders: true, owner: rules.owner }));
+    this.#top = orThrow(pinInside(root, destination, { createsFolders: true, owner: rules.owner }));
   }
 
   get isEmpty(): boolean {
@@ -81,7 +81,7 @@ export class Tree implements Disposable {
   /** A hard link becomes a copy, because the kernel would look up its target by name, which a task can change. */
   async addHardLink(name: string, target: string): Promise<void> {
     if (this.#pathOf(name) === undefined) return void this.#admit(name);
-    using original = valueOf(pinInside(this.#top.path, this.#pathOf(target) ?? "."));
+    using original = orThrow(pinInside(this.#top.path, this.#pathOf(target) ?? "."));
     if (!original.stats.isFile() || !this.#own.has(original.stats.ino))
       throw new Error(`the link "${name}" does not lead to a file of the artifact`);
     await this.addFile(name, original.stats.mode, contentOf(original));
@@ -109,7 +109,7 @@ export class Tree implements Disposable {
   }
 
   #folder(path: string): Pinned {
-    return valueOf(pinInside(this.#top.path, path, { createsFolders: true, owner: this.#rules.owner }));
+    return orThrow(pinInside(this.#top.path, path, { createsFolders: true, owner: this.#rules.owner }));
   }
 
   /** `create` must fail if the name exists, and so never follow a link. */
@@ -121,7 +121,7 @@ export class Tree implements Disposable {
       removeIfPresent(place);
       return create(place);
     } catch (cause) {
-      return valueOf(systemFailure("write", path, cause));
+      return orThrow(systemFailure("write", path, cause));
     }
   }
 }
@@ -156,9 +156,4 @@ function notOneFile(): Error {
 /** Opens the file only when the first chunk is wanted. */
 export async function* contentOf(file: Pinned): Chunks {
   yield* createReadStream(file.path);
-}
-
-export function valueOf<T>(result: Result<T>): T {
-  if (!result.ok) throw new Error(result.failure.message);
-  return result.value;
 }

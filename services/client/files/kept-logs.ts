@@ -1,7 +1,7 @@
 import { existsSync, readdirSync } from "node:fs";
 import { mkdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { type Clock, FailureError, failureOf, type Logger } from "#core/base";
+import { type Clock, failureOf, type Logger, orThrow } from "#core/base";
 import type { KeptAllocation } from "#core/model";
 import { readChecked, writeChecked } from "#client/state";
 import { AllocFiles } from "./alloc-files.ts";
@@ -103,8 +103,7 @@ export class KeptLogs {
       if (content.ok) await writeFile(join(root, path), content.value);
     }
     const kept: Kept = { allocation, sizeBytes, keptAtMs: this.#options.clock.nowMs() };
-    const written = writeChecked(join(root, RECORD), VERSIONS.current, kept);
-    if (!written.ok) throw new FailureError(written.failure);
+    orThrow(writeChecked(join(root, RECORD), VERSIONS.current, kept));
     this.#add(kept);
   }
 

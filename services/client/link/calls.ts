@@ -1,4 +1,4 @@
-import { failureOf, FailureError, type Result } from "#core/base";
+import { failureOf, orThrow, type Result } from "#core/base";
 import { CallUp, CommandInput, type NodeAnswer, type OpenRequest, toWireFailure } from "#core/rpc";
 import { empty } from "#core/schema";
 import { decodeBinary, encodeBinary } from "#core/wire";
@@ -14,14 +14,13 @@ export async function answerCall(stream: ByteStream, open: OpenRequest, requests
   for (const event of ["end", "error", "close"]) stream.on(event, () => hungUp.abort());
   stream.resume();
   try {
-    const answer = await requests(open, hungUp.signal);
-    if (!answer.ok) throw new FailureError(answer.failure);
+    const answer = orThrow(await requests(open, hungUp.signal));
     stream.on("data", (bytes: Buffer) => {
       const input = decodeBinary(CommandInput, bytes);
-      if (input.ok) answer.value.send?.(input.value);
+      if (input.ok) answer.send?.(input.value);
     });
     await send(stream, { requestId }, hungUp.signal);
-    for await (const { file, offset, data = null, fileEvent = "" } of answer.value.frames) {
+    for await (const { file, offset, data = null, fileEvent = "" } of answer.frames) {
       await send(stream, { frame: { file, offset, data, fileEvent } }, hungUp.signal);
       if (hungUp.signal.aborted) break;
     }

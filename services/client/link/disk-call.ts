@@ -1,4 +1,4 @@
-import { failure, FailureError } from "#core/base";
+import { failure, FailureError, orThrow } from "#core/base";
 import { type AnswerFrame, CallUp, DiskRequest, fromWireFailure } from "#core/rpc";
 import { decodeBinary, encodeBinary } from "#core/wire";
 import { type ByteStream, reasonOf } from "./connection.ts";
@@ -16,10 +16,9 @@ export async function* callForDisk(
   try {
     stream.write(Buffer.from(encodeBinary(DiskRequest, request)));
     for await (const bytes of stream as AsyncIterable<Buffer>) {
-      const message = decodeBinary(CallUp, bytes);
-      if (!message.ok) throw new FailureError(message.failure);
-      if (message.value.failure) throw new FailureError(fromWireFailure(message.value.failure));
-      if (message.value.frame) yield message.value.frame;
+      const message = orThrow(decodeBinary(CallUp, bytes));
+      if (message.failure) throw new FailureError(fromWireFailure(message.failure));
+      if (message.frame) yield message.frame;
     }
   } catch (error) {
     if (error instanceof FailureError) throw error;

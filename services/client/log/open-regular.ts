@@ -1,6 +1,6 @@
 import { constants, openSync } from "node:fs";
 import { basename, dirname } from "node:path";
-import { FailureError } from "#core/base";
+import { orThrow } from "#core/base";
 import { pinInside } from "#client/confined";
 
 /**
@@ -13,9 +13,7 @@ export function openRegular(path: string): number {
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).code !== "EEXIST") throw cause;
   }
-  const found = pinInside(dirname(path), basename(path));
-  if (!found.ok) throw new FailureError(found.failure);
-  using file = found.value;
+  using file = orThrow(pinInside(dirname(path), basename(path)));
   if (!file.stats.isFile()) throw new Error(`${basename(path)} is not a regular file`);
   return openSync(file.path, constants.O_WRONLY | constants.O_NONBLOCK);
 }

@@ -1,7 +1,7 @@
 import { constants, fstatSync, lstatSync, readlinkSync } from "node:fs";
 import { open, opendir } from "node:fs/promises";
 import { join } from "node:path";
-import { FailureError } from "#core/base";
+import { orThrow } from "#core/base";
 import type { AnswerFrame } from "#core/rpc";
 import { type Pinned, pinInside, readPinned } from "#client/confined";
 import { DEPTH_MAX, entry, SMALL_BYTES, tooLarge, treesOf } from "./entries.ts";
@@ -22,7 +22,7 @@ export async function* readDisk(root: string, tasks: readonly string[]): Frames 
       yield entry("skipped", tree);
       continue;
     }
-    using folder = pinned(root, tree);
+    using folder = orThrow(pinInside(root, tree));
     yield entry("tree", tree, folder.stats);
     yield* readFolder(folder, sent, 1);
   }
@@ -41,7 +41,7 @@ async function* readEntry(folder: Pinned, name: string, sent: Sent, depth: numbe
   // A name that is not valid UTF-8 cannot be found again.
   if (stats === undefined) return yield entry("skipped", name);
   if (stats.isSymbolicLink()) return yield entry("symlink", name, stats, readlinkSync(path));
-  using found = pinned(folder.path, name);
+  using found = orThrow(pinInside(folder.path, name));
   if (found.stats.isFile()) return yield* readFile(found, name, sent);
   if (!found.stats.isDirectory() || found.stats.dev !== folder.stats.dev) return yield entry("skipped", name);
   yield entry("folder", name, found.stats);
@@ -65,10 +65,4 @@ async function* readFile(found: Pinned, name: string, sent: Sent): Frames {
     yield { file: "", offset, data: buffer.subarray(0, bytesRead) };
     offset += bytesRead;
   }
-}
-
-function pinned(root: string, path: string): Pinned {
-  const found = pinInside(root, path);
-  if (!found.ok) throw new FailureError(found.failure);
-  return found.value;
 }

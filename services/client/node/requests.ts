@@ -1,4 +1,4 @@
-import { err, FailureError, ok, type Result } from "#core/base";
+import { err, ok, orThrow, type Result } from "#core/base";
 import { AllocFileInfo, AllocResourceUsage, HostStats, HostVolume, KeptAllocation, LogPages } from "#core/model";
 import type { AnswerFrame, FileRequest, LogsRequest, MetaRequest, NodeAnswer, OpenRequest } from "#core/rpc";
 import type { Struct } from "#core/schema";
@@ -67,9 +67,8 @@ async function answerFile(
 
 /** A plugin may take longer than a server waits for an answer to begin, so it runs while the answer is read. */
 async function* volumeFrames({ volumes }: ClientNode, volume: HostVolume): AsyncGenerator<AnswerFrame> {
-  const applied = await volumes.apply(volume);
-  if (!applied.ok) throw new FailureError(applied.failure);
-  yield* framesOf([Buffer.from(encodeJson(HostVolume, applied.value))]);
+  const applied = orThrow(await volumes.apply(volume));
+  yield* framesOf([Buffer.from(encodeJson(HostVolume, applied))]);
 }
 
 function streamRequest({ origin, offset, follow }: LogsRequest | FileRequest): StreamRequest {

@@ -1,4 +1,4 @@
-import { err, FailureError, type Result } from "#core/base";
+import { err, orThrow, type Result } from "#core/base";
 import { hasEnded, type Node } from "#core/model";
 import { type AnswerFrame, type DiskRequest, HELD_DISKS_MAX, type NodeAnswer, type OpenRequest } from "#core/rpc";
 import { diskSources, isDiskAwaited, type Store } from "#core/store";
@@ -19,12 +19,10 @@ export class DiskRelay {
 
   /** Throws a `FailureError`. With `not_found` there is no data, and with `conflict` there is none yet. */
   async *answer(request: DiskRequest, signal: AbortSignal): AsyncGenerator<AnswerFrame> {
-    const caller = await this.#ports.identify(request.nodeId, request.secretId);
-    if (!caller.ok) throw new FailureError(caller.failure);
+    orThrow(await this.#ports.identify(request.nodeId, request.secretId));
     if (request.replacementId === "") return yield* this.#released(request.heldIds ?? []);
-    const opened = await this.#open(request, signal);
-    if (!opened.ok) throw new FailureError(opened.failure);
-    yield* opened.value.frames;
+    const opened = orThrow(await this.#open(request, signal));
+    yield* opened.frames;
   }
 
   #released(heldIds: readonly string[]): AnswerFrame[] {

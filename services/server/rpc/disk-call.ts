@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { FailureError, failureOf, type Timers } from "#core/base";
+import { failureOf, orThrow, type Timers } from "#core/base";
 import { CallUp, DISK_TRANSFER_MS, DiskRequest, toWireFailure } from "#core/rpc";
 import { empty } from "#core/schema";
 import { decodeBinary, encodeBinary } from "#core/wire";
@@ -16,9 +16,8 @@ export async function answerDiskCall(stream: ByteStream, relay: DiskRelay, timer
     stream.write(Buffer.from(encodeBinary(CallUp, empty(CallUp, message))));
   try {
     const [bytes] = (await once(stream, "data", { signal })) as [Buffer];
-    const request = decodeBinary(DiskRequest, bytes);
-    if (!request.ok) throw new FailureError(request.failure);
-    for await (const { file, offset, data = null, fileEvent = "" } of relay.answer(request.value, signal))
+    const request = orThrow(decodeBinary(DiskRequest, bytes));
+    for await (const { file, offset, data = null, fileEvent = "" } of relay.answer(request, signal))
       if (!send({ frame: { file, offset, data, fileEvent } })) await once(stream, "drain", { signal });
   } catch (error) {
     if (stream.writable) send({ failure: toWireFailure(failureOf(error)) });

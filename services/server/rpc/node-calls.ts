@@ -1,4 +1,4 @@
-import { err, failure, FailureError, ok, type Random, type Result, type Timers, uuidFrom } from "#core/base";
+import { err, failure, FailureError, ok, orThrow, type Random, type Result, type Timers, uuidFrom } from "#core/base";
 import { CallUp, CommandInput, type FileFrame, fromWireFailure, type NodeAnswer, OpenRequest } from "#core/rpc";
 import { empty } from "#core/schema";
 import { decodeBinary, encodeBinary } from "#core/wire";
@@ -92,10 +92,9 @@ function answerOn(stream: ByteStream, signal: AbortSignal): NodeAnswer {
 async function* framesOf(stream: ByteStream, signal: AbortSignal): AsyncGenerator<FileFrame> {
   try {
     for await (const bytes of stream.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
-      const message = decodeBinary(CallUp, bytes);
-      if (!message.ok) throw new FailureError(message.failure);
-      if (message.value.failure) throw new FailureError(fromWireFailure(message.value.failure));
-      if (message.value.frame) yield message.value.frame;
+      const message = orThrow(decodeBinary(CallUp, bytes));
+      if (message.failure) throw new FailureError(fromWireFailure(message.failure));
+      if (message.frame) yield message.frame;
     }
   } catch (error) {
     if (error instanceof FailureError) throw error;

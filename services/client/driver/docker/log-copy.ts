@@ -1,4 +1,4 @@
-import { FailureError, type Result } from "#core/base";
+import { orThrow, type Result } from "#core/base";
 import type { RotatingLog } from "#client/log";
 import type { LogMessage } from "./frames.ts";
 import type { LogMark } from "./records.ts";
@@ -48,8 +48,7 @@ export class LogCopy {
   }
 
   #begin(second: number): void {
-    const saved = this.#keeper.save({ second, positionBytes: this.#log.positionBytes });
-    if (!saved.ok) throw new FailureError(saved.failure);
+    orThrow(this.#keeper.save({ second, positionBytes: this.#log.positionBytes }));
     if (this.#skipBytes > 0) this.#keeper.missed();
     this.#second = second;
     this.#skipBytes = 0;
