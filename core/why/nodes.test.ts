@@ -3,6 +3,7 @@ import {
   Constraint,
   defaultSchedulerConfiguration,
   DrainSpec,
+  DriverInfo,
   type GroupExplanation,
   type Job,
   type JobExplanation,
@@ -126,6 +127,12 @@ describe("the obstacles on a node", () => {
       "constraint ${meta.rack} = r1: this node has no ${meta.rack}: change the constraint, or `meta` in the configuration of the node's agent",
       "driver docker is missing: install or enable the driver on the node, or use one that `drover node status -verbose 00000001` lists",
     ]);
+  });
+
+  test("include the node's reason for a missing driver", () => {
+    const node = sampleNode(1, { drivers: { docker: empty(DriverInfo, { healthDescription: "No daemon listens" }) } });
+    const book = region([node], job("web", 100, {}, { tasks: [sampleTask({ driver: "docker" })] }));
+    expect(obstaclesOn(book, 1)).toEqual([expect.stringContaining("driver docker is missing: No daemon listens")]);
   });
 
   test("include the allocation that has a static port", () => {

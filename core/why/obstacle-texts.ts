@@ -88,8 +88,8 @@ function messageOf({ job, node }: Pick<Place, "job" | "node">, obstacle: Obstacl
 
 function driverMessage({ drivers }: Node, name: string): string {
   const info = drivers && Object.hasOwn(drivers, name) ? drivers[name] : undefined;
-  if (!info?.detected) return `driver ${name} is missing`;
-  return `driver ${name} does not work${info.healthDescription === "" ? "" : `: ${clipped(info.healthDescription)}`}`;
+  const reason = info?.healthDescription ? `: ${clipped(info.healthDescription)}` : "";
+  return `driver ${name} ${info?.detected ? "does not work" : "is missing"}${reason}`;
 }
 
 export function isTooSmall({ needed, total }: Shortage): boolean {

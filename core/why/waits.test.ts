@@ -194,6 +194,7 @@ describe("a job whose allocation has failed", () => {
     const world = failing(policy);
     const { waits } = explain(world.store, START_MS + world.seconds * 1000);
     expect(waits).toMatchObject([{ kind: "reschedule", group: "web", untilMs: START_MS + 32_000 }]);
+    expect(waits?.[0]?.remedy).toMatch(/^See why with `drover alloc status \w{8}`/);
   });
 
   test("has no attempt left", () => {

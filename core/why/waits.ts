@@ -93,21 +93,25 @@ function brokenWaits({ store, job, groups, slotsOfGroup, changing }: Situation):
     const later = ours.flatMap((slot) => replacementMs(store, slot) ?? []);
     const final = ours.filter((slot) => nextAttemptAt(store, slot) === undefined);
     const waits: JobWait[] = [];
-    if (later.length > 0) {
+    const delayed = ours.find((slot) => replacementMs(store, slot) !== undefined);
+    if (delayed !== undefined) {
       const message = `${allocationsText(later.length)} of group ${JSON.stringify(name)} failed and will be replaced after a delay.`;
       const untilMs = later.reduce((first, each) => Math.min(first, each), Infinity);
-      const remedy = "The `reschedule` block of the group sets the delay.";
+      const remedy = `${seeWhy(store, delayed)} The \`reschedule\` block of the group sets the delay.`;
       waits.push(empty(JobWait, { kind: "reschedule", group: name, message, remedy, untilMs }));
     }
     const [example] = final;
     if (example !== undefined) {
       const message = `${allocationsText(final.length)} of group ${JSON.stringify(name)} failed, and no attempt is left.`;
-      const id = shortId(store.allocations.idAt(example));
-      const remedy = `See why with \`drover alloc status ${id}\`. Correct the job, or try again with ${jobCommand("job eval -force-reschedule", job)}.`;
+      const remedy = `${seeWhy(store, example)} Correct the job, or try again with ${jobCommand("job eval -force-reschedule", job)}.`;
       waits.push(empty(JobWait, { kind: "failed", group: name, message, remedy }));
     }
     return waits;
   });
+}
+
+function seeWhy({ allocations }: Store, slot: number): string {
+  return `See why with \`drover alloc status ${shortId(allocations.idAt(slot))}\`.`;
 }
 
 /**
