@@ -15,7 +15,7 @@ export const command: Command = {
     {
       name: "force-reschedule",
       type: "bool",
-      help: "Asks for failed allocations to be replaced now. This version always waits for the delay of their reschedule block.",
+      help: "Replaces failed allocations now, even if their reschedule block asks for a delay or allows no more attempts.",
     },
     { name: "verbose", type: "bool", help: "Shows ids in full." },
   ],
