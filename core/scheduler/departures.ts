@@ -5,7 +5,7 @@ import { isNodeLost, reasons, type Stop, stopOf } from "./stops.ts";
 
 /** Whether an allocation has to be replaced because its node is draining or because a user has stopped it. */
 function isMigrating(store: Store, slot: number): boolean {
-  // Most allocations have no such part, which saves decoding it.
+  // Most allocations have no control record, and checking the column is cheaper than decoding one.
   if (store.allocations.columns.control.get(slot) === 0) return false;
   return store.controlAt(slot).desiredTransition?.migrate ?? false;
 }

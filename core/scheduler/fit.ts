@@ -256,7 +256,7 @@ export class Fit {
   }
 }
 
-/** A literal is several times as fast as a copy, and most groups have no volumes. */
+/** Most groups have no volumes. For them the fields are named, which is several times as fast as `...usage`. */
 function withPorts(usage: Usage, ports: Usage["ports"]): Usage {
   const { cpuMhz, memoryMib, diskMib } = usage;
   return usage.volumes ? { ...usage, ports } : { cpuMhz, memoryMib, diskMib, ports };

@@ -63,7 +63,7 @@ export function assignPorts(
       ignoreCollision: port.ignoreCollision,
     });
   }
-  // An array that has grown has room for 17 items, and the plan keeps this one.
+  // V8 reserves 17 items for an array that grows by `push`, which would waste memory as long as the plan exists.
   const ports = chosen.slice();
   return { ok: true, shared: describe(host, network, ports), ports };
 }

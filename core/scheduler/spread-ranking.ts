@@ -118,7 +118,7 @@ export class SpreadRanking {
     });
   }
 
-  /** Only the zones for which this is the lowest compete. */
+  /** In an even spread, only the zones with the fewest allocations compete. Otherwise, all count as 0 and compete. */
   #countOf({ combination }: Zone): number {
     return this.#fit.isKeptEven ? this.#fit.spreads.countOf(combination) : 0;
   }

@@ -30,12 +30,12 @@ interface Subject {
 
 /** The slots of a group's allocations, sorted by what the new version means for them. */
 interface Standing {
-  /** They run the new version. */
+  /** The allocations that run the new version. */
   readonly current: readonly number[];
-  /** Their nodes cannot be reached. */
+  /** The allocations whose nodes cannot be reached. */
   readonly away: readonly number[];
   readonly inPlace: readonly number[];
-  /** The new version has to replace them. */
+  /** The allocations that the new version has to replace. */
   readonly due: readonly number[];
 }
 

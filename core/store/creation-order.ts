@@ -105,7 +105,7 @@ export class CreationOrder {
       const { slots, length } = this.#parts[at] as Part;
       return isBefore(slots[length - 1] as number);
     };
-    // New rows belong into one of the last two parts, so the older parts are usually skipped.
+    // New rows belong in one of the last two parts, so the older parts are usually skipped.
     const older = this.#parts.length - 2;
     const part = countWhile(this.#parts.length, endsBefore, older > 0 && endsBefore(older - 1) ? older : 0);
     const found = this.#parts[part];

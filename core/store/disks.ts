@@ -53,7 +53,7 @@ function lastHeir(store: Store, slot: number): Allocation | undefined {
   return heir;
 }
 
-/** A batch job is dead when it has no attempts left. */
+/** The job's status stands in for counting attempts, because a batch job is dead when it has none left. */
 function awaitsRescheduling(store: Store, { clientStatus, namespace, jobId }: Allocation): boolean {
   const job = store.job(namespace, jobId);
   return clientStatus === "failed" && job !== undefined && !job.stop && job.status !== "dead";

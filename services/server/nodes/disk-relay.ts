@@ -25,6 +25,7 @@ export class DiskRelay {
     yield* opened.frames;
   }
 
+  /** Names the allocations whose data the node may now delete, one in each frame. */
   #released(heldIds: readonly string[]): AnswerFrame[] {
     const store = this.#ports.store();
     return heldIds.slice(0, HELD_DISKS_MAX).flatMap((id) => {

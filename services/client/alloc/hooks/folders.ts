@@ -52,7 +52,7 @@ export const dispatchPayload: TaskHook = {
   },
 };
 
-/** A problem with the disk may pass, so the restart policy may try again. */
+/** A problem with the disk may be temporary, so the restart policy may try again. */
 function resultOf(done: Result<void>): HookResult {
   if (done.ok) return ok({});
   return { ok: false, failure: { message: done.failure.message, recoverable: done.failure.code === "io" } };

@@ -84,7 +84,7 @@ export class HookRunner {
     if (record && isStored) {
       if (isCurrent(hook, record)) return ok({});
       const undone = hook.undo ? await this.#undoOne(record) : ok(undefined);
-      if (!undone.ok) return mayPass(undone.failure.message);
+      if (!undone.ok) return recoverableFailure(undone.failure.message);
     }
     const result = await hook.run(context, this.memory(key));
     if (!result.ok) return result;
@@ -98,7 +98,7 @@ export class HookRunner {
     const written = this.#journal.change(key, { done: { boot: bootId(), added } });
     if (written.ok) return ok(added);
     this.#journal.change(key, { done: undefined });
-    return mayPass(written.failure.message);
+    return recoverableFailure(written.failure.message);
   }
 
   async #undoAll(moment: "end" | "removal"): Promise<Result<void>> {
@@ -151,7 +151,7 @@ async function attempt(act: () => Promise<Result<void>> | undefined): Promise<Re
   }
 }
 
-function mayPass(message: string): HookResult {
+function recoverableFailure(message: string): HookResult {
   return { ok: false, failure: { message, recoverable: true } };
 }
 

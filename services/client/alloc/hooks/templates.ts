@@ -7,7 +7,7 @@ import { destinationOnNode } from "./destination.ts";
 import { ABORTED } from "./hook-runner.ts";
 import { TemplateChanges } from "./template-changes.ts";
 
-/** Templates stay up to date across restarts of their task, so they are found by the signal that lasts as long. */
+/** A session outlives restarts of its task, so its key is the signal that aborts when the task ends for good. */
 const sessions = new WeakMap<AbortSignal, TemplateSession>();
 
 export const templates: TaskHook<TemplateMarks> = {
