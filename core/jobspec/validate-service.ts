@@ -15,7 +15,7 @@ const namePattern = /^(?=.{1,63}$)[a-z0-9](?:[a-z0-9-]*[a-z0-9])?$/i;
 
 /** Replaces runtime references with a letter, so that the rest of a name can be checked. */
 function withoutReferences(text: string): string {
-  return text.replace(/\$\{[^}]*\}/g, "x");
+  return text.replace(/\$\{[^{}]*\}/g, "x");
 }
 
 /** Checks each service of a group, and then all of them together. */
