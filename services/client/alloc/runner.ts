@@ -298,7 +298,7 @@ export class AllocRunner {
     this.#isTurning = true;
     for (let next = this.#turns.shift(); next !== undefined; next = this.#turns.shift()) {
       const effects = next();
-      this.#services.follow(this.#inJob(), this.#machine, () => this.#driverAddresses());
+      this.#followServices();
       this.#judgeHealth();
       this.#persist();
       this.#observer.changed(this.report);
@@ -307,6 +307,13 @@ export class AllocRunner {
       if (this.#cleanup === "due" && this.#machine.isDone && !this.isDone) void this.#cleanUp();
     }
     this.#isTurning = false;
+  }
+
+  #followServices(): void {
+    const followed = this.#services.follow(this.#inJob(), this.#machine, () => this.#driverAddresses());
+    if (followed.ok) return;
+    const event = events.killingFailed(`The services cannot be registered: ${followed.failure.message}`);
+    for (const task of this.#tasks.values()) task.fail(event);
   }
 
   /**

@@ -1,3 +1,4 @@
+import { failureOf, ok, type Result } from "#core/base";
 import { type Check, checksOf, offeredServices, type Serving, servingNow } from "#core/discovery";
 import {
   type Allocation,
@@ -44,17 +45,19 @@ export class AllocServices {
    * Finds out which services the allocation offers after a change. Interpolation takes much longer than the rest of a turn, so it
    * happens only if the allocation or the tasks that answer have changed.
    */
-  follow(of: GroupInJob, machine: AllocMachine, addressesOf: () => DriverAddresses): void {
+  follow(of: GroupInJob, machine: AllocMachine, addressesOf: () => DriverAddresses): Result<unknown> {
     this.#network = this.#environment.networks.statusOf(of.allocation.id) ?? this.#network;
-    if (!hasServices(of.group)) return;
+    if (!hasServices(of.group)) return ok(undefined);
     const serving = servingNow(machine);
     const addresses = addressesOf();
     const text = JSON.stringify([serving, this.#network, [...addresses]]);
-    if (this.#found?.allocation === of.allocation && this.#found.serving === text) return;
-    const { offered, checks } = this.#find(of, serving, addresses);
+    if (this.#found?.allocation === of.allocation && this.#found.serving === text) return ok(undefined);
+    const found = this.#find(of, serving, addresses);
+    const { offered, checks } = found.ok ? found.value : { offered: [], checks: [] };
     this.#found = { allocation: of.allocation, serving: text, offered };
     this.#checks.update(checks, this.#isTrusted);
     this.#isTrusted = false;
+    return found;
   }
 
   /** Returns the services that the allocation offers, or null if its job has none that Drover registers. */
@@ -85,7 +88,7 @@ export class AllocServices {
     of: GroupInJob,
     serving: Serving,
     driverAddresses: DriverAddresses,
-  ): { offered: OfferedService[]; checks: Check[] } {
+  ): Result<{ offered: OfferedService[]; checks: Check[] }> {
     const scopes = new Map<string | undefined, Scope>();
     const scopeFor = (owner: string | undefined): Scope => {
       const task = (of.group.tasks ?? []).find(({ name }) => name === owner) ?? empty(Task);
@@ -101,7 +104,11 @@ export class AllocServices {
       nodeAddress: this.#environment.node().attributes?.[ADDRESS] ?? "",
       resolve: (text: string, owner: string | undefined) => interpolate(text, scopeFor(owner)),
     };
-    return { offered: offeredServices(from), checks: checksOf(from) };
+    try {
+      return ok({ offered: offeredServices(from), checks: checksOf(from) });
+    } catch (thrown) {
+      return { ok: false, failure: failureOf(thrown) };
+    }
   }
 }
 

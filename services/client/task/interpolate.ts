@@ -1,4 +1,4 @@
-import { ownMember } from "#core/base";
+import { failure, FailureError, ownMember } from "#core/base";
 
 /** The values that `${…}` can refer to: those of the node, and the environment of the task. */
 export interface Scope {
@@ -7,20 +7,35 @@ export interface Scope {
   readonly env: Readonly<Record<string, string>>;
 }
 
-const REFERENCE = /\$\{\s*([^{}]*?)\s*\}/g;
-const ENV_INDEX = /^env\[\s*["']?([^"'\]]*)["']?\s*\]$/;
+/** Spaces are trimmed separately, because a pattern that skipped them would take minutes for a few thousand. */
+const REFERENCE = /\$\{([^{}]*)\}/g;
+const ENV_INDEX = /^env\[([^\]]*)\]$/;
+const QUOTED = /^["']?([^"']*)["']?$/;
+
+/** A small job could otherwise fill the agent's memory by referring to a long value many times. */
+const INSERTED_LENGTH_MAX = 256 * 1024;
+const TOO_LONG = `references such as \${NAME} insert more than ${INSERTED_LENGTH_MAX} characters; pass long values in files`;
+const insertedLengths = new WeakMap<Scope, number>();
 
 /**
  * Replaces references such as `${NOMAD_TASK_DIR}`, `${env["HOME"]}`, `${attr.cpu.arch}`, `${meta.rack}` and
  * `${node.datacenter}`. If this node does not have the value, the result is empty. Unknown names stay as they are,
- * because they may be meant for the shell of the task.
+ * because they may be meant for the shell of the task. Throws if all calls with this scope have together inserted too much.
  */
 export function interpolate(text: string, scope: Scope): string {
-  return text.replaceAll(REFERENCE, (written, name: string) => resolve(name, scope) ?? written);
+  return text.replaceAll(REFERENCE, (written, name: string) => {
+    const value = resolve(name.trim(), scope);
+    if (value === undefined) return written;
+    const length = (insertedLengths.get(scope) ?? 0) + value.length;
+    if (length > INSERTED_LENGTH_MAX) throw new FailureError(failure("too_large", TOO_LONG));
+    insertedLengths.set(scope, length);
+    return value;
+  });
 }
 
 function resolve(name: string, scope: Scope): string | undefined {
-  const index = ENV_INDEX.exec(name);
+  const inBrackets = ENV_INDEX.exec(name)?.[1];
+  const index = inBrackets !== undefined && QUOTED.exec(inBrackets.trim());
   if (index) return ownMember(scope.env, index[1] as string) ?? "";
   if (/^(node|attr|meta)\./.test(name)) return scope.node[name] ?? "";
   return ownMember(scope.env, name);

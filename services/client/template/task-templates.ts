@@ -94,6 +94,9 @@ const PERMISSIONS = 0o777;
 /** The agent keeps the sources and the results of all templates in memory. The limit applies to each of the two. */
 const TASK_BYTES_MAX = 32 * 1024 * 1024;
 const TOO_LARGE = `the templates of the task are together longer than ${TASK_BYTES_MAX} bytes`;
+/** These files are parsed on the agent's main thread. Linux usually allows 2 MiB for variables and arguments together. */
+const ENV_BYTES_MAX = 1024 * 1024;
+const ENV_TOO_LARGE = `the environment files of the task are together longer than ${ENV_BYTES_MAX} bytes; pass long values in files`;
 const NS_PER_MS = 1_000_000;
 
 /** Manages the templates of one task: reads their sources, renders them, writes the results, and tells the observer. */
@@ -217,7 +220,12 @@ export class TaskTemplates {
   #withinBudget(id: string, pass: Result<Pass>): Result<Pass> {
     if (!pass.ok || pass.value.output === undefined) return pass;
     this.#lengths.set(id, pass.value.output.length);
-    const total = [...this.#lengths.values()].reduce((sum, length) => sum + length, 0);
+    let [total, ofEnv] = [0, 0];
+    for (const [each, length] of this.#lengths) {
+      total += length;
+      if (this.#items.get(each)?.block.envvars) ofEnv += length;
+    }
+    if (ofEnv > ENV_BYTES_MAX) return err("too_large", ENV_TOO_LARGE);
     return total <= TASK_BYTES_MAX ? pass : err("too_large", TOO_LARGE);
   }
 

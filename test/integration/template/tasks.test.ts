@@ -85,6 +85,13 @@ describe.concurrent("the templates of a task", () => {
     await job.prints("n=0\nn=1\nn=0\n");
   });
 
+  test("cannot give it variables that would fill the memory of the agent", async () => {
+    const job = await run("huge-env", "true", [
+      { EmbeddedTmpl: 'A={{ printf "%0600000d%0600000d" 1 2 }}', Envvars: true },
+    ]);
+    await job.reports("the environment files of the task are together longer than");
+  });
+
   test("signal it when a file changes, and stay as they are with once", async () => {
     const blocks = [
       INPUT,
@@ -194,4 +201,11 @@ test("a client without a server follows services, also after its server was rest
   await offer("cache");
   await job.prints("N=1\ncache[blue]", "main/local/out");
   expect(await client.stop()).toBe(0);
+});
+
+test("a service whose references grow beyond the longest possible text fails its task and not the agent", async () => {
+  const Services = [{ Name: "huge", Provider: "nomad", Tags: ["${A}".repeat(6000)] }];
+  const job = await run("huge-tag", "exec sleep 600", [], { Env: { A: "a".repeat(100_000) }, Services });
+  await job.reports("insert more than");
+  expect(await job.ends()).toBe("failed");
 });
