@@ -9,6 +9,7 @@ import {
   type Answer,
   encodeFrame,
   type Event,
+  FRAME_BYTES_MAX,
   FrameReader,
   type Hello,
   PROTOCOL_OLDEST,
@@ -90,6 +91,12 @@ export class SupervisorLink {
   }
 
   async start(run: RunRequest, listener: RunListener): Promise<Result<RunStatus>> {
+    // The supervisor hangs up on such a frame. It would be sent again and again, ahead of all other requests.
+    if (encodeFrame({ op: "start", run, id: Number.MAX_SAFE_INTEGER }).length > FRAME_BYTES_MAX)
+      return err(
+        "too_large",
+        `the task's arguments and variables exceed ${FRAME_BYTES_MAX} bytes; pass long values in files`,
+      );
     // This run may replace an unwanted one, and the two must never run at the same time.
     const ended = this.#unwanted.size > 0 ? await this.#endUnwanted() : ok(undefined);
     if (!ended.ok) return ended;

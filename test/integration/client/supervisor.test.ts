@@ -372,3 +372,9 @@ function isContiguous(text: string): boolean {
   const lines = text.split("\n").slice(0, -1).map(Number);
   return lines.every((line, index) => line === index + 1);
 }
+
+test("a run that is too large for a frame is refused, and does not hold up other runs", async () => {
+  const huge = link.start(request("huge", "\u0001".repeat(1_500_000)), { exited: () => undefined });
+  await start("other", "exec sleep 600");
+  expect(await huge).toMatchObject({ ok: false, failure: { code: "too_large" } });
+});
