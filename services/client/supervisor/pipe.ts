@@ -6,6 +6,8 @@ import type { OutputRules } from "./protocol.ts";
 import type { Readiness } from "./readiness.ts";
 
 const CHUNK_BYTES = 64 * 1024;
+/** This is far more than a pipe holds. A process that still writes must not keep the supervisor from killing it. */
+const LAST_CHUNKS_MAX = 256;
 
 /** The functions with which the kernel moves output. */
 export interface Mover {
@@ -48,7 +50,7 @@ export class Pipe {
   drainAndClose(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    while (this.#takeSome() > 0);
+    for (let chunks = 0; chunks < LAST_CHUNKS_MAX && this.#takeSome() > 0; chunks++);
     this.#stop();
     closeSync(this.#hold);
     this.#log.close();
