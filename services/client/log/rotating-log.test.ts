@@ -92,3 +92,12 @@ test("a folder that a task has filled with files is not read to its end", () => 
   for (let index = 0; index <= 10_000; index++) writeFileSync(join(folder, `t.stdout.${index}`), "");
   expect(logIndexes(folder, "t.stdout")).toHaveLength(10_000);
 });
+
+test("one write does not walk through all the full files that a task has put in its way", () => {
+  const log = new RotatingLog(rules(3, 1));
+  for (let index = 0; index < 100; index++) writeFileSync(join(folder, `t.stdout.${index}`), "x");
+  expect(log.write(Buffer.from("a")).error?.message).toContain("already full");
+  for (let count = 0; count < 100; count++) log.write(Buffer.from("a"));
+  log.close();
+  expect(content()).toBe("aaa");
+});

@@ -16,6 +16,8 @@ export interface RotationRules {
 
 /** Tasks can write to the parent of the log folder, so a symbolic link in the place of that folder is not followed. */
 const FOLDER_FLAGS = constants.O_RDONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW;
+/** A task can create any number of full files ahead of its log, and every rotation reads the whole folder. */
+const ROTATIONS_AT_ONCE_MAX = 2;
 
 /**
  * Writes bytes to the file at `offset`, at most `room` of them, and returns how many. Errors of the file system are
@@ -94,10 +96,12 @@ export class RotatingLog {
 
   /** Returns the position for the next byte. Begins a new file if the current one is full. */
   #end(): number {
-    for (;;) {
+    for (let rotations = 0; ; rotations++) {
       this.open();
       const sizeBytes = fstatSync(this.#descriptor as number).size;
       if (sizeBytes < this.#rules.maxFileSizeBytes) return sizeBytes;
+      if (rotations === ROTATIONS_AT_ONCE_MAX)
+        throw new Error("the next log files are already full; do not create them in the task");
       this.#rotate();
     }
   }
