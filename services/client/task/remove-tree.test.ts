@@ -49,3 +49,12 @@ test("a folder that becomes a link while it is being removed does not lead to th
   expect(readdirSync(others)).toHaveLength(NAMES.length);
   expect(existsSync(join(folder, "root"))).toBe(false);
 });
+
+test.runIf(process.platform === "linux")("names that are not UTF-8 cannot keep a tree on the disk", async () => {
+  const root = join(folder, "größe");
+  const odd = (path: string): Buffer => Buffer.concat([Buffer.from(root), Buffer.from(path, "latin1")]);
+  mkdirSync(odd("/\xff/\xfe"), { recursive: true });
+  writeFileSync(odd("/\xff/\xfe/\xfd"), "");
+  await removeTree(root);
+  expect(existsSync(root)).toBe(false);
+});

@@ -1,4 +1,4 @@
-import { constants } from "node:fs";
+import { constants, type PathLike } from "node:fs";
 import { chmod, type FileHandle, open, readdir, rename, rm, rmdir, unlink } from "node:fs/promises";
 import { platform } from "node:os";
 
@@ -29,24 +29,29 @@ export async function removeTree(root: string): Promise<void> {
 /** Removes the files of the folders in `top`. The folders in them move up to `top`, where the next pass finds them. */
 async function removeLevel(top: string, pass: number): Promise<void> {
   let moved = 0;
-  for (const name of await readdir(top)) {
-    const path = `${top}/${name}`;
+  for (const name of await readdir(top, "buffer")) {
+    const path = pathIn(top, name);
     if (await tryRemove(path)) continue;
     await inFolder(path, async (folder) => {
-      for (const inner of await readdir(folder)) {
-        if (await tryRemove(`${folder}/${inner}`)) continue;
-        await unlock(`${folder}/${inner}`);
-        await rename(`${folder}/${inner}`, `${top}/.removed.${pass}.${moved++}`);
+      for (const inner of await readdir(folder, "buffer")) {
+        if (await tryRemove(pathIn(folder, inner))) continue;
+        await unlock(pathIn(folder, inner));
+        await rename(pathIn(folder, inner), `${top}/.removed.${pass}.${moved++}`);
       }
     });
   }
+}
+
+/** A name that is not UTF-8 would not be found again if it became a string. */
+function pathIn(folder: string, name: Buffer): Buffer {
+  return Buffer.concat([Buffer.from(`${folder}/`), name]);
 }
 
 /**
  * Lets the agent change a folder. Some tasks leave folders that even their owner may not write to, for example the module
  * cache of Go. Root needs no permission.
  */
-async function unlock(path: string): Promise<void> {
+async function unlock(path: PathLike): Promise<void> {
   if (process.geteuid?.() === 0) return;
   const handle = await open(path, PATH_ONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW);
   try {
@@ -57,7 +62,7 @@ async function unlock(path: string): Promise<void> {
 }
 
 /** Opens a folder, and calls `act` with a path that leads to this folder even if another one takes its place. */
-async function inFolder(path: string, act: (opened: string) => Promise<void>): Promise<void> {
+async function inFolder(path: PathLike, act: (opened: string) => Promise<void>): Promise<void> {
   let handle: FileHandle | undefined;
   try {
     await unlock(path);
@@ -72,7 +77,7 @@ async function inFolder(path: string, act: (opened: string) => Promise<void>): P
 }
 
 /** Removes a file, a link or an empty folder. Returns false if a folder is not empty. */
-async function tryRemove(path: string): Promise<boolean> {
+async function tryRemove(path: PathLike): Promise<boolean> {
   try {
     await unlink(path).catch((error: unknown) => (codeOf(error) === "EISDIR" ? rmdir(path) : Promise.reject(error)));
     return true;
