@@ -24,10 +24,7 @@ const kept: Handler = async ({ query, options, namespace, signal }, { clients, s
   const keptLogs = { namespace, idPrefix: options.prefix, jobId: query("job") ?? "" };
   const ask = async (nodeId: string): Promise<unknown[]> => {
     const answer = await textOf(await clients.ask(nodeId, { keptLogs }, signal));
-    const list = answer.ok ? parseJson(answer.value) : answer;
-    return list.ok && Array.isArray(list.value)
-      ? list.value.map((allocation: object) => ({ ...allocation, NodeID: nodeId }))
-      : [];
+    return answer.ok ? keptIn(answer.value, nodeId) : [];
   };
   const keeping = [...state.store().nodes.values()].filter(
     ({ id, attributes }) => attributes?.[KEEPS_LOGS] && clients.isConnected(id),
@@ -44,5 +41,14 @@ const kept: Handler = async ({ query, options, namespace, signal }, { clients, s
   }
   return json(JSON.stringify(found));
 };
+
+/** Reads the answer of a node. Only objects are copied, because a copy of a long text would have millions of members. */
+export function keptIn(answer: string, nodeId: string): object[] {
+  const list = parseJson(answer);
+  if (!list.ok || !Array.isArray(list.value) || list.value.length > LISTED_MAX) return [];
+  return list.value.flatMap((item: unknown) =>
+    typeof item === "object" && item !== null && !Array.isArray(item) ? { ...item, NodeID: nodeId } : [],
+  );
+}
 
 export const jobLogs = { "client.logs.pages": pages, "client.logs.kept": kept } satisfies Partial<Handlers>;

@@ -1,0 +1,11 @@
+import { expect, test } from "vitest";
+import { keptIn } from "./job-logs.ts";
+
+test("only allocations are taken from the answer of a node, and they get the id of that node", () => {
+  const answer = JSON.stringify(["a long text", [1, 2], { ID: "a", NodeID: "other" }]);
+  expect(keptIn(answer, "node")).toEqual([{ ID: "a", NodeID: "node" }]);
+});
+
+test("a node that lists more allocations than any node keeps is left out", () => {
+  expect(keptIn(JSON.stringify(Array.from({ length: 10_001 }, () => ({}))), "node")).toEqual([]);
+});
