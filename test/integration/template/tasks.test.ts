@@ -203,9 +203,9 @@ test("a client without a server follows services, also after its server was rest
   expect(await client.stop()).toBe(0);
 });
 
-test("a service whose references grow beyond the longest possible text fails its task and not the agent", async () => {
-  const Services = [{ Name: "huge", Provider: "nomad", Tags: ["${A}".repeat(6000)] }];
-  const job = await run("huge-tag", "exec sleep 600", [], { Env: { A: "a".repeat(100_000) }, Services });
+test("a service whose references insert too much fails its task and not the agent", async () => {
+  const Services = [{ Name: "huge", Provider: "nomad", Tags: ["${A}".repeat(300)] }];
+  const job = await run("huge-tag", "exec sleep 600", [], { Env: { A: "a".repeat(1000) }, Services });
   await job.reports("insert more than");
   expect(await job.ends()).toBe("failed");
 });
