@@ -23,6 +23,7 @@ const memoryStatsFields = {
   kernelUsage: int(6),
   kernelMaxUsage: int(7),
   measured: list(8, text),
+  mappedFile: int(9),
 };
 export interface MemoryStats extends InferFields<typeof memoryStatsFields> {}
 export interface MemoryStatsDraft extends DraftFields<typeof memoryStatsFields> {}

@@ -74,6 +74,7 @@ const noMemory: MemoryStats = {
   maxUsage: 0,
   kernelUsage: 0,
   kernelMaxUsage: 0,
+  mappedFile: 0,
   measured: null,
 };
 
