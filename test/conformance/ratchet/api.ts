@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { conformanceFolder } from "#test/support";
 import { startTestAgent } from "./agent.ts";
-import { gapsOf } from "./gaps.ts";
+import { describeGaps, gapsOf } from "./gaps.ts";
 import type { CaseResult } from "./ledger.ts";
 import { isOnlyMissingFeatures, isOurs } from "./ours.ts";
 
@@ -36,7 +36,7 @@ const KNOWN_FAILURE_TIMEOUT = "3s";
 /** Plays a scenario against a new agent until a step fails. `expected` is the number of steps that passed before. */
 export async function playScenario(name: string, expected: number): Promise<CaseResult> {
   const scenario = JSON.parse(readFileSync(join(conformanceFolder("api"), `${name}.json`), "utf8")) as Scenario;
-  const gaps = gapsOf(name);
+  const gaps = gapsOf("api", name);
   const missed: string[] = [];
   for (const [at, step] of scenario.steps.entries())
     if (at >= expected + gaps.size && step.retryUntil) step.retryUntil.timeout = KNOWN_FAILURE_TIMEOUT;
@@ -65,8 +65,7 @@ export async function playScenario(name: string, expected: number): Promise<Case
     await agent.stop();
   }
   const total = scenario.steps.length;
-  const failure = missed.length === 0 ? undefined : `missing features: ${missed.join("; ")}`;
-  if (!failed) return { passed: total - missed.length, total, failure };
+  if (!failed) return { passed: total - missed.length, total, failure: describeGaps(missed) };
   return {
     passed: scenario.steps.indexOf(failed.step) - missed.length,
     total,

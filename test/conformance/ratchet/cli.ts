@@ -6,6 +6,7 @@ import { pathToFileURL } from "node:url";
 import { conformanceFolder } from "#test/support";
 import { startTestAgent } from "./agent.ts";
 import { Expectation } from "./expectation.ts";
+import { describeGaps, gapsOf } from "./gaps.ts";
 import type { CaseResult } from "./ledger.ts";
 import { isOurs, withoutMissingFeatures } from "./ours.ts";
 import { parseTranscript, type Transcript, type TranscriptItem } from "./transcript.ts";
@@ -21,7 +22,7 @@ export function runTranscript(name: string, expected: number): Promise<CaseResul
   return withRun(name, expected, (run) => run.run());
 }
 
-/** Runs a whole transcript and compares some of its commands. The result describes the first difference. */
+/** Runs a transcript as far as needed to compare some commands. The result describes the first difference. */
 export function judgeCommands(name: string, isJudged: (command: string) => boolean): Promise<CaseResult> {
   return withRun(name, 0, (run) => run.judge(isJudged));
 }
@@ -58,9 +59,12 @@ class Run {
   readonly #expected: number;
   readonly #env: Record<string, string>;
   readonly #expectation = new Expectation();
+  readonly #gaps: ReadonlyMap<string, RegExp>;
+  readonly #missed: string[] = [];
 
   constructor(name: string, transcript: Transcript, folder: string, address: string, expected: number) {
     this.#name = name;
+    this.#gaps = gapsOf("cli", name);
     this.#transcript = transcript;
     this.#address = address;
     this.#expected = expected;
@@ -75,17 +79,24 @@ class Run {
   async run(): Promise<CaseResult> {
     const total = this.#transcript.items.length;
     for (const [at, item] of this.#transcript.items.entries()) {
-      const failure = await this.#item(item, at >= this.#expected);
-      if (failure !== undefined) return { passed: at, total, failure };
+      const missed = this.#missed.length;
+      const passed = at - missed;
+      const failure = await this.#item(item, passed >= this.#expected);
+      const isGap = this.#missed.length > missed;
+      if (failure !== undefined && !isGap) return { passed, total, failure };
     }
-    return { passed: total, total, failure: undefined };
+    return { passed: total - this.#missed.length, total, failure: describeGaps(this.#missed) };
   }
 
   async judge(isJudged: (command: string) => boolean): Promise<CaseResult> {
     let [passed, total] = [0, 0];
     let failure: string | undefined;
-    for (const item of this.#transcript.items) {
-      const found = await this.#item(item, true);
+    let hasDiverged = false;
+    const { items } = this.#transcript;
+    const last = items.findLastIndex((item) => item.kind === "command" && isJudged(item.command));
+    for (const item of items.slice(0, last + 1)) {
+      const found = await this.#item(item, hasDiverged);
+      if (found !== undefined) hasDiverged = true;
       if (item.kind !== "command" || !isJudged(item.command)) continue;
       total += 1;
       passed += found === undefined ? 1 : 0;
@@ -142,8 +153,9 @@ class Run {
       this.#expectation.differs(item.stdout, withoutMissingFeatures(stdout)),
       this.#expectation.differs(item.stderr, said),
     ].filter((difference) => difference !== undefined);
-    if (differences.length === 0 || isOurs("cli", this.#name, item.command, `${stdout}[stderr]\n${said}[exit ${exit}]`))
-      return undefined;
+    const output = `${stdout}[stderr]\n${said}[exit ${exit}]`;
+    if (differences.length === 0 || isOurs("cli", this.#name, item.command, output)) return undefined;
+    if (this.#gaps.get(item.command)?.test(output)) this.#missed.push(item.command);
     return `$ ${item.command}\n${differences[0]}`;
   }
 

@@ -13,7 +13,7 @@ const kinds: readonly (readonly [start: RegExp, pattern: string])[] = [
   [/^version/, "\\d+\\.\\d+\\.\\d+[\\w.+-]*"],
   [/^duration/, "(?:\\d+(?:\\.\\d+)?(?:h|ms|m|s|µs|us|ns))+"],
   [/^used/, "[\\d.]+(?: ?[KMGT]?i?B)?"],
-  [/^(?:value|size|os|hex|jwt)/, "\\S.*?"],
+  [/^(?:value|size|os|hex|jwt|image)/, "\\S.*?"],
   [/^list/, ".*?"],
 ];
 
