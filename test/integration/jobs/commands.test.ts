@@ -132,13 +132,15 @@ test("the command fails if all tasks of the job fail, and the job status shows w
 test("running an unchanged job that has failed says how to start it again, and that does", async () => {
   const file = join(folder, "flag");
   const restart = 'restart {\n attempts = 0\n mode = "fail"\n }';
-  const written = { id: "flag", inTask: restart, command: `cat ${file}` };
+  // By default, a replacement would start after five seconds and find the file.
+  const top = "reschedule {\n attempts = 0\n unlimited = false\n }";
+  const written = { id: "flag", top, inTask: restart, command: `cat ${file}` };
   writeFileSync(join(folder, "job.hcl"), job(written));
   expect((await cli(agent.address, "job", "run", "job.hcl")).code).toBe(1);
   writeFileSync(file, "");
   const again = await cli(agent.address, "job", "run", "job.hcl");
   expect([again.code, again.out]).toEqual([1, expect.stringContaining("a new value in its `meta` block is enough")]);
-  writeFileSync(join(folder, "job.hcl"), job({ ...written, top: 'meta {\n attempt = "2"\n}' }));
+  writeFileSync(join(folder, "job.hcl"), job({ ...written, top: `${top}\nmeta {\n attempt = "2"\n}` }));
   expect(await cli(agent.address, "job", "run", "job.hcl")).toMatchObject({ code: 0 });
 });
 
