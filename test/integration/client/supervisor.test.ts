@@ -176,7 +176,7 @@ test("no output is lost when the supervisor is killed sixty times while it works
   }
   const seen = writtenLines();
   await eventually("more lines", () => writtenLines() > seen + 1000, 30_000);
-}, 120_000);
+});
 
 test("the last output and the exit status of a task are kept if it ends without a supervisor", async () => {
   await start("orphan", "sleep 0.3; echo farewell; exit 7");
