@@ -116,10 +116,11 @@ export class AgentProcess {
   }
 
   async #isReady(wanted: Readiness): Promise<boolean> {
-    const deadline = Date.now() + READY_MS;
-    while (Date.now() < deadline && this.isAlive) {
+    const startMs = Date.now();
+    while (Date.now() < startMs + READY_MS && this.isAlive) {
       if (wanted === "node" ? await this.#hasReadyNode() : await this.#answers(paths[wanted])) return true;
-      await new Promise((resolve) => setTimeout(resolve, 50));
+      // A slow start means a busy machine, on which frequent polls would slow the agent down further.
+      await new Promise((resolve) => setTimeout(resolve, Math.max(50, (Date.now() - startMs) / 20)));
     }
     return false;
   }

@@ -61,11 +61,10 @@ export class WebJob {
     const isServing = async (): Promise<boolean> => {
       const wanted = (await this.#region.instances(this.id)).map(({ ID }) => ID).sort();
       const answers = (await Promise.all((await this.ports()).map(askWeb))).sort();
-      const running = this.#processes().sort();
+      // Reading all processes of the machine is expensive, so it waits until the answers are right.
+      const running = answers.join() === releases.join() ? this.#processes().sort() : undefined;
       seen = JSON.stringify({ wanted, running, answers });
-      return (
-        running.length === releases.length && running.join() === wanted.join() && answers.join() === releases.join()
-      );
+      return running?.length === releases.length && running.join() === wanted.join();
     };
     await until(`${this.id} serves ${releases.join()}`, isServing).catch((cause: unknown) => {
       throw new Error(`${String(cause)}: ${seen}`, { cause });
