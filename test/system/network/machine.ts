@@ -1,6 +1,6 @@
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync, writeFileSync } from "node:fs";
 import { createServer, type Server, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -157,14 +157,23 @@ export class Machine {
   async #powerOff(): Promise<void> {
     // There is no agent if its start has failed.
     await this.agent?.kill();
+    // The supervisor has changed its command line, so only its namespace shows that it belongs to this machine.
+    killOthersInNamespace(this.#holder);
     killStrays(this.folder);
     this.#holder.kill("SIGKILL");
+  }
+
+  #isListening(port: number): boolean {
+    const listener = `:${port.toString(16).toUpperCase()} 00000000:0000 0A`;
+    return !this.#holder.killed && readFileSync(`/proc/${this.#holder.pid}/net/tcp`, "utf8").includes(listener);
   }
 
   /** Makes the agent's API available on the same port of the real loopback interface. */
   #relayApi(): Server {
     const { http } = this.#ports;
     const relay = (socket: Socket): void => {
+      // A process for each poll would take the processor from the agent that is starting.
+      if (!this.#isListening(http)) return void socket.destroy();
       const child = spawn("nsenter", [...this.#entry, "busybox", "nc", "127.0.0.1", String(http)]);
       socket.pipe(child.stdin).on("error", () => {});
       child.stdout.pipe(socket);
@@ -174,6 +183,20 @@ export class Machine {
     // The first fetch of a process can hang if its connection closes before the request is sent.
     const accept = (socket: Socket) => socket.on("error", () => {}).once("readable", () => relay(socket));
     return createServer(accept).listen(http, "127.0.0.1");
+  }
+}
+
+/** Kills the other processes in the network namespace of a process. */
+function killOthersInNamespace(holder: ChildProcess): void {
+  const namespaceOf = (pid: unknown): string => readlinkSync(`/proc/${String(pid)}/ns/net`);
+  const namespace = namespaceOf(holder.pid);
+  if (namespace === namespaceOf("self")) throw new Error("the machine has no network namespace of its own");
+  for (const pid of readdirSync("/proc").map(Number)) {
+    try {
+      if (pid !== holder.pid && namespaceOf(pid) === namespace) process.kill(pid, "SIGKILL");
+    } catch {
+      // The entry is not a process, or the process has ended in the meantime.
+    }
   }
 }
 
