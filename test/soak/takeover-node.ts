@@ -30,9 +30,9 @@ export class TakeoverNode {
     return new TakeoverNode(folder, daemons, await AgentProcess.start(["-config", "agent.hcl"], folder, PORTS));
   }
 
-  /** Returns as soon as the new agent answers, which is before it has taken over the tasks. */
+  /** Returns when the server has read its log. The node is still ready there, so this does not wait for the takeover. */
   async startAgent(): Promise<void> {
-    this.agent = await AgentProcess.start(["-config", "agent.hcl"], this.#folder, PORTS, "answer");
+    this.agent = await AgentProcess.start(["-config", "agent.hcl"], this.#folder, PORTS);
   }
 
   async allocation({ id }: Counter): Promise<AllocRow> {
