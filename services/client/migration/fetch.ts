@@ -1,10 +1,8 @@
-import { execFile } from "node:child_process";
 import { chmod, mkdir, rename, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { promisify } from "node:util";
 import { type Clock, err, type Failure, type FailureCode, failureOf, ok, type Result, type Timers } from "#core/base";
 import { type AnswerFrame, DISK_TRANSFER_MS } from "#core/rpc";
-import { removeTree } from "#client/task";
+import { removeTree, syncTree } from "#client/task";
 import { sleep } from "#client/waiting";
 import { DiskWriter, type Received } from "./receive.ts";
 
@@ -72,7 +70,7 @@ async function attempt(fetch: Fetch, deadlineMs: number): Promise<Result<Receive
     await chmod(inner, 0o711);
     const received = await new DiskWriter(inner, fetch.tasks, await bytesMax(fetch)).write(timely(fetch, deadlineMs));
     // Otherwise, a power failure could keep the rename and lose the content.
-    await promisify(execFile)("/bin/sync", ["-f", inner], { signal: fetch.signal });
+    await syncTree(inner, fetch.signal);
     await rename(inner, fetch.root);
     return ok(received);
   } catch (thrown) {

@@ -16,6 +16,7 @@ export {
 } from "./directory.ts";
 export { allocationIndex, droppedByShell, passedOn, taskPorts, taskScope } from "./env.ts";
 export { removeTree } from "./remove-tree.ts";
+export { syncTree } from "./sync-tree.ts";
 export { interpolate, interpolateDeep, type Scope } from "./interpolate.ts";
 export { notActedOn } from "./not-acted-on.ts";
 export { writePayload } from "./payload.ts";

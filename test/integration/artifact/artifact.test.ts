@@ -1,4 +1,4 @@
-import { existsSync, mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, rmSync, statfsSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
@@ -20,6 +20,7 @@ client {
 plugin "raw_exec" {
   config { enabled = true }
 }`;
+const FILEFRAG = "/usr/sbin/filefrag";
 const folder = mkdtempSync(join(tmpdir(), "drover-downloads-"));
 const origin = new Origin(join(folder, "origin"));
 await origin.listen();
@@ -143,4 +144,13 @@ test("the next agent repeats an interrupted download, and a restart of the task 
   await agent.call(`/v1/client/allocation/${(await job.allocation()).ID}/restart`, {});
   await job.prints("plain\nplain\n");
   expect(origin.asked(path)).toHaveLength(2);
+});
+
+/** Only these file systems, ext4 and XFS, are known to tell which parts of a file are still in memory. */
+const showsUnwrittenData = [0xef53, 0x58465342].includes(statfsSync(folder).type) && existsSync(FILEFRAG);
+
+test.skipIf(!showsUnwrittenData)("an artifact has reached the disk when its task starts", async () => {
+  const script = `${FILEFRAG} -v local/plain.txt >extents && ! grep delalloc extents`;
+  const job = await run("durable", script, [from("plain.txt")]);
+  expect(await job.ends()).toBe("complete");
 });

@@ -1,12 +1,12 @@
 import { randomUUID } from "node:crypto";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { ok } from "#core/base";
+import { failureOf, ok } from "#core/base";
 import type { TaskArtifact } from "#core/model";
 import { events } from "#core/runner";
 import { parseSource } from "#client/artifact";
 import { isWithin } from "#client/confined";
-import { interpolateDeep, removeTree } from "#client/task";
+import { interpolateDeep, removeTree, syncTree } from "#client/task";
 import type { HookResult, TaskContext, TaskHook } from "./contract.ts";
 import { destinationOnNode } from "./destination.ts";
 
@@ -29,7 +29,7 @@ export const artifacts: TaskHook<{ readonly scratch: string }> = {
       await removeTree(scratch);
       if (!done.ok) return done;
     }
-    return ok({});
+    return makeDurable(context);
   },
   undo: async ({ scratch }) => ok(await removeTree(scratch)),
 };
@@ -58,6 +58,16 @@ async function download(block: TaskArtifact, scratch: string, context: TaskConte
     context.emit(events.downloading(`Received ${(bytes / MIB).toFixed(1)} MiB of ${shown}`)),
   );
   return done.ok ? ok({}) : failed(`failed to download artifact "${shown}": ${done.failure.message}`, true);
+}
+
+/** The hook never runs again once it is recorded as done, so a file that a power failure has truncated would stay so. */
+async function makeDurable({ places, signal }: TaskContext): Promise<HookResult> {
+  try {
+    await syncTree(places.root, signal);
+    return ok({});
+  } catch (thrown) {
+    return failed(`failed to write the artifacts to the disk of the node: ${failureOf(thrown).message}`, true);
+  }
 }
 
 function failed(message: string, recoverable: boolean): HookResult {
