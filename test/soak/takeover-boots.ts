@@ -55,7 +55,7 @@ async function firstBoot(): Promise<void> {
   const idle = await node.steadyCensus();
   say("all drivers kept the exit codes of tasks that ended without an agent");
   await submit(node, lasting, volumePath);
-  await Promise.all(lasting.map((counter) => node.expectOutput(counter)));
+  for (const counter of lasting) await node.expectOutput(counter);
   const memory: Memory = {
     daemons: node.daemons.map(({ home }) => home),
     volumePath,
@@ -89,7 +89,7 @@ async function submit(node: TakeoverNode, counters: readonly Counter[], volumePa
 
 /** Lets tasks end while no agent runs. The next agent must learn their exit codes. */
 async function exitUnseen(node: TakeoverNode, counters: readonly Counter[], volumePath: string): Promise<void> {
-  await Promise.all(counters.map((counter) => node.expectOutput(counter)));
+  for (const counter of counters) await node.expectOutput(counter);
   noteCgroups(folder);
   await node.agent.kill();
   for (const counter of counters) tellToExit(counter, volumePath);
@@ -168,10 +168,12 @@ async function isStalled(node: TakeoverNode, counter: Counter): Promise<boolean>
 }
 
 /** Waits until the agent controls all lasting tasks and collects their output. Returns their processes. */
-function expectRunning(node: TakeoverNode): Promise<number[][]> {
+async function expectRunning(node: TakeoverNode): Promise<number[][]> {
+  // On a busy machine, asking about all tasks at once would leave the agent little time for its takeover.
+  for (const counter of lasting) await node.expectControl(counter);
   return Promise.all(
     lasting.map(async (counter) => {
-      await Promise.all([node.expectControl(counter), node.expectOutput(counter)]);
+      await node.expectOutput(counter);
       const pids = node.pidsOf(counter);
       assert.equal(pids.length, 1, `${counter.id} has ${pids.length} processes`);
       return pids;
