@@ -1,3 +1,4 @@
+import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -17,6 +18,8 @@ const open = new Set<string>();
 export function abandonTrials(): void {
   for (const folder of open) {
     killStrays(folder);
+    // Some trials mount a small disk there, which would keep the folder from being removed.
+    spawnSync("umount", ["--lazy", join(folder, "disk")]);
     rmSync(folder, { recursive: true, force: true, maxRetries: 10 });
   }
 }
