@@ -1,4 +1,4 @@
-/** The same task for every driver: it prints numbered lines until a file in a volume tells it to exit with `EXIT_CODE`. */
+/** Each driver runs a task that prints numbered lines until a file in a volume tells it to exit with `EXIT_CODE`. */
 import { execFileSync } from "node:child_process";
 import { chmodSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -59,7 +59,7 @@ export const takeover: Fault = {
 async function runMachine(folder: string, ...args: string[]): Promise<void> {
   writeFileSync(join(folder, "boot-id"), `${randomUUID()}\n`);
   const namespaces = ["--pid", "--net", "--mount", "--mount-proc", "--kill-child"];
-  const program = [process.execPath, join(import.meta.dirname, "takeover-boots.js"), folder, ...args];
+  const program = [process.execPath, join(import.meta.dirname, "takeover-main.js"), folder, ...args];
   const child = spawn("unshare", [...namespaces, "sh", "-c", BOOT, "init", ...program], {
     cwd: folder,
     // Podman refuses the long path of the trial's folder.
