@@ -75,24 +75,30 @@ const commands = {
 const REPEATED_FILES_MAX = 10;
 /** Files are repeated for at most this time, because CI ends the whole run after an hour. */
 const REPEATS_MS = 15 * 60_000;
-const SOAK_MS = 10 * 60_000;
+const SOAK_MS = 15 * 60_000;
 const BENCH_MS = 5 * 60_000;
 
 /**
- * Runs all tests. The unit tests run first, followed by the tests that start agents. The system tests run at the same
- * time, because they mostly wait for other programs, and their output is shown at the end. In CI, files that failed are
+ * Runs all tests. The unit tests run first and alone, because they keep all processors busy. The others often wait for
+ * the programs that they start, so they run in two sequences of about the same length. In CI, files that failed are
  * repeated alone. After that, CI runs each trial of `npm run soak` once and places 100,000 allocations.
  */
 async function testAll({ isCi }) {
   const folder = mkdtempSync(join(tmpdir(), "drover-test-counts-"));
-  const vitest = (project, stdio, ...options) =>
-    runCounted(project, bin("vitest"), ["run", "--project", project, ...options], { stdio, folder });
-  const first = vitest("unit", "inherit").then(async (unit) => [unit, await vitest("processes", "inherit")]);
-  const runs = (await Promise.all([first, vitest("system", "pipe")])).flat();
+  const vitest = (project, ...filters) =>
+    runCounted(project, bin("vitest"), ["run", "--project", project, ...filters], { folder });
+  const runs = [await vitest("unit")];
+  const inSequence = async (...parts) => {
+    for (const part of parts) runs.push(await vitest(...part));
+  };
+  await Promise.all([
+    inSequence(["processes", "test/integration/"], ["processes", "test/sim/", "test/fuzz/"]),
+    inSequence(["processes", "test/conformance/"], ["system"]),
+  ]);
   const unsteady = isCi ? await repeatFailed(runs, vitest) : [];
   if (isCi) {
     const args = [join(root, "dist/test/soak/main.js"), "ci"];
-    runs.push(await runCounted("soak", process.execPath, args, { stdio: "inherit", folder, timeout: SOAK_MS }));
+    runs.push(await runCounted("soak", process.execPath, args, { folder, timeout: SOAK_MS }));
     runs.push(repeatedBench("c2m-core-short", unsteady));
   }
   rmSync(folder, { recursive: true, force: true });
@@ -114,7 +120,7 @@ async function repeatFailed(runs, vitest) {
   for (const { run, counts } of failed) {
     if (Date.now() > endMs) break;
     process.stdout.write(`\nrepeating ${counts.file}\n`);
-    const again = await vitest(run.name, "inherit", join(root, counts.file));
+    const again = await vitest(run.name, join(root, counts.file));
     if (again.hasFailed) continue;
     const first = run.failures.filter((failure) => failure.file === counts.file);
     for (const { text } of first) process.stdout.write(`\nthe first time, it failed like this:\n${text}\n`);
@@ -127,15 +133,12 @@ async function repeatFailed(runs, vitest) {
 }
 
 /** Runs a command, and returns the counts that it writes into the file `DROVER_COUNTS_FILE`. */
-function runCounted(name, command, args, { stdio, folder, timeout }) {
+function runCounted(name, command, args, { folder, timeout }) {
   const file = join(mkdtempSync(join(folder, "run-")), "counts.json");
   const env = { ...process.env, DROVER_COUNTS_FILE: file };
-  const child = spawn(command, args, { cwd: root, env, stdio: ["ignore", stdio, stdio], timeout });
-  const chunks = [];
-  for (const stream of [child.stdout, child.stderr]) stream?.on("data", (chunk) => chunks.push(chunk));
+  const child = spawn(command, args, { cwd: root, env, stdio: ["ignore", "inherit", "inherit"], timeout });
   return new Promise((resolve) => {
     const finish = (code) => {
-      process.stdout.write(Buffer.concat(chunks));
       const text = `FAILED the run of ${name} ended without counts`;
       const died = { passed: 0, failed: 1, skipped: 0, failures: [{ text }], failedFiles: [] };
       const counts = existsSync(file) ? JSON.parse(readFileSync(file, "utf8")) : died;
