@@ -7,9 +7,11 @@ import { dirname, join, relative } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { product } from "#core/base";
 import type { Command } from "#cli/shell";
+import { bundle } from "./bundle.ts";
 
 const dist = join(dirname(fileURLToPath(import.meta.url)), "../..");
 const folder = join(dist, "cli/commands");
+const SHELL = "cli/shell/mod.js";
 
 /** The descriptions that the help shows for the first words of commands. */
 const groups: Readonly<Record<string, string>> = {
@@ -64,9 +66,12 @@ const shared = new Set(
 const isCommand = (name: string): boolean => entries.some(([path]) => path === name);
 const unnamed = [...shared].filter((name) => !Object.hasOwn(groups, name) && !isCommand(name));
 if (unnamed.length > 0) throw new Error(`cli/build/main.ts: groups has no summary for ${unnamed.join(", ")}`);
+const bundled = await bundle(dist, [SHELL, ...entries.map(([, { module }]) => module)]);
+entries.sort(([left], [right]) => (left < right ? -1 : 1));
 const table = {
   product,
   groups,
-  commands: Object.fromEntries(entries.sort(([left], [right]) => (left < right ? -1 : 1))),
+  shell: bundled.get(SHELL),
+  commands: Object.fromEntries(entries.map(([name, entry]) => [name, { ...entry, module: bundled.get(entry.module) }])),
 };
 writeFileSync(join(dist, "commands.json"), `${JSON.stringify(table)}\n`);

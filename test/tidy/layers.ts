@@ -59,6 +59,7 @@ export const surfaceModules: readonly string[] = [
 
 /** The packages that a module may import. A module without a row may import none. */
 export const allowedPackages: Readonly<Record<string, readonly string[]>> = {
+  "cli/build": ["rolldown"],
   "core/store": ["sorted-btree"],
   "core/hcl": ["@noble/hashes", "bcryptjs", "yaml"],
   "core/template": ["@noble/hashes", "bcryptjs", "handlebars", "yaml"],

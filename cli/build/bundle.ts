@@ -1,0 +1,39 @@
+import { join, relative } from "node:path";
+import { build, type Plugin } from "rolldown";
+
+const FOLDER = "bundle";
+/** Packages, Node's own modules and the generated messages of Envoy are loaded from their usual places. */
+const EXTERNAL = /^(?:[^./#]|#envoy\/)/;
+
+/**
+ * Merges compiled modules into fewer files, because Node spends most of a start on finding and linking modules. Returns
+ * the file that replaces each of `modules`. All paths are relative to `dist`.
+ *
+ * File names depend on the content, and earlier files stay, so that a running agent can still load its own version.
+ */
+export async function bundle(dist: string, modules: readonly string[]): Promise<ReadonlyMap<string, string>> {
+  const { output } = await build({
+    input: [...new Set(modules)].map((path) => join(dist, path)),
+    platform: "node",
+    tsconfig: false,
+    external: EXTERNAL,
+    plugins: [originalLocations(dist)],
+    checks: { pluginTimings: false, ineffectiveDynamicImport: false },
+    output: { dir: join(dist, FOLDER), entryFileNames: "[name]-[hash].js", keepNames: true },
+  });
+  return new Map(
+    output.flatMap((file) =>
+      file.type === "chunk" && file.isEntry && file.facadeModuleId
+        ? [[relative(dist, file.facadeModuleId), join(FOLDER, file.fileName)]]
+        : [],
+    ),
+  );
+}
+
+/** Modules find their worker threads and helper programs from their own address, so that address must not change. */
+function originalLocations(dist: string): Plugin {
+  const address = "import.meta.url";
+  const handler = (code: string, path: string): string =>
+    code.replaceAll(address, `new URL(${JSON.stringify(relative(join(dist, FOLDER), path))}, ${address}).href`);
+  return { name: "original-locations", transform: { filter: { code: address }, handler } };
+}
