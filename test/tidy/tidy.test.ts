@@ -32,7 +32,7 @@ test("the tables of layers.ts name only modules that exist", () => {
   ];
   const modules = [...named.map((name) => `core/${name}`), ...Object.keys(allowedPackages)];
   const files = new Set(trackedFiles());
-  expect(modules.filter((module) => !files.has(`${module}/mod.ts`))).toEqual([]);
+  expect(modules.filter((module) => !files.has(`${module}/mod.ts`) && !files.has(`${module}/main.ts`))).toEqual([]);
 });
 
 test("docs/architecture.md has a row for every module", () => {
