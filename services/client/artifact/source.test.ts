@@ -27,6 +27,8 @@ test.each([
   "git::/srv/x",
   "git::ext::sh -c id",
   "git::--upload-pack=id",
+  "git://127.0.0.1%2F@example.com/x",
+  "git://example.com/@[127.0.0.1]/x",
   "hg::http://a/b",
   "constructor::http://a",
   "http://[",

@@ -45,6 +45,11 @@ export function parseSource(written: string, given: Readonly<Record<string, stri
       "invalid",
       "the source must be an address for http, https, git, s3 or gcs, such as https://example.com/app.zip",
     );
+  if (hidesHost(url))
+    return err(
+      "invalid",
+      "an address for git or ssh must not contain escaped characters before its path, or `@[` in it",
+    );
   const [path = "", subfolder = ""] = url.pathname.split(/(?!^)\/\/(.*)/);
   url.pathname = path;
   if (kind === "http") url.search = queryForServer(query, given);
@@ -56,6 +61,13 @@ export function parseSource(written: string, given: Readonly<Record<string, stri
     options,
     shown: `${url.protocol}//${url.host}${path}`,
   });
+}
+
+/** Git decodes such an address before it looks for the host, so it could connect to a host that was never checked. */
+function hidesHost({ protocol, username, password, host, pathname }: URL): boolean {
+  return (
+    !WEB.includes(protocol) && (`${username}${password}${host}`.includes("%") || unescape(pathname).includes("@["))
+  );
 }
 
 function isKind(name: string): name is Source["kind"] {
