@@ -49,7 +49,7 @@ describe.skipIf(!isPresent)("the recorded plan cases", () => {
       const shell = { program: "drover", io, env, signal: new AbortController().signal };
       return [await runCommand(runJobPlan, ["-"], shell), said];
     };
-    expect(await plan("docker")).toEqual([1, ""]);
+    expect(await plan("mock_driver")).toEqual([1, ""]);
     expect(await plan("dokcer")).toEqual([255, expect.stringContaining('no driver "dokcer"')]);
   });
 
