@@ -26,6 +26,7 @@ const AGENT_KILLS = 20;
 const SUPERVISOR_KILLS = 5;
 /** The time that each step may take. It is long, because two dozen writers and their agents run beside other tests. */
 const PATIENCE_MS = 60_000;
+const TRIAL_MS = 10 * PATIENCE_MS;
 const allocId = (number: number): string => `00000000-0000-4000-8000-${String(number).padStart(12, "0")}`;
 
 /** An agent with its directory. */
@@ -101,12 +102,15 @@ class Trial {
   }
 }
 
-test.concurrent.each(SEEDS)("seed %i: tasks keep their pids, and no line is lost", async (seed) => {
-  const random = new Prng(seed);
-  const trial = new Trial();
-  trial.writeJobs();
-  await trial.start();
-  try {
+test.concurrent.for(SEEDS)(
+  "seed %i: tasks keep their pids, and no line is lost",
+  { timeout: TRIAL_MS },
+  async (seed, { onTestFinished }) => {
+    const random = new Prng(seed);
+    const trial = new Trial();
+    trial.writeJobs();
+    await trial.start();
+    onTestFinished(() => trial.end());
     const before = await eventually(
       "all tasks run",
       () => trial.taskPids().length === TASKS && trial.taskPids(),
@@ -138,7 +142,5 @@ test.concurrent.each(SEEDS)("seed %i: tasks keep their pids, and no line is lost
     const statuses = new Set(trial.statuses().map((status) => status.clientStatus));
     expect([...statuses].filter((status) => status !== "pending")).toEqual(["running"]);
     console.log(`seed ${seed}: ${after.reduce((sum, lines) => sum + lines, 0)} lines, all contiguous`);
-  } finally {
-    await trial.end();
-  }
-});
+  },
+);
