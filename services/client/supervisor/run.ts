@@ -64,6 +64,8 @@ export class Run {
   #pid = 0;
   #exit: RunExit | undefined;
   #shellStatus: number | undefined;
+  /** Node reports the status of a child a moment after it has ended. On a full disk, there is no other record of it. */
+  #awaitsShell = false;
   #lostBytes = 0;
   #quietUntilMs = 0;
 
@@ -187,6 +189,7 @@ export class Run {
     const child = spawned.value;
     const failed = await spawnFailure(child);
     if (failed) return err("io", explainSpawn(request.cwd, failed), { cause: failed });
+    this.#awaitsShell = true;
     child.on("exit", (status) => this.#shellEnded(status));
     this.#record = { ...this.#record, shell: identify(child.pid as number) ?? null };
     this.#save();
@@ -239,6 +242,7 @@ export class Run {
   }
 
   #shellEnded(status: number | null): void {
+    this.#awaitsShell = false;
     if (status !== null) this.#shellStatus = status;
     this.check();
   }
@@ -272,6 +276,7 @@ export class Run {
    * only the shell is gone, the task continues to run, but nobody will see how it ends.
    */
   #isUnwatched(): boolean {
+    if (this.#awaitsShell) return false;
     if (this.#record.boot !== bootId()) return true;
     const isHeld = this.#record.shell !== null && isSame(this.#record.shell);
     return !isHeld && !(this.#task !== undefined && isSame(this.#task));
