@@ -1,6 +1,6 @@
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { FailureError, Prng, type Result, uuidFrom } from "#core/base";
+import { orThrow, Prng, uuidFrom } from "#core/base";
 import { stateHash } from "#core/fsm";
 import { EphemeralDisk, Job, newEvaluation, Resources, Task, TaskGroup } from "#core/model";
 import { empty } from "#core/schema";
@@ -57,7 +57,7 @@ export async function c2mCore(run: C2mRun): Promise<boolean> {
   mkdirSync("dist/bench-data", { recursive: true });
   const folder = join(process.cwd(), mkdtempSync("dist/bench-data/c2m-"));
   try {
-    const directory = must(openDataDirectory(folder, {}));
+    const directory = orThrow(openDataDirectory(folder, {}));
     const hash = await placeAll(directory, run);
     const again = await open(directory);
     const isSame = stateHash(again.consensus.store) === hash.value;
@@ -154,7 +154,7 @@ async function runJob({ consensus, watches }: ServerPart, id: string, random: Pr
   const evaluation = newEvaluation(job, "job-register", { id: uuidFrom(random), nowMs: Date.now() });
   const rules = { enforceIndex: false, jobModifyIndex: 0, preserveCounts: false, preserveResources: false };
   const payload = { ...rules, job, submission: null, evaluation, trackedVersions: 6 };
-  must(await consensus.propose({ name: "jobRegister", payload }));
+  orThrow(await consensus.propose({ name: "jobRegister", payload }));
   const running = (): number =>
     consensus.store.allocations.countsOf("default", id)?.group("web").of("run", "running") ?? 0;
   while (running() < ALLOCATIONS_PER_JOB)
@@ -182,13 +182,13 @@ function check({ allocations, nodes }: Store, count: number): void {
 }
 
 async function open(directory: DataDirectory): Promise<ServerPart> {
-  const identity = must(serverIdentity(directory, systemRandom));
+  const identity = orThrow(serverIdentity(directory, systemRandom));
   const logger = { log: () => undefined, child: () => logger };
   const stop = (reason: { readonly message: string }): never => {
     throw new Error(reason.message);
   };
   const machine = { clock: systemClock, timers: systemTimers, random: systemRandom, logger, stop };
-  const server = must(await openServer(options(directory.root), directory, identity, machine as never));
+  const server = orThrow(await openServer(options(directory.root), directory, identity, machine as never));
   server.consensus.start();
   await server.consensus.current();
   return server;
@@ -196,12 +196,7 @@ async function open(directory: DataDirectory): Promise<ServerPart> {
 
 function options(dataDir: string): AgentOptions {
   const flags = { dev: false, dataDir, server: true, client: false, servers: undefined, bind: "127.0.0.1" };
-  return must(resolveOptions({}, flags, "bench"));
-}
-
-function must<T>(result: Result<T>): T {
-  if (!result.ok) throw new FailureError(result.failure);
-  return result.value;
+  return orThrow(resolveOptions({}, flags, "bench"));
 }
 
 /** The shortest of many rounds, because other programs disturb some of them. */
