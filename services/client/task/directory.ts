@@ -81,9 +81,9 @@ export function makeAllocDirectory(places: AllocPlaces, users: readonly Owner[] 
 }
 
 /**
- * Creates the folders of an allocation with containers. An image may run as any user, so everybody may write to the shared
- * folders. Containers reach them through mounts, so the folder above them can keep the users of the node out, unless a task
- * without isolation runs as one of those.
+ * Creates the folders of an allocation with containers. The shared folders are writable for all users, because an image
+ * chooses its own user. Containers reach them through mounts, so their parent folder is closed to the users of the node.
+ * It stays open only if a task without isolation runs as such a user.
  */
 export function makeContainerAllocDirectory(places: AllocPlaces, hasUserOfNode: boolean): Result<void> {
   return attempt(`the allocation's directory ${places.root}`, () => {

@@ -37,7 +37,8 @@ export function makeExecutable(taskDirectory: string, path: string): void {
   if (!pinned.ok) return;
   using file = pinned.value;
   const { mode, nlink } = file.stats;
-  // Whoever may read the file may run it. A file with a second name may belong to the node.
+  // The file becomes executable for every user who can read it. A file with several hard links keeps its mode, because
+  // it may belong to the node.
   if (file.stats.isFile() && nlink === 1 && (mode & 0o111) === 0)
     chmodSync(file.path, (mode & 0o666) | ((mode & 0o444) >> 2));
 }
