@@ -57,8 +57,11 @@ export class Probe {
     const { address } = endpointOf(this.#setup);
     if (code === "EACCES") return `The agent may not open ${address}. Run it as root or in the group of that socket`;
     if (code === "ABORT_ERR") return `The daemon at ${address} does not answer. Look at its log`;
-    if (code !== "ENOENT" && code !== "ECONNREFUSED") return `The daemon at ${address} cannot be used: ${message}`;
-    if (this.#last.detected) return `The daemon at ${address} has stopped. Start it again`;
+    const isAbsent = code === "ENOENT" || code === "ECONNREFUSED";
+    // A daemon that is being killed still accepts connections for a moment, and then resets them.
+    const hasHungUp = code === "ECONNRESET" || code === "EPIPE";
+    if (this.#last.detected && (isAbsent || hasHungUp)) return `The daemon at ${address} has stopped. Start it again`;
+    if (!isAbsent) return `The daemon at ${address} cannot be used: ${message}`;
     return `No daemon listens at ${address}. ${ADVICE[name]}, or set endpoint in plugin "${name}"`;
   }
 
