@@ -1,3 +1,4 @@
+import fc from "fast-check";
 import { expect, test } from "vitest";
 import {
   add,
@@ -77,4 +78,13 @@ test("numbers beyond the limits are refused, and products beyond them become inf
   let product = read("1e999");
   for (let count = 0; count < 10; count++) product = multiply(product, product);
   expect(product).toBe(Infinity);
+});
+
+test("a short decimal has the same bits as the same number with trailing zeros", () => {
+  const decimals = fc.stringMatching(/^-?\d{1,7}\.\d{1,8}$/);
+  const edges = ["0.0", "-0.0", "2.50", "4.0", "0.99999999999999", "1.00000000000001", ".000000000000001"];
+  const isSame = (text: string): void => {
+    expect(read(text)).toEqual(read(text + "0".repeat(20)));
+  };
+  fc.assert(fc.property(decimals, isSame), { numRuns: 1000, examples: edges.map((text) => [text]) });
 });

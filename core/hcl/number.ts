@@ -22,6 +22,8 @@ const FLOAT64_PRECISION = 53;
 /** Larger decimal exponents are refused. Their exact form takes a lot of memory, and no job needs such numbers. */
 export const DECIMAL_EXPONENT_MAX = 1000;
 const DIGITS_MAX = 1000;
+/** A plain number holds every integer with this many digits exactly. */
+const EXACT_DIGITS = 15;
 /** Results beyond this binary exponent become infinite or zero. */
 const BINARY_EXPONENT_MAX = 8192;
 
@@ -104,8 +106,24 @@ export function parseNumber(text: string, precision: number = LITERAL_PRECISION)
   const exponent10 = Number(power) - fraction.length;
   if (Math.abs(exponent10) > DECIMAL_EXPONENT_MAX) return undefined;
   const negative = sign === "-";
-  if (exponent10 === 0 && digits.length <= 15) return negative ? -Number(digits) : Number(digits);
+  const isShort = digits.length <= EXACT_DIGITS;
+  if (isShort && exponent10 === 0) return negative ? -Number(digits) : Number(digits);
+  if (isShort && power === "0" && precision === LITERAL_PRECISION)
+    return shortDecimal(negative, Number(digits), fraction.length);
   return fromDecimal(negative, BigInt(digits), exponent10, precision);
+}
+
+/**
+ * Computes digits ÷ 10^places with far fewer large integers than `quotient` needs. Such a number either fits the
+ * mantissa or has an endless binary fraction, so there are no ties to break.
+ */
+function shortDecimal(negative: boolean, digits: number, places: number): HclNumber {
+  const odd = 5 ** places;
+  if (digits % odd === 0) return rounded(negative, BigInt(digits / odd), -places, LITERAL_PRECISION);
+  const nearest = Math.round(Math.log2(digits / odd));
+  const shift = LITERAL_PRECISION - (digits >= odd * 2 ** nearest ? nearest + 1 : nearest);
+  const mantissa = ((BigInt(digits) << BigInt(shift + 1)) / BigInt(odd) + 1n) >> 1n;
+  return simplified({ negative, mantissa, exponent: -shift - places, precision: LITERAL_PRECISION });
 }
 
 function fromDecimal(negative: boolean, digits: bigint, exponent10: number, precision: number): HclNumber {
