@@ -48,15 +48,13 @@ function blankOf(noun: Struct): Readonly<Record<string, unknown>> {
   return blank;
 }
 
-type Blank = readonly (readonly [name: string, value: unknown])[];
+const blankDrafts = new WeakMap<Struct, Readonly<Record<string, unknown>>>();
 
-const blankDrafts = new WeakMap<Struct, Blank>();
-
-function blankDraft(noun: Struct): Blank {
+function blankDraft(noun: Struct): Readonly<Record<string, unknown>> {
   const known = blankDrafts.get(noun);
   if (known !== undefined) return known;
-  const blank = noun.draftEntries.map(
-    ([name, field]) => [name, field.draftZero ? zeroOfType(field.type) : null] as const,
+  const blank = Object.fromEntries(
+    noun.draftEntries.map(([name, field]) => [name, field.draftZero ? zeroOfType(field.type) : null]),
   );
   blankDrafts.set(noun, blank);
   return blank;
@@ -64,8 +62,5 @@ function blankDraft(noun: Struct): Blank {
 
 /** Returns a draft in which nothing was written, except for the fields in `known`. */
 export function emptyDraft<D>(noun: Struct<unknown, D>, known?: Partial<D>): D {
-  // A loop is used because object spread is three to eight times slower in V8 when objects have many shapes.
-  const value: Record<string, unknown> = {};
-  for (const [name, zero] of blankDraft(noun)) value[name] = zero;
-  return (known === undefined ? value : Object.assign(value, known)) as D;
+  return { ...blankDraft(noun), ...known } as D;
 }
