@@ -26,7 +26,7 @@ import {
 } from "#server/log";
 import { Nodes } from "#server/nodes";
 import { SnapshotFolder } from "#server/snapshot";
-import { PlanApplier, Turns, Worker, type WorkerPorts } from "#server/worker";
+import { PlanApplier, SliceQueue, Turns, Worker, type WorkerPorts } from "#server/worker";
 import { type DataDirectory, roomHint, type ServerIdentity } from "./data-directory.ts";
 import { DiskRoom } from "./disk-room.ts";
 import type { AgentOptions } from "./options.ts";
@@ -37,6 +37,8 @@ const SNAPSHOT_THRESHOLD = 8192;
  * The number of scheduling workers. Each waits for the disk most of the time, so several are needed to keep it busy.
  */
 const WORKERS = 4;
+/** A process has one event loop, so it needs only one queue. */
+const slices = new SliceQueue(setImmediate);
 
 export interface Machine {
   readonly clock: Clock;
@@ -139,7 +141,7 @@ function consensusOf(
     timers,
     random,
     logger: machine.logger.child("raft"),
-    afterInput: (run: () => void) => void setImmediate(run),
+    afterInput: slices.add,
     stop,
   };
   const snapshotThreshold = options.settings.server?.raft_snapshot_threshold ?? SNAPSHOT_THRESHOLD;
@@ -175,6 +177,7 @@ function assemble(
     heard: (nodeId) => leader.heard(nodeId),
     nodeEvaluations: evaluationsOfNode,
     after: (delayMs, run) => void timers.after(delayMs, run),
+    afterInput: slices.add,
     current: () => consensus.current(),
   });
   const userServices = createUserServices(options, machine, { consensus, disk, nodeEvaluations: evaluationsOfNode });
@@ -202,7 +205,7 @@ function workerPorts(leader: Leader, applier: PlanApplier, store: () => Store, m
     random,
     logger: logger.child("worker"),
     turns: new Turns(),
-    nextTurn: () => new Promise((resolve) => setImmediate(resolve)),
+    nextTurn: () => new Promise(slices.add),
     inFlight: () => applier.inFlight(),
     submit: (plan) => applier.submit(plan),
     dequeue: (types) => leader.dequeue(types),

@@ -70,6 +70,7 @@ export class ManualLeader {
       heard: (nodeId) => this.leader.heard(nodeId),
       nodeEvaluations: evaluationsOfNode,
       after: (delayMs, run) => void clock.after(delayMs, run),
+      afterInput: (run) => void clock.after(0, run),
       current: () => Promise.resolve(),
     });
   }

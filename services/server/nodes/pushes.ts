@@ -11,7 +11,8 @@ const SLICE_MS = 2;
 export interface PushesPorts {
   readonly store: () => Store;
   readonly clock: Clock;
-  readonly after: (delayMs: number, run: () => void) => void;
+  /** Calls `run` after all input that has already arrived. */
+  readonly afterInput: (run: () => void) => void;
 }
 
 /** A watched node, and the changes that it has not been told about yet. */
@@ -81,7 +82,7 @@ export class Pushes {
   #schedule(): void {
     if (this.#isScheduled || !this.#first) return;
     this.#isScheduled = true;
-    this.#ports.after(0, () => this.#pushSlice());
+    this.#ports.afterInput(() => this.#pushSlice());
   }
 
   #pushSlice(): void {

@@ -24,7 +24,14 @@ function start(store = new Store()) {
     return Promise.resolve(ok(undefined));
   };
   const after = (delayMs: number, run: () => void): void => void clock.after(delayMs, run);
-  const reports = new Reports({ store: () => store, propose, clock, random: new Prng(1), after });
+  const reports = new Reports({
+    store: () => store,
+    propose,
+    clock,
+    random: new Prng(1),
+    after,
+    afterInput: (run) => after(0, run),
+  });
   return { reports, written, evaluations, clock };
 }
 

@@ -31,6 +31,8 @@ export interface ReportsPorts {
   readonly clock: Clock;
   readonly random: Random;
   readonly after: (delayMs: number, run: () => void) => void;
+  /** Calls `run` after all input that has already arrived. */
+  readonly afterInput: (run: () => void) => void;
 }
 
 /**
@@ -95,14 +97,14 @@ export class Reports {
   #close(entry: ReportEntry): void {
     if (entry !== this.#open) return;
     this.#open = undefined;
-    if (this.#closed.push(entry) === 1) this.#ports.after(0, () => this.#writeNext());
+    if (this.#closed.push(entry) === 1) this.#ports.afterInput(() => this.#writeNext());
   }
 
   /** Writes one entry in each turn of the event loop. */
   #writeNext(): void {
     const entry = this.#closed.shift();
     if (entry) void this.#write(entry.nodes.splice(0)).then(entry.settle);
-    if (this.#closed.length > 0) this.#ports.after(0, () => this.#writeNext());
+    if (this.#closed.length > 0) this.#ports.afterInput(() => this.#writeNext());
   }
 
   /**

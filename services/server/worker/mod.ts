@@ -4,5 +4,6 @@
  */
 export { inTurns } from "./in-turns.ts";
 export { PlanApplier } from "./plan-applier.ts";
+export { SliceQueue } from "./slice-queue.ts";
 export { Turns } from "./turns.ts";
 export { Worker, type WorkerPorts } from "./worker.ts";
