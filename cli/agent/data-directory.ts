@@ -16,6 +16,7 @@ export interface DataDirectory {
   readonly root: string;
   readonly raft: string;
   readonly snapshots: string;
+  readonly keystore: string;
   readonly clientState: string;
   readonly allocations: string;
 }
@@ -57,6 +58,7 @@ export function openDataDirectory(
       root,
       raft: join(root, "server", "raft"),
       snapshots: join(root, "server", "snapshots"),
+      keystore: join(root, "server", "keystore"),
       clientState: overrides.state ?? join(root, "client"),
       allocations: overrides.alloc ?? join(root, "alloc"),
     };

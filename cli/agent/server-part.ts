@@ -12,6 +12,7 @@ import {
 } from "#core/raft";
 import { type Store, Watches } from "#core/store";
 import { Consensus, restoreNewest } from "#server/consensus";
+import type { Keyring } from "#server/keyring";
 import { defaultGarbageRules, Leader, type LeaderOptions, type NodeChange, nodeEvaluations } from "#server/leader";
 import {
   bootstrapBatch,
@@ -29,6 +30,7 @@ import { SnapshotFolder } from "#server/snapshot";
 import { PlanApplier, SliceQueue, Turns, Worker, type WorkerPorts } from "#server/worker";
 import { type DataDirectory, roomHint, type ServerIdentity } from "./data-directory.ts";
 import { DiskRoom } from "./disk-room.ts";
+import { openKeyring } from "./keyring-part.ts";
 import type { AgentOptions } from "./options.ts";
 import { createUserServices, type UserServices } from "./user-services.ts";
 
@@ -52,6 +54,7 @@ export interface Machine {
 /** The parts of this agent's server. */
 export interface ServerPart extends UserServices {
   readonly consensus: Consensus;
+  readonly keyring: Keyring;
   readonly leader: Leader;
   readonly nodes: Nodes;
   readonly watches: Watches;
@@ -92,7 +95,8 @@ export async function openServer(
   const recovered = await found(opened.value, identity, options, snapshot, founding.promise);
   const consensus = consensusOf(options, identity, machine, { recovered, store, snapshots, opened: opened.value });
   link.consensus = consensus;
-  return ok(assemble(options, identity, machine, { consensus, log: opened.value.log, disk }));
+  const keyring = openKeyring(options, directory.keystore, consensus, machine);
+  return ok(assemble(options, identity, machine, { consensus, log: opened.value.log, disk, keyring }));
 }
 
 function deferred(): { promise: Promise<void>; resolve: () => void } {
@@ -148,11 +152,18 @@ function consensusOf(
   return new Consensus(raft, new StateMachine(store), ports, { snapshotThreshold });
 }
 
+interface Storage {
+  readonly consensus: Consensus;
+  readonly log: LogHandle;
+  readonly disk: DiskRoom;
+  readonly keyring: Keyring;
+}
+
 function assemble(
   options: AgentOptions,
   identity: ServerIdentity,
   machine: Machine,
-  { consensus, log, disk }: { readonly consensus: Consensus; readonly log: LogHandle; readonly disk: DiskRoom },
+  { consensus, log, disk, keyring }: Storage,
 ): ServerPart {
   const { clock, timers, random, logger } = machine;
   const store = (): Store => consensus.store;
@@ -190,11 +201,12 @@ function assemble(
   consensus.onLeadership((leadership) => leader.lead(leadership.isEstablished));
   const close = async (): Promise<void> => {
     leader.lead(false);
+    keyring.lead(false);
     await consensus.stop();
     await userServices.close();
     await log.close();
   };
-  return { ...userServices, consensus, leader, nodes, watches, identity, close };
+  return { ...userServices, consensus, keyring, leader, nodes, watches, identity, close };
 }
 
 function workerPorts(leader: Leader, applier: PlanApplier, store: () => Store, machine: Machine): WorkerPorts {

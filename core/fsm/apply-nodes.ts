@@ -20,6 +20,7 @@ export function applyNodeRegister(applying: Applying, { node, evaluations }: Nod
     events: known && known.status !== "down" ? known.events : withEvent(known?.events ?? [], registered),
     drainStrategy: known?.drainStrategy ?? null,
     schedulingEligibility: known?.schedulingEligibility ?? node.schedulingEligibility,
+    identitySigningKeyId: known?.identitySigningKeyId ?? store.rootKeys.active?.keyId ?? "",
     lastDrain: known?.lastDrain ?? null,
     lastMissedHeartbeatIndex: known?.lastMissedHeartbeatIndex ?? 0,
     lastAllocUpdateIndex: known?.lastAllocUpdateIndex ?? 0,

@@ -43,6 +43,7 @@ import {
   NodePoolDelete,
   NodePoolPut,
 } from "./node-commands.ts";
+import { keyringCommandTypes } from "./keyring-commands.ts";
 import { AllocationReplace, EvaluationsDelete, SummariesRepair } from "./maintenance-commands.ts";
 import { NamespaceDelete, NamespacePut } from "./namespace-commands.ts";
 import { ServiceDelete } from "./service-commands.ts";
@@ -398,6 +399,7 @@ export const commandTypes = {
   evaluationsDelete: { number: 72, payload: EvaluationsDelete },
   summariesRepair: { number: 73, payload: SummariesRepair },
   allocationReplace: { number: 78, payload: AllocationReplace },
+  ...keyringCommandTypes,
   ...volumeCommandTypes,
 } as const;
 

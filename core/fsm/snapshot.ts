@@ -12,6 +12,7 @@ import {
   Node,
   NodePool,
   PeriodicLaunch,
+  RootKey,
   SchedulerConfiguration,
 } from "#core/model";
 import type { Struct } from "#core/schema";
@@ -119,6 +120,12 @@ const sections: readonly Section[] = [
     HostVolumeClaim,
     (store) => store.volumes.claims.values(),
     (store, row) => store.volumes.putClaim(row),
+  ),
+  section(
+    45,
+    RootKey,
+    (store) => store.rootKeys,
+    (store, row) => store.rootKeys.put(row),
   ),
 ];
 

@@ -6,6 +6,7 @@ import { applyNodeReports, applyPlanResult } from "./apply-allocations.ts";
 import { putEvaluations } from "./apply-evaluations.ts";
 import { applyDeploymentHealth, applyDeploymentPromotion, applyDeploymentStatus } from "./apply-deployments.ts";
 import { applyJobDeregister, applyJobRegister } from "./apply-jobs.ts";
+import { keyringRules } from "./apply-keyring.ts";
 import { applyJobDispatch, applyPeriodicLaunches } from "./apply-launches.ts";
 import { applyNodeDeregister, applyNodeEligibility, applyNodeRegister, applyNodeStatus } from "./apply-nodes.ts";
 import {
@@ -188,6 +189,7 @@ const rules: { readonly [N in CommandName]: Rule<N> } = {
   namespaceDelete: applyNamespaceDelete,
   evaluationsDelete: applyEvaluationsDelete,
   summariesRepair: applySummariesRepair,
+  ...keyringRules,
   ...volumeRules,
 };
 

@@ -449,3 +449,4 @@ export {
   type WantedLog,
 } from "./log-pages.ts";
 export { HOST_NETWORK_ATTRIBUTE, isOwnNetwork, MODE_ATTRIBUTE, NETWORK_AVAILABLE } from "./network-modes.ts";
+export { RootKey, RootKeyMeta, SigningKey, type WrappedKey } from "./root-key.ts";

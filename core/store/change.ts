@@ -14,6 +14,7 @@ export const tableNames = [
   "periodic_launch",
   "scaling_event",
   "service_registrations",
+  "root_keys",
   "host_volumes",
   "host_volume_claims",
 ] as const;

@@ -9,6 +9,7 @@ import type {
   Node,
   NodePool,
   PeriodicLaunch,
+  RootKey,
   SchedulerConfiguration,
 } from "#core/model";
 import { type AllocationColumns, type AllocationTable } from "./allocation-table.ts";
@@ -50,6 +51,7 @@ export interface FrozenStore extends Disposable {
   readonly deployments: RowTable<Deployment>;
   readonly nodePools: RowTable<NodePool>;
   readonly namespaces: RowTable<Namespace>;
+  readonly rootKeys: readonly RootKey[];
   readonly periodicLaunches: RowTable<PeriodicLaunch>;
   readonly scalingEvents: RowTable<JobScalingEvents>;
   readonly volumes: VolumeRows;

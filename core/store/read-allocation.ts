@@ -45,6 +45,7 @@ export function readAllocation(store: Store, slot: number): StoredAllocation {
       deploymentId: allocations.deployments.at(columns.deployment.get(slot)),
       nodeId: nodes.idAt(nodeSlot),
       nodeName: nodes.at(nodeSlot)?.name ?? "",
+      signingKeyId: store.rootKeys.activeAt(columns.createIndex.get(slot))?.keyId ?? "",
       metrics: metricOf(allocations.metrics.at(columns.metric.get(slot)), own),
       desiredStatus: allocations.desiredAt(slot),
       clientStatus: allocations.clientAt(slot),

@@ -25,6 +25,7 @@ import { freezeAllocations, type FrozenStore } from "./frozen-store.ts";
 import { JobIndexes } from "./job-indexes.ts";
 import { NodeTable } from "./node-table.ts";
 import type { RestoredColumns } from "./restored-columns.ts";
+import { RootKeyTable } from "./root-key-table.ts";
 import { RowTable, rowKey, versionKey } from "./row-table.ts";
 import { SequencedTable } from "./sequenced-table.ts";
 import { ServiceTable } from "./service-table.ts";
@@ -58,6 +59,7 @@ export class Store {
   readonly namespaces = new RowTable<Namespace>();
   readonly periodicLaunches = new RowTable<PeriodicLaunch>();
   readonly scalingEvents = new RowTable<JobScalingEvents>();
+  readonly rootKeys = new RootKeyTable((change) => this.#note(change));
   readonly services = new ServiceTable(this.allocations, (change) => this.#note(change));
   readonly volumes = new VolumeTable((change) => this.#note(change));
   readonly #evaluationsOfJob = new RowTable<string>();
@@ -146,6 +148,7 @@ export class Store {
       deployments: this.deployments.clone(),
       nodePools: this.nodePools.clone(),
       namespaces: this.namespaces.clone(),
+      rootKeys: this.rootKeys.all,
       periodicLaunches: this.periodicLaunches.clone(),
       scalingEvents: this.scalingEvents.clone(),
       volumes: this.volumes.freeze(),

@@ -1,0 +1,108 @@
+import { err, ok, type Result } from "#core/base";
+import { signingUse } from "#core/keyring";
+import type { RootKey } from "#core/model";
+import { unknownNode } from "./apply-nodes.ts";
+import type {
+  NodeKeyChange,
+  RootKeyAdd,
+  RootKeyName,
+  RootKeyRemove,
+  RootKeySigner,
+  RootKeyUse,
+} from "./keyring-commands.ts";
+import type { Applying, Outcome } from "./outcome.ts";
+
+const ROOT_KEYS_MAX = 256;
+
+function addRootKey(applying: Applying, { key, isFull }: RootKeyAdd): Result<Outcome> {
+  const { store, index } = applying;
+  const earlier = store.rootKeys.all;
+  if (earlier.length >= ROOT_KEYS_MAX)
+    return err("invalid", `the keyring is full: it holds ${ROOT_KEYS_MAX} keys`, {
+      hint: "remove old keys with `drover operator root keyring remove`",
+    });
+  // A waiting key would replace the new one later, although it may have leaked together with the old one.
+  for (const waiting of earlier.filter(({ state }) => state === "prepublished"))
+    change(applying, waiting.keyId, { state: "inactive", retireTimeMs: applying.timeMs });
+  store.rootKeys.put({ ...key, state: "prepublished", createIndex: index, modifyIndex: index });
+  if (key.state === "active") activateRootKey(applying, key);
+  if (isFull) for (const { keyId } of earlier) change(applying, keyId, { state: "rekeying" });
+  return ok({});
+}
+
+function activateRootKey(applying: Applying, { keyId }: RootKeyName): Result<Outcome> {
+  const { store, index, timeMs } = applying;
+  if (store.rootKeys.get(keyId)?.state !== "prepublished") return unknownKey();
+  const previous = store.rootKeys.active;
+  if (previous) change(applying, previous.keyId, { state: "inactive", retireIndex: index, retireTimeMs: timeMs });
+  else moveNodes(applying, "", keyId);
+  return change(applying, keyId, { state: "active", activeTimeMs: timeMs, signsFromIndex: previous ? index : 0 });
+}
+
+function finishRekeying(applying: Applying, { keyId }: RootKeyName): Result<Outcome> {
+  const isRekeying = applying.store.rootKeys.get(keyId)?.state === "rekeying";
+  return isRekeying ? change(applying, keyId, { state: "inactive" }) : ok({});
+}
+
+/** A signing key is never replaced, because the tokens that it has signed would become invalid. */
+function addSigner(applying: Applying, { keyId, signer }: RootKeySigner): Result<Outcome> {
+  return applying.store.rootKeys.get(keyId)?.signer ? ok({}) : change(applying, keyId, { signer });
+}
+
+function recordUse(applying: Applying, use: RootKeyUse): Result<Outcome> {
+  const key = applying.store.rootKeys.get(use.keyId);
+  if (!key) return unknownKey();
+  return change(applying, key.keyId, {
+    signedUntilMs: Math.max(key.signedUntilMs, use.signedUntilMs),
+    signsFromIndex: Math.min(key.signsFromIndex, use.signsFromIndex),
+  });
+}
+
+function removeRootKey(applying: Applying, { keyId, isForced }: RootKeyRemove): Result<Outcome> {
+  const { store, timeMs } = applying;
+  const key = store.rootKeys.get(keyId);
+  if (!key) return unknownKey();
+  if (key.state === "active") return err("invalid", "active root key cannot be deleted - call rotate first");
+  const use = isForced ? undefined : signingUse(store, key, timeMs);
+  if (use !== undefined)
+    return err("invalid", "root key in use, cannot delete", {
+      hint: `${use}; -force removes the key anyway, which makes its tokens invalid and its variables unreadable`,
+    });
+  store.rootKeys.delete(keyId);
+  moveNodes(applying, keyId, store.rootKeys.active?.keyId ?? "");
+  return ok({});
+}
+
+function changeNodeKey({ store, index }: Applying, { nodeId, keyId }: NodeKeyChange): Result<Outcome> {
+  const node = store.nodes.get(nodeId);
+  if (!node) return unknownNode();
+  if (!store.rootKeys.get(keyId)) return unknownKey();
+  store.putNode({ ...node, identitySigningKeyId: keyId, modifyIndex: index });
+  return ok({});
+}
+
+function moveNodes(applying: Applying, fromKeyId: string, keyId: string): void {
+  const nodes = [...applying.store.nodes.values()].filter((node) => node.identitySigningKeyId === fromKeyId);
+  for (const { id } of nodes) changeNodeKey(applying, { nodeId: id, keyId });
+}
+
+function change({ store, index }: Applying, keyId: string, changes: Partial<RootKey>): Result<Outcome> {
+  const key = store.rootKeys.get(keyId);
+  if (!key) return unknownKey();
+  store.rootKeys.put({ ...key, ...changes, modifyIndex: index });
+  return ok({});
+}
+
+function unknownKey(): Result<never> {
+  return err("invalid", "root key not found", { hint: "`drover operator root keyring list` shows the keys" });
+}
+
+export const keyringRules = {
+  rootKeyAdd: addRootKey,
+  rootKeyActivate: activateRootKey,
+  rootKeyRekeyed: finishRekeying,
+  rootKeySigner: addSigner,
+  rootKeyUse: recordUse,
+  rootKeyRemove: removeRootKey,
+  nodeKeyChange: changeNodeKey,
+};

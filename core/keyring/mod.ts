@@ -1,0 +1,5 @@
+/**
+ * Decides when the root keys of a region are rotated and removed, and what the tokens that they sign say. The
+ * cryptography is in services/server/keyring.
+ */
+export { isExpendable, nextRotationStep, type RotationRules, signingUse } from "./rotation.ts";

@@ -1,0 +1,65 @@
+import { shortId } from "#core/base";
+import type { Node, RootKey } from "#core/model";
+import type { Store } from "#core/store";
+
+/** Verifiers get this long to learn about an overdue key, for example after the server was switched off for weeks. */
+const NOTICE_MS = 3_600_000;
+const NODE_IDENTITY_TTL_MS = 86_400_000;
+
+export interface RotationRules {
+  /** The time for which a key is active. */
+  readonly rotationAgeMs: number;
+  /** The time for which an inactive key is kept even if nothing uses it. */
+  readonly garbageAgeMs: number;
+}
+
+type RotationStep =
+  | { readonly kind: "prepublish"; readonly dueMs: number; readonly publishTimeMs: number }
+  | { readonly kind: "activate"; readonly dueMs: number; readonly keyId: string };
+
+/** The next key is published when half of the active key's time is over, so that verifiers know it before it signs. */
+export function nextRotationStep({ rootKeys }: Store, rules: RotationRules, nowMs: number): RotationStep | undefined {
+  const waiting = rootKeys.all.find(({ state }) => state === "prepublished");
+  if (waiting) return { kind: "activate", dueMs: waiting.publishTimeMs, keyId: waiting.keyId };
+  if (!rootKeys.active) return undefined;
+  const halfMs = Math.ceil(rules.rotationAgeMs / 2);
+  const dueMs = rootKeys.active.activeTimeMs + halfMs;
+  return { kind: "prepublish", dueMs, publishTimeMs: Math.max(dueMs + halfMs, nowMs + Math.min(halfMs, NOTICE_MS)) };
+}
+
+/** Whether garbage collection may remove the key, as far as tokens are concerned. */
+export function isExpendable(store: Store, key: RootKey, rules: RotationRules, nowMs: number): boolean {
+  const isOld = key.state === "inactive" && key.retireTimeMs + rules.garbageAgeMs <= nowMs;
+  return isOld && signingUse(store, key, nowMs) === undefined;
+}
+
+/** Says which tokens may still need a key that is not active. Returns undefined if none do. */
+export function signingUse(store: Store, key: RootKey, nowMs: number): string | undefined {
+  if (key.signedUntilMs > nowMs)
+    return `its tokens may be valid for another ${Math.ceil((key.signedUntilMs - nowMs) / 1000)} seconds`;
+  const allocId = allocationUsing(store, key);
+  if (allocId !== undefined) return `it signs the identities of allocation ${shortId(allocId)}`;
+  for (const node of store.nodes.values())
+    if (node.identitySigningKeyId === key.keyId && key.retireTimeMs + nodeIdentityTtlMs(store, node) > nowMs)
+      return `it signs the identity of node ${shortId(node.id)} until \`drover node identity renew\` is run`;
+  return undefined;
+}
+
+export function nodeIdentityTtlMs({ nodePools }: Store, node: Node): number {
+  return (nodePools.get(node.nodePool)?.nodeIdentityTtlNs ?? 0) / 1e6 || NODE_IDENTITY_TTL_MS;
+}
+
+/** An allocation that has been told to stop still runs tasks until its node reports the end. */
+export function mayRunTasks({ allocations }: Store, slot: number): boolean {
+  const status = allocations.clientAt(slot);
+  return status === "pending" || status === "running" || status === "unknown";
+}
+
+function allocationUsing(store: Store, { signsFromIndex, retireIndex }: RootKey): string | undefined {
+  const { allocations } = store;
+  for (const slot of allocations.created.slots({ from: `${signsFromIndex}.` })) {
+    if (allocations.columns.createIndex.get(slot) >= retireIndex) break;
+    if (mayRunTasks(store, slot)) return allocations.idAt(slot);
+  }
+  return undefined;
+}

@@ -1,0 +1,92 @@
+import { createHash } from "node:crypto";
+import { mkdir, open, readdir, readFile, rename, writeFile } from "node:fs/promises";
+import { basename, dirname, join } from "node:path";
+import { err, failureOf, ok, type Result } from "#core/base";
+import type { WrappedKey } from "#core/model";
+import { newAesKey, seal, unseal } from "./aes.ts";
+import type { KeyWrapper } from "./ports.ts";
+
+const SUFFIX = ".key";
+const RECOVERY =
+  "restore the file from a backup; no restart is needed. Without a backup, write the affected variables again " +
+  "and run `drover operator root keyring remove -force KEY`";
+
+/**
+ * Wraps root keys with a key in a file. The file is named after the fingerprint of its key. That shows damage, and lets
+ * a restored file lie beside the one that has replaced it.
+ */
+export class FileWrapper implements KeyWrapper {
+  readonly #folder: string;
+
+  constructor(folder: string) {
+    this.#folder = folder;
+  }
+
+  async wrap(key: Uint8Array, context: string): Promise<Result<WrappedKey>> {
+    try {
+      await mkdir(this.#folder, { recursive: true, mode: 0o700 });
+      const wrappingKey = (await this.#findIntact()) ?? (await this.#create());
+      const wrappingKeyId = fingerprint(wrappingKey);
+      // An existing file is synced too, because the agent that wrote it may have been killed before this step.
+      await Promise.all([this.#pathOf(wrappingKeyId), this.#folder, dirname(this.#folder)].map(sync));
+      return ok({ provider: "aead", wrappingKeyId, data: seal(wrappingKey, key, context) });
+    } catch (error) {
+      return err("io", `cannot store the wrapping key in ${this.#folder}: ${failureOf(error).message}`, {
+        hint: "make sure that the agent may write there and that the disk has room",
+      });
+    }
+  }
+
+  async unwrap({ wrappingKeyId, data }: WrappedKey, context: string): Promise<Result<Uint8Array>> {
+    const wrappingKey = await this.#read(wrappingKeyId);
+    if (!wrappingKey.ok) return wrappingKey;
+    const key = unseal(wrappingKey.value, data, context);
+    return key ? ok(key) : lost(this.#pathOf(wrappingKeyId), "does not fit");
+  }
+
+  async #findIntact(): Promise<Uint8Array | undefined> {
+    for (const name of (await readdir(this.#folder)).toSorted()) {
+      const key = await this.#read(basename(name, SUFFIX));
+      if (key.ok) return key.value;
+    }
+    return undefined;
+  }
+
+  async #create(): Promise<Uint8Array> {
+    const key = newAesKey();
+    const temporary = join(this.#folder, "new.tmp");
+    await writeFile(temporary, `${Buffer.from(key).toString("base64")}\n`, { mode: 0o600 });
+    await rename(temporary, this.#pathOf(fingerprint(key)));
+    return key;
+  }
+
+  async #read(id: string): Promise<Result<Uint8Array>> {
+    const path = this.#pathOf(id);
+    try {
+      const key = Buffer.from(await readFile(path, "utf8"), "base64");
+      return fingerprint(key) === id ? ok(key) : lost(path, "is damaged");
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === "ENOENT") return lost(path, "is missing");
+      return err("io", `cannot read the wrapping key ${path}: ${failureOf(error).message}`, {
+        hint: "make sure that the agent may read the file",
+      });
+    }
+  }
+
+  #pathOf(id: string): string {
+    return join(this.#folder, id + SUFFIX);
+  }
+}
+
+function fingerprint(key: Uint8Array): string {
+  return createHash("sha256").update(key).digest("hex").slice(0, 16);
+}
+
+function lost(path: string, problem: string): Result<never> {
+  return err("corrupt", `the wrapping key ${path} ${problem}`, { hint: RECOVERY });
+}
+
+async function sync(path: string): Promise<void> {
+  const file = await open(path, "r");
+  await file.sync().finally(() => file.close());
+}

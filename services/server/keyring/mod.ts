@@ -1,0 +1,4 @@
+/** Keeps the root keys of the region, which encrypt variables and sign the identities of tasks and nodes. */
+export type { Cipher, Encrypted, KeyUser } from "./cipher.ts";
+export { FileWrapper } from "./file-wrapper.ts";
+export { Keyring } from "./keyring.ts";

@@ -1,0 +1,22 @@
+import type { Clock, Logger, Random, Result, Timers } from "#core/base";
+import type { Command } from "#core/fsm";
+import type { WrappedKey } from "#core/model";
+import type { Store } from "#core/store";
+
+/** Encrypts root keys with a key that is kept outside the state, for example in a file or by a key service. */
+export interface KeyWrapper {
+  /** Resolves only when the result could also be unwrapped after a power failure. */
+  wrap(key: Uint8Array, context: string): Promise<Result<WrappedKey>>;
+  /** Fails with `corrupt` if the wrapping key is lost. Other failures are taken to be temporary. */
+  unwrap(wrapped: WrappedKey, context: string): Promise<Result<Uint8Array>>;
+}
+
+export interface KeyringPorts {
+  readonly store: () => Store;
+  readonly propose: (command: Command) => Promise<Result<{ readonly index: number }>>;
+  readonly wrapper: KeyWrapper;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly random: Random;
+  readonly logger: Logger;
+}

@@ -1,0 +1,119 @@
+import { err, ok, type Result, uuidFrom } from "#core/base";
+import { RootKey, type SigningKey } from "#core/model";
+import { empty } from "#core/schema";
+import { newAesKey } from "./aes.ts";
+import { KeyMaterial, newSigner } from "./material.ts";
+import type { KeyringPorts } from "./ports.ts";
+
+const WAITING_ROTATIONS_MAX = 8;
+
+export interface Rotation {
+  /** Whether all data is encrypted again with the new key. */
+  readonly isFull?: boolean;
+  /** The time at which the new key becomes active. With 0, it does at once. */
+  readonly publishTimeMs?: number;
+}
+
+export interface Rotated {
+  readonly key: RootKey;
+  readonly index: number;
+}
+
+/** Creates and changes root keys, one write at a time, so that callers who need the same write cause only one. */
+export class RootKeys {
+  readonly material: KeyMaterial;
+  readonly #ports: KeyringPorts;
+  #lastWrite: Promise<unknown> = Promise.resolve();
+  #rotations = 0;
+
+  constructor(ports: KeyringPorts) {
+    this.#ports = ports;
+    this.material = new KeyMaterial(ports.wrapper);
+  }
+
+  /** Returns the active key, and creates it if the region has none yet. */
+  async active(): Promise<Result<RootKey>> {
+    const { rootKeys } = this.#ports.store();
+    if (rootKeys.active) return ok(rootKeys.active);
+    return this.#inTurn(async () => {
+      if (rootKeys.active) return ok(rootKeys.active);
+      const added = await this.#add({});
+      return added.ok ? this.find(added.value.key.keyId) : added;
+    });
+  }
+
+  find(keyId: string): Result<RootKey> {
+    const key = this.#ports.store().rootKeys.get(keyId);
+    if (key) return ok(key);
+    return err("invalid", `root key ${keyId} has been removed`, {
+      hint: "data that it encrypted must be written again",
+    });
+  }
+
+  async rotate(rotation: Rotation): Promise<Result<Rotated>> {
+    if (rotation.isFull && rotation.publishTimeMs)
+      return err("invalid", "keyring cannot be prepublished and full rotated at the same time");
+    const active = await this.active();
+    if (!active.ok) return active;
+    if (this.#rotations >= WAITING_ROTATIONS_MAX)
+      return err("too_many", "too many rotations are in progress", { hint: "try again in a few seconds" });
+    this.#rotations++;
+    return this.#inTurn(() => this.#add(rotation)).finally(() => this.#rotations--);
+  }
+
+  /** Returns the signing key of a root key, and generates it if there is none yet. */
+  async signerOf(key: RootKey): Promise<Result<SigningKey>> {
+    if (key.signer) return ok(key.signer);
+    const added = await this.#inTurn(() => this.#addSigner(key));
+    const current = added.ok ? this.find(key.keyId) : added;
+    return current.ok ? this.signerOf(current.value) : current;
+  }
+
+  /** Extends the record of the tokens that need a key, unless `isRecorded` says that it already covers the next one. */
+  async recordUse(
+    key: RootKey,
+    isRecorded: (key: RootKey) => boolean,
+    use: Partial<Pick<RootKey, "signedUntilMs" | "signsFromIndex">>,
+  ): Promise<Result<unknown>> {
+    if (isRecorded(key)) return ok(undefined);
+    const { keyId, signedUntilMs, signsFromIndex } = { ...key, ...use };
+    return this.#inTurn<unknown>(async () => {
+      const current = this.find(keyId);
+      if (!current.ok || isRecorded(current.value)) return current;
+      return this.#ports.propose({ name: "rootKeyUse", payload: { keyId, signedUntilMs, signsFromIndex } });
+    });
+  }
+
+  async #add({ isFull = false, publishTimeMs = 0 }: Rotation): Promise<Result<Rotated>> {
+    const { store, propose, wrapper, clock, random } = this.#ports;
+    const [keyId, dataKey] = [uuidFrom(random), newAesKey()];
+    const wrapped = await wrapper.wrap(dataKey, keyId);
+    if (!wrapped.ok) return wrapped;
+    const key = empty(RootKey, {
+      keyId,
+      algorithm: "aes256-gcm",
+      state: publishTimeMs === 0 ? "active" : "prepublished",
+      createTimeMs: clock.nowMs(),
+      publishTimeMs,
+      dataKey: wrapped.value,
+      // The first key is created while the agent starts, so its signing key waits until somebody needs it.
+      signer: store().rootKeys.active ? await newSigner(dataKey) : null,
+    });
+    const written = await propose({ name: "rootKeyAdd", payload: { key, isFull } });
+    return written.ok ? ok({ key, index: written.value.index }) : written;
+  }
+
+  async #addSigner({ keyId }: RootKey): Promise<Result<unknown>> {
+    const key = this.find(keyId);
+    if (!key.ok || key.value.signer) return key;
+    const dataKey = await this.material.dataKey(key.value);
+    if (!dataKey.ok) return dataKey;
+    return this.#ports.propose({ name: "rootKeySigner", payload: { keyId, signer: await newSigner(dataKey.value) } });
+  }
+
+  #inTurn<T>(write: () => Promise<Result<T>>): Promise<Result<T>> {
+    const written = this.#lastWrite.then(write);
+    this.#lastWrite = written.catch(() => undefined);
+    return written;
+  }
+}
