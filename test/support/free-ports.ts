@@ -8,18 +8,28 @@ import { createServer, type Server } from "node:net";
 const PORT_FIRST = 10_000;
 const PORT_END = 19_000;
 const TRIES_MAX = 1_000;
+const CLAIM_MS = 5 * 60_000;
 
-/** Returns ports on loopback that are not in use. */
-export async function freeTcpPorts(count: number): Promise<number[]> {
-  const held = new Map<number, Server>();
-  for (let tries = 0; held.size < count; tries++) {
-    if (tries === TRIES_MAX) throw new Error(`no ${count} ports from ${PORT_FIRST} to ${PORT_END} are free`);
-    const port = randomInt(PORT_FIRST, PORT_END);
-    const server = held.has(port) ? undefined : await listening(port);
-    if (server) held.set(port, server);
+/** Returns ports on loopback that are not in use, and that no other test has been given lately. */
+export function freeTcpPorts(count: number): Promise<number[]> {
+  return Promise.all(Array.from({ length: count }, freeTcpPort));
+}
+
+/**
+ * Tests get only even ports. The odd port above stays occupied as a claim, which keeps other processes away while the
+ * test has not started its program yet, or restarts it.
+ */
+async function freeTcpPort(): Promise<number> {
+  for (let tries = 0; tries < TRIES_MAX; tries++) {
+    const port = 2 * randomInt(PORT_FIRST / 2, PORT_END / 2);
+    const claim = await listening(port + 1);
+    if (!claim) continue;
+    claim.unref();
+    setTimeout(() => claim.close(), CLAIM_MS).unref();
+    const probe = await listening(port);
+    if (probe) return new Promise((resolve) => probe.close(() => resolve(port)));
   }
-  await Promise.all([...held.values()].map((server) => new Promise((resolve) => server.close(resolve))));
-  return [...held.keys()];
+  throw new Error(`no port from ${PORT_FIRST} to ${PORT_END} is free`);
 }
 
 function listening(port: number): Promise<Server | undefined> {
