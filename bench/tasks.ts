@@ -22,7 +22,7 @@ export async function tasks(): Promise<boolean> {
   return [await containerStart(), await shortTasks(), await taskMemory()].every(Boolean);
 }
 
-/** Both sides end when dockerd has started the later container, by its own record. */
+/** Compares a job of two containers with two `docker run`. Both are timed until dockerd records the second start. */
 async function containerStart(): Promise<boolean> {
   if (!ContainerDaemon.isAvailable("docker")) {
     process.stdout.write(
@@ -96,7 +96,10 @@ function taskMemory(): Promise<boolean> {
   });
 }
 
-/** Adds up the proportional memory of the agent, the supervisor and the shells around tasks, which all name the folder. */
+/**
+ * Adds up the proportional memory of the agent, the supervisor and the shells around tasks, found by `folder` in their
+ * command lines.
+ */
 function ownMemoryMib(folder: string): number {
   let sumKib = 0;
   for (const pid of readdirSync("/proc").filter((name) => /^\d+$/.test(name))) {

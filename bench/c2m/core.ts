@@ -126,7 +126,7 @@ async function placeAll(
 /** The time that a tenth of the jobs took. */
 interface Tenth {
   readonly seconds: number;
-  /** Other programs on the machine hardly change this. */
+  /** The processor time, which other programs on the machine hardly affect. */
   readonly cpuSeconds: number;
 }
 
@@ -199,7 +199,7 @@ function options(dataDir: string): AgentOptions {
   return orThrow(resolveOptions({}, flags, "bench"));
 }
 
-/** The shortest of many rounds, because other programs disturb some of them. */
+/** Times a fixed computation. Only the fastest attempt counts, because other programs disturb some of them. */
 function calibration(): number {
   const bytes = new Uint8Array(1024).fill(7);
   let shortestMs = Number.POSITIVE_INFINITY;

@@ -13,8 +13,8 @@ const RUNS = 5;
 const STEP_MS_MAX = 20;
 
 /**
- * Measures the longest step of evaluations on 10,000 nodes that run 100,000 allocations. A server pauses between the steps,
- * so the longest one decides for how long nobody gets an answer.
+ * Measures the longest step of evaluations on 10,000 nodes that run 100,000 allocations. A server pauses between the
+ * steps, so the longest one determines how long a request may have to wait.
  */
 export function schedulerSteps(): boolean {
   const book = busyRegion();

@@ -40,7 +40,7 @@ async function memoryMax(harness: DriverHarness): Promise<void> {
 async function processLimit(harness: DriverHarness): Promise<void> {
   const script = "for count in $(seq 40); do sleep 100 & echo $count; done";
   const { output } = await harness.run(script, {}, harness.driver(exec, { pids_limit: 20 }));
-  // The script and the first process of the container are the other two.
+  // The script and the first process of the container also count towards the limit.
   assert.match(output, /\n18\n.*fork/);
 }
 

@@ -87,7 +87,7 @@ function checkHarmless(folder: string, top: string): void {
   assert(paths.length <= RULES.filesMax, `${folder} has too many files`);
   for (const path of paths) {
     const stats = lstatSync(path);
-    // A link to a link of the task gives the task nothing that it did not have.
+    // The task planted the target itself, so a link to it gives the task no new access.
     if (stats.isSymbolicLink() && readlinkSync(path).startsWith("planted")) continue;
     assert(!existsSync(path) || isWithin(top, realpathSync.native(path)), `${path} leads out`);
     if (stats.isSymbolicLink()) continue;

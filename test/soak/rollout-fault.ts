@@ -8,7 +8,7 @@ import type { Fault } from "./fault.ts";
 
 /** No node counts as down while its agent restarts, so every allocation that is replaced without need is a mistake. */
 const GRACE_SECONDS = 300;
-/** A kill comes up to this much after its phase has begun, so that it meets different writes. */
+/** Each kill is delayed by a random time up to this long, so that it interrupts different writes. */
 const JITTER_MS = 300;
 const ROLLOUT_MS = 180_000;
 
@@ -23,7 +23,10 @@ export const killedInRollout: Fault = {
   },
 };
 
-/** Rolls out a service and a system job together. Their instances stay unhealthy until they are let pass, so no phase is missed. */
+/**
+ * Rolls out a service and a system job together. Their instances stay unhealthy until the trial lets their checks pass,
+ * so no phase is missed.
+ */
 class Rollouts {
   readonly #region: ThreeNodes;
   readonly #random: Prng;

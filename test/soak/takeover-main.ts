@@ -46,7 +46,7 @@ async function firstBoot(): Promise<void> {
   const volumePath = (await node.agent.call<{ Volume: { HostPath: string } }>("/v1/volume/host/create", wish)).Volume
     .HostPath;
   compileCounter(volumePath);
-  // The first tasks also create what all later ones share, such as the bridge. It belongs to the idle machine.
+  // The first tasks also create what all later ones share, such as the bridge. Those things do not count as leftovers.
   const first = lasting.map(
     (counter): Counter => ({ ...counter, id: `first-${counter.driver}`, type: "batch", isBridged: !counter.isBridged }),
   );
@@ -77,7 +77,7 @@ async function secondBoot(): Promise<void> {
   );
   await expectRunning(node);
   await node.expectCensus(busy, "after the reboot");
-  // The tasks can obey only if their volume was mounted again.
+  // The tasks see the request to exit only if their volume was mounted again.
   await exitUnseen(node, lasting, volumePath);
   await node.expectCensus(idle, "after all jobs were removed");
   say("all tasks ran again, and left nothing behind");

@@ -18,7 +18,7 @@ const PROGRAMS = [
 ];
 const DISK_MIB = 256;
 
-/** Gives new namespaces what a machine has after a boot. The shell stays as process 1, and collects orphans. */
+/** Sets up new namespaces like a freshly booted machine. The shell stays as process 1, and reaps orphans. */
 const BOOT = `set -e
 mount -t tmpfs -o mode=755 tmpfs /run
 mkdir -p /run/cgroup /run/daemons daemons

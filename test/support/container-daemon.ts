@@ -38,7 +38,7 @@ async function run(program: string, ...args: string[]): Promise<string> {
 export class ContainerDaemon {
   readonly kind: Kind;
   readonly endpoint: string;
-  /** Another process can continue the daemon with these values. */
+  /** Another process can restart the daemon with these values. */
   readonly home: { readonly kind: Kind; readonly unique: number; readonly folder: string };
   readonly #folder: string;
   readonly #bridge: string;

@@ -112,8 +112,9 @@ function systemFaults(after: Aftermath, job: Job, group: TaskGroup): string[] {
 }
 
 /**
- * A group never runs more than its count and its canaries, apart from allocations on nodes that cannot be reached. It has no
- * fewer either, if those count that have ended or wait for room. Only a rollout that cannot proceed may hold some back.
+ * A group never runs more than its count and its canaries, apart from allocations on nodes that cannot be reached. It
+ * never has fewer than its count either, including allocations that have ended or wait for room. Only a rollout that
+ * cannot proceed may hold some back.
  */
 function countFaults(after: Aftermath, job: Job, group: TaskGroup): string[] {
   const { store, decision } = after;
@@ -161,7 +162,10 @@ function spreadFaults(after: Aftermath, job: Job, group: TaskGroup): string[] {
   return [];
 }
 
-/** Returns the attribute of an even spread, if that is the group's only wish. The scheduler's model checks the other cases. */
+/**
+ * Returns the attribute of an even spread, if that is the group's only placement rule. The scheduler's model checks the
+ * other cases.
+ */
 function evenAttribute(job: Job, group: TaskGroup): string | undefined {
   const [spread, ...others] = [...(job.spreads ?? []), ...(group.spreads ?? [])];
   if (!spread || others.length > 0 || spread.spreadTarget?.length) return undefined;

@@ -38,7 +38,7 @@ export interface AllocEnvironment {
   readonly drivers: ReadonlyMap<string, Driver>;
   /** The drivers that may start tasks. */
   readonly usableDrivers: Pick<ReadonlySet<string>, "has">;
-  /** Asks services whether they work. */
+  /** Runs the health checks of services. */
   readonly prober: Prober;
   readonly volumes: NodeVolumes;
   readonly disks: Disks;

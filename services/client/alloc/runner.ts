@@ -147,8 +147,8 @@ export class AllocRunner {
   }
 
   /**
-   * Continues an allocation of an earlier agent. That agent may have died after it stored the wish of the servers to
-   * stop the allocation, and before it recorded that it was stopping. The servers do not repeat this wish.
+   * Continues an allocation of an earlier agent. That agent may have died after it stored the servers' request to stop
+   * the allocation, and before it recorded that it was stopping. The servers do not repeat the request.
    */
   resume(): void {
     this.#turn(() => this.#machine.resume(this.#nowMs));
@@ -239,7 +239,7 @@ export class AllocRunner {
   /** The runs of this allocation that may still have a process. */
   claimedRuns(): readonly string[] {
     const open = [...this.#machine.tasks].filter((machine) => !machine.isDead);
-    // A task whose state was lost begins again with run 1, and finds that process once its hooks have run.
+    // A task whose state was lost begins again with run 1, and finds its old process once its hooks have run.
     return open.map((machine) => this.#task(machine.spec.name).runId(Math.max(1, machine.run)));
   }
 
@@ -288,8 +288,8 @@ export class AllocRunner {
   }
 
   /**
-   * Takes turns one after the other. An effect that gets its answer at once therefore cannot change the state during a
-   * turn.
+   * Runs state transitions (turns) one at a time. If an effect completes synchronously, the turn that it causes is
+   * queued and cannot change the state in the middle of the current one.
    */
   #turn(turn: Turn): void {
     if (this.#isDetached) return;

@@ -42,8 +42,8 @@ export class AllocServices {
   }
 
   /**
-   * Finds out which services the allocation offers after a change. Interpolation takes much longer than the rest of a turn, so it
-   * happens only if the allocation or the tasks that answer have changed.
+   * Finds out which services the allocation offers after a change. Interpolation takes much longer than the rest of a
+   * turn, so it happens only if the allocation or the set of serving tasks have changed.
    */
   follow(of: GroupInJob, machine: AllocMachine, addressesOf: () => DriverAddresses): Result<unknown> {
     this.#network = this.#environment.networks.statusOf(of.allocation.id) ?? this.#network;

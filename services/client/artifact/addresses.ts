@@ -15,8 +15,8 @@ function networks(...written: readonly string[]): BlockList {
 }
 
 /**
- * Resolves the host of an address, and refuses services that are meant only for the node itself. The caller must connect
- * to these results, because the next lookup could have others.
+ * Resolves the host of an address, and refuses services that are meant only for the node itself. The caller must
+ * connect to these results, because the next lookup could return different addresses.
  */
 export async function allowedAddresses(
   { hostname }: URL,

@@ -81,7 +81,10 @@ export class Bucket {
     return token && url.origin === GOOGLE ? { authorization: `Bearer ${token}` } : {};
   }
 
-  /** A signed request shows the key id and the session token, so a job cannot choose who gets those of the node. */
+  /**
+   * A signed request shows the key id and the session token, so the node's credentials are used only with trusted
+   * hosts.
+   */
   #isTrusted({ hostname, origin }: URL): boolean {
     const named = this.#order.settings.env["AWS_ENDPOINT_URL"] ?? "";
     return AMAZON.test(hostname) || (URL.canParse(named) && new URL(named).origin === origin);

@@ -3,7 +3,7 @@ import { err, ok, type Result, type Timers } from "#core/base";
 import { goDuration } from "#core/runner";
 import type { ArtifactSettings, Download, Notice } from "./protocol.ts";
 
-/** Each download has a process, so the others wait. */
+/** Each download runs in its own process. Downloads beyond this number wait. */
 const DOWNLOADS_MAX = 8;
 const HEAP_MIB_MAX = 256;
 const TIMER_MS_MAX = 2 ** 31 - 1;
@@ -86,7 +86,7 @@ export class Downloader {
   }
 }
 
-/** Also ends a git whose download has crashed, so the leader of the group need not be alive. */
+/** Kills a process group even if its leader is dead, because a crashed download may have left git running. */
 function killGroup(leader: number): void {
   try {
     process.kill(-leader, "SIGKILL");

@@ -30,13 +30,13 @@ export async function cloneInto(tree: Tree, order: Order, progress: Progress): P
   await copy(top.path, "", tree);
 }
 
-/** The outer folder stays with the agent, so that the user of git cannot replace it with a link. */
+/** The agent keeps ownership of the outer folder, so that the user who runs git cannot replace it with a link. */
 function makeScratch({ scratch, source }: Order): void {
   const [home, key] = [join(scratch, "home"), join(scratch, "home/key")];
   process.umask(0o022);
   mkdirSync(scratch, 0o711);
   mkdirSync(home, 0o700);
-  // In the query of a source, a plus sign of base64 has become a space.
+  // Decoding the source's query string has turned each plus sign of the Base64 key into a space.
   writeFileSync(key, Buffer.from((source.options["sshkey"] ?? "").replaceAll(" ", "+"), "base64"), { mode: 0o600 });
   if (helperUser) for (const path of [key, home]) chownSync(path, helperUser.uid, helperUser.gid);
 }
@@ -133,7 +133,7 @@ class Git {
   }
 }
 
-/** Only plain addresses are accepted, because git might find another host in an unusual one than the check does. */
+/** Only plain URLs are accepted. In an unusual one, git might see a different host than the one that was checked. */
 function submoduleUrl(address: string): URL {
   const source = parseSource(`git::${address}`, {});
   if (source.ok && /^(\w+:\/\/)?([\w.:-]+@)?[\w.:-]+(\/[\w.~+/-]*)?$/.test(address)) return new URL(source.value.url);

@@ -69,7 +69,10 @@ async function installFile(order: Order, open: () => Promise<Chunks>, progress: 
   if (tree.isEmpty) throw new Error(`the archive contains no files${subfolder && ` in "${subfolder}"`}`);
 }
 
-/** No task can change a file without a name after its checksum was verified, and it disappears if the process is killed. */
+/**
+ * Opens an unlinked file. No task can change it after its checksum is verified, and it disappears if the process is
+ * killed.
+ */
 function namelessFile(folder: string): number {
   const path = join(folder, `.download-${randomUUID()}`);
   const file = openSync(path, "wx+", 0o600);

@@ -3,7 +3,7 @@ import { failureOf } from "#core/base";
 import { install } from "./install.ts";
 import type { Notice, Order } from "./protocol.ts";
 
-/** A task keeps only its last ten events, so each report comes after three times as long as the one before. */
+/** A task keeps only its last ten events, so the interval between progress reports triples each time. */
 const FIRST_PROGRESS_MS = 5_000;
 const MESSAGE_LENGTH_MAX = 1000;
 const progress = { bytes: 0 };
@@ -24,7 +24,7 @@ function reportAfter(delayMs: number): void {
   }, delayMs).unref();
 }
 
-// The next agent begins the download again, so it must not outlive this one.
+// The download must not outlive its agent, because the next agent starts it again.
 process.on("disconnect", () => process.kill(-process.pid, "SIGKILL"));
 process.on("uncaughtException", fail);
 process.on("message", (order: Order) => {

@@ -4,7 +4,10 @@ import type { Owner } from "#client/confined";
 import type { Chunks } from "./streams.ts";
 
 const ERROR_LENGTH_MAX = 600;
-/** The user nobody, as which an agent that is root runs programs on the data of jobs. ssh needs a user that exists. */
+/**
+ * An agent that runs as root starts helper programs as the user `nobody`, because they handle the data of jobs. An
+ * arbitrary id would not do: ssh needs a user that exists.
+ */
 export const helperUser: Owner | undefined = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : undefined;
 
 interface ProgramOptions {
@@ -13,7 +16,7 @@ interface ProgramOptions {
   readonly env?: NodeJS.ProcessEnv;
 }
 
-/** Runs a program without privileges, and yields its output. Fails with its last words unless it exits with 0. */
+/** Runs a program without privileges, and yields its output. If it fails, the error contains the end of its stderr. */
 export async function* outputOf([program = "", ...args]: readonly string[], options: ProgramOptions): Chunks {
   const env = { PATH: process.env["PATH"], LC_ALL: "C", ...options.env };
   const child = spawn(program, args, { ...helperUser, cwd: options.cwd ?? "/", env });

@@ -8,7 +8,7 @@ import { outputOf } from "./programs.ts";
 import { type Chunks, chunksOf, textOf } from "./streams.ts";
 import type { Tree } from "./tree.ts";
 
-/** The endings of file names with their compression. Longer endings come before those that they end with. */
+/** Maps file extensions to compression formats. `tar.gz` must come before `gz`, and so on. */
 const formats: ReadonlyMap<string, string> = new Map(
   Object.entries({
     "tar.gz": "gz",
@@ -27,7 +27,7 @@ const formats: ReadonlyMap<string, string> = new Map(
     zst: "zst",
   }),
 );
-/** Node cannot read these compressions. */
+/** The external programs for compression formats that Node cannot read. */
 const programs: ReadonlyMap<string, readonly string[]> = new Map([
   ["bz2", ["bzip2", "-dc"]],
   ["xz", ["xz", "-dc", "--memlimit=256MiB"]],

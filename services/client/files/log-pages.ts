@@ -87,7 +87,7 @@ async function readPieces(
   return pieces;
 }
 
-/** A file without marks has the time of its last change. */
+/** If a file has no marks, its modification time is used for all its lines. */
 async function marksOf(root: string, file: LogFile, start: number, end: number): Promise<TimeMark[]> {
   const opened = await openInside(root, file.marksPath);
   const marks = opened.ok ? await thenClose(opened.value, (handle) => readMarks(handle, start, end)) : [];

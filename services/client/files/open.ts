@@ -4,7 +4,9 @@ import { join } from "node:path";
 import { err, ok, type Result } from "#core/base";
 import { type Pinned, pinInside, systemFailure } from "#client/confined";
 
-/** Finds a file or folder of an allocation. Failures have the words of Nomad's API, in which `call` names the operation. */
+/**
+ * Finds a file or folder of an allocation. Errors are worded as in Nomad's API, in which `call` names the operation.
+ */
 export function findInside(root: string, wanted: string, call: string): Result<Pinned> {
   const path = join(root, wanted);
   const found = pinInside(root, path, { followsLinks: true });

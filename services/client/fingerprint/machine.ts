@@ -135,14 +135,14 @@ function hostNetworks(network: HostNetwork): NetworkResource[] {
   );
 }
 
-/** The cores that tasks may have for themselves: those of the configuration, as far as this process may use them. */
+/** The cores that tasks may reserve: the configured ones that this process is allowed to use. */
 function reservableCores({ reservableCores: wanted }: FingerprintConfig): readonly number[] {
   const usable = usableCores();
   return wanted?.filter((core) => usable.includes(core)) ?? usable;
 }
 
 function reservedOf({ reserved }: FingerprintConfig, mhzPerCore: number): NodeReservedResources {
-  // The reserved cores are a part of the CPU too.
+  // Reserved cores also count as reserved CPU.
   const cpuShares = Math.max(reserved.cpuMhz, reserved.cores.length * mhzPerCore);
   return {
     cpu: { cpuShares, reservedCpuCores: reserved.cores.length === 0 ? null : reserved.cores },

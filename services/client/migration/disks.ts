@@ -76,7 +76,7 @@ export class Disks {
     try {
       for await (const { file } of ask({ replacementId: "", heldIds }, signal)) this.#held.delete(file);
     } catch {
-      // Without an answer, the data is kept until the next question.
+      // If the servers do not answer, the data is kept and they are asked again later.
     }
     this.#timer = undefined;
     this.#askLater();

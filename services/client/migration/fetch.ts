@@ -61,7 +61,7 @@ export async function fetchDisk(fetch: Fetch): Promise<Result<Received>> {
 
 async function attempt(fetch: Fetch, deadlineMs: number): Promise<Result<Received>> {
   const staging = stagingOf(fetch.root);
-  // The outer folder keeps the owners of the files out while root writes among them.
+  // The private outer folder keeps the files' owners from tampering with them while root is still writing.
   const inner = join(staging, "allocation");
   try {
     await removeTree(staging);

@@ -52,7 +52,10 @@ export class Attachment {
     return read.ok && read.value ? new Attachment(read.value.body as Progress) : undefined;
   }
 
-  /** Without a record, any plugin may have been called before a reboot, and may still hold an address on disk. */
+  /**
+   * Loads the attachment. If a reboot has erased its record, all plugins count as called, because any of them may still
+   * hold an address on disk.
+   */
   static of(plan: NetworkPlan): Attachment {
     return Attachment.find(plan.folder) ?? new Attachment({ plan, called: plan.network.plugins.length });
   }
@@ -152,7 +155,7 @@ function recordPath(folder: string): string {
 
 type Step = () => Result<unknown> | Promise<Result<unknown>>;
 
-/** Takes steps until one fails. A step that has begun is not interrupted, because it would leave half of its work. */
+/** Runs steps until one fails. A step that has begun is not interrupted, because it would leave its work half done. */
 async function inOrder(steps: readonly Step[], signal?: AbortSignal): Promise<Result<void>> {
   for (const step of steps) {
     const done = signal?.aborted ? err("cancelled", "the allocation was stopped") : await step();

@@ -2,7 +2,7 @@ import type { CniNetwork } from "./cni.ts";
 import type { NetworkConfig } from "./config.ts";
 import type { Rule } from "./firewall.ts";
 
-/** Operators put their own rules into this chain, so it has the same name as in the compatible system. */
+/** Operators put their own rules into this chain, so it has the same name as in Nomad. */
 const ADMIN_CHAIN = "NOMAD-ADMIN";
 
 export function bridgeNetwork({ bridgeName, bridgeSubnet, bridgeSubnetIpv6, hasHairpin }: NetworkConfig): CniNetwork {

@@ -4,7 +4,7 @@ import { hostname as nodeHostname } from "node:os";
 import { err, ok, type Result } from "#core/base";
 import type { AllocNetworkStatus, DNSConfig } from "#core/model";
 
-/** The kernel accepts no longer name. */
+/** The longest host name that the kernel accepts. */
 const HOSTNAME_LENGTH_MAX = 64;
 
 export function isLoopback(address: string): boolean {

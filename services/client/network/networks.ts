@@ -34,7 +34,7 @@ interface NetworkRequest extends Pick<NetworkPlan, "allocId" | "hostname" | "dri
 interface Watcher {
   /** Whether the allocation has tasks that run or that will run. */
   isLive(allocId: string): boolean;
-  /** Called when `describe` has something new to say. */
+  /** Called when the result of `describe` has changed. */
   changed(): void;
 }
 

@@ -33,8 +33,8 @@ interface Input {
 }
 
 /**
- * Each program runs only once at a time. Plugins check whether a shared chain or bridge exists before they create it, so two
- * runs can collide. This also limits the number of processes when many allocations start.
+ * Only one instance of each program runs at a time. Plugins check whether a shared chain or bridge exists before they
+ * create it, so two runs can collide. This also limits the number of processes when many allocations start.
  */
 const runs = new Queues();
 

@@ -10,7 +10,7 @@ import type { RegionMemory } from "./region-memory.ts";
 
 /** The interval at which the client tries again to move data while the disk has no room for it. */
 const MOVE_RETRY_MS = 1_000;
-/** The time for which allocations are taken in one turn of the event loop. */
+/** The time that one turn of the event loop may spend on accepting allocations. */
 const SLICE_MS = 20;
 const FULL_DISK: ReadonlySet<string> = new Set(["ENOSPC", "EDQUOT"]);
 
@@ -104,7 +104,10 @@ export class Allocations {
     return ok(undefined);
   }
 
-  /** Cleans up after allocations whose state was damaged. The servers know of the end of `ended`, so their files can go. */
+  /**
+   * Cleans up after allocations whose state was damaged. Also removes the files of those in `ended`, which the servers
+   * already know to have ended.
+   */
   async #removeAbandoned(ended: readonly string[]): Promise<void> {
     if (await this.undoHooks((allocId) => !this.#runners.has(allocId)))
       for (const allocId of ended) void this.#removeFiles(allocId);
@@ -259,8 +262,8 @@ export class Allocations {
   }
 
   /**
-   * Finds an allocation that still occupies the place of this one. If the allocation that it replaces never began, because it
-   * had to wait for others itself, the place is still theirs.
+   * Finds an allocation that must end before this one can start. The search is recursive, because a predecessor may
+   * have been stopped while it was itself still waiting for another allocation.
    */
   #occupantOf({ previousAllocation, preemptedAllocations }: Allocation): AllocRunner | undefined {
     for (const id of [previousAllocation, ...(preemptedAllocations ?? [])]) {
@@ -300,7 +303,10 @@ export class Allocations {
     return handOnData(places(previous.id), places(allocation.id), tasks);
   }
 
-  /** Begins the allocations that have waited for the end of this one, and removes it if the servers have. */
+  /**
+   * Begins the allocations that have waited for the end of this one, and deletes this one if the servers have removed
+   * it.
+   */
   #beginFollowers(ended: AllocRunner, isRepeated: boolean): void {
     const { id } = ended.allocation;
     const followers = this.#waiting.get(id) ?? [];

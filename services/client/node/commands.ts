@@ -93,7 +93,9 @@ export class ClientCommands {
     return this.#options.garbage.collectAll();
   }
 
-  /** Returns the results of an allocation's service checks as JSON. As in the compatible API, this is null if there are none. */
+  /**
+   * Returns the results of an allocation's service checks as JSON. As in Nomad's API, this is null if there are none.
+   */
   checks(allocId: string): Result<string> {
     const runner = this.#runner(allocId);
     if (!runner.ok) return runner;

@@ -66,7 +66,7 @@ export class NodeLogs {
       pages.push(
         found && isKnown ? await readLogPage({ root: found.root, prefix }, wanted, pageBytes) : empty(LogPage),
       );
-      // A log without news is examined synchronously.
+      // Reading an unchanged log is synchronous, so this loop could otherwise block the event loop.
       await nextTurn();
     }
     return { pages, time: Math.ceil(this.#options.clock.nowMs()) };

@@ -48,8 +48,8 @@ export class StatusReporter {
   }
 
   /**
-   * Returns the services of an allocation if the servers do not know them yet. Others are not sent again, because somebody may
-   * have removed one of them by hand.
+   * Returns the services of an allocation if the servers do not know them yet. Unchanged services are not sent again,
+   * because somebody may have removed one of them by hand.
    */
   #newServices({ allocation: { id }, services }: AllocReport): AllocReport["services"] {
     const digest = JSON.stringify(services);
@@ -136,7 +136,7 @@ export class StatusReporter {
       this.#putBack(batch);
       return false;
     }
-    // A single report that the servers refuse must not take the others with it, so smaller batches find it.
+    // One refused report must not block the others, so the batch is split until that report is found.
     if (!sent.ok && batch.length > 1) {
       this.#putBack(batch);
       this.#batchMax = Math.ceil(batch.length / 2);

@@ -5,9 +5,9 @@ import { processStat } from "#client/process";
 import { readNumber } from "./places.ts";
 
 /**
- * Starts a container, and ends with the exit status of its task. runc leaves as soon as the container runs, because it
- * would need several MiB to wait. The status arrives on descriptor 3 instead, and only three bytes of it are believed.
- * If there is none, the first process of the container was killed.
+ * Starts a container, and ends with the exit status of its task. runc exits as soon as the container runs, because it
+ * would need several MiB to wait. The status arrives on descriptor 3 instead, and only three bytes of it are read. If
+ * there is none, the first process of the container was killed.
  */
 const LAUNCHER = `exec 4>&1 5>&2 2>/dev/null
 status=$("$@" 3>&1 1>&4 2>&5 4>&- 5>&- | head -c 3)
@@ -15,8 +15,8 @@ case $status in ''|*[!0-9]*) exit 137;; esac
 exit $status`;
 
 /**
- * The script of the first process in a container. The task itself must not be that process, because the kernel drops the
- * signals for which process 1 has no handler. While the shell waits, it also collects the orphans of the container.
+ * The script of the first process in a container. The task itself must not be that process, because the kernel drops
+ * the signals for which process 1 has no handler. While the shell waits, it also reaps the orphans of the container.
  */
 export const CONTAINER_INIT = 'exec 4>&2 2>/dev/null; (exec "$@" 2>&4 3>&- 4>&-); echo $? >&3';
 

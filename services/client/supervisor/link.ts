@@ -91,7 +91,8 @@ export class SupervisorLink {
   }
 
   async start(run: RunRequest, listener: RunListener): Promise<Result<RunStatus>> {
-    // The supervisor hangs up on such a frame. It would be sent again and again, ahead of all other requests.
+    // The supervisor disconnects on an oversized frame, which would then be sent again and again, ahead of all other
+    // requests.
     if (encodeFrame({ op: "start", run, id: Number.MAX_SAFE_INTEGER }).length > FRAME_BYTES_MAX)
       return err(
         "too_large",

@@ -64,7 +64,9 @@ export class Run {
   #pid = 0;
   #exit: RunExit | undefined;
   #shellStatus: number | undefined;
-  /** Node reports the status of a child a moment after it has ended. On a full disk, there is no other record of it. */
+  /**
+   * Whether Node has yet to report the shell's exit status. On a full disk, there is no other record of that status.
+   */
   #awaitsShell = false;
   #lostBytes = 0;
   #quietUntilMs = 0;
@@ -172,7 +174,7 @@ export class Run {
       if (rules && isWanted(path)) this.#pipes.push(new Pipe(path, rules, this.#mover, lost));
   }
 
-  /** Reports lost output. A full disk refuses every chunk, so the losses of some time are reported together. */
+  /** Reports lost output. A full disk refuses every chunk, so losses are added up and reported at intervals. */
   #lost(bytes: number, cause: string): void {
     this.#lostBytes += bytes;
     if (performance.now() < this.#quietUntilMs) return;
@@ -333,7 +335,7 @@ export class Run {
   }
 }
 
-/** A missing folder makes the system say that the shell does not exist. */
+/** Explains a failed spawn. The system reports a missing working directory as if the shell did not exist. */
 function explainSpawn(cwd: string, failure: Error): string {
   return existsSync(cwd) ? `cannot start a shell in ${cwd}: ${failure.message}` : `the folder ${cwd} does not exist`;
 }

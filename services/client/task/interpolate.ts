@@ -7,7 +7,7 @@ export interface Scope {
   readonly env: Readonly<Record<string, string>>;
 }
 
-/** Spaces are trimmed separately, because a pattern that skipped them would take minutes for a few thousand. */
+/** Spaces are trimmed separately, because a pattern that skipped them would take minutes for a few thousand spaces. */
 const REFERENCE = /\$\{([^{}]*)\}/g;
 const ENV_INDEX = /^env\[([^\]]*)\]$/;
 const QUOTED = /^["']?([^"']*)["']?$/;

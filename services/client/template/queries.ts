@@ -52,7 +52,7 @@ export class SharedQueries {
   }
 }
 
-/** Asks until it is stopped. While no server answers, tasks keep the values that they have. */
+/** Repeats a request until it is stopped. While no server answers, tasks keep the values that they have. */
 class Query {
   readonly listeners = new Set<Listener>();
   readonly #path: string;

@@ -89,7 +89,7 @@ interface Item {
 const MISSING_INTERVAL_MS = 3000;
 /** The number of services and files that the templates of one task may use. */
 const WATCHES_MAX = 256;
-/** A job must not be able to create a program that runs with the rights of its owner. */
+/** Excludes setuid and setgid, with which a job could create a program that runs as the file's owner. */
 const PERMISSIONS = 0o777;
 /** The agent keeps the sources and the results of all templates in memory. The limit applies to each of the two. */
 const TASK_BYTES_MAX = 32 * 1024 * 1024;

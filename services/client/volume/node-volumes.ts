@@ -22,7 +22,9 @@ export class NodeVolumes {
   readonly #records: VolumeRecords;
   /** The ids of the dynamic volumes that were created or restored since the agent started. */
   readonly #usable = new Set<string>();
-  /** Operations on one name take turns, because a restarted server repeats requests that may still be running. */
+  /**
+   * Operations on one name run one at a time, because a restarted server repeats requests that may still be running.
+   */
   readonly #operations = new Queues();
   /** It is undefined before `start` and after `close`. */
   #onChange: (() => void) | undefined;
@@ -56,7 +58,10 @@ export class NodeVolumes {
     return ok(volumes);
   }
 
-  /** Restores the volumes of external plugins in the background. `onChange` is called when `describe` has news. */
+  /**
+   * Restores the volumes of external plugins in the background. `onChange` is called when the result of `describe`
+   * changes.
+   */
   start(onChange: () => void): void {
     this.#onChange = onChange;
     void this.#review();
@@ -209,7 +214,10 @@ export class NodeVolumes {
   }
 }
 
-/** Such a volume needs no restoring. If its folder is missing, an empty one must not take its place unnoticed. */
+/**
+ * A volume that is only a folder needs no restoring. If its folder is missing, an empty one must not take its place
+ * unnoticed.
+ */
 function isPlainPath({ pluginId }: HostVolume): boolean {
   return pluginId === "" || pluginId === BUILT_IN;
 }

@@ -23,7 +23,7 @@ export interface PluginsOptions {
 
 interface Examined {
   readonly changeTimeMs: number;
-  /** It is undefined if the program did not tell its version. */
+  /** Undefined if the program did not report its version. */
   readonly plugin: VolumePlugin | undefined;
 }
 

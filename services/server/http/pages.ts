@@ -64,7 +64,10 @@ export function rowsFrom<T extends Created>(
   return ok(prefix === "" ? table.sequence(start.value) : table.clone().values(prefix, start.value));
 }
 
-/** Walks through a table that is ordered by namespace and id. In all namespaces, the caller must check the prefix. */
+/**
+ * Walks through a table that is ordered by namespace and id. If the request covers all namespaces, the caller must
+ * check the prefix.
+ */
 export function namespacedRows<T>(
   table: Pick<RowTable<T>, "clone">,
   { namespace, options }: ApiRequest,

@@ -53,7 +53,7 @@ export class HttpServer {
 
   constructor(ports: HttpPorts) {
     this.#ports = ports;
-    // Every open request listens. Node warns about more than ten, as if they had been forgotten.
+    // Every open request listens to this signal, and Node would warn of a leak above ten listeners.
     setMaxListeners(0, this.#stopping.signal);
     this.#connections = new Connections(ports.connectionsPerAddress);
     this.#bodies = new Bodies(ports.timers);

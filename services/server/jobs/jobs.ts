@@ -154,7 +154,7 @@ export class Jobs {
       newId: () => uuidFrom(random),
       hasNamespace: (name) => store().namespaces.get(name) !== undefined,
       hasNodePool: (name) => store().nodePools.get(name) !== undefined,
-      // Looks at all nodes, so this happens only if a job needs it, and only once.
+      // Finding the drivers scans all nodes, so it is done on demand and only once.
       hasDriver: (name) => (drivers ??= driversOf(store())).has(name),
     };
   }

@@ -12,8 +12,8 @@ const RECOVERY =
   "and run `drover operator root keyring remove -force KEY`";
 
 /**
- * Wraps root keys with a key in a file. The file is named after the fingerprint of its key. That shows damage, and lets
- * a restored file lie beside the one that has replaced it.
+ * Wraps root keys with a key in a file. The file is named after the fingerprint of its key. This makes damage
+ * detectable, and lets a restored file coexist with the one that has replaced it.
  */
 export class FileWrapper implements KeyWrapper {
   readonly #folder: string;

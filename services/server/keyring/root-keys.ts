@@ -10,7 +10,7 @@ const WAITING_ROTATIONS_MAX = 8;
 export interface Rotation {
   /** Whether all data is encrypted again with the new key. */
   readonly isFull?: boolean;
-  /** The time at which the new key becomes active. With 0, it does at once. */
+  /** The time at which the new key becomes active. 0 means immediately. */
   readonly publishTimeMs?: number;
 }
 
@@ -69,7 +69,7 @@ export class RootKeys {
     return current.ok ? this.signerOf(current.value) : current;
   }
 
-  /** Extends the record of the tokens that need a key, unless `isRecorded` says that it already covers the next one. */
+  /** Records that tokens depend on a key, unless `isRecorded` says that the key's record already covers this use. */
   async recordUse(
     key: RootKey,
     isRecorded: (key: RootKey) => boolean,

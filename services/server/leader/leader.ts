@@ -170,7 +170,7 @@ class Duties {
     if (store.regionId === "")
       void this.#ports.propose({ name: "regionFound", payload: { regionId: uuidFrom(this.#ports.random) } });
     for (const evaluation of store.openEvaluations()) this.#take(evaluation);
-    // The previous leader may have seen that a node gained room, and ended before it could say so.
+    // The previous leader may have seen that a node gained room, and ended before it unblocked the evaluations.
     this.#retry(this.#blocked.unblock(roomGainOfAll(store), store));
     for (const node of store.nodes.values()) {
       const isSilent = node.status === "down" || node.status === "disconnected";
@@ -211,7 +211,10 @@ class Duties {
     return spreadMs;
   }
 
-  /** Logs an error instead of passing it on. It would end the server again after every start, because the state remains. */
+  /**
+   * Logs an error instead of passing it on. An error caused by the stored state would otherwise crash the server after
+   * every start.
+   */
   #attempt(what: string, act: () => void): void {
     try {
       act();
@@ -250,7 +253,7 @@ class Duties {
     if (evaluation.status === "blocked") return this.#block(evaluation);
     if (isEvaluationOver(evaluation)) return this.broker.withdraw(evaluation);
     const { clock } = this.#ports;
-    // If the clock was ahead when the evaluation was created, its time is too far away.
+    // If the clock was ahead when the evaluation was created, its `waitUntilMs` is too far in the future.
     const { waitUntilMs, createTimeMs } = evaluation;
     const untilMs = waitUntilMs > 0 ? waitUntilMs - Math.max(clock.nowMs(), createTimeMs) : 0;
     const delayMs = Math.max(0, untilMs, evaluation.waitNs / 1_000_000);

@@ -5,7 +5,7 @@ import { type ChangeSet, jobOf, placementOf, type Store } from "#core/store";
 
 type Push = (batch: PushedChanges) => void;
 
-/** The time for which nodes are told about changes in one turn of the event loop. */
+/** The time that one turn of the event loop may spend on sending changes to nodes. */
 const SLICE_MS = 2;
 
 export interface PushesPorts {

@@ -160,7 +160,7 @@ function triggerOf(
   if (clientStatus === "failed" || clientStatus === "lost") return "alloc-failure";
   const slot = store.allocations.slotOf(id);
   if (slot === undefined || store.allocations.clientAt(slot) !== "unknown") return undefined;
-  // A node that is not ready yet gets evaluations for all its live allocations as soon as it is.
+  // A node that is not ready yet gets evaluations for all its live allocations when it becomes ready.
   const isLate = store.nodes.get(nodeId)?.status === "ready";
   return isLate || hasEnded(clientStatus) ? "reconnect" : undefined;
 }

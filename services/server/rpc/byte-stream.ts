@@ -134,7 +134,7 @@ export class ByteStream extends Duplex {
   #sendStatus(): void {
     const { code, message } = this.#status;
     this.#call.sendTrailers({ "grpc-status": code, "grpc-message": headerText(message) });
-    // The caller may not have ended its side. Nobody reads that any more.
+    // The caller may still be sending, but nothing reads its messages any more.
     setImmediate(() => this.#call.close());
   }
 

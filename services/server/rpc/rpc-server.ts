@@ -32,7 +32,7 @@ const methodsByPath = new Map(
 
 /**
  * The RPC server on one address. It speaks the part of gRPC that Drover needs: streams in both directions, without
- * compression. The packages for gRPC let every stream hold a whole message in memory, whatever all the others hold.
+ * compression. Existing gRPC packages let every stream buffer a whole message, with no limit on the total.
  */
 export class RpcServer {
   readonly #options: RpcServerOptions;
@@ -49,7 +49,8 @@ export class RpcServer {
     this.#listener.maxConnections = CONNECTIONS_MAX;
     this.#http2 = createHttp2Server({
       settings: { maxConcurrentStreams: STREAMS_MAX, maxHeaderListSize: HEADER_BYTES_MAX },
-      // `RpcMemory` limits the memory. Beyond this limit, Node would refuse the streams of nodes that read slowly.
+      // `RpcMemory` limits the memory. Node's own limit is disabled, because it would refuse the streams of nodes that
+      // read slowly.
       maxSessionMemory: Number.MAX_SAFE_INTEGER,
     });
     this.#http2.on("session", (session) => this.#opened(session));

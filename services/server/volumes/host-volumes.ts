@@ -29,8 +29,8 @@ export interface HostVolumesPorts {
   readonly isLeader: () => boolean;
   readonly isConnected: (nodeId: string) => boolean;
   /**
-   * Lets the node carry out the `operation` of a volume, which it may have done before. The failure `invalid` is the node's
-   * own refusal. After any other, nobody knows what the node has done.
+   * Lets the node carry out the `operation` of a volume, which it may have done before. The failure `invalid` is the
+   * node's own refusal. After any other failure, nobody knows what the node has done.
    */
   readonly askNode: (volume: HostVolume) => Promise<Result<HostVolume>>;
   readonly clock: Clock;

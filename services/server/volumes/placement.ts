@@ -19,7 +19,7 @@ export function placeVolume(store: Store, volume: HostVolume): Result<Node> {
     : [...store.nodes.values()].filter(({ nodePool }) => ["", nodePool].includes(volume.nodePool));
   const judged = pool.map((node): Judged => {
     const count = store.volumes.ofNode(node.id).length;
-    // Somebody who names a node may prepare it while it is ineligible.
+    // A node that is named explicitly may be ineligible, so that operators can prepare it before it gets work.
     const fault = unsuitable(node, volume, search) ?? (chosen ? undefined : closed(store, node, volume, count));
     return { node, count, fault };
   });

@@ -89,7 +89,7 @@ export class Worker {
       const { decision, verdict } = await inTurns(this.#plan(evaluation), this.#ports);
       const finished = this.#finished(evaluation, decision, snapshotIndex);
       const submitted = this.#ports.submit({ evaluation, decision, verdict, finished });
-      // The others may schedule while this plan is written, because its resources are counted from now on.
+      // Other workers may schedule while this plan is written, because its resources are counted from now on.
       turn[Symbol.dispose]();
       return await submitted;
     } finally {
@@ -168,8 +168,8 @@ export class Worker {
 }
 
 /**
- * Lets an evaluation that found no room again wait once more. A new one every time would fill the state, because each
- * allocation that ends wakes all evaluations that wait.
+ * Blocks the same evaluation again if it still finds no room. Creating a new one each time would fill the state,
+ * because every allocation that ends wakes all blocked evaluations.
  */
 function waitingAgain(evaluation: Evaluation, blocked: Evaluation, { queued, deploymentId }: Decision): Evaluation {
   const { id, previousEval, createTimeMs } = evaluation;

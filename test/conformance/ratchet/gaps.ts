@@ -12,7 +12,7 @@ interface Gap {
   readonly cli?: StepsByCase;
 }
 
-/** Returns the pattern for each such step of a scenario or a transcript. */
+/** Returns the pattern for each step of a scenario or a transcript that needs a missing feature. */
 export function gapsOf(kind: "api" | "cli", name: string): ReadonlyMap<string, RegExp> {
   const gaps = JSON.parse(readFileSync(join(import.meta.dirname, "../lists/gaps.json"), "utf8")) as Gap[];
   return new Map(

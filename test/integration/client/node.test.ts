@@ -198,7 +198,7 @@ test("the node does other things while it takes many allocations of a large job"
   const job = { ...jobOf("large", "batch", [shellTask("main", "true")]), meta: { text: "x".repeat(1_000_000) } };
   const folder = join(config.stateDirectory, "allocs");
   const stored = (): number => readdirSync(folder).filter((name) => name.endsWith(".alloc.json")).length;
-  // They are stopped already, so that the tasks themselves take no time.
+  // The allocations are stopped already, so that the tasks themselves take no time.
   const stopped = { desiredStatus: "stop" } as const;
   servers.place(...Array.from({ length: 40 }, () => allocationOf(newId(), job, stopped)));
   await eventually("a part is stored", () => stored() > 0 && stored() < 40);

@@ -31,7 +31,7 @@ export interface DeploymentSeedResult {
   readonly seed: number;
   readonly successful: number;
   readonly failed: number;
-  /** The first broken promise, with the time at which it was noticed. */
+  /** The first violated invariant, with the time at which it was noticed. */
   readonly broken: string | undefined;
   readonly transcript: string;
 }
@@ -114,7 +114,10 @@ class Rollout {
   /** Whether an instance has failed, was lost or is late, so that fewer than usual may be healthy. */
   #hasTrouble = false;
   #lostNodes = 0;
-  /** New instances start in addition to the steps if they replace lost ones, or if a node joins a system job. */
+  /**
+   * The number of instances that may start beyond the rollout's steps, because they replace lost ones or run a system
+   * job on a new node.
+   */
   #additional = 0;
   /** Describes how far the deployment has come. The deadline begins again whenever this changes. */
   #progress = "";

@@ -57,7 +57,7 @@ function byCount(needs: Needs, allocs: readonly ModelAlloc[], staying: ModelAllo
 
 function oneOnEachNode(needs: Needs, allocs: readonly ModelAlloc[], nodes: readonly ModelNode[]): void {
   const { job } = needs;
-  // A failure is forgotten while its node is closed, so that the node gets another attempt later.
+  // A failure is forgotten while its node accepts no allocations, so that the node gets another attempt later.
   const isOver = (alloc: ModelAlloc): boolean =>
     isLost(alloc) || (job.type === "system" && alloc.status === "failed" && !isOpen(job, alloc.node));
   needs.stop.push(...allocs.filter(isOver));

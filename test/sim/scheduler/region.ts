@@ -40,7 +40,7 @@ export interface ModelSpread {
   readonly targets: readonly { readonly value: string; readonly percent: number }[];
 }
 
-/** The wishes about nodes that a job and each of its groups can have. */
+/** The placement rules that a job and each of its groups can have. */
 export interface Wishes {
   readonly constraints: readonly Condition[];
   readonly affinities: readonly (Condition & { readonly weight: number })[];

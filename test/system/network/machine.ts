@@ -172,7 +172,7 @@ export class Machine {
   #relayApi(): Server {
     const { http } = this.#ports;
     const relay = (socket: Socket): void => {
-      // A process for each poll would take the processor from the agent that is starting.
+      // Starting a relay process for each poll would slow down the agent while it starts.
       if (!this.#isListening(http)) return void socket.destroy();
       const child = spawn("nsenter", [...this.#entry, "busybox", "nc", "127.0.0.1", String(http)]);
       socket.pipe(child.stdin).on("error", () => {});

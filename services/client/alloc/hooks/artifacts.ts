@@ -60,7 +60,7 @@ async function download(block: TaskArtifact, scratch: string, context: TaskConte
   return done.ok ? ok({}) : failed(`failed to download artifact "${shown}": ${done.failure.message}`, true);
 }
 
-/** The hook never runs again once it is recorded as done, so a file that a power failure has truncated would stay so. */
+/** Syncs the files. A finished hook never runs again, so nothing would repair a file truncated by a power failure. */
 async function makeDurable({ places, signal }: TaskContext): Promise<HookResult> {
   try {
     await syncTree(places.root, signal);

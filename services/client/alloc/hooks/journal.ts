@@ -10,13 +10,13 @@ const SUFFIX = ".json";
 
 export interface HookKey {
   readonly hook: string;
-  /** The name of the task, or an empty text for a hook of the allocation. */
+  /** The name of the task, or an empty string for a hook of the allocation. */
   readonly task: string;
 }
 
 export interface HookRecord extends HookKey {
   readonly state?: unknown;
-  /** Is set while the work of the hook is complete. `boot` identifies the boot of the machine in which it was done. */
+  /** Set while the work of the hook is complete. `boot` identifies the boot of the machine in which it was done. */
   readonly done?: { readonly boot: string; readonly added: Additions } | undefined;
 }
 

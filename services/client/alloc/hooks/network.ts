@@ -103,7 +103,9 @@ function writeResolv(context: AllocContext, sources: readonly (DNSConfig | null)
   return text.ok ? writeBesideTasks(context, ".resolv.conf", text.value) : text;
 }
 
-/** Drivers mount the file as root, so it lies in the only folder of the allocation in which no task can replace it. */
+/**
+ * Drivers mount the file as root, so it is kept in the only folder of the allocation in which no task can replace it.
+ */
 function writeBesideTasks({ places }: AllocContext, name: string, text: string): Result<string> {
   const written = writeInside(places.root, name, text, { mode: 0o644, uid: undefined, gid: undefined });
   return written.ok ? ok(join(places.root, name)) : written;

@@ -10,7 +10,7 @@ const SCRIPT_TIMEOUT_MS_MAX = 86_400_000;
 /** Tells a task that its templates have changed, as their `change_mode` says. Each action waits until the task runs. */
 export class TemplateChanges {
   readonly #context: TaskContext;
-  /** The actions that have not begun, by what they do. Further changes in the meantime need no action of their own. */
+  /** The queued actions, keyed by what they do, so that several changes in a row cause only one action. */
   readonly #waiting = new Map<unknown, Promise<void>>();
   /** The restarts and signals for changes that came after the task was last given its files and variables. */
   readonly #unseen = new Set<string>();

@@ -23,7 +23,10 @@ export const templates: TaskHook<TemplateMarks> = {
   resume: (context, memory) => void takeOver(context, memory),
 };
 
-/** A task that works is not stopped because the next agent cannot render its templates, for example after a source was removed. */
+/**
+ * Resumes the templates of a running task. If they no longer render, for example because a source was removed, the task
+ * keeps running.
+ */
 async function takeOver(context: TaskContext, memory: HookMemory<TemplateMarks>): Promise<void> {
   const opened = await replaceSession(context, memory).open(memory.state, true);
   if (opened.ok || opened === ABORTED) return;

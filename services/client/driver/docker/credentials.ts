@@ -22,8 +22,9 @@ interface LoginFile {
 }
 
 /**
- * Finds the credentials for a registry in the task, the node's login file or its credential helper, in this order. Those
- * of the node are looked up by the registry of the image alone, so a job cannot have them sent to another one.
+ * Finds the credentials for a registry in the task, the node's login file or its credential helper, in this order. The
+ * node's credentials are looked up by the registry of the image alone, so a job cannot have them sent to another
+ * registry.
  */
 export async function findCredentials(
   registry: string,

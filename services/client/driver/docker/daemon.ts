@@ -44,7 +44,7 @@ export class Daemon {
     return this.call("inspect the container", (api, abortSignal) => api.getContainer(id).inspect({ abortSignal }));
   }
 
-  /** By default, dockerode would repeat the whole body in the address, where the secrets of a task could be logged. */
+  /** By default, dockerode would repeat the whole body in the URL, where the secrets of a task could be logged. */
   async create(name: string, body: Docker.ContainerCreateOptions): Promise<Result<string>> {
     const parts = { _query: { name }, _body: body };
     const created = await this.call("create the container", (api, abortSignal) =>
@@ -73,8 +73,8 @@ export class Daemon {
   }
 
   /**
-   * Opens an answer that may take any time, and throws its errors. The methods `wait` and `logs` of dockerode collect
-   * such answers in memory, and never return if the daemon dies in the middle of one.
+   * Opens a response stream without a time limit, and throws on failure. The methods `wait` and `logs` of dockerode
+   * collect such responses in memory, and never return if the daemon dies in the middle of one.
    */
   stream(method: "GET" | "POST", path: string, query: object, abortSignal: AbortSignal): Promise<Readable> {
     const options = { _query: query, _body: {} };

@@ -60,7 +60,10 @@ test.each(["a/../../containers/b", "a?all=1", "oci-archive:/etc/image"])("%s is 
   expect(parseReference(image).ok).toBe(false);
 });
 
-/** Copies readings of a log as one agent after the other would. Each word is a message, and two share a second. */
+/**
+ * Copies each read of a container's log as a newly started agent would. Each word is a message, with two messages per
+ * second.
+ */
 function copied(readings: readonly { readonly text: string; readonly firstSecond: number }[]) {
   const rules = {
     directory: mkdtempSync(join(tmpdir(), "drover-copy-")),

@@ -27,7 +27,7 @@ export async function execIn(
   if (!started.ok) return started;
   const { exec, socket } = started.value;
   const streams = { stdin: new PassThrough(), stdout: new PassThrough(), stderr: new PassThrough() };
-  // Podman's answer to a successful resize is an error for dockerode, and the command may also have ended.
+  // Errors are ignored: dockerode takes Podman's successful response for one, and the command may have ended.
   const resize = (rows: number, columns: number) =>
     daemon.call("resize the terminal", () => exec.resize({ h: rows, w: columns }));
   const exited = copyOutput(addAbortSignal(signal, socket), streams, terminal !== undefined, signal)

@@ -5,7 +5,7 @@ import type { LogMark } from "./records.ts";
 
 export interface MarkKeeper {
   save(mark: LogMark): Result<void>;
-  /** Is called if the daemon has discarded the output at the mark, and perhaps more. */
+  /** Called if the daemon has discarded the output at the mark, and perhaps more. */
   missed(): void;
 }
 

@@ -5,7 +5,7 @@ type Wishes = Pick<Launch, "name" | "options" | "config">;
 
 const PRIVATE_MODES = ["", "private", "none", "shareable"];
 
-/** Says which wish of a task the operator of the node has not allowed, or returns undefined if there is none. */
+/** Says which setting of a task the operator of the node has not allowed, or returns undefined if there is none. */
 export function refuseWishes({ name, options, config }: Wishes): string | undefined {
   const refuse = (wish: string, option: string): string =>
     `${wish} is not allowed on this node; see ${option} in the agent's plugin "${name}"`;

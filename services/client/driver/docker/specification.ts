@@ -9,7 +9,7 @@ import type { Launch, Setup } from "./setup.ts";
 export const OWNER_LABEL = "drover.owner";
 /** Holds the id of the run, or for a pause container the id of the allocation. */
 export const HOLDER_LABEL = "drover.holder";
-/** Collectors of logs and metrics look for the labels of the compatible system. */
+/** Collectors of logs and metrics look for Nomad's labels. */
 const COMPATIBLE_LABELS = "com.hashicorp.nomad.";
 
 const MIB = 1024 * 1024;

@@ -36,7 +36,10 @@ const BUNDLES = "/run/drover/containers";
 
 export abstract class IsolatingDriver<Options extends IsolationOptions = IsolationOptions> extends SupervisedDriver {
   protected readonly options: Options;
-  /** Whether the driver is of use without isolation. It then works only where raw_exec is enabled, which allows as much. */
+  /**
+   * Whether the driver is of use without isolation. It then works only where raw_exec is enabled, which gives jobs the
+   * same access.
+   */
   protected abstract readonly worksUnisolated: boolean;
   #runtime: Result<string>;
   #shellLibraries: readonly string[] | undefined;

@@ -48,7 +48,7 @@ export function fileSystemOf(request: LaunchRequest, ofNode: readonly TaskMount[
   const reserved = mounts.find(({ taskPath }) => isReserved(taskPath));
   if (reserved) return err("invalid", `nothing can be mounted at ${reserved.taskPath}; choose another destination`);
   const files = { root: request.taskDirectory, mounts, hidden: ["/private", ...otherAllocations(request, ofNode)] };
-  // The node's own folders have links, such as /etc/resolv.conf. A job must not use them to steer a volume.
+  // The node's own folders have links, such as /etc/resolv.conf. A job must not use them to redirect a volume.
   const linked =
     [...KERNEL_FOLDERS, ...mounts.map(({ taskPath }) => taskPath)].find((path) => isLinked(files, path, ofNode)) ??
     volumes.find(({ taskPath }) => isLinked(files, taskPath, []))?.taskPath;

@@ -7,7 +7,9 @@ type QemuConfig = SettingValues<typeof qemuTask>;
 export type QemuOptions = SettingValues<typeof qemuPlugin>;
 type Granted = Pick<LaunchRequest, "taskName" | "resources" | "cores" | "ports" | "network">;
 
-/** The sockets lie in the task's folder. Their paths are relative, because the path of a socket has at most 108 bytes. */
+/**
+ * The sockets are in the task's folder. Their paths are relative, because the path of a socket has at most 108 bytes.
+ */
 export const MONITOR_SOCKET = "qm.sock";
 const GUEST_AGENT_SOCKET = "qa.sock";
 const MONITOR = ["-monitor", `unix:${MONITOR_SOCKET},server=on,wait=off`];

@@ -4,7 +4,7 @@ import { MONITOR_SOCKET } from "./arguments.ts";
 
 const ANSWER_MS = 5_000;
 const ANSWER_CHARACTERS_MAX = 16_384;
-/** The monitor repeats a command, and prints its prompt again when it has carried it out. */
+/** The monitor echoes a command, and prints its prompt again when it has carried it out. */
 const DONE = /system_powerdown[^]*\(qemu\)/;
 
 /**

@@ -57,8 +57,8 @@ export function binaryCandidates({ command, taskDirectory, path }: Omit<BinarySe
 }
 
 /**
- * Examines a file. Returns undefined if it does not exist, and a text if the system does not say, for example because
- * the name is too long.
+ * Examines a file. Returns undefined if it does not exist, and an error message if it cannot be examined, for example
+ * because the name is too long.
  */
 function statOf(path: string): Stats | string | undefined {
   try {

@@ -54,7 +54,7 @@ export abstract class SupervisedDriver implements Driver {
   }
 
   abstract fingerprint(): Promise<DriverFingerprint>;
-  /** A failure means that trying again cannot help. */
+  /** Decides how to start a task. A failure is final, so the start is not retried. */
   protected abstract plan(request: LaunchRequest): Result<RunPlan>;
 
   async start(request: LaunchRequest, watcher: RunWatcher): Promise<StartResult> {

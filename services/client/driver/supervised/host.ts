@@ -12,7 +12,7 @@ export interface Surroundings extends Pick<LaunchRequest, "network" | "resolvFil
   readonly user: string;
 }
 
-/** The words before a command that take it into its surroundings, and the id of the user that then runs it. */
+/** The command prefix that sets up a task's `Surroundings`, and the id of the user that then runs the command. */
 interface Prefix {
   readonly words: readonly string[];
   readonly uid: number;

@@ -11,8 +11,8 @@ shift 3
 exec "$@"`;
 
 /**
- * Returns the words before a command that make it run in the network of its group, with the group's host name, /etc/hosts and
- * /etc/resolv.conf. The words need root, so they precede a change of the user.
+ * Returns the prefix that makes a command run in the network of its group, with the group's host name, /etc/hosts and
+ * /etc/resolv.conf. The prefix needs root, so it must come before the one that changes the user.
  */
 export function enterNetwork(request: Pick<LaunchRequest, "network" | "resolvFile">): Result<string[]> {
   const { network } = request;

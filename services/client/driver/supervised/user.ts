@@ -3,8 +3,8 @@ import type { User } from "#client/process";
 import { findTool } from "#client/supervisor";
 
 /**
- * Returns the words before a command that make it run as `user`, with the groups of that user. There are none if the
- * agent already runs as that user.
+ * Returns the prefix that makes a command run as `user`, with the groups of that user. The prefix is empty if the agent
+ * already runs as that user.
  */
 export function becomeUser(user: User, ownUid: number): Result<readonly string[]> {
   if (user.uid === ownUid) return ok([]);

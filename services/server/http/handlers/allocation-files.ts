@@ -33,7 +33,7 @@ async function read(file: Result<FileRequest>, request: ApiRequest, ports: HttpP
 }
 
 /**
- * The compatible API answers a wrong request for a file with status 200 and the error as the content. The header lets
+ * Nomad's API answers an invalid request for a file with status 200 and the error as the content. The header lets
  * callers tell that from a file. Other failures, such as a node that is down, have their proper status.
  */
 function failedToRead(reason: Failure): Reply {

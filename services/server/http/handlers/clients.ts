@@ -16,7 +16,7 @@ const NO_CLIENT = text("this agent runs no client", 501);
 interface Choice {
   /** A node that the body names. */
   readonly nodeId?: string;
-  /** The endpoints of the compatible API differ in their status for an unknown node. */
+  /** The endpoints of Nomad's API differ in their status for an unknown node. */
   readonly unknown?: FailureCode;
 }
 

@@ -48,7 +48,7 @@ export interface Listing<R, S> {
   readonly rows: (store: Store, request: ApiRequest) => Result<Iterable<R>>;
   /** Says whether a row belongs to the list. By default all do. */
   readonly isShown?: (row: R, store: Store) => boolean;
-  /** Lets callers filter by the fields of the complete noun if the list shows only its short form. */
+  /** Lets callers filter by the fields of the complete object if the list shows only its short form. */
   readonly filter?: RowFilter<R>;
   readonly token: (row: R, store: Store) => string;
   readonly stub: (row: R, store: Store) => S;
@@ -59,8 +59,8 @@ export interface Listing<R, S> {
 type RowFilter<R> = (expression: string) => Result<(row: R, store: Store) => Result<boolean>>;
 
 /**
- * Lets callers filter by the fields of a noun. `read` gets the names of the fields that the expression uses, so that it
- * need not create the whole object.
+ * Lets callers filter by the fields of an object. `read` gets the names of the fields that the expression uses, so that
+ * it need not create the whole object.
  */
 export function filterOn<R, F>(
   noun: Struct<F>,
@@ -109,7 +109,7 @@ async function walk<R, S>(
   const passes = options.filter === "" ? ok(() => ok(true)) : filter(options.filter);
   if (!passes.ok) return failed(passes.failure);
   const encodePage = async (rows: Iterable<R>, store: Store, index: number): Promise<Result<string | EncodedList>> => {
-    // No slot is used for another row until this is done.
+    // The store must not reuse the slot of a removed row while the list is being built.
     const held = store.hold();
     try {
       const page = await encodeList(rows, {
