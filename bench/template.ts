@@ -55,7 +55,7 @@ function parsed(source: string): ParsedTemplate {
   return template.value;
 }
 
-/** Compares a configuration of 200 lines, with 50 services and 20 keys, with the Handlebars package and plain data. */
+/** Compares Drover with the Handlebars package on a configuration of 200 lines, 50 services and 20 keys. */
 function configuration(): number {
   const names = Object.keys(keys);
   const ours = parsed(
@@ -112,7 +112,7 @@ function outputOf(pass: Result<Pass>): string {
   return pass.value.output;
 }
 
-/** Reads from a text, so that the engine really has to create it, as for a file. */
+/** Reads from a string, so that V8 has to flatten it, as it would to write it to a file. */
 function use(text: string): void {
   if (text.charCodeAt(text.length >> 1) === 0) throw new Error("no text has a NUL");
 }

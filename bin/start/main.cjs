@@ -86,8 +86,8 @@ Ctrl-C stops everything and leaves nothing behind.
 }
 
 /**
- * Stops the agent. After a second signal, it kills its tasks instead of waiting for them. If the agent does not end in
- * time, it is killed.
+ * Stops the agent. After a second signal, the agent kills its tasks instead of waiting for them. If the agent does not
+ * end in time, it is killed.
  */
 async function leave(agent, folder, force) {
   if (agent.exitCode === null && agent.signalCode === null) {

@@ -2,7 +2,10 @@ import { ok, type Result } from "#core/base";
 import { callJson } from "./call.ts";
 import type { Transport } from "./transport.ts";
 
-/** This service is always in the catalogue. A list without it leaves out what the token may not read. */
+/**
+ * This service is always in the catalogue. If a list lacks it, Consul has filtered that list by the token's
+ * permissions.
+ */
 const ALWAYS = "consul";
 
 /** The services of all datacenters, as far as a token may see them. */

@@ -79,9 +79,9 @@ export function deleteEntry(transport: Transport, kind: string, name: string): P
 }
 
 /**
- * Deletes an entry if nobody has changed it since it was read. Consul cannot make a deletion depend on that. Therefore
- * the entry is first overwritten with neutral settings, which Consul can make depend on it, then read again, and
- * deleted only if it is still neutral. Otherwise the failure is `conflict`.
+ * Deletes an entry if nobody has changed it since it was read, and otherwise fails with `conflict`. Consul has no
+ * conditional delete. The entry is therefore overwritten with neutral settings by compare-and-set, read again, and
+ * deleted only if it is still neutral.
  */
 export async function clearEntry(
   transport: Transport,

@@ -67,8 +67,8 @@ export function intentionsQuestion(destination: string): Question {
 }
 
 /**
- * Parses the root certificates. Returns undefined if there are none. A server that is still loading its state answers
- * so, and the agent may cache that answer.
+ * Parses the root certificates. Returns undefined if there are none. A server that is still loading its state returns
+ * an empty list, and the agent may cache that answer.
  */
 export function parseRoots(text: string | undefined): CaRoots | undefined {
   const roots = text === undefined ? undefined : (JSON.parse(text) as CaRoots);

@@ -45,7 +45,7 @@ function addressOf(): ConsulAddress {
   return { url: `http://127.0.0.1:${port}`, socketPath: undefined, token: undefined, tls: undefined };
 }
 
-/** A client as another process on the machine would have it. */
+/** Creates a client that stands in for another process on this machine. */
 function client(token: string): NpmTransport {
   const socketPath = join(folder, "relay");
   return new NpmTransport({ url: "http://localhost", socketPath, token: new Secret(token), tls: undefined });

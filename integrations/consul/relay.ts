@@ -16,8 +16,8 @@ const READS_AT_ONCE = 6;
  */
 const WRITES_AT_ONCE = 2;
 /**
- * After a refused connection, this many fewer queries may block, because other programs on this machine need
- * connections too.
+ * After a refused connection, the limit on blocking queries drops by this number, because other programs on this
+ * machine need connections too.
  */
 const SPARE = 8;
 /** After a refusal, the limit rises again by one connection each time this period passes. */

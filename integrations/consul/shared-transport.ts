@@ -7,7 +7,7 @@ import type { ConsulAddress } from "./address.ts";
 import { ALIVE_PATH, Relay, type RelayOptions, UNREACHED } from "./relay.ts";
 import { type ConsulAnswer, type ConsulRequest, NpmTransport, type Transport, unreachable } from "./transport.ts";
 
-/** A relay that does not answer for this long hangs, even on a busy machine. */
+/** A relay that does not answer for this long is considered hung, even on a busy machine. */
 const ALIVE_MS = 5_000;
 const LOOK_MS = 1_000;
 /**

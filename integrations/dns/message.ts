@@ -8,7 +8,7 @@ export type Reply = DnsAnswer | undefined;
 const CODES = { found: 0, malformed: 1, failed: 2, unknown: 3, unsupported: 4, refused: 5 } as const;
 
 const PLAIN_BYTES_MAX = 512;
-/** The largest answer over UDP that no network has to divide. */
+/** The largest UDP response that avoids IP fragmentation. */
 const UDP_BYTES_MAX = 1_232;
 export const TCP_BYTES_MAX = 65_535;
 const OPCODE_BITS = 0x7800;
@@ -44,7 +44,10 @@ function optionOf({ additionals }: Packet): OptAnswer | undefined {
   return additionals?.find((record): record is OptAnswer => record.type === "OPT");
 }
 
-/** Writes the reply to a question. If it is longer than `bytesMax`, it has fewer records and says so. */
+/**
+ * Writes the reply to a question. If it is longer than `bytesMax`, records are dropped and the reply is marked as
+ * truncated.
+ */
 export function writeReply(query: Query, reply: Reply, domain: string, bytesMax: number): Buffer {
   const isStandard = ((query.packet.flags ?? 0) & OPCODE_BITS) === 0;
   if (!isStandard) return encode(query, CODES.unsupported);
@@ -87,7 +90,7 @@ function newOption(): OptAnswer {
   return { ...base, udpPayloadSize: UDP_BYTES_MAX, options: [] };
 }
 
-/** Nobody may remember an answer, because instances come and go at any time. */
+/** Answers must not be cached, because instances come and go at any time. */
 const TTL_S = 0;
 
 function recordOf(record: DnsRecord): Answer {
@@ -96,7 +99,7 @@ function recordOf(record: DnsRecord): Answer {
   return { type, name, ttl: TTL_S, data: { priority: 1, weight: 1, port: record.port, target: record.target } };
 }
 
-/** Tells resolvers who is responsible for the domain, and that they may not remember that a name is missing. */
+/** Returns the SOA record of the domain, which also tells resolvers not to cache negative answers. */
 function authority(domain: string): Answer {
   const data = {
     mname: `ns.${domain}`,

@@ -46,7 +46,7 @@ async function askTcp(socket: Socket, packet: Packet): Promise<Packet> {
   }
 }
 
-test("a question is answered with its id and records that nobody may remember", async () => {
+test("a question is answered with its id and records that must not be cached", async () => {
   answer = found(1);
   expect(await askUdp(dnsPacket.encode(question))).toMatchObject({
     id: 7,
@@ -57,7 +57,7 @@ test("a question is answered with its id and records that nobody may remember", 
   });
 });
 
-test("a long answer is cut over UDP, and complete over TCP", async () => {
+test("a long answer is truncated over UDP, and complete over TCP", async () => {
   answer = found(100);
   const cut = await askUdp(dnsPacket.encode(question));
   expect([cut.flag_tc, cut.length <= 512, (cut.answers ?? []).length > 0]).toEqual([true, true, true]);

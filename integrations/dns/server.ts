@@ -7,7 +7,7 @@ import { readQuery, type Reply, TCP_BYTES_MAX, writeReply } from "./message.ts";
 /** Answers a question, or returns undefined if the services are not known at the moment. It must not reject. */
 export type LookUp = (question: DnsQuestion) => Promise<Reply>;
 
-/** The number of questions that are looked up at the same time. Others are dropped, and the programs ask again. */
+/** The number of questions that are looked up at the same time. Others are dropped, and their clients retry. */
 const QUESTIONS_MAX = 1_000;
 const CONNECTIONS_MAX = 256;
 const IDLE_MS = 10_000;
@@ -52,7 +52,7 @@ export class DnsServer {
     udp.removeAllListeners("error");
     // An unreachable caller must not end the agent.
     for (const socket of [udp, this.#tcp]) socket.on("error", () => {});
-    // Nobody may end the agent with a question, so one that causes an error gets no answer.
+    // A query must never crash the agent, so one that causes an error is dropped.
     udp.on("message", (bytes, from) => void this.#answerOverUdp(udp, bytes, from).catch(() => {}));
     this.#udp = udp;
     return ok(undefined);
@@ -72,7 +72,7 @@ export class DnsServer {
     if (answer && this.#udp === socket) socket.send(answer, port, address);
   }
 
-  /** Returns undefined if there is nothing to say. Without `bytesMax`, the size that fits into a datagram applies. */
+  /** Returns undefined if the message gets no reply. Without `bytesMax`, the size that fits into a datagram applies. */
   async #answer(bytes: Uint8Array, bytesMax: number | undefined): Promise<Buffer | undefined> {
     if (this.#asked >= QUESTIONS_MAX) return undefined;
     const query = readQuery(bytes);

@@ -2,7 +2,7 @@ import type { SimArguments } from "./arguments.ts";
 import { runDeploymentSeed } from "./deployment/run.ts";
 import { exitCodes, type SimOutput } from "./output.ts";
 
-/** Runs simulated rollouts by seed, until a promise is broken. The transcript of that seed shows what happened. */
+/** Runs simulated rollouts by seed, until an invariant is violated. The transcript of that seed shows what happened. */
 export function runDeployments(args: SimArguments, output: SimOutput): number {
   const [from, count] = args.seed === undefined ? [args.from, args.seeds] : [args.seed, 1];
   let [successful, failed] = [0, 0];

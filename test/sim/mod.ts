@@ -1,5 +1,5 @@
 /**
- * The simulator. It runs clusters of servers with faults that are drawn from a seed, and checks their promises. Other
+ * The simulator. It runs clusters of servers with faults that are drawn from a seed, and checks their invariants. Other
  * tests use its disk and its checker for linearizability.
  */
 export { checkHistory, type Verdict } from "./linearizability/checker.ts";

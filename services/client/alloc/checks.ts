@@ -9,7 +9,10 @@ export interface CheckHooks {
   readonly changed: () => void;
   /** Called when the tasks of a check must be restarted. */
   readonly restart: (check: Check) => void;
-  /** Returns the time for which all of these tasks, or all main tasks, have run. Undefined if one does not run. */
+  /**
+   * Returns the shortest uptime of these tasks (of the main tasks if none is named), or undefined if one is not
+   * running.
+   */
   readonly upMs: (tasks: readonly string[]) => number | undefined;
 }
 

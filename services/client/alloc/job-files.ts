@@ -7,7 +7,7 @@ import { readOrSetAside } from "#client/state";
 
 /** The versions of all files about allocations. In version 1, an allocation contained its job. */
 export const VERSIONS = { current: 2, oldest: 1 };
-/** Each job is in two files, because all its allocations on this node depend on it. */
+/** Each job is stored twice, because all its allocations on this node depend on it. */
 const SUFFIXES = [".copy.json", ".job.json"];
 
 /**
@@ -40,7 +40,7 @@ export class JobFiles {
     const key = known ?? createHash("sha256").update(JSON.stringify(body)).digest("hex").slice(0, 32);
     this.#keys.set(job, key);
     if (!this.#stored.has(key)) {
-      // Both are tried even if the first fails, because only files that were refused are written later.
+      // The second file is tried even if the first fails, because only failed writes are retried later.
       const written = this.#paths(key).map((path) => this.#write(path, body));
       if (written.every(Boolean)) this.#stored.add(key);
     }

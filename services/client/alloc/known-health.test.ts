@@ -14,7 +14,7 @@ test("the health is what the servers know, or what was decided here before they 
   expect(knownHealth(here, allocation("b", null), 5)?.healthy).toBe(true);
 });
 
-test("the health is judged again from now on if another rollout has forgotten it", () => {
+test("the health is judged again from now on if another rollout has reset it", () => {
   expect(knownHealth(allocation("a", status(true)), allocation("b", status(null)), 5)).toMatchObject({
     healthy: null,
     timestampMs: 5,

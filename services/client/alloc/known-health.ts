@@ -1,8 +1,8 @@
 import type { AllocDeploymentStatus, Allocation } from "#core/model";
 
 /**
- * Returns the health of an allocation after an update from the servers. This is what they know, or what was decided here if they have
- * not heard of it yet. If they have forgotten it because the job has new checks, it is judged again from now on.
+ * Returns the health of an allocation after an update from the servers. Their value wins if they have one; otherwise
+ * this node's value applies. If they have reset the health because the job has new checks, it is judged afresh.
  */
 export function knownHealth(here: Allocation, sent: Allocation, nowMs: number): AllocDeploymentStatus | null {
   const [ours, theirs] = [here.deploymentStatus, sent.deploymentStatus];

@@ -69,8 +69,8 @@ export class AllocStore {
   }
 
   /**
-   * Whether the next agent would know what this one knows about an allocation. Otherwise, it would end tasks that it does
-   * not know, and start them again.
+   * Whether everything about an allocation is on disk. If it is not, the next agent would not recognize its tasks, and
+   * would end them and start them again.
    */
   isStored(allocId: string): boolean {
     const path = this.#path(allocId, ALLOCATION_SUFFIX);
@@ -146,7 +146,7 @@ export class AllocStore {
     return copy;
   }
 
-  /** Removes the rest of allocations that an earlier agent was removing when it was killed. */
+  /** Removes the remaining files of allocations that an earlier agent was removing when it was killed. */
   #finishRemovals(): void {
     const names = new Set(readdirSync(this.#directory));
     // An agent that was killed while it wrote a file has left an incomplete one.

@@ -1,2 +1,2 @@
-/** Asks services whether they work: over HTTP, or by opening a connection. */
+/** Runs the HTTP and TCP health checks of services. */
 export { Prober } from "./prober.ts";

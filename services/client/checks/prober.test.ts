@@ -101,7 +101,7 @@ test("a tcp check passes if a connection can be opened", async () => {
   expect((await ask(probe)).output).toBe(`dial tcp 127.0.0.1:${port}: connect: connection refused`);
 });
 
-test("at most 64 services are asked at the same time, and the others get their turn", async () => {
+test("at most 64 services are checked at the same time, and the others get their turn", async () => {
   let [open, most] = [0, 0];
   const port = await listen(
     createServer((_, response) => {

@@ -3,12 +3,12 @@ import type { CheckAnswer, Probe } from "#core/discovery";
 import { askHttp } from "./http.ts";
 import { askTcp } from "./tcp.ts";
 
-/** The largest number of services that are asked at the same time. The others wait for their turn. */
+/** The largest number of checks that run at the same time. The others wait for their turn. */
 const AT_ONCE_MAX = 64;
 /** The longest time that a service has to answer, whatever its check says. Otherwise, a few that hang would hold up the others. */
 const TIMEOUT_MAX_MS = 60_000;
 
-/** Asks the services of all allocations on this node. */
+/** Runs the health checks of all allocations on this node. */
 export class Prober {
   readonly #timers: Timers;
   readonly #waiting: (() => void)[] = [];
@@ -36,7 +36,7 @@ export class Prober {
     }
   }
 
-  /** Resolves when fewer services than allowed are being asked. */
+  /** Resolves when fewer than `AT_ONCE_MAX` checks are running. */
   #turn(): Promise<void> {
     if (this.#asked < AT_ONCE_MAX) {
       this.#asked++;
@@ -45,7 +45,7 @@ export class Prober {
     return new Promise((resolve) => this.#waiting.push(resolve));
   }
 
-  /** Passes the place on to the service that has waited longest. */
+  /** Lets the check that has waited longest run next. */
   #done(): void {
     const next = this.#waiting.shift();
     if (next) next();

@@ -10,7 +10,7 @@ export function socketAddress(address: string, port: number): string {
   return address.includes(":") ? `[${address}]:${port}` : `${address}:${port}`;
 }
 
-/** Says why a service could not be asked, in the words of the compatible API. */
+/** Says why a check could not reach its service, worded as in Nomad's API. */
 export function reasonOf(error: NodeJS.ErrnoException, address: string, port: number): string {
   return `dial tcp ${socketAddress(address, port)}: ${reasons.get(error.code ?? "") ?? error.message}`;
 }

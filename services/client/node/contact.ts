@@ -52,12 +52,12 @@ export class ServerContact {
     if (!read.ok) return read;
     const stored = read.value as Stored | undefined;
     const nowMs = options.uptimeMs();
-    // After a reboot, it is only certain that there has been no contact since then.
+    // The stored uptime means nothing after a reboot, so the time without contact counts from the boot.
     const lastMs = stored === undefined ? nowMs : stored.boot === options.boot ? Math.min(stored.uptimeMs, nowMs) : 0;
     return ok(new ServerContact(options, path, lastMs));
   }
 
-  /** Begins with the allocations of an earlier agent. Their time may be over already. */
+  /** Starts watching. Allocations from an earlier agent may already have exceeded their limit. */
   watch(allocations: { readonly all: Iterable<AllocRunner> }): void {
     this.#allocations = allocations;
     this.check();
@@ -78,7 +78,7 @@ export class ServerContact {
     this.check();
   }
 
-  /** Stops the allocations whose time is over, and comes back for the next one. */
+  /** Stops the allocations that have exceeded their limit, and schedules the next check. */
   check(): void {
     this.#timer?.cancel();
     if (this.#isClosed) return;

@@ -25,7 +25,7 @@ export interface PresenceOptions {
   readonly signal: AbortSignal;
   /** Called whenever a server has answered. */
   readonly onReached: () => void;
-  /** The time without an answer after which something happens on this node, if any. */
+  /** The shortest `stop_on_client_after` of this node's allocations, if any has one. */
   readonly silenceLimitMs: () => number | undefined;
   /** Called after each registration with the answer of the servers. */
   readonly onRegistered: (lease: Lease) => void;

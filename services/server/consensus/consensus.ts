@@ -186,7 +186,7 @@ export class Consensus {
 
   /** Writes an entry that is already encoded. Its bytes must not change after this. */
   proposeEntry(bytes: Uint8Array): Promise<Result<Written>> {
-    // Raft accepts or refuses all commands of a turn together, so this one must not be among them.
+    // Raft accepts or refuses all commands of a turn together, so an oversized one must not be among them.
     if (bytes.length > ENTRY_BYTES_MAX) return Promise.resolve(tooLargeWrite);
     return new Promise((settle) => {
       this.#waiting.push(settle);

@@ -17,7 +17,7 @@ export interface DeploymentsPorts {
 /** The result of an action on a deployment. An action without effect has index 0. */
 export interface DeploymentUpdated {
   readonly index: number;
-  /** The id of the evaluation that follows, or an empty text. */
+  /** The id of the evaluation that follows, or an empty string. */
   readonly evalId: string;
   readonly revertedJobVersion: number | null;
 }

@@ -4,7 +4,7 @@ import type { Store } from "#core/store";
 import { explainJob, type Wish } from "#core/why";
 import { inTurns } from "#server/worker";
 
-/** A caller's question why a job does not run. The group and the node may be empty texts. */
+/** A caller's question why a job does not run. The group and the node may be empty. */
 export interface Question {
   readonly namespace: string;
   readonly jobId: string;

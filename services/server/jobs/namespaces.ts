@@ -68,7 +68,10 @@ export function refuseForbidden(namespace: Namespace | undefined, job: Job): Res
   return err("invalid", `${title}\n\t* ${problems.join("\n\t* ")}\n\n`);
 }
 
-/** Returns the names that are not enabled or are disabled, each once. Without a list of enabled names, all are. */
+/**
+ * Returns the names that are not enabled or are disabled, each once. Without a list of enabled names, every name counts
+ * as enabled.
+ */
 function forbidden(
   used: readonly string[],
   enabled: readonly string[] | null,

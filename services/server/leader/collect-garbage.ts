@@ -8,7 +8,7 @@ import type { Store } from "#core/store";
 const SLICE_MS = 5;
 /** The largest number of rows that one log entry removes, because an entry is applied without a pause. */
 const IDS_PER_ENTRY = 250;
-/** The ids of jobs have any length, so they are divided by their size. A character has at most three bytes. */
+/** Job ids vary in length, so these entries are limited by size. A character has at most three bytes. */
 const JOB_CHARACTERS_PER_ENTRY = 100_000;
 /** The size of the other fields of a job in an entry. */
 const JOB_CHARACTERS = 100;

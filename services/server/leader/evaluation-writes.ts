@@ -4,8 +4,8 @@ import { Evaluation } from "#core/model";
 import { encodeBinary } from "#core/wire";
 
 /**
- * The most bytes of evaluations in one log entry. Users choose the ids of jobs and the texts of constraints, which evaluations
- * repeat. An entry that is too large is refused, and would take the jobs of others with it.
+ * The most bytes of evaluations in one log entry. Users choose the ids of jobs and the texts of constraints, which
+ * evaluations repeat. An entry that is too large is refused, together with the evaluations of other jobs in it.
  */
 const EVALUATION_BYTES_MAX = 384 * 1024;
 /** The delay of evaluations that are written before the change that they follow from. */

@@ -35,7 +35,7 @@ export class MessageReader {
     return this.#headLength > 0;
   }
 
-  /** Returns the messages that this piece completes. Their memory stays taken until the caller releases `sizeOf` each. */
+  /** Returns the messages that this piece completes. The caller must release `sizeOf(message)` bytes for each. */
   read(piece: Buffer): Result<Buffer[]> {
     const messages: Buffer[] = [];
     for (let at = 0; at < piece.length; ) {

@@ -1,9 +1,9 @@
 import type { Clock } from "#core/base";
 
-/** The time for which an evaluation is scheduled in one turn of the event loop. */
+/** The time that one turn of the event loop may spend on an evaluation. */
 const SLICE_MS = 2;
 
-/** Takes steps until the result is there, and lets the process do other work in between. */
+/** Runs the steps to completion, and yields to the event loop between time slices. */
 export async function inTurns<T>(
   steps: Generator<undefined, T, undefined>,
   { clock, nextTurn }: { readonly clock: Clock; readonly nextTurn: () => Promise<void> },

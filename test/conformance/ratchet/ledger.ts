@@ -39,7 +39,7 @@ export async function runAll(
   return results;
 }
 
-/** Repeats cases that came less far than before, one at a time, because a busy machine can make a step fail. */
+/** Repeats cases that passed fewer steps than before, one at a time, because a busy machine can make a step fail. */
 export async function runAgain(
   ledger: Ledger,
   results: Map<string, CaseResult>,

@@ -47,7 +47,7 @@ const reached = ({ id }: Allocation, status: string) =>
     return update?.clientStatus === status && update;
   });
 
-/** Runs a job after everything that the node has to do already. */
+/** Runs a short job. When it is complete, the node has handled everything that it was sent before. */
 async function runProbe(): Promise<void> {
   const probe = allocationOf(newId(999), jobOf("probe", "batch", [shellTask("main", "true")]));
   servers.place(probe);

@@ -60,7 +60,7 @@ function writeJob(id: string, priority: number, endSeconds = 1): string {
 const entries = (): string[] => (existsSync(diary) ? readFileSync(diary, "utf8").trimEnd().split("\n") : []);
 const instancesOf = (id: string): Promise<Instance[]> => agent.call<Instance[]>(`/v1/job/${id}/allocations`);
 
-test("an important job begins when the one whose place it takes has ended, which comes back later", async () => {
+test("an important job starts after the job that it evicts has ended, and the evicted job returns later", async () => {
   const [low, high] = [writeJob("low", 20), writeJob("high", 80)];
   expect(await cli("job", "run", low)).toMatchObject({ code: 0 });
   const [first] = await instancesOf("low");
@@ -90,7 +90,7 @@ test("an important job begins when the one whose place it takes has ended, which
   expect(again.map(({ DesiredStatus }) => DesiredStatus).toSorted()).toEqual(["evict", "run"]);
 });
 
-test("an allocation that was evicted while it waited leaves its place only when that is free", async () => {
+test("a job that evicts a waiting allocation also waits for the one that still runs", async () => {
   expect(await cli("job", "stop", "low")).toMatchObject({ code: 0 });
   await until("nothing runs", async () =>
     (await instancesOf("low")).every(({ ClientStatus }) => ClientStatus === "complete"),

@@ -12,7 +12,8 @@ export class Histories {
   readonly #ids = new Map<string, number>();
 
   /**
-   * Returns the history after a server has applied entries. If that breaks a promise, returns a description instead.
+   * Returns the history after a server has applied entries. If that violates an invariant, returns a description
+   * instead.
    */
   apply(history: number, { applied, term }: Outcome): number | string {
     let tip = history;

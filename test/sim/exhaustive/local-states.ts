@@ -1,7 +1,7 @@
 import { type LocalEvent, LocalServer, type Outcome } from "./local.ts";
 import type { Messages } from "./messages.ts";
 
-/** The result of an event: the next state, or a broken promise. */
+/** The result of an event: the next state, or a violated invariant. */
 export type Transition =
   | { readonly type: "next"; readonly node: number; readonly outcome: Outcome }
   | { readonly type: "violation"; readonly message: string };

@@ -76,7 +76,7 @@ export class LocalServer {
     return this.#raft;
   }
 
-  /** Performs an event. Throws if it breaks a promise that can be checked on this server alone. */
+  /** Performs an event. Throws if it violates an invariant that can be checked on this server alone. */
   take(event: LocalEvent): Outcome {
     this.#sends = [];
     this.#applied = [];

@@ -1,9 +1,7 @@
 /** Limits for the events in one history. */
 export interface Scope {
   readonly servers: readonly string[];
-  /**
-   * The number of election timeouts. Each can start a new term, so this is the first election and the ones after it.
-   */
+  /** The number of election timeouts. Each can start a new term, and the first election uses one too. */
   readonly timeouts: number;
   /**
    * The number of heartbeat intervals, in which a leader sends unanswered messages again. Other servers do not notice

@@ -6,7 +6,7 @@ import { search } from "./search.ts";
 const main = new URL("../../../dist/test/sim/main.js", import.meta.url).pathname;
 const never = (): boolean => false;
 
-it("no promise is broken in the first 100,000 states of the small scope", () => {
+it("no invariant is violated in the first 100,000 states of the small scope", () => {
   const result = search(smallScope, { states: 100_000, isOver: never });
   expect(result.violation).toBeUndefined();
   expect(result.states).toBeGreaterThanOrEqual(100_000);

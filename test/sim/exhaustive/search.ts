@@ -54,7 +54,7 @@ class Column {
   }
 }
 
-/** Searches all histories, shorter ones first. The first broken promise is therefore found with a shortest history. */
+/** Searches all histories, shorter ones first. The first violation is therefore found with a shortest history. */
 class Search {
   readonly #world: ScopeWorld;
   readonly #limits: SearchLimits;
@@ -112,7 +112,7 @@ class Search {
   }
 
   /**
-   * Describes the steps that lead to a broken promise. The steps are collected backwards from the last state, and then
+   * Describes the steps that lead to a violation. The steps are collected backwards from the last state, and then
    * replayed to describe them.
    */
   #violation(message: string, at: number, last: Step): SearchResult {

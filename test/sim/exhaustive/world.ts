@@ -49,8 +49,8 @@ export class ScopeWorld {
   }
 
   /**
-   * Returns the possible next steps. All servers are equal at the beginning, so they are used for the first time only
-   * in their order.
+   * Returns the possible next steps. Servers that nothing has happened to are interchangeable, so only the first of
+   * them is tried (symmetry reduction).
    */
   steps(state: Uint32Array): Step[] {
     const { timeouts, ticks, proposals, crashes, cuts, servers } = this.#scope;
@@ -78,7 +78,7 @@ export class ScopeWorld {
     return (this.#locals[to] as LocalStates).isUp(state[to] as number);
   }
 
-  /** Performs a step and changes `state` accordingly. Returns a description if a promise is broken. */
+  /** Performs a step and changes `state` accordingly. Returns a description if an invariant is violated. */
   take(state: Uint32Array, step: Step): string | undefined {
     const kind = kindOf(step);
     const about = aboutOf(step);

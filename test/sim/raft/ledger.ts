@@ -1,6 +1,6 @@
 import type { Entry } from "#core/raft";
 
-/** Thrown by a check when a promise is broken. An oracle is a check that knows what must be true. */
+/** Thrown by a check when an invariant is violated. An oracle is a check that knows what must be true. */
 export class Violation extends Error {
   override readonly name = "Violation";
   readonly oracle: string;

@@ -10,7 +10,7 @@ export interface DurableView {
 }
 
 /**
- * Checks the promises of Raft during a whole run, whatever happens to the servers (paper figure 3 and §5.2 to §5.4).
+ * Checks the invariants of Raft during a whole run, whatever happens to the servers (paper figure 3 and §5.2 to §5.4).
  */
 export class RaftOracles {
   readonly #ledger: Ledger;

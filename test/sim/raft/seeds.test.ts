@@ -17,7 +17,7 @@ describe.each([
   ["disk", 200],
 ] as const)("%s worlds", (profile, count) => {
   for (let from = 1; from <= count; from += CHUNK)
-    it(`keep all promises, from seed ${from}`, () => {
+    it(`keep all invariants, from seed ${from}`, () => {
       const tally = runChunk(profile, from);
       expect(tally.failures.map((result) => [result.seed, result.failure?.message])).toEqual([]);
       expect(tally.counting / CHUNK).toBeGreaterThan(0.9);

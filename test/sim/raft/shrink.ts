@@ -4,8 +4,8 @@ import type { Action, FaultKind, Swarm } from "./swarm.ts";
 const ATTEMPTS_MAX = 300;
 
 /**
- * Finds a smaller world that still breaks the same promise. It first tries to remove whole kinds of faults, then single
- * actions, and then shortens the time.
+ * Finds a smaller world that still violates the same invariant. It first tries to remove whole kinds of faults, then
+ * single actions, and then shortens the time.
  */
 export function shrink(swarm: Swarm, failure: SeedFailure): { readonly swarm: Swarm; readonly attempts: number } {
   let best = lasting(swarm);

@@ -29,7 +29,7 @@ describe.skipIf(!isPresent)("canaries in every phase", () => {
     for (const [at, service] of services.entries()) ports.set(service, free[at] ?? 0);
     await registerServices(world);
     const sidecars = services.flatMap((service) => [`${service}-1`, `${service}-2`]);
-    // Start a few at a time. On a busy machine, a dozen would take longer than the half minute that each one has.
+    // Start a few at a time. On a busy machine, a dozen at once would exceed the start timeout.
     for (let at = 0; at < sidecars.length; at += 4)
       await Promise.all(sidecars.slice(at, at + 4).map((id) => world.sidecar(id)));
     await Promise.all([caller("web"), caller("held")]);

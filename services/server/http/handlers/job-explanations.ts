@@ -4,7 +4,7 @@ import { indexHeaders } from "../read.ts";
 import { failed, json } from "../reply.ts";
 import type { Handler, Handlers } from "./handler.ts";
 
-/** Explains why a job does not run. The answer depends on the whole region, so nobody can wait for its next change. */
+/** Explains why a job does not run. The answer depends on the whole region, so blocking queries are not supported. */
 const why: Handler = async (request, ports) => {
   const { params, query, namespace, signal } = request;
   const question = {

@@ -5,7 +5,7 @@ import { indexHeaders } from "../read.ts";
 import { failed, json } from "../reply.ts";
 import type { Handler, Handlers } from "./handler.ts";
 
-/** Lists the commands that the tasks of a job offer. The compatible API sends these headers with fixed values. */
+/** Lists the commands that the tasks of a job offer. Nomad's API sends these headers with fixed values. */
 const actions: Handler = (request, ports) => {
   const id = request.params["id"] ?? "";
   const job = ports.state.store().job(request.namespace, id);

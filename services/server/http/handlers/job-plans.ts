@@ -62,7 +62,7 @@ const plan: Handler = async (request, ports) => {
   const planned = await ports.jobs.plan(admitted.value, body.value.diff);
   if (!planned.ok) return failed(planned.failure);
   const { plan: found, diff } = planned.value;
-  // The differences are already JSON. This name cannot occur earlier, because quotes inside a text are escaped.
+  // The diff is already JSON. `"Diff":null` cannot match inside a string, because quotes are escaped there.
   const text = encodeJson(JobPlanResponse, found).replace('"Diff":null', () => `"Diff":${diff}`);
   return json(text, { "X-Nomad-Index": String(found.index) });
 };

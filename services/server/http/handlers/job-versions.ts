@@ -44,7 +44,7 @@ function wishOf(request: ApiRequest): Result<Wish> {
 
 function findVersions(store: Store, request: ApiRequest, ports: HttpPorts, wish: Wish): Result<Found> {
   const found = store.versionsOf(request.namespace, request.params["id"] ?? "");
-  // An older version can also change, when it gets a name.
+  // An older version can also change, when it is tagged.
   const index = Math.max(0, ...found.map((job) => job.modifyIndex)) || store.tableIndex("job_versions");
   if (found.length === 0) return ok({ index, json: undefined, missing: "job versions not found" });
   const pairs = wish.withDiffs ? pairsOf(found, wish.base) : ok([]);

@@ -28,7 +28,7 @@ const deleteEvaluations: Handler = async (request, ports) => {
   return json(JSON.stringify({ Count: ids.value.length, Index: index }), { "X-Nomad-Index": String(index) });
 };
 
-/** The ids of the evaluations that a filter selects. The compatible API answers a wrong filter with status 500 here. */
+/** The ids of the evaluations that a filter selects. Nomad's API answers an invalid filter with status 500 here. */
 async function idsOf(expression: string, request: ApiRequest, ports: HttpPorts): Promise<Result<readonly string[]>> {
   const filter = compileFilter(Evaluation, expression, { syntax: "", field: "" });
   if (!filter.ok) return { ok: false, failure: { ...filter.failure, code: "invalid" } };

@@ -64,7 +64,7 @@ const drain: Handler = async (request, ports) => {
   const changed = await ports.nodes.drain(idOf(request), body.value);
   if (!changed.ok) return failed(changed.failure);
   const { index } = changed.value;
-  // An eligible node may lead to evaluations of jobs that wait for room, which are not listed.
+  // Making a node eligible may unblock evaluations, which the response does not list.
   const isOpen = body.value.drainSpec === null && body.value.markEligible;
   const answer = { ...evaluationsOf(changed.value), nodeModifyIndex: index, evalCreateIndex: isOpen ? index : 0 };
   return json(encodeJson(NodeChangeResponse, answer), { "X-Nomad-Index": String(index) });

@@ -87,7 +87,7 @@ const allocations: Handler = (request, ports) =>
       isShown: (slot, store) => store.allocations.isUsedAt(slot),
       token: String,
       stub: (slot, store) => withJob(store, slot),
-      // With index 0, a caller could not wait for the first allocation.
+      // The index is at least 1, because a blocking query with index 0 would not wait for the first allocation.
       index: (store) => Math.max(1, store.tableIndex("allocs")),
     },
     request,

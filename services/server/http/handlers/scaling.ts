@@ -99,7 +99,7 @@ function scaleStatus(store: Store, job: Job): JobScaleStatus {
   };
 }
 
-/** Returns the policies of all jobs in a namespace, or in all. They belong to their jobs, and so do their indexes. */
+/** Returns the scaling policies in one namespace or in all. Each policy has the indexes of its job. */
 function policiesIn(store: Store, namespace: string): ScalingPolicy[] {
   const jobs = store.scalingJobs().filter((job) => namespace === ALL_NAMESPACES || job.namespace === namespace);
   return jobs.flatMap(({ createIndex, jobModifyIndex: modifyIndex, taskGroups }) =>
