@@ -26,8 +26,8 @@ export function openClient(
 }
 
 /**
- * Returns how the client leaves. With `-dev`, the tasks end and all files are removed. Otherwise the tasks keep
- * running, and the next agent takes them over.
+ * Returns the options for shutting down the client. With `-dev`, the tasks end and all files are removed. Otherwise the
+ * tasks keep running, and the next agent takes them over.
  */
 export function leaveOptions({ isDev, dataDir, settings }: AgentOptions, hurry: AbortSignal): LeaveOptions {
   // If the state directory is configured separately, the command needs the configuration file to find it.

@@ -73,8 +73,8 @@ export function openDataDirectory(
 }
 
 /**
- * Creates a folder and those above it. The recursive mode of `mkdirSync` never returns if the file system refuses a new
- * folder as if the one above it were missing. `/proc` does that.
+ * Creates a folder and its parents. The recursive mode of `mkdirSync` loops forever if the file system answers ENOENT
+ * although the parent exists, as `/proc` does.
  */
 function makeFolder(path: string, mode: number): void {
   if (statSync(path, { throwIfNoEntry: false })?.isDirectory()) return;

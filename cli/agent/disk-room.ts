@@ -14,7 +14,7 @@ export class DiskRoom {
     this.#logger = logger;
   }
 
-  /** The answer to a write, or undefined while there is enough space. */
+  /** The failure with which writes are refused, or undefined while there is enough space. */
   get refusal(): (Result<never> & { readonly ok: false }) | undefined {
     return this.#refusal;
   }

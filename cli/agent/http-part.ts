@@ -77,7 +77,8 @@ function current(consensus: Consensus, timers: Timers, limitMs: number): Promise
 }
 
 /**
- * The number of waiting queries that an address may have. A quarter of its connections stays free for other requests.
+ * The number of blocking queries that one remote address may have open. A quarter of its connections stays free for
+ * other requests.
  */
 function parkedPerAddress(connections: number): number {
   return connections === 0 ? Number.POSITIVE_INFINITY : Math.ceil(connections * 0.75);
@@ -104,7 +105,7 @@ function clientsPort(
     ownNodeId,
     isConnected,
     async ask(nodeId, wish, signal) {
-      // Status commands do without the usage, and `job logs` asks again, so one absent node must not delay them.
+      // Status commands can omit resource usage, and `job logs` retries, so neither waits for a node to reconnect.
       const waitMs = wish.usage || wish.hostStats || wish.logPages ? 0 : RECONNECT_MS;
       if (!(await isTrueWithin(waitMs, () => isConnected(nodeId), timers, signal))) return notConnected(server, nodeId);
       const own = client();

@@ -4,9 +4,9 @@ import { ServiceRegistration } from "#core/model";
 import { jsonReaderOfType, parseJson } from "#core/wire";
 import type { ReadApi } from "#client/template";
 
-/** The time for which an answer of the servers is used again. */
+/** An answer from the servers is cached for this long. */
 const FRESH_MS = 1_000;
-/** The number of services that are remembered. Those that were asked for first are forgotten first. */
+/** The number of services that are cached. The oldest entry is evicted first. */
 const SERVICES_MAX = 1_000;
 const ANSWER_BYTES_MAX = 1024 * 1024;
 const TIMEOUT_MS = 3_000;

@@ -30,7 +30,7 @@ export async function bundle(dist: string, modules: readonly string[]): Promise<
   );
 }
 
-/** Modules find their worker threads and helper programs from their own address, so that address must not change. */
+/** Modules locate their worker threads and helper programs through `import.meta.url`, so bundling must preserve it. */
 function originalLocations(dist: string): Plugin {
   const address = "import.meta.url";
   const handler = (code: string, path: string): string =>

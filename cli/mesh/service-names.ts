@@ -5,8 +5,8 @@ import { readServices, type Transport } from "#integrations/consul";
 const ANY = "*";
 
 /**
- * Refuses names of services that are in the catalogue of no datacenter, and names the service that was probably meant.
- * If the token may not see all services, every name is accepted, because the service may exist.
+ * Refuses names of services that are not in any datacenter's catalogue, and suggests the service that was probably
+ * meant. If the token may not see all services, every name is accepted, because the service may exist.
  */
 export async function checkServiceNames(transport: Transport, names: readonly string[]): Promise<Result<void>> {
   const seen = await readServices(transport);

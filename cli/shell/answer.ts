@@ -14,7 +14,7 @@ export function wantsAnswer({ flags }: Context): boolean {
 }
 
 /**
- * Prints the body of a response as `-json` or `-t` asks, and returns the exit code. If that fails, `prefix` stands
+ * Prints the body of a response as `-json` or `-t` asks, and returns the exit code. If that fails, `prefix` is printed
  * before the reason. If `typeName` is given, a template may only use fields that objects of this type have.
  */
 export async function showAnswer(context: Context, body: string, prefix = "", typeName?: string): Promise<number> {

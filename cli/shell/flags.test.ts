@@ -13,7 +13,7 @@ test("options end at the first argument, as in Go", () => {
   });
 });
 
-test("if late options are allowed, they may stand anywhere before --", () => {
+test("if late options are allowed, they may appear anywhere before --", () => {
   expect(parseFlags(["api", "-path", "/x", "v1=95", "-wait", "--", "-path"], known, true)).toEqual({
     ok: true,
     value: {

@@ -1,13 +1,13 @@
 import { type Result, retryClass } from "#core/base";
 import type { Context } from "./context.ts";
 
-/** An agent that restarts answers again within this time. */
+/** The longest time to wait for a restarting agent to answer again. */
 const AWAY_MS = 60_000;
 const RETRY_MS = 1000;
 
 /**
- * Repeats a read while the agent is away, for example because it restarts. A command that follows a change must not report
- * a failure then, because the servers continue with the change.
+ * Repeats a read while the agent is unreachable, for example because it restarts. A command that follows a change must
+ * not report a failure then, because the servers continue with the change.
  */
 export async function untilAnswered<T>(context: Context, read: () => Promise<Result<T>>): Promise<Result<T>> {
   const endMs = context.nowMs() + AWAY_MS;

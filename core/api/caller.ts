@@ -47,7 +47,7 @@ export interface HostNames {
 }
 
 const KEY = "http_api_allowed_hosts";
-/** Stands in hints for a host that the browser did not name. */
+/** The placeholder that hints use if the browser did not name a host. */
 const SITE = "the site's host";
 const READING = new Set(["GET", "HEAD", "OPTIONS"]);
 
@@ -74,8 +74,8 @@ export function refuseCaller(caller: CallerHeaders, names: HostNames): Failure |
 }
 
 /**
- * A browser does not show the answers to a foreign page. But each query that waits for a change holds a connection, and
- * with names such as `a1.localhost` a page could hold all that this machine may open. So only links are followed.
+ * Refuses cross-site reads, except when the user follows a link. The page cannot see the responses, but each blocking
+ * query holds a connection, and with host names such as `a1.localhost` it could exhaust the connection limit.
  */
 function refuseReader(
   { site, destination }: CallerHeaders,

@@ -2,7 +2,7 @@ import { type Endpoint, inNamespace, READ } from "./endpoint.ts";
 
 const readJob = inNamespace("read-job");
 
-/** The endpoints of services that the region itself knows, and of their checks. */
+/** The endpoints of the built-in service discovery and its health checks. */
 export const serviceEndpoints = {
   "services.list": { methods: READ, path: "/v1/services", kind: "read", access: readJob, help: "lists services" },
   "service.read": {

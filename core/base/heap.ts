@@ -1,4 +1,4 @@
-/** A binary heap. `before(a, b)` says whether `a` leaves before `b`. Equal items leave in no particular order. */
+/** A binary heap. `before(a, b)` says whether `a` is popped before `b`. Equal items are popped in no particular order. */
 export class Heap<T> {
   readonly #before: (left: T, right: T) => boolean;
   readonly #items: T[] = [];

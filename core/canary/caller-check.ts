@@ -6,7 +6,10 @@ import type { ErrorCount } from "./state.ts";
 import type { CallerTally, Tally } from "./window.ts";
 import { slower, tooManyErrors } from "./wording.ts";
 
-/** A caller's own error rate with stable is used from this many requests on; below, the rate of all callers is used. */
+/**
+ * A caller's own error rate with stable is the baseline once it has sent this many requests. Until then, the baseline
+ * is the rate of all callers.
+ */
 const OWN_REQUESTS_MIN = 100;
 
 /** A caller for which the new version fails, and the reason in words. */

@@ -434,7 +434,7 @@ export class Canary {
 
   /**
    * Whether requests are being counted and judged. That includes the time in which a canary waits for approval with a
-   * share of the traffic; only before the first step there is nothing to count.
+   * share of the traffic; only before the first step is there nothing to count.
    */
   get #isCounting(): boolean {
     const { phase, gate } = this.#state;

@@ -6,7 +6,7 @@ export interface CheckOutcome {
   readonly reason: string;
 }
 
-/** The range of acceptable values, without its bounds. A missing bound is no limit. */
+/** The range of acceptable values. The bounds are exclusive, and a missing bound sets no limit. */
 export interface Limits {
   readonly above?: number;
   readonly below?: number;

@@ -7,7 +7,7 @@ import { type Histogram, mergeHistograms, quantileOf, subtractHistogram } from "
 export interface Tally {
   readonly completed: number;
   readonly errors: number;
-  /** Attempts that were repetitions by the proxy. `completed` includes them. */
+  /** The number of attempts that were retries by the proxy. `completed` includes them. */
   readonly retries: number;
   /** Requests without an answer within a normal time. `completed` and `errors` include them. */
   readonly unanswered: number;

@@ -16,9 +16,8 @@ export function deploymentEvaluation(job: Job, deploymentId: string, origin: Eva
 }
 
 /**
- * Creates evaluations for the jobs whose rollouts go on because an allocation is healthy, or whose allocations run but
- * are unhealthy, so that they must be replaced. The evaluations belong in the log entry of the reports, so that no
- * crash can come between the two.
+ * Creates evaluations for jobs whose rollout can continue because an allocation became healthy, or that must replace an
+ * unhealthy one. They are written in the same log entry as the reports, so that a crash cannot separate the two.
  */
 export function continuingEvaluations(
   store: Store,
@@ -37,7 +36,7 @@ export function continuingEvaluations(
   return [...rollouts].map(([deployment, job]) => deploymentEvaluation(job, deployment.id, newOrigin()));
 }
 
-/** Returns the deployment that needs an evaluation because of the health of this allocation, if that is news. */
+/** Returns the deployment that needs an evaluation because the health of this allocation has changed, if any. */
 function continuedBy({ allocations, deployments }: Store, allocId: string, isHealthy: boolean): Deployment | undefined {
   const slot = allocations.slotOf(allocId);
   if (slot === undefined || allocations.healthAt(slot) === (isHealthy ? "healthy" : "unhealthy")) return undefined;

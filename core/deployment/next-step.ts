@@ -4,7 +4,7 @@ import { isBroken, nextAttemptAt, type Store } from "#core/store";
 
 /** The next thing that should happen to a deployment. */
 export type Step =
-  /** Nothing, unless its allocations change or this time comes. */
+  /** Nothing happens until the deployment's allocations change or `untilMs` is reached. */
   | { readonly kind: "wait"; readonly untilMs: number | undefined }
   | { readonly kind: "promote" }
   | { readonly kind: "succeed" }
@@ -18,7 +18,7 @@ type Progress = "needs progress" | "awaits promotion" | "awaits stops" | "comple
 
 const WAIT: Step = { kind: "wait", untilMs: undefined };
 
-/** Decides the next step. A deadline before `deadlinesFromMs` counts as if it came then. */
+/** Decides the next step. A deadline before `deadlinesFromMs` is postponed to that time. */
 export function nextStep(store: Store, deployment: Deployment, nowMs: number, deadlinesFromMs = 0): Step {
   if (!isDeploymentActive(deployment) || deployment.status === "paused") return WAIT;
   const groups = Object.entries(deployment.taskGroups ?? {}).map(([name, state]) => ({
@@ -47,10 +47,10 @@ function progressOf(store: Store, { namespace, jobId }: Deployment, group: strin
   if (isCanarying(state))
     return healthyCanaries(store, state).length >= state.desiredCanaries ? "awaits promotion" : "needs progress";
   if (state.healthyAllocs < state.desiredTotal) return "needs progress";
-  // The canaries of a system job have no old allocations beside them. Those on ineligible nodes stay after the rollout.
+  // System job canaries replace old allocations directly, and ineligible nodes keep theirs, so no stops are pending.
   if (store.job(namespace, jobId)?.type === "system") return "complete";
   const counts = store.allocations.countsOf(namespace, jobId)?.groups.get(group);
-  // Nobody can wait for an allocation whose node is away. If another one has taken its place, that one is counted.
+  // The deployment does not wait for allocations on disconnected nodes. Their replacements are counted instead.
   const reachable = counts ? counts.live - counts.of("run", "unknown") : 0;
   return reachable <= state.desiredTotal ? "complete" : "awaits stops";
 }

@@ -39,9 +39,7 @@ export class DeploymentWatcher {
   readonly #due = new Heap<Due>((left, right) => left.atMs < right.atMs);
   /** The earliest time at which the heap contains each deployment. */
   readonly #dueMs = new Map<string, number>();
-  /**
-   * The deployments whose deadlines a wrong clock has set. These deadlines begin again before anything else is decided.
-   */
+  /** The deployments whose deadlines were set while the clock was wrong. They are reset before anything else is decided. */
   readonly #misdated = new Set<string>();
   #graceEndMs: number;
 
@@ -54,7 +52,7 @@ export class DeploymentWatcher {
     }
   }
 
-  /** Lets all deadlines begin again, because somebody has changed the wall clock. */
+  /** Resets all deadlines, because somebody has changed the wall clock. */
   clockChanged(store: Store, nowMs: number): void {
     this.postpone(nowMs);
     this.#misdated.clear();

@@ -25,7 +25,7 @@ function widest(types: readonly (readonly { readonly type: string }[] | null)[])
   return Math.max(0, ...types.flatMap((items) => (items ?? []).map((item) => markerOf(item.type).length)));
 }
 
-/** Shows a diff as `job plan` prints it. Names form a column with markers to the left, and objects stand in braces. */
+/** Shows a diff as `job plan` prints it. Names form a column with markers to the left, and objects are enclosed in braces. */
 export function renderJobDiff(diff: JobDiff, options: RenderOptions = {}): string {
   return new Renderer(options).job(diff);
 }

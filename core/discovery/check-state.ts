@@ -8,13 +8,13 @@ export interface CheckAnswer {
   readonly output: string;
 }
 
-/** The state of a check. Times are those of a clock that never jumps. */
+/** The state of a check. Times come from a monotonic clock. */
 export interface CheckState {
   readonly status: string;
   readonly statusCode: number;
   readonly output: string;
   readonly beganAtMs: number;
-  /** The time since when the check passes. Undefined while it does not. */
+  /** The time at which the check began to pass, or undefined while it is not passing. */
   readonly passingSinceMs: number | undefined;
   /** Whether the service has answered once since it was started. */
   readonly hasPassed: boolean;
@@ -27,7 +27,7 @@ const STARTING_INTERVAL_MS = 1_000;
 
 /**
  * Returns the state before the first answer. `isTrusted` says that the service worked before this agent took it over.
- * It then counts as working until it has been asked, so that its callers do not lose it.
+ * It then counts as working until it has been checked, so that its callers do not lose it.
  */
 export function newCheckState({ initialStatus }: Check, nowMs: number, isTrusted: boolean): CheckState {
   const status = isTrusted ? "success" : initialStatus;

@@ -32,7 +32,7 @@ function checksIn(group: Partial<TaskGroup>): Check[] {
   });
 }
 
-test("a check asks the port of its service unless it names another", () => {
+test("a check probes the port of its service unless it names another", () => {
   const checks = [
     httpCheck({ header: { Host: ["${WHERE}"] }, method: "HEAD", protocol: "https", tlsSkipVerify: true }),
     empty(ServiceCheck, {

@@ -1,7 +1,7 @@
 import type { CheckResult, Service, ServiceCheck } from "#core/model";
 import { nativeServices, type OfferedFrom, placeOf, serviceKey, type ServiceOwner } from "./offered.ts";
 
-/** The question that a check puts to a service. With `tcp`, the service only has to accept a connection. */
+/** The request that a health check sends to a service. With `tcp`, the service only has to accept a connection. */
 export type Probe =
   | { readonly kind: "tcp"; readonly address: string; readonly port: number }
   | {

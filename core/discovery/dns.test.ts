@@ -90,7 +90,7 @@ describe("an answer", () => {
     expect(ask("example.com", "A", [])).toEqual(["refused"]);
   });
 
-  test("has at most 256 instances, and others each time", () => {
+  test("has at most 256 instances, and a different selection each time", () => {
     const many = Array.from({ length: 1000 }, (_, at) => instance(`10.0.${at >> 8}.${at & 255}`));
     const random = new Prng(1);
     const once = () => answerDns({ name: "web.service.drover", type: "A" }, "drover", many, random).records.map(textOf);

@@ -46,7 +46,7 @@ export class Drainer {
     }
   }
 
-  /** Leaves each drain the time that it had before the wall clock jumped. */
+  /** Shifts the deadlines after a jump of the wall clock, so that each drain keeps its remaining time. */
   clockChanged({ nodes }: Store, jumpMs: number): void {
     this.#nextLookMs = 0;
     this.#misdated.clear();

@@ -52,8 +52,8 @@ interface GroupState {
 }
 
 /**
- * Chooses the allocations of a service that may leave now. So many of the group remain healthy that at most
- * `max_parallel` are missing. The next ones leave when their predecessors' replacements are healthy.
+ * Chooses the allocations of a service that may migrate now, so that each group lacks at most `max_parallel` healthy
+ * allocations. More can follow once the replacements are healthy.
  */
 export function movesOf(store: Store, { namespace, jobId }: JobCounts, nowMs: number): number[] {
   const job = store.job(namespace, jobId);
@@ -74,7 +74,8 @@ export function movesOf(store: Store, { namespace, jobId }: JobCounts, nowMs: nu
 }
 
 /**
- * Adds an allocation to the state of its group. One that was placed before `undecidedSinceMs` counts without a verdict.
+ * Adds an allocation to the state of its group. If it was placed before `undecidedSinceMs` and is running, it counts as
+ * working even without a health report.
  */
 function count(store: Store, slot: number, state: GroupState, undecidedSinceMs: number): void {
   const { allocations, nodes } = store;
@@ -82,7 +83,8 @@ function count(store: Store, slot: number, state: GroupState, undecidedSinceMs: 
   const isDraining = nodes.draining.has(columns.node.get(slot));
   if (isDraining && isChosen(store, slot)) return;
   const health = allocations.healthAt(slot);
-  // A node does not judge allocations that began under an earlier version of Drover, or whose health is set by hand.
+  // Nodes report no health for allocations that began under an earlier version of Drover, or whose health is set by
+  // hand.
   const isTrusted = allocations.clientAt(slot) === "running" && columns.createTimeMs.get(slot) <= undecidedSinceMs;
   const isWorking = health === "healthy" || (health === "undecided" && isTrusted);
   if (isWorking) state.working++;

@@ -17,7 +17,7 @@ const taskSettings = new Map<string, DeclaredSettings>([
 export const builtInDrivers: readonly string[] = [...taskSettings.keys()];
 
 export interface SettingRefusal {
-  /** It is undefined if the key is missing. */
+  /** The key that is wrong, or undefined if the problem is that a required key is missing. */
   readonly key: string | undefined;
   readonly message: string;
 }

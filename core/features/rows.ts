@@ -36,7 +36,7 @@ const consulServices = {
     'does not register services with Consul yet. With provider = "nomad" in the service block, it keeps the service itself',
 } as const;
 
-/** An old setting that the compatible system ignores without a word. */
+/** An old setting that the compatible system silently ignores. */
 const replacedBy = (block: string, name: string) =>
   ({
     block,

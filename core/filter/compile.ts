@@ -9,7 +9,7 @@ const LENGTH_MAX = 8192;
 const ROW_STEPS_MAX = 200_000;
 /** The largest size of all compiled patterns of an expression together. Compiling larger ones would take too long. */
 const PATTERNS_SIZE_MAX = 50_000;
-/** One step of a pattern takes as long as comparing so many characters, writing them as JSON, or looking at so many items. */
+/** The work that equals one pattern step: characters compared, characters written as JSON, or items visited. */
 const COMPARED_PER_STEP = 400;
 const ENCODED_PER_STEP = 10;
 const ITEMS_PER_STEP = 10;
@@ -36,7 +36,7 @@ class Work {
   #stepsLeft = 0;
   #patternsSize = 0;
 
-  /** Leaves the compiler if the expression has too many large patterns. */
+  /** Throws if the expression has too many large patterns. */
   addPattern(size: number): void {
     this.#patternsSize += size;
     if (this.#patternsSize > PATTERNS_SIZE_MAX) throw new FilterFault("the patterns are too large together");
@@ -46,7 +46,7 @@ class Work {
     this.#stepsLeft = ROW_STEPS_MAX;
   }
 
-  /** Leaves the test if the row takes too long. */
+  /** Throws if testing the row takes too many steps. */
   spend(steps: number, name: string): void {
     this.#stepsLeft -= steps;
     if (this.#stepsLeft < 0)
@@ -65,7 +65,7 @@ interface Context {
   readonly work: Work;
 }
 
-/** Leaves the compiler when the expression names a field that does not exist. */
+/** Is thrown to abort compilation when the expression names a field that does not exist. */
 class FieldFault extends Error {
   readonly hint: string | undefined;
 

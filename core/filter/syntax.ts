@@ -8,7 +8,7 @@ export type Expression =
   | { readonly kind: "not"; readonly part: Expression }
   | { readonly kind: "test"; readonly selector: Selector; readonly operator: Operator; readonly value: string };
 
-/** Leaves the parser with the message for the caller. */
+/** Is thrown to abort parsing, with the message for the caller. */
 export class FilterFault extends Error {}
 
 const DEPTH_MAX = 50;

@@ -24,7 +24,7 @@ export function applyAbsent(applying: Applying, slots: readonly number[]): void 
   }
 }
 
-/** Lets allocations take their place again that others had taken while their node could not be reached. */
+/** Resumes allocations that were replaced while their node could not be reached. */
 export function applyResumed(applying: Applying, slots: readonly number[]): void {
   const { store, timeMs } = applying;
   const { allocations } = store;

@@ -123,8 +123,8 @@ function placeBatch(applying: Applying, plan: PlanResult, job: Job, batch: Place
   const group = groupOf(job, batch.group);
   if (!group) return batch.count;
   const nodes = readyNodes(store, batch.nodes);
-  // All rows share these values, so they are looked up only once. This counts as a use of its own, which ends after the
-  // loop.
+  // All rows share these values, so they are looked up only once. Each lookup takes a reference, which is released
+  // after the loop.
   const version = allocations.useVersion(job, group);
   const evaluation = allocations.evaluations.use(plan.evalId, () => plan.evalId);
   const deployment = allocations.deployments.use(plan.deploymentId, () => plan.deploymentId);
@@ -290,9 +290,9 @@ function isWorkRecovered({ allocations }: Store, slot: number, { clientStatus }:
 }
 
 /**
- * Returns the health that a report states or implies. A node does not judge an allocation whose tasks could not even
- * start, or whose health is decided by hand, but a deployment must not wait for one that has failed. The tasks of an
- * allocation that the servers have stopped end too, which says nothing about its health.
+ * Returns the health that a report states or implies. A node reports no health for an allocation whose tasks could not
+ * even start, or whose health is decided by hand, but a deployment must not wait for one that has failed. The tasks of
+ * an allocation that the servers have stopped end too, which says nothing about its health.
  */
 function healthOf({ allocations }: Store, slot: number, { clientStatus, isHealthy }: AllocationReport): boolean | null {
   if (allocations.desiredAt(slot) !== "run") return null;

@@ -21,7 +21,7 @@ import type {
 import { putDeployment, SUPERSEDED } from "./put-deployment.ts";
 import type { Applying, Outcome } from "./outcome.ts";
 
-/** Stores a deployment that the scheduler has created. If the job has changed since, the deployment is over already. */
+/** Stores a deployment that the scheduler has created. If the job has changed since, it is stored as cancelled. */
 export function addDeployment(applying: Applying, deployment: Deployment): void {
   const { store, index, timeMs } = applying;
   if (store.deployments.get(deployment.id)) return;
@@ -72,8 +72,8 @@ function activeDeployment(store: Store, id: string, what: string): Result<Deploy
 }
 
 /**
- * Pauses, continues or ends a deployment. One that continues gets the whole time for its next progress again. If it
- * succeeds, its version of the job counts as stable from now on.
+ * Pauses, resumes or ends a deployment. Resuming resets the progress deadline. If the deployment succeeds, its version
+ * of the job counts as stable from now on.
  */
 export function applyDeploymentStatus(applying: Applying, command: DeploymentStatusChange): Result<Outcome> {
   const { store, timeMs } = applying;

@@ -21,7 +21,7 @@ function addRootKey(applying: Applying, { key, isFull }: RootKeyAdd): Result<Out
     return err("invalid", `the keyring is full: it holds ${ROOT_KEYS_MAX} keys`, {
       hint: "remove old keys with `drover operator root keyring remove`",
     });
-  // A waiting key would replace the new one later, although it may have leaked together with the old one.
+  // A prepublished key would later replace the new key, although it may have leaked together with the old one.
   for (const waiting of earlier.filter(({ state }) => state === "prepublished"))
     change(applying, waiting.keyId, { state: "inactive", retireTimeMs: applying.timeMs });
   store.rootKeys.put({ ...key, state: "prepublished", createIndex: index, modifyIndex: index });

@@ -25,7 +25,7 @@ const EVENTS_BYTES_MAX = 4 * 1024 * 1024;
 
 type Events = NonNullable<JobScalingEvents["groups"]>;
 
-/** Changes the count of a group, or only records what a scaler has to say. */
+/** Changes the count of a group, or only records an event from an autoscaler. */
 export function applyJobScale(applying: Applying, command: JobScale): Result<Outcome> {
   const checked = checkScale(applying.store, command);
   if (!checked.ok) return checked;
@@ -76,7 +76,7 @@ function withoutExcess(groups: Events): Events {
   return Object.fromEntries(kept);
 }
 
-/** The sizes of the events so far, because an event is measured again whenever a newer one is recorded. */
+/** Caches the size of each event, which would otherwise be measured again whenever a newer one is recorded. */
 const sizes = new WeakMap<ScalingEvent, number>();
 
 function bytesOf(event: ScalingEvent): number {

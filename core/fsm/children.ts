@@ -36,8 +36,8 @@ export function countOrphans(store: Store, { namespace, id }: Job): JobChildrenS
 }
 
 /**
- * Decides from when on a periodic job is launched, after it was registered: from now on if it is new, was stopped, or
- * has another schedule. Otherwise the launches continue, and one that is due at this moment is not lost.
+ * Sets the time from which a periodic job's launches count after a registration. That is now if the job is new, was
+ * stopped, or has a new schedule. Otherwise the time is unchanged, so that a launch that is due right now is not lost.
  */
 export function followSchedule({ store, index, timeMs }: Applying, job: Job, before: Job | undefined): void {
   const { namespace, id: jobId } = job;

@@ -159,7 +159,7 @@ const planResultFields = {
   ),
   /** The ids of the allocations whose state is unknown because their node cannot be reached, 16 bytes each. */
   absent: bytes(14),
-  /** The ids of the allocations that take their place again instead of their replacement, 16 bytes each. */
+  /** The ids of the reconnected allocations that are kept instead of their replacements, 16 bytes each. */
   resumed: bytes(15),
   /** The deployment of a system job gets new targets when nodes come or go. */
   targets: list(
@@ -273,9 +273,9 @@ const jobVersionTaggingFields = {
   name: text(3),
   description: text(4),
   version: int(5),
-  /** Names the version that is the newest when the entry is applied. */
+  /** Tags whichever version is the newest when the entry is applied. */
   latest: bool(6),
-  /** Removes the name instead. */
+  /** Removes the tag instead of setting it. */
   remove: bool(7),
   trackedVersions: int(8),
 };
@@ -287,8 +287,8 @@ export const JobVersionTagging: Struct<JobVersionTagging, DraftFields<typeof job
 
 const regionFoundFields = { regionId: text(1) };
 /**
- * Founds a region by giving its state an id. Nodes use the id to notice that the old state was lost and replaced by a
- * new one.
+ * Bootstraps a region by giving its state an id. Nodes use the id to notice that the old state was lost and replaced by
+ * a new one.
  */
 export interface RegionFound extends InferFields<typeof regionFoundFields> {}
 export const RegionFound: Struct<RegionFound, DraftFields<typeof regionFoundFields>> = struct(

@@ -16,7 +16,7 @@ export class DeploymentCounts {
   readonly #deployments = new Map<string, Map<string, GroupChange>>();
 
   /**
-   * Adds an allocation as it is now (1), or takes it away before it changes (-1). An allocation that the servers have
+   * Adds an allocation to the counts (1), or subtracts it before it changes (-1). An allocation that the servers have
    * stopped no longer counts as placed or healthy, because another one has to take its place. Neither does one that was
    * replaced because its node cannot be reached. An unhealthy one remains counted.
    */

@@ -430,7 +430,7 @@ describe("a version of a job", () => {
   const tagsOf = (book: LogBook) =>
     book.store.versionsOf("default", "web").map((job) => `${job.version} ${job.versionTag?.name ?? "-"}`);
 
-  test("is kept while it has a name, and no other version can get the same name", () => {
+  test("is kept while it has a tag, and no other version can get the same tag", () => {
     const book = logBook();
     register(book);
     expect(tag(book, "golden", { description: "the first" })).toMatchObject({ ok: true });
@@ -449,7 +449,7 @@ describe("a version of a job", () => {
     });
   });
 
-  test("does not pass its name on to the next version, nor to the one that stopping creates", () => {
+  test("does not pass its tag on to the next version, nor to the one that stopping creates", () => {
     const book = logBook();
     register(book);
     tag(book, "golden");

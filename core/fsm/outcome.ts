@@ -22,9 +22,7 @@ export interface Applying {
    * the job to be computed again. `from` is null for a new allocation.
    */
   countOver(version: GroupVersion, from: ClientStatus | null, to: ClientStatus): void;
-  /**
-   * Takes an allocation away from the counts of its deployment before it changes (-1), or adds it again afterwards (1).
-   */
+  /** Subtracts an allocation from the counts of its deployment before it changes (-1), or adds it again afterwards (1). */
   countHealth(slot: number, change: 1 | -1): void;
   /** Adds an allocation to the canaries of its deployment. */
   addCanary(slot: number): void;

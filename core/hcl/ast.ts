@@ -135,7 +135,7 @@ export interface Tuple extends Span {
 }
 
 export interface ObjectItem {
-  /** A bare name is a literal here. An expression stands in parentheses, as in `(name)`. */
+  /** A bare name is a literal here. An expression must be in parentheses, as in `(name)`. */
   readonly key: Expression;
   readonly value: Expression;
 }

@@ -17,14 +17,14 @@ export interface Diagnostic {
   readonly expected?: readonly string[];
   /** Holds the known name that is nearest to the written one. */
   readonly suggestion?: string;
-  /** Holds the words of compatible programs if they differ from Drover's. Other programs may search for these words. */
+  /** Holds the wording of the compatible system if it differs from Drover's, because scripts may search for it. */
   readonly compatible?: CompatibleText;
 }
 
 export interface CompatibleText {
   /** The text has the form `summary; detail`. */
   readonly text: string;
-  /** Stands before the text instead of the range. An example is `<nil>: `. */
+  /** Is printed before the text instead of the range. An example is `<nil>: `. */
   readonly place?: string;
 }
 

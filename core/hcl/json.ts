@@ -11,7 +11,10 @@ const stringToken = /"(?:[^"\\\p{Cc}]|\\(?:["\\/bfnrt]|u[0-9a-fA-F]{4}))*"/uy;
 const numberToken = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y;
 const wordToken = /[A-Za-z]+/y;
 
-/** Reads a body in the JSON syntax. It stops at the first mistake, because JSON has no lines at which to continue. */
+/**
+ * Reads a body in the JSON syntax. It stops at the first mistake, because JSON offers no line boundaries for error
+ * recovery.
+ */
 export function parseJsonBody(source: Source, diagnostics: Diagnostics): JsonBody {
   const root = parseJsonText(source, diagnostics);
   const objects = root?.kind === "jsonObject" ? [root] : [];

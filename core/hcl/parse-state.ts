@@ -63,7 +63,7 @@ export function describeToken(state: ParseState): string {
   return JSON.stringify(state.source.slice(state.span));
 }
 
-/** Explains how to replace characters that people know from other languages. */
+/** Reports a character that belongs to the syntax of other languages, and says what to write instead. */
 export function refuseCharacter(state: ParseState): void {
   const text = state.source.slice(state.span);
   const advice: Readonly<Record<string, string>> = {

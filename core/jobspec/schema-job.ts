@@ -53,7 +53,7 @@ function inheritGroup(draft: Draft, extras: Extras): Draft {
     tasks: tasks.map((item) => ({
       ...withEnv(item, env),
       vault: item.vault ?? shared ?? null,
-      // If the task has secrets of its own, its list is doubled. The compatible parser does the same, and validation
+      // If the task has secrets of its own, they are listed twice. The compatible parser does the same, and validation
       // then refuses the job.
       secrets:
         secrets === undefined ? item.secrets : item.secrets === null ? secrets : [...item.secrets, ...item.secrets],
@@ -106,7 +106,7 @@ const multiregion = block(Multiregion, "", {
 
 const ui = block(JobUIConfig, "description", { blocks: { link: list("links", block(JobUILink, "label url")) } });
 
-/** Puts tasks that stand directly in the job into groups of their own, and copies shared settings into all tasks. */
+/** Puts tasks that are declared directly in the job into groups of their own, and copies shared settings into all tasks. */
 function finishJob(draft: Draft, extras: Extras): Draft {
   const { vault: shared, secrets } = extras as Inherited;
   const single = ((extras["tasks"] ?? []) as readonly TaskDraft[]).map((item) =>

@@ -29,7 +29,7 @@ export interface GivenValue {
   readonly origin: "env" | "file" | "arg";
   /** Holds a computed value from a variable file, or the text of a flag or an environment variable. */
   readonly value: Value | string;
-  /** Says where the assignment and its value stand. Only values from variable files have a place. */
+  /** Locates the assignment and its value. Only values from variable files have a place. */
   readonly place?: DiagnosticPlace;
   readonly valuePlace?: DiagnosticPlace;
 }

@@ -250,7 +250,7 @@ export class LogWriter {
 
   /**
    * Notes outside the log how far it reaches, so that recovery notices when the end of the segment is missing. The note
-   * goes without a sync into the slot that is written next; the other slot was synced and survives a torn write.
+   * is written to the next slot without a sync; the other slot was synced and survives a torn write.
    */
   note(): void {
     if (!this.#isNoteDue) return;

@@ -7,12 +7,12 @@ import type { HealthCheck, HealthRow } from "./chain.ts";
 const PROXY_CHECK = /^drover-mesh:(?!.*:alias$)/;
 /** The output with which a healthy proxy reports to Consul. */
 export const PROXY_WELL = "Envoy has accepted its listener";
-/** Matches the output of a check whose time ran out, or that has not run at all. An unhealthy proxy gives a reason. */
+/** Matches the output of a check whose TTL has expired, or that has not run at all. An unhealthy proxy gives a reason. */
 const NOT_REPORTED = /^(?:$|TTL expired)/;
 
 /**
  * Corrects the instances that Consul returns after it was unreachable. During that time no proxy could report, so the
- * checks of healthy proxies ran out too. An instance that was healthy before counts as healthy until it has had time to
+ * checks of healthy proxies expired too. An instance that was healthy before counts as healthy until it has had time to
  * report again.
  */
 export function untilReported(before: readonly HealthRow[], now: readonly HealthRow[]): readonly HealthRow[] {

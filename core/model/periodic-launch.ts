@@ -1,4 +1,4 @@
-/** Declares up to which time the launches of a periodic job have been decided, and finds the next launch. */
+/** Declares the record of how far a periodic job's schedule has been processed, and finds the next launch. */
 import { instantMs, int, text, struct, type DraftFields, type InferFields, type Struct } from "#core/schema";
 import { nextLaunchMs, parseCron } from "#core/values";
 import type { Job, PeriodicConfig } from "./job.ts";

@@ -1,4 +1,4 @@
-/** Declares the instances of services that the region itself knows. */
+/** Declares the service instances of the built-in service discovery. */
 import { bool, int, list, ref, struct, text, type DraftFields, type InferFields, type Struct } from "#core/schema";
 
 const serviceRegistrationFields = {

@@ -2,7 +2,7 @@ import type { Evaluation } from "#core/model";
 import { type JobCounts, rowKey, type Store } from "#core/store";
 import { NewRoom, type RoomGain } from "./room.ts";
 
-/** `BlockedEvaluations` remembers for at most this many jobs when their allocations last ended. */
+/** `BlockedEvaluations` tracks the latest end of an allocation for at most this many jobs. */
 const JOBS_MAX = 1000;
 
 /** The consequences of adding an evaluation to the blocked ones. */

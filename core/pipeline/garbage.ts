@@ -10,7 +10,7 @@ import {
 } from "#core/model";
 import { isBroken, isDiskAwaited, rowKey, type Store } from "#core/store";
 
-/** The minimum age at which rows that are over may be removed. A forced collection uses zero. */
+/** The minimum age at which finished rows may be removed. A forced collection uses zero. */
 export interface GarbageRules {
   readonly evaluationAgeMs: number;
   readonly batchEvaluationAgeMs: number;
@@ -31,9 +31,9 @@ export interface Garbage {
  * The number of rows after which the search pauses. Allocations count too, because one evaluation may have thousands.
  */
 const ROWS_PER_STEP = 500;
-/** A job keeps this many of the ended evaluations that changes of nodes have caused. */
+/** A job keeps this many finished evaluations that were triggered by node changes. */
 const NODE_EVALUATIONS_MAX = 10;
-/** Younger ones stay in any case, because a command may be following them. */
+/** Evaluations younger than this are always kept, because a command may be monitoring them. */
 const FOLLOWED_MS = 60_000;
 const nodeTriggers: ReadonlySet<string> = new Set([
   "node-update",
@@ -94,8 +94,8 @@ export function* findGarbage(store: Store, rules: GarbageRules, nowMs: number): 
 }
 
 /**
- * A node that comes and goes causes evaluations of all its jobs each time, so their age alone does not limit their number.
- * The returned function is shown every evaluation with its allocations. Whenever a job has one too many, it returns the
+ * A flapping node keeps triggering evaluations of all its jobs, so an age limit alone does not bound their number. Call
+ * the returned function with every evaluation and its allocations. Whenever a job has one too many, it returns the
  * oldest.
  */
 function surplusFinder(

@@ -3,7 +3,7 @@ import type { DueLaunch } from "#core/fsm";
 import { isScheduled, type Job, nextPeriodicLaunchMs } from "#core/model";
 import { rowKey, type Store } from "#core/store";
 
-/** A stored time that is further ahead was written while a clock was wrong, and is ignored. */
+/** A stored time that is further in the future than this was written while a clock was wrong, and is ignored. */
 const AHEAD_MAX_MS = 24 * 3_600_000;
 
 /** The most launches that one log entry holds. */

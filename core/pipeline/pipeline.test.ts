@@ -232,7 +232,7 @@ describe("garbage", () => {
     for (let step = search.next(); ; step = search.next()) if (step.done) return step.value;
   }
 
-  test("consists of rows that are over and old enough", () => {
+  test("consists of rows that are finished and old enough", () => {
     const store = new Store();
     store.begin(1);
     store.putJob(sampleJob({ status: "dead", submitTimeMs: 1000 }));

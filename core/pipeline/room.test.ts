@@ -86,7 +86,7 @@ describe("the end of an allocation", () => {
   });
 });
 
-test("a change of the settings wakes the jobs that may take the place of others now", () => {
+test("a change of the settings wakes the jobs that may now preempt others", () => {
   const book = region(1, job("low", 5000, { priority: 20 }));
   const high = job("high", 5000, { priority: 80 });
   book.register(high);

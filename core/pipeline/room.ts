@@ -33,7 +33,7 @@ export function roomGainOf(store: Store, { index, rows, allocations: changes }: 
     const volume = table === "host_volumes" ? store.volumes.get(namespace, id) : undefined;
     const slot = table === "nodes" ? nodes.slotOf(id) : volume && nodes.slotOf(volume.nodeId);
     if (slot !== undefined) gained.add(slot);
-    // Other jobs may be allowed to take the place of less important ones now.
+    // The new settings may allow jobs to preempt less important ones.
     if (table === "scheduler_config") return roomGainOfAll(store);
     // An instance that was tied to one node may now run on any.
     if (table === "host_volume_claims" && kind === "delete") return roomGainOfAll(store);
@@ -91,15 +91,14 @@ export class NewRoom {
     const { namespace, jobId, failedTgAllocs: failed } = evaluation;
     const job = this.#store.job(namespace, jobId);
     const waiting = (job?.taskGroups ?? []).filter(({ name }) => failed && Object.hasOwn(failed, name));
-    // The end of an allocation may let the others of its job run on other nodes too, because of constraints between
-    // them.
+    // Because of constraints between a job's allocations, the end of one may also open up nodes other than its own.
     const isConstrained = waiting.some(({ name }) => (failed?.[name]?.nodesFiltered ?? 0) > 0);
     const counts = isConstrained ? this.#store.allocations.countsOf(namespace, jobId) : undefined;
     if (counts && this.#jobs.has(counts)) return true;
     const classes = (this.#classes ??= [...this.#nodesOfClass.keys()]);
     if (!job || waiting.length === 0) return classes.some((each) => mayUse(evaluation, each));
     const most = this.#mostFor(evictablePriority(this.#store, job));
-    // A later version may replace the allocations of an earlier one, whose resources are not in the sums.
+    // An updated job may free room by replacing its own allocations, which `most` does not include.
     const possible = waiting.filter((group) => job.version > 0 || isEnough(most, groupUsage(group)));
     if (possible.length === 0) return false;
     return classes.some(

@@ -1,13 +1,13 @@
 import type { Job } from "#core/model";
 import { absenceEndMs, type Store } from "#core/store";
 
-/** This is what follows for the allocations of a node from its silence. */
+/** The consequences of a node's missed heartbeats for the node and its allocations. */
 export interface Silence {
   /** The node is `disconnected` as long as an allocation with `lost_after` waits for it. */
   readonly status: "down" | "disconnected";
   /** The jobs with allocations that have waited long enough and count as lost now. */
   readonly overdue: ReadonlySet<Job>;
-  /** The time at which the next allocation has waited long enough, or undefined if none waits. */
+  /** The time at which the next allocation counts as lost, or undefined if none is waiting for the node. */
   readonly nextEndMs: number | undefined;
 }
 

@@ -13,7 +13,7 @@ const diskRequestFields = {
   /** Asks which of these ended allocations may be removed. The answer has a frame for each, with its id as the file. */
   heldIds: list(4, text),
 };
-/** Carries the question of a node to a server about ephemeral disks. */
+/** A node's request to a server about ephemeral disks. */
 export interface DiskRequest extends InferFields<typeof diskRequestFields> {}
 export const DiskRequest: Struct<DiskRequest, DraftFields<typeof diskRequestFields>> = struct(
   "RpcDiskRequest",

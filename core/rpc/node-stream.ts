@@ -126,7 +126,7 @@ export const AllocationPush: Struct<AllocationPush, DraftFields<typeof allocatio
 );
 
 const nodeDownFields = {
-  /** This is the number of the call that is answered, or 0 if the server sends the message by itself. */
+  /** This is the number of the call that is answered, or 0 if the server sends the message unprompted. */
   callId: int(1),
   failure: ref(2, () => WireFailure, { nullable: true }),
   lease: ref(3, () => WireLease, { nullable: true }),

@@ -45,7 +45,7 @@ class Part {
   #jobBytes = 0;
 
   /**
-   * Whether an allocation of this job belongs into another message. A job may be larger than a message should be. Its
+   * Whether an allocation of this job belongs in another message. A job may be larger than a message should be. Its
    * allocations are still sent together, because the job would otherwise be sent again with each of them.
    */
   isFullFor(job: Job, partBytes: number): boolean {
@@ -54,7 +54,7 @@ class Part {
   }
 
   add(job: Job, allocation: Omit<PushedAllocation, "job">): void {
-    // V8 is several times slower if the new member comes after the copied ones.
+    // V8 is several times slower if the new property comes after the spread.
     this.changed.push({ job: this.#placeOf(job), ...allocation });
   }
 

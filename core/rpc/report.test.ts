@@ -5,7 +5,7 @@ import { RECORD_BYTES_MAX } from "#core/store";
 import { decodeBinary } from "#core/wire";
 import { packReport } from "./report.ts";
 
-/** Returns the states that a server would store for a group with so many tasks. */
+/** Returns the states that a server would store for a group with this many tasks. */
 function storedStates(tasks: number): readonly TaskState[] {
   const events = Array.from({ length: 10 }, (_, at) =>
     empty(TaskEvent, { displayMessage: `event ${at}`, message: "x".repeat(100) }),

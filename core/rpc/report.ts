@@ -21,7 +21,7 @@ export interface AllocationNews {
   readonly services?: readonly OfferedService[] | null;
 }
 
-/** Servers do not store more details of an allocation than about this. */
+/** The approximate size limit for the details that servers store about an allocation. */
 const DETAILS_BYTES_MAX = 120 * 1024;
 /** The size of a service in a report, without its texts. */
 const SERVICE_BYTES = 16;

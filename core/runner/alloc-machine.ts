@@ -212,7 +212,8 @@ export class AllocMachine {
   }
 
   #beginDue(nowMs: number): boolean {
-    // After a restart of all tasks, a migration must not run beside the old processes.
+    // After a restart of all tasks, a prestart task such as a database migration must not overlap with the old
+    // processes.
     if ([...this.tasks].some((task) => task.isRewound && task.hasProcess)) return false;
     const due = [...this.#tasks.values()].filter((task) => task.phase === "waiting" && this.#isDue(task));
     for (const task of due) this.#feed(task.spec.name, { kind: "begin" }, nowMs);

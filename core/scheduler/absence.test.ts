@@ -31,7 +31,7 @@ interface Machine {
 /** A region with nodes that may go away and come back. */
 class FragileRegion extends ManualLeader {
   readonly machines: readonly Machine[];
-  /** Whether nodes that come back are ready before they know that the servers have missed them. */
+  /** Whether reconnecting nodes become ready before they learn that the servers had marked them as unreachable. */
   areReportsLate = false;
 
   private constructor(nodes: number) {
@@ -425,7 +425,7 @@ test("the replacement of an absent allocation counts for the rollout instead of 
   expect(region.store.latestDeployment("default", "web")?.status).toBe("successful");
 });
 
-describe("after any sequence of cuts, every job runs exactly as often as it should", () => {
+describe("after any sequence of disconnections, every job has exactly as many instances as it should", () => {
   const seeds = Array.from({ length: 20 }, (_, at) => at + 1);
   test.each(seeds)("with seed %i", async (seed) => {
     const random = new Prng(seed);

@@ -2,8 +2,8 @@ import type { Job, TaskGroup } from "#core/model";
 import { absenceEndMs, absenceRules, readAllocation, type Store } from "#core/store";
 
 /**
- * Says where an allocation is. It is `absent` while its node cannot be reached and its `disconnect` block still waits for the node. It
- * is `returning` when the node is there again and has not reported the allocation yet.
+ * Says where an allocation is. It is `absent` while its node cannot be reached and its `disconnect` block still waits
+ * for the node. It is `returning` when the node has reconnected and has not reported the allocation yet.
  */
 export type Whereabouts = "here" | "absent" | "returning" | "lost";
 
@@ -32,7 +32,7 @@ export interface ReunionOptions {
 }
 
 export interface Reunion {
-  /** The originals that take their place again. */
+  /** The originals that are kept instead of their replacements. */
   readonly resumed: readonly number[];
   /** The allocations that are not needed because the other one of the pair stays. */
   readonly needless: readonly number[];
@@ -45,8 +45,8 @@ export interface Reunion {
 const NO_REUNION: Reunion = { resumed: [], needless: [], lost: [], away: [] };
 
 /**
- * Decides about allocations that were replaced while their node could not be reached. If the node is there again, either the
- * original or its replacement stays. `holders` are the allocations that occupy the names of the group.
+ * Decides about allocations that were replaced while their node could not be reached. If the node has reconnected,
+ * either the original or its replacement stays. `holders` are the allocations that occupy the names of the group.
  */
 export function reunite(
   store: Store,

@@ -25,7 +25,7 @@ export function resolveTarget(node: Node, target: string): string | undefined {
   return undefined;
 }
 
-/** The work that one evaluation may spend on long texts: a base, and something for each node of the region. */
+/** The step budget of one evaluation for searching long texts: a base amount, plus an amount for each node. */
 const STEPS = 1_000_000;
 const STEPS_PER_NODE = 100;
 

@@ -4,7 +4,7 @@ import type { Usage } from "#core/store";
 
 const nothing: readonly TaskCores[] = [];
 
-/** A task that needs processor cores for itself. */
+/** A task that needs dedicated processor cores. */
 export interface CoreWish {
   readonly task: string;
   readonly count: number;

@@ -33,7 +33,7 @@ export class Departures {
     return place === "absent" && isReplacedWhileAbsent(this.#store, slot);
   }
 
-  /** Stops those that leave, except for those that may come back with their node. */
+  /** Stops the leaving allocations, except for those that may resume when their node reconnects. */
   stops(leaving: readonly number[]): Stop[] {
     return leaving.filter((slot) => !this.mayReturn(slot)).map((slot) => this.#stop(slot));
   }

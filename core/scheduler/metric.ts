@@ -4,8 +4,8 @@ import type { Ask } from "./ask.ts";
 import type { Refusal } from "./fit.ts";
 
 /**
- * A metric tells at most this many datacenters, classes or reasons apart. Nodes choose these texts, and a metric must
- * fit into a log entry with many others.
+ * A metric lists at most this many distinct datacenters, classes or reasons. Nodes choose these texts, and a metric
+ * must fit into a log entry with many others.
  */
 const KINDS_MAX = 100;
 

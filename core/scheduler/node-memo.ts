@@ -2,8 +2,8 @@ import type { Node } from "#core/model";
 import type { Store } from "#core/store";
 
 /**
- * Remembers an answer about nodes for the time of one evaluation. The answer is found through the columns of the node
- * table, because reading the rows of ten thousand nodes takes longer than everything else that is done with them.
+ * Caches a value for each node during one evaluation. The value is looked up through the columns of the node table,
+ * because reading the rows of ten thousand nodes takes longer than everything else that is done with them.
  */
 export class NodeMemo<T extends object | number | boolean> {
   readonly #nodes: Store["nodes"];

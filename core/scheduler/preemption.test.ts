@@ -30,7 +30,7 @@ function group(count: number, memoryMb: number, known: Partial<TaskGroup> = {}):
 const job = (id: string, priority: number, taskGroups: readonly TaskGroup[], known: Partial<Job> = {}): Job =>
   sampleJob({ id, priority, taskGroups, ...known });
 
-/** Lets service jobs take the place of others too. Without this, only system jobs may. */
+/** Lets service jobs preempt others too. Without this, only system jobs may. */
 function allow(book: RegionBook): void {
   const known = defaultSchedulerConfiguration();
   const configuration = { ...known, preemptionConfig: { ...known.preemptionConfig, serviceSchedulerEnabled: true } };

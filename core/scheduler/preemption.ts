@@ -11,11 +11,11 @@ import { chooseVictims, type Victim, type VictimContext } from "./victims.ts";
  */
 const DESCRIBED_MAX = 20;
 const DESCRIPTION_BYTES_MAX = 128 * 1024;
-/** A dry run, which nobody stores, describes more of them, but not the states of their tasks. */
+/** A dry run is not stored, so it describes more evicted allocations, but without their task states. */
 const ANNOUNCED_MAX = 500;
 const NODES_PER_STEP = 200;
 
-/** Lets nodes on which nothing has to be evicted any more come first. */
+/** This bonus ranks nodes first if they need no further evictions. */
 const FREE_BONUS = 1000;
 
 /** A place that was made by evicting the allocations in `preempted`. */

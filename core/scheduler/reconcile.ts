@@ -37,7 +37,7 @@ export interface GroupPlan {
   readonly ignored: number;
   /** Allocations that become unknown, because their node cannot be reached. Their tasks may still run. */
   readonly absent: readonly number[];
-  /** Allocations that take their place again, because their node is back. */
+  /** Allocations that resume because their node has reconnected. */
   readonly resumed: readonly number[];
   /** The number of canaries that a rollout of this version has in the group. */
   readonly desiredCanaries: number;
@@ -99,7 +99,7 @@ export function reconcileGroup(
   const isWanted = (slot: number): boolean =>
     isCanary(slot) ? canaries.isWanted(slot) : occupied.has(store.allocations.columns.nameIndex.get(slot));
   const away = reunion.away.filter(isWanted);
-  // If more allocations leave than names are missing, the count is lower now, and the last ones are not replaced.
+  // If more allocations leave than names are missing, the group was scaled down, and the surplus is not replaced.
   const replaced = moving.slice(0, names.length);
   const notNeeded = [...moving.slice(names.length), ...surplus, ...reunion.away.filter((slot) => !isWanted(slot))];
   return {
@@ -130,14 +130,14 @@ function reunionStops(store: Store, { needless, lost }: Reunion): Stop[] {
   ];
 }
 
-/** The allocations that occupy names, once it is decided which of two that share one stays. */
+/** Returns the allocations that keep their names after choosing between reconnected ones and their replacements. */
 function keptAfter(holders: readonly number[], { resumed, needless }: Reunion): readonly number[] {
   if (resumed.length + needless.length === 0) return holders;
   const leaving = new Set(needless);
   return [...holders, ...resumed].filter((slot) => !leaving.has(slot));
 }
 
-/** Finds the older allocations of those that share a name. They remain when a canary with their name is promoted. */
+/** Finds the older allocations among those that share a name. Promoting a canary leaves such duplicates behind. */
 function doublesIn({ allocations: { columns } }: Store, ordered: readonly number[]): Set<number> {
   const doubles = new Set<number>();
   for (const [at, slot] of ordered.entries()) {
@@ -172,7 +172,7 @@ function leftBehind(store: Store, slots: readonly number[], rollout: Rollout | u
 
 interface Missing {
   readonly names: readonly number[];
-  /** The slots of the allocations that had the names, as far as there are any. */
+  /** The slots of the allocations that previously had these names, if any. */
   readonly previous: readonly number[];
   /** Whether the new version differs so much from an allocation that replacing it is a step of the rollout. */
   readonly isStep: (slot: number) => boolean;
@@ -187,7 +187,7 @@ function fillNames(
   store: Store,
   { names, previous, isStep, pace }: Missing,
 ): { readonly place: readonly Place[]; readonly replaceable: number } {
-  // New allocations that were lost start again in any case, and are not healthy at first.
+  // Lost allocations of the new version are always replaced. They count against the limit, as they are not healthy yet.
   let replaceable = Math.max(0, pace.replaceable - previous.filter((slot) => !isStep(slot)).length);
   const place: Place[] = [];
   for (const [at, nameIndex] of ownNamesFirst(store, names, previous).entries()) {
@@ -226,7 +226,7 @@ function isStored(store: Store, { namespace, id, version, createIndex }: Job): b
   return store.jobVersion(namespace, id, version)?.createIndex === createIndex;
 }
 
-/** Puts healthy allocations last, so that replacing the first ones takes away as little as possible. */
+/** Puts healthy allocations last, so that a rollout replaces the broken ones first. */
 export function worstFirst({ allocations }: Store, slots: readonly number[]): number[] {
   const ranks = { unhealthy: 1, undecided: 2, healthy: 3 };
   const rank = (slot: number): number => (allocations.isLiveAt(slot) ? ranks[allocations.healthAt(slot)] : 0);

@@ -154,8 +154,8 @@ function followUpOf(
 }
 
 /**
- * Returns the attempts that a replacement of an allocation remembers. An allocation that was lost with its node passes
- * its attempts on, so that it does not gain new ones.
+ * Returns the reschedule attempts that a replacement inherits. An allocation that was lost with its node passes them on
+ * too, so that losing a node does not reset the count.
  */
 export function trackerAfter(store: Store, previous: number, nowMs: number): RescheduleTracker | null {
   const { allocations, nodes } = store;

@@ -42,7 +42,7 @@ export class Residence {
     };
   }
 
-  /** Moves the allocations that cannot stay from the updates in place to the destructive ones. */
+  /** Reclassifies in-place updates as destructive if the allocation cannot stay on its node. */
   *sort(
     group: TaskGroup,
     sorted: Readonly<Record<UpdateKind, number[]>>,

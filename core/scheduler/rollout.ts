@@ -52,9 +52,12 @@ const held: Pace = { replaceable: 0, mayGrow: false, canaries: 0, mayStartCanari
 export interface GroupState {
   /** The slots of all allocations that stay on their nodes. */
   readonly here: readonly number[];
-  /** The number of those that the new version has to replace. */
+  /** The number of allocations that the new version has to replace. */
   readonly outdated: number;
-  /** The number of those that join the rollout with this plan, because they are updated in place, and are not healthy. */
+  /**
+   * The number of allocations that join the rollout with this plan, because they are updated in place, and are not
+   * healthy.
+   */
   readonly joining: number;
 }
 
@@ -88,7 +91,7 @@ export function paceOf(store: Store, job: Job, group: TaskGroup, rollout: Rollou
   return { ...unlimited, replaceable: Math.max(0, maxParallel - undecided(store, rollout, now.here) - now.joining) };
 }
 
-/** The number of new allocations that are not healthy yet. It is infinite if one is unhealthy, because nothing may follow it. */
+/** The number of new allocations that are not healthy yet. It is infinite if one is unhealthy, which halts the rollout. */
 export function undecided({ allocations }: Store, { number }: Rollout, here: readonly number[]): number {
   let count = 0;
   for (const slot of here) {

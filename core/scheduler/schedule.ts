@@ -68,7 +68,7 @@ export interface Decision {
   readonly moved: readonly number[];
   /** The slots of the allocations that become unknown, because their node cannot be reached. */
   readonly absent: readonly number[];
-  /** The slots of the allocations that take their place again, because their node is back. */
+  /** The slots of the allocations that resume because their node has reconnected. */
   readonly resumed: readonly number[];
   readonly annotations: PlanAnnotations;
   /** The reasons why groups could not be placed completely, by name of the group. */
@@ -165,7 +165,7 @@ class Scheduling {
   readonly #job: Job;
   readonly #input: SchedulerInput;
   readonly #changes: UsageChanges;
-  /** Undefined if the job may not take the place of others. */
+  /** Undefined if the job may not preempt others. */
   readonly #preemptions: Preemptions | undefined;
   readonly #search: TextSearch;
   readonly #residence: Residence;
@@ -425,8 +425,8 @@ class Scheduling {
   }
 
   /**
-   * Returns the attempts that the replacement of an allocation remembers. With another version of the job there are
-   * none, because that version may work.
+   * Returns the reschedule attempts that a replacement inherits. It inherits none if it runs another version of the
+   * job, because that version may work.
    */
   #trackerAfter(previous: number, { version, createIndex }: Job): RescheduleTracker | null {
     const before = this.#store.allocations.jobAt(previous);

@@ -5,7 +5,7 @@ import { type Combination, withBoost } from "./spread.ts";
 /** Nodes that get the same boost, because they have the same values. */
 interface Zone {
   readonly combination: Combination;
-  /** One bucket for each number of terms, because a boost has more weight in a mean of fewer terms. */
+  /** Nodes are bucketed by the number of terms in their score, because a boost weighs more in a mean of fewer terms. */
   readonly buckets: Bucket[];
   size: number;
   /** The boost with which the zone was last scored, and the heap that contained its best node then. */

@@ -8,12 +8,12 @@ import { NodeMemo } from "./node-memo.ts";
 /** The boost for a node that lacks the attribute or has a value that should get no allocations. */
 const WORST = -1;
 const ANY_VALUE = "*";
-/** The number of the value of all nodes that lack the attribute. */
+/** The value id of nodes that lack the attribute. */
 const MISSING = 0;
 /** Marks a value that has no target, if the targets leave nothing for it. */
 const NOT_WANTED = -1;
 
-/** The numbers of the values that a node has for the attributes of the spreads. Nodes with the same values share the list. */
+/** The ids of a node's values for the spread attributes. Nodes with the same values share the list. */
 export type Combination = readonly number[];
 
 /**
@@ -49,7 +49,7 @@ export class Spreads {
     return this.#allocations;
   }
 
-  /** The number of combinations of values that the nodes so far have. */
+  /** The number of distinct value combinations among the nodes seen so far. */
   get size(): number {
     return this.#combinations.size;
   }
@@ -97,13 +97,13 @@ class SpreadRule {
   /** The number of allocations that each value should get, or undefined if all values should get equally many. */
   readonly #desired: ReadonlyMap<string, number> | undefined;
   readonly #numbers = new Map<string, number>();
-  /** The wanted and the present number of allocations for each value, by its number. */
+  /** The wanted and the present number of allocations for each value, by value id. */
   readonly #wanted = [0];
   readonly #counts = [0];
   /** The lowest and the highest number of allocations that any value in use has. */
   #least = 0;
   #most = 0;
-  /** The number of values that have the lowest number. That number is only searched again when none is left. */
+  /** How many values have the lowest allocation count. The minimum is recomputed only when this reaches zero. */
   #atLeast = 0;
   #lowestBoost = WORST;
   #isStale = true;

@@ -12,7 +12,7 @@ export interface SystemPace {
   readonly isProceeding: boolean;
   /** Whether nodes without an allocation get one. */
   readonly mayGrow: boolean;
-  /** The version that such nodes get as long as the new one must not spread. */
+  /** The version that nodes without an allocation get while the rollout is held back. */
   readonly earlierVersion: Job | undefined;
   /** The canaries of a failed rollout, whose nodes return to `earlierVersion`. */
   readonly withdrawn: readonly number[];
@@ -55,7 +55,7 @@ export function systemPaceOf({ store, job, group, candidates, rollout }: Subject
   const { deployment } = rollout;
   // The version has proved itself, so nodes that have missed its rollout get it at once.
   if (deployment?.status === "successful") return unlimited;
-  // The deployment does not follow a group that had no node at first, so nothing would continue after a step.
+  // The deployment does not track a group that had no node at first, so nothing would trigger the next batch.
   if (deployment?.status === "running" && !stateOf(deployment, group.name)) return unlimited;
   const isHealthy = (slot: number): boolean => allocations.healthAt(slot) === "healthy";
   // The rollout does not wait for a node that is away.

@@ -2,17 +2,14 @@ import { defaultSchedulerConfiguration, type Job } from "#core/model";
 import { type GroupVersion, type Store, type Usage, UsageChanges } from "#core/store";
 import type { Fit } from "./fit.ts";
 
-/** A job may only take the place of jobs whose priority is lower by at least this much. */
+/** A job may only preempt jobs whose priority is lower by at least this much. */
 const PRIORITY_GAP = 10;
 /** The most allocations that are evicted for a single one. Their ids are stored with it. */
 const VICTIMS_MAX = 100;
 /** Added to the distance for each allocation of a group that is evicted beyond its `migrate.max_parallel`. */
 const CROWD_PENALTY = 50;
 
-/**
- * Returns the highest priority of the jobs whose place this job may take, or 0 if the settings of the region do not
- * allow it to take any.
- */
+/** Returns the highest priority that this job may preempt, or 0 if the region's settings disable preemption for it. */
 export function evictablePriority({ schedulerConfiguration }: Store, { type, priority }: Job): number {
   const { preemptionConfig: allowed } = schedulerConfiguration ?? defaultSchedulerConfiguration();
   const isAllowed =
@@ -84,7 +81,7 @@ class VictimSearch {
     this.#missing = { cpuMhz, memoryMib, diskMib };
   }
 
-  /** Evicts allocations for a trial until there is room. Returns false if there is none even without all of them. */
+  /** Simulates evictions until there is room. Returns false if even evicting every candidate is not enough. */
   run(): boolean {
     const { staticPorts } = this.#fit;
     const left: Victim[] = [];

@@ -10,8 +10,8 @@ interface AbsenceRules {
 }
 
 /**
- * Returns undefined for a group whose allocations are lost together with their node. With `stop_on_client_after`, the node stops
- * the tasks by itself. They are replaced only when that is over, so that they never run twice.
+ * Returns undefined for a group whose allocations are lost together with their node. With `stop_on_client_after`, the
+ * node stops the tasks by itself. They are replaced only after that, so that they never run twice.
  */
 export function absenceRules({ disconnect, tasks, shutdownDelayNs }: TaskGroup): AbsenceRules | undefined {
   if (disconnect === null) return undefined;

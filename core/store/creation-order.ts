@@ -91,7 +91,7 @@ export class CreationOrder {
     return found ? found.slots.slice(0, at || found.length).reverse() : new Int32Array(0);
   }
 
-  /** Returns the place before the slot with this key, or behind it. */
+  /** Returns the place before the slot with this key, or after it. */
   #placeOf({ createIndex, id }: Key, isBehind: boolean): Place {
     return this.#find((slot) => {
       const difference = this.#createIndex.get(slot) - createIndex || this.#ids.compare(slot, id);

@@ -35,7 +35,7 @@ export interface FrozenAllocations {
 /**
  * The state as it was at one index. It can be read over many turns of the event loop while the state itself changes.
  * Taking a view costs one reference for each chunk of memory; a chunk is copied when it is first changed afterwards.
- * Dispose of the view when you no longer need it, so that the store can use freed places again.
+ * Dispose of the view when you no longer need it, so that the store can reuse freed slots.
  */
 export interface FrozenStore extends Disposable {
   readonly lastIndex: number;

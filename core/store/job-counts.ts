@@ -37,7 +37,7 @@ export class JobCounts {
   evaluations = 0;
   /** The number of evaluations that wait or are being processed. */
   openEvaluations = 0;
-  /** The number of those that wait for room. */
+  /** The number of evaluations that wait for room. */
   blockedEvaluations = 0;
 
   constructor(namespace: string, jobId: string) {

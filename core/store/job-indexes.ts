@@ -1,7 +1,7 @@
 import { isParent, isScheduled, isSystemJob, type Job } from "#core/model";
 import { rowKey } from "./row-table.ts";
 
-/** The keys of jobs that somebody looks for without knowing their ids. They follow from the jobs. */
+/** Secondary indexes of the jobs, for lookups without an id. They are derived from the job table. */
 export class JobIndexes {
   /** The system jobs that are not stopped. */
   readonly system = new Set<string>();

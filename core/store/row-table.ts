@@ -10,7 +10,7 @@ type TreeClass = typeof sortedBtree.default;
  */
 const BTree = (typeof sortedBtree === "function" ? sortedBtree : sortedBtree.default) as TreeClass;
 export const SEPARATOR = "\u0000";
-/** Follows every character that a key may contain. */
+/** Sorts after every character that a key may contain. */
 const LAST = "\uffff";
 const VERSION_DIGITS = 16;
 

@@ -31,7 +31,7 @@ interface Summary extends ServiceSummary {
   modifyIndex: number;
 }
 
-/** New services of an allocation, also in the form in which they are stored. */
+/** The new services of an allocation, both decoded and in their stored binary form. */
 interface Change {
   readonly before: readonly RegisteredService[];
   readonly services: readonly RegisteredService[];

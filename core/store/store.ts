@@ -75,7 +75,7 @@ export class Store {
   #rowChanges: RowChange[] = [];
   #allocationChanges: AllocationChange[] = [];
   #index = 0;
-  /** The readers that began since places were last released for use, and those that began in the period before. */
+  /** The readers that began since freed slots were last recycled, and those that began in the period before. */
   #readers: Readers = { count: 0 };
   #earlierReaders: Readers = { count: 0 };
 
@@ -103,7 +103,7 @@ export class Store {
     this.#index = index;
     this.#rowChanges = [];
     this.#allocationChanges = [];
-    // Places that were freed in the earlier period can only be known to readers that began before its end.
+    // Slots that were freed in the earlier period can only be known to readers that began before its end.
     if (this.#earlierReaders.count > 0) return;
     this.allocations.recycle();
     this.nodes.recycle();
@@ -117,7 +117,7 @@ export class Store {
 
   /**
    * Keeps all slots and numbers of this moment valid, over many turns of the event loop, until the returned object is
-   * disposed of. The rows themselves may change or be removed, but no place is used for another row.
+   * disposed of. The rows themselves may change or be removed, but no slot is reused for another row.
    */
   hold(): Disposable {
     const readers = this.#readers;

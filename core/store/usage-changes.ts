@@ -146,7 +146,10 @@ export class UsageChanges {
 
 /** A set of ports and processor cores of any nodes. */
 class Claims {
-  /** The addresses on which each port is claimed. The keys are numbers, because building texts would take most of the time. */
+  /**
+   * The addresses on which each port is claimed. The keys are numbers, because building strings would take most of the
+   * time.
+   */
   #addresses: Map<number, readonly string[]> | undefined;
   #cores: Set<string> | undefined;
 

@@ -20,7 +20,7 @@ function charOf(code: number): string {
 
 /**
  * Converts the text of a UUID into words. Returns undefined for any other text. Every report of a node comes through
- * here, so this function creates no texts in between.
+ * here, so this function creates no intermediate strings.
  */
 export function uuidWords(id: string): UuidWords | undefined {
   if (id.length !== UUID_CHARACTERS || !hasDashes(id)) return undefined;
@@ -148,10 +148,10 @@ export class UuidIndex {
 }
 
 const digitCodes = Array.from(DIGITS, (digit) => digit.charCodeAt(0));
-/** The characters of the text that is being made. The dashes stay. */
+/** A reusable buffer for the characters of an id. The dashes are never overwritten. */
 const characters = Array.from({ length: UUID_CHARACTERS }, () => DASH);
 
-/** Makes the text of an id at once. Joining its parts would leave several times as much garbage. */
+/** Builds the string of an id in one call. Concatenating its parts would create several times as much garbage. */
 function uuidText(words: Column, slot: number): string {
   let at = 0;
   for (let word = 0; word < WORDS; word++) {

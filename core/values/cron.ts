@@ -167,7 +167,7 @@ function dayOfWeek(text: string): DayTest {
   const spec: FieldSpec = { name: "day-of-week", low: 0, high: 7, names: dayNames };
   const days = new Set<number>();
   const lasts = new Set<number>();
-  /** The days that match only once in a month: ten times the weekday, plus its number in the month. */
+  /** The days written with `#`, such as the second Friday. Each is encoded as ten times the weekday plus its ordinal. */
   const numbered = new Set<number>();
   for (const part of text.split(",")) {
     const special = /^([0-9a-z]+?)(?:(L)|#([1-5]))$/i.exec(part);

@@ -36,7 +36,7 @@ export function roomRemedy(place: Place, { kind, missing }: Shortage): string {
   const { job, store } = place;
   const priorityMax = evictablePriority(store, job);
   const isOther = (other: Job): boolean => other.id !== job.id || other.namespace !== job.namespace;
-  // The shortage remains although everything is evicted that the job may evict.
+  // The shortage remains even after evicting everything that the job may evict.
   const holders = holdersOf(place, (usage) => amountOf(usage, kind)).filter(
     (holder) => isOther(holder.job) && !mayEvict(job, priorityMax, holder.job),
   );
@@ -64,7 +64,7 @@ function holdersOf({ store: { allocations }, slot: node }: Place, amount: (usage
     .filter((holder) => holder.amount > 0);
 }
 
-/** Returns the least important one, and the smallest if several are equally important. */
+/** Returns the least important holder, and the smallest if several are equally important. */
 function leastOf<T extends JobShare | Holder>(all: readonly T[]): T | undefined {
   return all.toSorted((one, other) => one.job.priority - other.job.priority || one.amount - other.amount)[0];
 }

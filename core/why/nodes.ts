@@ -5,7 +5,7 @@ import type { Store } from "#core/store";
 import { commonText, describeObstacle, isTooSmall } from "./obstacle-texts.ts";
 import type { Place } from "./situation.ts";
 
-/** An answer tells at most this many kinds of obstacles apart. */
+/** An answer lists at most this many distinct kinds of obstacles. */
 const KINDS_MAX = 100;
 const NODES_PER_STEP = 20;
 

@@ -20,7 +20,7 @@ const FLOAT_BYTES = 8;
 const floatBytes = new Uint8Array(FLOAT_BYTES);
 const float = new DataView(floatBytes.buffer);
 
-/** Reports a number that cannot be written. The checks are on the hottest paths, so they create no functions. */
+/** Reports a number that cannot be written. The checks are on the hottest paths, so they allocate no closures. */
 function refuse(what: string, value: number): never {
   assert(false, `${what}: ${value}`);
 }

@@ -4,7 +4,7 @@ import { keyedObject } from "./keyed-object.ts";
 import { fieldNameOf, fieldsOf, type Form } from "./names.ts";
 import { INSTANT_MAX_MS, parseTime } from "./time.ts";
 
-/** Reads a parsed JSON value as a noun. The failure says where a wrong value stands. */
+/** Reads a parsed JSON value as a noun. The failure gives the path of a wrong value. */
 export type JsonReader<T> = (value: unknown) => Result<T>;
 
 class DecodeError extends Error {

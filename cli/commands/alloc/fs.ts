@@ -46,7 +46,7 @@ function printTable({ flags, io }: Context, entries: readonly AllocFileInfo[]): 
     flags.bool("H") ? size : sizeText(size),
     timestamp(modTimeMs),
     ...ifStat(contentType),
-    // The task chooses the names, and must not be able to control the terminal with them.
+    // The task controls the file names, so control characters in them must not reach the terminal.
     name.replace(/\p{Cc}/gu, "?") + (isDir ? "/" : ""),
   ]);
   io.out(`${columns([["Mode", "Size", "Modified Time", ...ifStat("Content Type"), "Name"], ...rows])}\n`);

@@ -1,7 +1,7 @@
 import { type Command, commandFlags, type Context, fail, failUsage, runRemoteCommand } from "#cli/shell";
 import { allocationOfJob, existingTask, findAllocation } from "#cli/commands/alloc";
 
-/** This command is not in the folder `job`, because it needs the module `alloc`, which imports that one. */
+/** This command is not in the folder `job`, because it needs the module `alloc`, which itself imports `job`. */
 export const command: Command = {
   path: ["job", "action"],
   aliases: [["action"]],

@@ -8,7 +8,7 @@ import { monitorEvaluation } from "./monitor.ts";
 export interface DeploymentAction {
   readonly endpoint: "deployment.fail" | "deployment.pause" | "deployment.promote" | "deployment.unblock";
   readonly body?: object;
-  /** Stands before the reason if the action fails. */
+  /** The prefix of the error message if the action fails. */
   readonly failure: string;
   /** Completes the message of a success, as in `Deployment "…" paused`. It is undefined if there is none. */
   readonly done?: string;

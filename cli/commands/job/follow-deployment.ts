@@ -6,7 +6,7 @@ import { explainFailure } from "./failed-allocation.ts";
 import { explainWaiting } from "./placement-failure.ts";
 
 const POLL_MS = 1000;
-/** A rollout that shows no change for so long may be waiting for room. */
+/** A rollout that shows no change for this long may be waiting for room. */
 const QUIET_MS = 5000;
 /** The longest wait for the deployment of a revert. A version with `max_parallel = 0` never gets one. */
 const REVERT_MS = 15_000;
@@ -32,7 +32,7 @@ export async function followDeployment(context: Context, id: string, verbose: bo
     }
     shown = text;
     if (!isDeploymentActive(read.value)) return finish(context, read.value, verbose);
-    // A rollout may go on for long after instances have failed, so their reason must not wait for its end.
+    // A rollout may continue long after instances have failed, so each failure is explained right away.
     const before = unhealthy;
     unhealthy = unhealthyCount(read.value);
     if (unhealthy > before) await explain(context, id, verbose);

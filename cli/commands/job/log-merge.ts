@@ -10,7 +10,7 @@ import {
 
 /** A command has four connections to its agent, and one of them waits for new allocations. */
 const REQUESTS_AT_ONCE_MAX = 3;
-/** A node that has failed slowly is left out for this many times as long, so that it rarely delays the others. */
+/** After a failed request, a node is skipped for this many times the request's duration, so that it rarely delays others. */
 const REST_FACTOR = 5;
 
 /** One output stream of one task. */
@@ -114,7 +114,7 @@ export class LogMerge {
     }
     this.#failedNodes.delete(nodeId);
     const { pages, time: nodeMs } = answer.value;
-    // The node has read its clock during the request. If that time lies outside of it, the clocks differ.
+    // The node read its clock during the request, so a time before or after the request reveals clock skew.
     const skewMs = nodeMs - Math.min(Math.max(nodeMs, sentMs), nowMs());
     // A line from the future would hold up the rest of its log, so it gets the time of the Unix epoch.
     const localTime = (timeMs: number): number => (timeMs > nodeMs ? 0 : timeMs - skewMs);

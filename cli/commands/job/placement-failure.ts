@@ -17,7 +17,7 @@ export function placementFailure(evaluations: readonly Evaluation[]): string | u
     .join("\n");
 }
 
-/** Says why a rollout or a replacement does not go on, if it is because the next instances of the job find no place. */
+/** Explains the placement failures that block a rollout or a replacement, if there are any. */
 export async function explainWaiting(
   context: Context,
   { jobId, namespace }: Pick<Evaluation, "jobId" | "namespace">,

@@ -5,7 +5,7 @@ import type { Context } from "#cli/shell";
 export interface RestartOptions {
   readonly groups: readonly string[];
   readonly tasks: readonly string[];
-  /** Returns the number of allocations in a batch, given the number of all. */
+  /** Returns the number of allocations in a batch, given the total number. */
   readonly batchSize: (allocations: number) => number;
   /** The time between two batches in milliseconds. */
   readonly batchWait: number | "ask";

@@ -191,7 +191,7 @@ class Restart {
   }
 }
 
-/** Whether a task has been restarted, and runs or has ended well. */
+/** Whether a task has been restarted, and is now running or has completed successfully. */
 function isBack({ taskStates }: Allocation, task: string, restarts: number): boolean {
   const state = taskStates?.[task];
   return state !== undefined && state.restarts > restarts && state.state !== "pending";

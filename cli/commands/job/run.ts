@@ -95,8 +95,8 @@ async function register(context: Context, read: ReadJob, checkIndex: number | un
 }
 
 /**
- * An evaluation also succeeds if it had nothing to do. Finds out whether the job runs in spite of that, and returns the exit
- * code. Scripts that use the compatible name expect success in any case.
+ * An evaluation also succeeds if it had nothing to do. This function therefore checks whether the job actually runs,
+ * and returns the exit code. Scripts that use the compatible name expect success in any case.
  */
 async function explainSilence(context: Context, job: JobDraft): Promise<number> {
   if (context.program === product.compatibleName) return 0;

@@ -14,8 +14,8 @@ export async function ownNodeId(context: Context): Promise<string> {
 }
 
 /**
- * Finds the only node that has this name, or whose id begins with the given text. `named` says in the message of the compatible
- * command what the text may be. That command does not know names.
+ * Finds the only node that has this name, or whose id begins with the given text. Under the compatible program name,
+ * only ids are matched, and `named` is the wording for the error message.
  */
 export async function findNodeStub(
   context: Context,

@@ -5,7 +5,7 @@ import { empty } from "#core/schema";
 import type { Context } from "#cli/shell";
 import { monitorDrain } from "./monitor-drain.ts";
 
-test("a drain that does not go on names the jobs that it waits for, once", async () => {
+test("a stalled drain names the jobs that it waits for, once", async () => {
   const stop = new AbortController();
   const written: string[] = [];
   const write = (text: string): void => void written.push(text);

@@ -4,7 +4,10 @@ import { timestamp } from "#cli/render";
 import { type Context, fail, untilAnswered } from "#cli/shell";
 
 const POLL_MS = 1000;
-/** A drain that shows no change for so long is probably waiting for room, or for replacements that do not become healthy. */
+/**
+ * A drain that shows no change for this long is probably waiting for room, or for replacements that do not become
+ * healthy.
+ */
 const QUIET_MS = 20_000;
 const NAMED_JOBS = 5;
 
@@ -73,7 +76,7 @@ class DrainMonitor {
     this.#seen.set(id, { isMarked, isDraining, clientStatus });
   }
 
-  /** Says once what a drain waits for that has shown no change for some time. */
+  /** Explains what a stalled drain is waiting for, but only once. */
   #explainWaiting(allocs: readonly Allocation[]): void {
     const { io, nowMs, program } = this.#context;
     if (program === product.compatibleName || this.#hasExplained || nowMs() - this.#changedAtMs < QUIET_MS) return;

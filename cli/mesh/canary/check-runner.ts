@@ -13,7 +13,7 @@ import type { Env } from "./secrets.ts";
 
 export type CheckedEvent = Extract<CanaryEvent, { readonly type: "checked" }>;
 
-/** Runs the further checks of a canary. */
+/** Runs the further checks of a canary: Prometheus queries, HTTP requests and programs. */
 export interface CheckRunner extends Disposable {
   /** Starts a run. `about` is added to the environment of a program. */
   start(run: CheckRun, about: Env): void;

@@ -27,7 +27,7 @@ export interface CanaryView {
 
 export interface CanaryWatcher {
   notice(notice: Notice, nowMs: number): void;
-  /** Receives the current state after every look at the callers, about twice a second. */
+  /** Receives the current state each time the callers are polled, about twice a second. */
   view(view: CanaryView): void;
   /** Receives messages about the controller itself, such as a lost connection to Consul. */
   remark(text: string): void;

@@ -1,6 +1,6 @@
 const LENGTH_MAX = 200;
 
-/** Makes foreign text safe to print on a terminal: control characters become spaces, and long text is shortened. */
+/** Makes untrusted text safe to print on a terminal: control characters become spaces, and long text is shortened. */
 export function shown(text: string): string {
   const plain = text.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]+/gu, " ").trim();
   return plain.length > LENGTH_MAX ? `${plain.slice(0, LENGTH_MAX - 1)}…` : plain;

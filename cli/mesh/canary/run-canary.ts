@@ -62,7 +62,7 @@ interface Writers {
 
 /**
  * Controls the rollout whenever this process holds the lock. If the lock is lost, the process waits for it again,
- * because the next holder may end too.
+ * because the next holder may exit too.
  */
 async function control(
   run: CanaryRun,

@@ -63,7 +63,7 @@ export function checkSecrets({ checks, webhooks }: CanaryPlan, env: Env): Result
   return ok(undefined);
 }
 
-/** Returns the URL itself, or reads it from the place that is given instead. */
+/** Returns the URL itself, or resolves it if it is an `env:` or `file:` reference. */
 export function resolveUrl(url: string, env: Env): Result<Secret> {
   const found = isReference(url) ? resolveSecret(url, env) : ok(new Secret(url));
   if (!found.ok) return found;

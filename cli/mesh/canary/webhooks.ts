@@ -91,7 +91,7 @@ class Lane {
     this.#isBusy = false;
   }
 
-  /** Sends one event, with repetitions. Returns the reason if it could not be delivered, and undefined if it was. */
+  /** Sends one event, with retries. Returns the reason if it could not be delivered, and undefined if it was. */
   async #deliver(body: string): Promise<string | undefined> {
     for (let tries = 1; ; tries++) {
       const { failed, status } = await this.#try(body);

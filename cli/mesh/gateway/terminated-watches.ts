@@ -19,7 +19,7 @@ import { settingsOf } from "../proxy/settings.ts";
 import type { WatchSet } from "../proxy/watch-set.ts";
 
 /**
- * Watches the Consul data of one service behind a terminating gateway. Its questions in the `WatchSet` have names that
+ * Watches the Consul data of one service behind a terminating gateway. Its queries in the `WatchSet` have names that
  * begin with `service NAME`.
  */
 export class TerminatedWatches {

@@ -57,7 +57,7 @@ export class TerminatingSource implements Disposable {
     if (!roots || !rows) return;
     const services = rows.map((row) => this.#services.get(row.Service.Name)?.service(row));
     const known = services.flatMap((service) => service ?? []);
-    // Wait until the data of every service has arrived. That takes no longer than the first answers to its questions.
+    // Wait until the data of every service has arrived. That takes no longer than the first answers to its queries.
     if (known.length < rows.length) return;
     const policies = [...this.#services.values()].flatMap((each) => each.defaultPolicy ?? []);
     const defaultAllow = policies[0] === undefined ? this.#place.defaultAllow : policies[0] !== "deny";

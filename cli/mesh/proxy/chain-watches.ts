@@ -9,8 +9,8 @@ export interface Called {
   readonly service: string;
   readonly datacenter: string | undefined;
   /**
-   * The way to the service if it is in another datacenter: `local`, `remote` or `none`. This overrides the mode in the
-   * discovery chain.
+   * The mesh gateway mode for a service in another datacenter: `local`, `remote` or `none`. This overrides the mode in
+   * the discovery chain.
    */
   readonly meshGateway?: string;
 }

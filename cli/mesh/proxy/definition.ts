@@ -29,7 +29,7 @@ export interface UpstreamOption {
   readonly bindPort: number;
   /** The settings of Consul's `Proxy.Upstreams[].Config`, which Consul stores without interpreting them. */
   readonly config?: Opaque;
-  /** The way to the service if it is in another datacenter. This overrides the mode in the configuration entries. */
+  /** The mesh gateway mode for a service in another datacenter. This overrides the mode in the configuration entries. */
   readonly meshGateway?: string;
 }
 

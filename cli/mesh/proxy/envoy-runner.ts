@@ -11,7 +11,7 @@ const VERSION_MIN = [1, 28] as const;
 const WATCH_MS = 200;
 const RESTART_FIRST_MS = 100;
 const RESTART_MAX_MS = 5_000;
-/** After Envoy has run for this long, the delay before a restart starts from the beginning again. */
+/** After Envoy has run for this long, its restart backoff is reset. */
 const STEADY_MS = 60_000;
 /** The time that Envoy keeps the connections of a listener whose configuration was replaced. */
 const DRAIN_SECONDS = 5;
@@ -103,7 +103,7 @@ export class EnvoyRunner {
     await this.#goneWithin(END_MS);
   }
 
-  /** Ends Envoy at once, with its open requests. */
+  /** Ends Envoy at once and aborts its open requests. */
   kill(): void {
     this.#stopWatching();
     if (this.#envoy && isSame(this.#envoy)) this.#signal("SIGKILL");

@@ -29,7 +29,7 @@ export async function choosePort(host: string, named: number | undefined): Promi
   });
 }
 
-/** A port that the user named, with the option in which it stands. */
+/** A port that the user named, with the option that set it. */
 export interface NamedPort {
   readonly address: string;
   readonly port: number;

@@ -41,7 +41,7 @@ import type { ProxyRole } from "./role.ts";
 const CHECK_MS = 1_000;
 /**
  * The pause between attempts to report while Consul is unreachable. It is short, because a restarted Consul agent
- * treats a check whose time has run out as critical until the next report.
+ * treats a check whose TTL has expired as critical until the next report.
  */
 const CHECK_AWAY_MS = 200;
 const RETRY_MS = 1_000;

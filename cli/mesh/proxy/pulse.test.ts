@@ -4,7 +4,7 @@ import { Pulse } from "./pulse.ts";
 
 const silence = err("timeout", "no answer within 5 s");
 
-test("Envoy counts as hanging after two unanswered questions in a row, until it answers", async () => {
+test("Envoy counts as hung after two unanswered probes in a row, until it answers", async () => {
   const lines: string[] = [];
   let answer: Result<unknown> = silence;
   const pulse = new Pulse({

@@ -1,10 +1,10 @@
 import type { Logger, Result } from "#core/base";
 
-/** Envoy counts as hanging after this many unanswered questions in a row. Each question waits for five seconds. */
+/** Envoy counts as hung after this many unanswered probes in a row. Each probe times out after five seconds. */
 const MISSES_MAX = 2;
 
 export interface PulseOptions {
-  /** Asks Envoy's main thread a question. */
+  /** Sends a probe that Envoy's main thread must answer. */
   readonly ask: () => Promise<Result<unknown>>;
   readonly pid: () => number | undefined;
   readonly logger: Logger;
@@ -27,7 +27,7 @@ export class Pulse {
     return this.#misses >= MISSES_MAX;
   }
 
-  /** Asks Envoy, unless the last question is still open. */
+  /** Probes Envoy, unless the previous probe is still pending. */
   async take(): Promise<void> {
     if (this.#isAsking) return;
     this.#isAsking = true;

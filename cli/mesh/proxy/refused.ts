@@ -13,7 +13,7 @@ export type RefusedResources = readonly {
   readonly reason: string;
 }[];
 
-/** The file in the proxy's run folder that holds them. The process that runs the proxy writes it. */
+/** The file in the proxy's run folder that holds its `RefusedResources`. The process that runs the proxy writes it. */
 export const REFUSED_FILE = "refused.json";
 
 export function refusedIn(kinds: NonNullable<NodeStatus["kinds"]>): RefusedResources {

@@ -37,7 +37,7 @@ export interface ProxyRole {
   readonly sight: Sight;
   /** Ports that the user named for other listeners. */
   readonly namedPorts: readonly NamedPort[];
-  /** Whether the proxy has one port of its own. An ingress gateway has not: its configuration entry lists the ports. */
+  /** Whether the proxy has one port of its own. An ingress gateway does not: its configuration entry lists the ports. */
   readonly hasPort: boolean;
   registration(port: number, isReady: boolean): ServiceRegistration;
   begin(watches: Watches, place: Place, observer: RoleObserver): Disposable;

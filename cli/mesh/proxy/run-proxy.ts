@@ -22,7 +22,7 @@ export interface RunningProxy {
   readonly gone: Promise<void>;
   /** Deregisters the proxy, lets its open requests finish, and ends it. */
   leave(): Promise<Result<void>>;
-  /** Ends the proxy at once, with its open requests. */
+  /** Ends the proxy at once and aborts its open requests. */
   kill(): void;
 }
 

@@ -8,7 +8,7 @@ import type { Resource, ResourceSet } from "#integrations/envoy";
  */
 export type WantedResources = readonly { readonly kind: string; readonly name: string; readonly version: string }[];
 
-/** The file in the proxy's run folder that holds them. */
+/** The file in the proxy's run folder that holds its `WantedResources`. */
 export const WANTED_FILE = "wanted.json";
 
 export function readWanted(folder: string): WantedResources {

@@ -15,21 +15,18 @@ import {
  * seconds until every proxy has reported.
  */
 const REPORT_MS = 10_000;
-/**
- * A Consul agent that has lost its data gets its services back from the programs that registered them. This is the time
- * that they have.
- */
+/** The time that programs have to register their services again after a Consul agent has lost its data. */
 const REGISTER_MS = 20_000;
 
-/** Learns whether Consul answers. */
+/** Is notified when Consul becomes unreachable, and when it answers again. */
 export interface WatchSetObserver {
   degraded(reason: Failure): void;
   recovered(): void;
 }
 
 /**
- * The questions that one proxy asks Consul, by name. The observer hears once when Consul stops answering any of them,
- * and once when it answers all again.
+ * The blocking queries ("questions") that one proxy sends to Consul, by name. The observer is notified once when any of
+ * them fails, and once when all have recovered.
  */
 export class WatchSet implements Disposable {
   readonly #watches: Watches;
@@ -37,13 +34,10 @@ export class WatchSet implements Disposable {
   readonly #changed: () => void;
   readonly #open = new Map<string, Disposable>();
   readonly #degraded = new Set<string>();
-  /**
-   * Questions whose instances may not have had time to report since Consul or its agent returned, with the timers that end
-   * this state.
-   */
+  /** The questions in the grace period after a Consul outage or restart, with the timers that end this period. */
   readonly #returned = new Map<string, TimerHandle>();
   readonly #settled = new Map<string, () => void>();
-  /** Questions that Consul answers again, until their first answer has been passed on. */
+  /** The questions that have just recovered from an outage, until their first answer has been passed on. */
   readonly #justReturned = new Set<string>();
   #isTelling = false;
   #isDisposed = false;
@@ -112,8 +106,8 @@ export class WatchSet implements Disposable {
   }
 
   /**
-   * Watches a service that is registered at the agent. If the agent has lost it while it was unreachable, that is
-   * believed only when there was enough time to register it again.
+   * Watches a service that is registered with the agent. If the service is missing after an outage of the agent, it
+   * counts as gone only after there was enough time to register it again.
    */
   watchService(name: string, question: Question, take: (text: string | undefined) => void): void {
     this.watch(name, question, (text) => {

@@ -29,7 +29,7 @@ export interface SplitOutcome {
 }
 
 const POLL_MS = 50;
-/** The number of requests from which the counters are compared with the shares. */
+/** The minimum number of requests for comparing the counters with the shares. */
 const REQUESTS_MIN = 200;
 /** The longest time to wait for enough traffic after the callers have applied the shares. */
 const CONFIRM_MS = 5_000;

@@ -224,7 +224,7 @@ export class PipelineCompiler {
   }
 }
 
-/** `isBare` says that the method stands in the middle of a chain, where it gets no arguments. */
+/** `isBare` says that the method is in the middle of a chain, where it gets no arguments. */
 type CallOf = (run: Run, frame: Frame, dot: Value, piped: Piped, isBare?: boolean) => MethodCall;
 
 /** Follows a chain of names, such as `.Node.Address`, from a starting value. */

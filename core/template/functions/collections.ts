@@ -18,7 +18,7 @@ import { group, listOf, mapOf } from "./define.ts";
 
 const declare = group("Collections");
 
-/** Whether a list has an element or a string has a part. Values of different kinds are never equal: 1 is not "1". */
+/** Whether a list has an element or a string has a substring. Values of different kinds are never equal: 1 is not "1". */
 function has(container: Value, wanted: Value): boolean {
   if (typeof container === "string") return typeof wanted === "string" && container.includes(wanted);
   return container instanceof List && container.items.some((item) => isSame(item, wanted));

@@ -71,8 +71,8 @@ export function pattern(source: string, session: Session): Regex {
 }
 
 /**
- * A regular expression reports its work: how often a state advanced by a character. This takes about an eighth of the
- * time of a step, so the work is shifted by three bits.
+ * The regex engine reports its work in state transitions. One takes about an eighth of the time of a template step, so
+ * the count is shifted right by three bits.
  */
 const WORK_SHIFT = 3;
 
