@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto";
-import { type Result, Secret } from "#core/base";
+import { orThrow, Secret } from "#core/base";
 import { type Allocation, Node, NodeReservedResources, NodeResources, TaskState } from "#core/model";
 import { empty } from "#core/schema";
 import { type AllocationBatch, type AllocationUpdate, RpcLink } from "#client/link";
@@ -79,8 +79,8 @@ export class LabNode {
 
   async start(): Promise<void> {
     const { id: nodeId, secretId } = this.#node;
-    must(await this.#link.register(this.#node, this.#leaving.signal));
-    must(await this.#beat());
+    orThrow(await this.#link.register(this.#node, this.#leaving.signal));
+    orThrow(await this.#beat());
     this.#timer = setInterval(() => void this.#beat(), HEARTBEAT_MS);
     this.#link.watchAllocations({ nodeId, secretId }, (batch) => void this.#take(batch));
   }
@@ -131,9 +131,4 @@ export class LabNode {
       },
     ];
   }
-}
-
-function must<T>(result: Result<T>): T {
-  if (!result.ok) throw new Error(result.failure.message);
-  return result.value;
 }
