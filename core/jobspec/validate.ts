@@ -20,7 +20,7 @@ export interface ValidateOptions extends StoreOptions {
   readonly consulClusters?: readonly string[];
   /** Allows multi-region jobs, which the compatible API refuses. The default is false. */
   readonly allowsMultiregion?: boolean;
-  readonly memoryOversubscription?: boolean;
+  readonly allowsOversubscription?: (nodePool: string) => boolean;
   /** The default is 100. */
   readonly jobMaxPriority?: number;
   /** The default is `JOB_COUNT_MAX`. */
@@ -136,7 +136,7 @@ function featureProblems(job: Job, options: ValidateOptions): Problems {
 }
 
 function oversubscriptionWarnings(job: Job, options: ValidateOptions): Problems {
-  if (options.memoryOversubscription === true) return [];
+  if (options.allowsOversubscription?.(job.nodePool)) return [];
   return tasksOf(job).flatMap(({ task, group }) =>
     when([
       (task.resources?.memoryMaxMb ?? 0) !== 0,

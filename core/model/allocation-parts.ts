@@ -3,7 +3,7 @@
  * assigned when the allocation was placed, what the servers decided later, and what the node reports. Most allocations
  * leave most of these fields empty.
  */
-import { int, list, map, ref, text, struct, type DraftFields, type InferFields, type Struct } from "#core/schema";
+import { bool, type DraftFields, type InferFields, int, list, map, ref, struct, type Struct, text } from "#core/schema";
 import { AllocatedPortMapping } from "./allocated.ts";
 import {
   AllocDeploymentStatus,
@@ -41,6 +41,8 @@ const allocationPlacementFields = {
     6,
     ref.of(() => TaskCores),
   ),
+  /** True if a task asked for `memory_max` while oversubscription was switched off. */
+  ignoresMemoryMax: bool(7),
 };
 /** Holds what was assigned to an allocation when it was placed, unless it follows from the job. It never changes. */
 export interface AllocationPlacement extends InferFields<typeof allocationPlacementFields> {}

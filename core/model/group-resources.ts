@@ -1,5 +1,5 @@
 import { empty } from "#core/schema";
-import type { TaskCores } from "./allocation-parts.ts";
+import type { AllocationPlacement, TaskCores } from "./allocation-parts.ts";
 import type { AllocatedPortMapping, AllocatedResources } from "./allocated.ts";
 import type { TaskGroup } from "./group.ts";
 import type { NetworkResource } from "./network.ts";
@@ -14,8 +14,7 @@ export interface SharedNetworks {
 /** Returns the resources that an allocation of the group gets: CPU, cores, memory, disk space, networks and ports. */
 export function allocatedResources(
   group: TaskGroup,
-  { networks, ports }: SharedNetworks,
-  cores: readonly TaskCores[] | null,
+  { networks = null, ports = null, taskCores, ignoresMemoryMax = false }: Partial<AllocationPlacement> = {},
 ): AllocatedResources {
   const tasks = group.tasks ?? [];
   return {
@@ -24,7 +23,8 @@ export function allocatedResources(
         task.name,
         ofTask(
           task,
-          cores?.find((each) => each.task === task.name),
+          taskCores?.find((each) => each.task === task.name),
+          ignoresMemoryMax,
         ),
       ]),
     ),
@@ -34,12 +34,16 @@ export function allocatedResources(
   };
 }
 
-function ofTask({ resources }: Task, cores: TaskCores | undefined): NonNullable<AllocatedResources["tasks"]>[string] {
+function ofTask(
+  { resources }: Task,
+  cores: TaskCores | undefined,
+  ignoresMemoryMax: boolean,
+): NonNullable<AllocatedResources["tasks"]>[string] {
   return {
     cpu: { cpuShares: cores?.cpuMhz ?? resources?.cpu ?? 0, reservedCores: cores?.cores ?? null },
     memory: {
       memoryMb: (resources?.memoryMb ?? 0) + (resources?.secretsMb ?? 0),
-      memoryMaxMb: resources?.memoryMaxMb ?? 0,
+      memoryMaxMb: ignoresMemoryMax ? 0 : (resources?.memoryMaxMb ?? 0),
     },
     networks: null,
     devices: null,

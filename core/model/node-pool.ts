@@ -15,7 +15,8 @@ import {
 
 const nodePoolSchedulerConfigurationFields = {
   schedulerAlgorithm: text(1),
-  memoryOversubscriptionEnabled: bool(2),
+  /** Null leaves the choice to the region. */
+  memoryOversubscriptionEnabled: bool(2, { nullable: true }),
 };
 export interface NodePoolSchedulerConfiguration extends InferFields<typeof nodePoolSchedulerConfigurationFields> {}
 export interface NodePoolSchedulerConfigurationDraft extends DraftFields<typeof nodePoolSchedulerConfigurationFields> {}

@@ -6,6 +6,7 @@ import type { TextSearch } from "./constraint.ts";
 import { assignCores } from "./cores.ts";
 import { DistinctProperties, EarlierProperties } from "./distinct.ts";
 import { distinctHosts, Feasibility } from "./feasibility.ts";
+import { isMemoryMaxDenied } from "./pool-settings.ts";
 import { assignPorts } from "./ports.ts";
 import { type Algorithm, rankFit } from "./score.ts";
 import { PENALTY, ScoreLists } from "./score-lists.ts";
@@ -60,6 +61,7 @@ export class Fit {
    * would outweigh an even spread. A job with affinities or further spreads asks for such a compromise.
    */
   readonly isKeptEven: boolean;
+  readonly ignoresMemoryMax: boolean;
   readonly #context: FitContext;
   readonly #distinct: "job" | "group" | undefined;
   readonly #properties: DistinctProperties;
@@ -73,6 +75,7 @@ export class Fit {
     this.volumes = new VolumeNeeds(context.store, job, group, nameIndex);
     this.staticPorts = new Set(group.networks?.[0]?.reservedPorts?.map(({ value }) => value));
     this.feasibility = new Feasibility(job, group, context.search);
+    this.ignoresMemoryMax = isMemoryMaxDenied(context.store, job, group);
     this.#context = context;
     this.#lists = new ScoreLists(context.algorithm);
     this.#distinct = distinctHosts(job, group);

@@ -23,6 +23,7 @@ import { Fit, type FitContext, type Given, noPenalties } from "./fit.ts";
 import { withoutExhausted } from "./metric.ts";
 import type { GroupPlacements, PlannedPlacement } from "./placements.ts";
 import { type Found, Placer } from "./placer.ts";
+import { algorithmOf } from "./pool-settings.ts";
 import { placeSticky, statefulFirst } from "./sticky.ts";
 import { type EvictingPlace, EvictingPlacer, Preemptions } from "./preemption.ts";
 import { type GroupPlan, reconcileGroup } from "./reconcile.ts";
@@ -343,7 +344,7 @@ class Scheduling {
       replace: (slot) => this.#stop(stopOf(this.#store, slot, reasons.updated)),
       keep: (slot, fit) => this.#keep(slot, fit, context),
       fail: (metricNow) => this.#fail(plan.group.name, metricNow),
-      placementOf: (given, previous) => this.#placementOf(given, previous),
+      placementOf: (fit, given, previous) => this.#placementOf(fit, given, previous),
       add: (placed) => this.#placed.push(placed),
       noteFeasibility: (fit) => this.#noteFeasibility(fit),
     });
@@ -378,7 +379,7 @@ class Scheduling {
     const known = this.#collisions.get(group.name);
     const collisions = known ?? countNodes(this.#staying(this.#slotsOfGroup.get(group.name) ?? []));
     this.#collisions.set(group.name, collisions);
-    const algorithm = store.schedulerConfiguration?.schedulerAlgorithm === "spread" ? "spread" : "binpack";
+    const algorithm = algorithmOf(store, this.#job.nodePool);
     const seed = random.below(2 ** 32);
     const [changes, search] = [this.#changes, this.#search];
     return { store, changes, seed, algorithm, collisions, jobNodes, search };
@@ -405,7 +406,7 @@ class Scheduling {
         evicting ??= yield* EvictingPlacer.begin(this.#preemptions, fit, placer.exhausted, context.seed);
         found = yield* evicting.place(penalties);
       }
-      if (found) placements.push(planned(found, nameIndex, this.#placementOf(found, previous, tracker)));
+      if (found) placements.push(planned(found, nameIndex, this.#placementOf(fit, found, previous, tracker)));
       else {
         this.#fail(group.name, () => placer.metric());
         this.#keep(previous, fit, context);
@@ -442,18 +443,27 @@ class Scheduling {
   }
 
   #placementOf(
+    { ignoresMemoryMax }: Fit,
     { shared, cores, preempted = [] }: Given & Pick<PlannedPlacement, "preempted">,
     previous: number | undefined,
     rescheduleTracker: RescheduleTracker | null = null,
   ): AllocationPlacement | null {
     const isPlain = shared.networks === null && cores.length === 0 && previous === undefined;
-    if (isPlain && preempted.length === 0) return null;
+    if (isPlain && preempted.length === 0 && !ignoresMemoryMax) return null;
     const { allocations } = this.#store;
     const previousAllocation = previous === undefined ? "" : allocations.idAt(previous);
     const preemptedAllocations = preempted.length === 0 ? null : preempted.map((slot) => allocations.idAt(slot));
     const taskCores = cores.length === 0 ? null : cores;
     const { networks, ports } = shared;
-    return { networks, ports, taskCores, previousAllocation, rescheduleTracker, preemptedAllocations };
+    return {
+      networks,
+      ports,
+      taskCores,
+      previousAllocation,
+      rescheduleTracker,
+      preemptedAllocations,
+      ignoresMemoryMax,
+    };
   }
 }
 

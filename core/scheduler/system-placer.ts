@@ -20,7 +20,7 @@ export interface PlanDraft {
   /** Lets such an allocation continue after all, if that is possible. */
   readonly keep: (slot: number | undefined, fit: Fit) => void;
   readonly fail: (metricNow: () => AllocMetric) => void;
-  readonly placementOf: (given: Given, previous: number | undefined) => PlannedPlacement["placement"];
+  readonly placementOf: (fit: Fit, given: Given, previous: number | undefined) => PlannedPlacement["placement"];
   readonly add: (placed: GroupPlacements) => void;
   readonly noteFeasibility: (fit: Fit) => void;
 }
@@ -97,7 +97,7 @@ export class SystemPlacer {
     // Looking for allocations to evict may take long on a node that has many.
     if ("kind" in possible) yield;
     if ("kind" in given) return given;
-    return { scores, ...given, node, nameIndex: 0, placement: this.#draft.placementOf(given, previous) };
+    return { scores, ...given, node, nameIndex: 0, placement: this.#draft.placementOf(fit, given, previous) };
   }
 
   #vacate(fit: Fit, previous: number): NodePlace {

@@ -74,7 +74,6 @@ export function readAllocationStub(
   const details = detailsOf(bytes.get(columns.details.get(slot)));
   const placement = placementOf(bytes.get(columns.own.get(slot)));
   const nodeSlot = columns.node.get(slot);
-  const networks = { networks: placement?.networks ?? null, ports: placement?.ports ?? null };
   return {
     id: allocations.idAt(slot),
     evalId: allocations.evaluationAt(slot),
@@ -86,7 +85,7 @@ export function readAllocationStub(
     jobType: job.type,
     jobVersion: job.version,
     taskGroup: group.name,
-    allocatedResources: options.resources ? allocatedResources(group, networks, placement?.taskCores ?? null) : null,
+    allocatedResources: options.resources ? allocatedResources(group, placement) : null,
     desiredStatus: allocations.desiredAt(slot),
     desiredDescription: control.desiredDescription,
     clientStatus: allocations.clientAt(slot),

@@ -33,8 +33,16 @@ async function run(context: Context): Promise<number> {
   ]);
   const meta = Object.entries(pool.meta ?? {}).toSorted(([left], [right]) => (left < right ? -1 : 1));
   const metadata = meta.length === 0 ? "No metadata" : keyValues(meta);
-  io.out(`${facts}\n\nMetadata\n${metadata}\n\nScheduler Configuration\nNo scheduler configuration\n`);
+  io.out(`${facts}\n\nMetadata\n${metadata}\n\nScheduler Configuration\n${settingsText(pool)}\n`);
   return 0;
+}
+
+function settingsText({ schedulerConfiguration: settings }: NodePool): string {
+  if (settings === null) return "No scheduler configuration";
+  return keyValues([
+    ["Scheduler Algorithm", settings.schedulerAlgorithm],
+    ["Memory Oversubscription Enabled", settings.memoryOversubscriptionEnabled ?? ""],
+  ]);
 }
 
 /** Returns the pool in the form that the compatible command prints, which writes the duration as a text. */
@@ -44,7 +52,10 @@ function jsonOf(pool: NodePool): string {
     Name: pool.name,
     Description: pool.description,
     Meta: pool.meta,
-    SchedulerConfiguration: pool.schedulerConfiguration,
+    SchedulerConfiguration: pool.schedulerConfiguration && {
+      SchedulerAlgorithm: pool.schedulerConfiguration.schedulerAlgorithm,
+      MemoryOversubscriptionEnabled: pool.schedulerConfiguration.memoryOversubscriptionEnabled,
+    },
     CreateIndex: pool.createIndex,
     ModifyIndex: pool.modifyIndex,
   });

@@ -69,7 +69,7 @@ function poolOf({ labels, body }: Block, context: BodyContext): Result<object> {
 function schedulerConfiguration(values: ReadonlyMap<string, Plain>): object {
   return {
     SchedulerAlgorithm: textOf(values.get("scheduler_algorithm")),
-    MemoryOversubscriptionEnabled: values.get("memory_oversubscription_enabled") === true,
+    MemoryOversubscriptionEnabled: values.get("memory_oversubscription_enabled") ?? null,
   };
 }
 

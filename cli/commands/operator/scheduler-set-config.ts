@@ -25,7 +25,7 @@ export const command: Command = {
       value: "name",
       help: "Either binpack, which fills nodes one after the other, or spread.",
     },
-    boolFlag("memory-oversubscription", "Is stored, but has no effect yet: memory_max always applies."),
+    boolFlag("memory-oversubscription", "Lets the tasks of new allocations use memory up to their memory_max."),
     boolFlag(
       "reject-job-registration",
       "Refuses jobs of callers who may not manage the region. Without access control, everyone may.",

@@ -24,6 +24,7 @@ export interface KnownNames {
   readonly newId: () => string;
   readonly hasNamespace: (name: string) => boolean;
   readonly hasNodePool: (name: string) => boolean;
+  readonly allowsOversubscription: (nodePool: string) => boolean;
   /** Whether any node has the driver. Called only for drivers that this version of Drover does not include. */
   readonly hasDriver: (name: string) => boolean;
 }
@@ -41,6 +42,7 @@ export function check(job: unknown, context: AdmissionContext, known: KnownNames
       newId: known.newId,
       namespaceExists: (name) => name === "default" || known.hasNamespace(name),
       nodePoolExists: (name) => BUILT_IN_POOLS.has(name) || known.hasNodePool(name),
+      allowsOversubscription: known.allowsOversubscription,
       allowsMultiregion: false,
     },
   );

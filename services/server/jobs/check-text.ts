@@ -16,6 +16,8 @@ export interface CheckRequest {
   readonly context: AdmissionContext;
   readonly namespaces: readonly string[];
   readonly nodePools: readonly string[];
+  /** The node pools whose jobs may use `memory_max`. */
+  readonly oversubscribedPools: readonly string[];
   /** The drivers that at least one node has. */
   readonly drivers: readonly string[];
   /** Whether the caller needs the job itself, in binary form, and not only its problems. */
@@ -28,7 +30,7 @@ export interface CheckedJob extends Pick<JobValidation, "errors" | "errorText" |
 }
 
 export function checkText(request: CheckRequest, newId: () => string): Result<CheckedJob> {
-  const { body, context, namespaces, nodePools, drivers, wantsJob } = request;
+  const { body, context, namespaces, nodePools, oversubscribedPools, drivers, wantsJob } = request;
   const parsed = parseJson(body);
   const decoded = parsed.ok ? decodeJson(Body, parsed.value) : parsed;
   if (!decoded.ok) return decoded;
@@ -36,6 +38,7 @@ export function checkText(request: CheckRequest, newId: () => string): Result<Ch
     newId,
     hasNamespace: (name) => namespaces.includes(name),
     hasNodePool: (name) => nodePools.includes(name),
+    allowsOversubscription: (pool) => oversubscribedPools.includes(pool),
     hasDriver: (name) => drivers.includes(name),
   });
   if (!checked.ok) return checked;

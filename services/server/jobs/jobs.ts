@@ -14,6 +14,7 @@ import {
   type JobVersionTag,
   newEvaluation,
 } from "#core/model";
+import { allowsOversubscription } from "#core/scheduler";
 import type { Store } from "#core/store";
 import { decodeBinary } from "#core/wire";
 import { type Admission, type AdmissionContext, check, type KnownNames } from "./admission.ts";
@@ -154,6 +155,7 @@ export class Jobs {
       newId: () => uuidFrom(random),
       hasNamespace: (name) => store().namespaces.get(name) !== undefined,
       hasNodePool: (name) => store().nodePools.get(name) !== undefined,
+      allowsOversubscription: (pool) => allowsOversubscription(store(), pool),
       // Finding the drivers scans all nodes, so it is done on demand and only once.
       hasDriver: (name) => (drivers ??= driversOf(store())).has(name),
     };
@@ -167,8 +169,9 @@ export class Jobs {
     const { store, checker } = this.#ports;
     const namespaces = [...store().namespaces.values()].map(({ name }) => name);
     const nodePools = [...store().nodePools.values()].map(({ name }) => name);
+    const oversubscribedPools = nodePools.filter((pool) => allowsOversubscription(store(), pool));
     const drivers = [...driversOf(store())];
-    return checker.check({ body, context, namespaces, nodePools, drivers, wantsJob });
+    return checker.check({ body, context, namespaces, nodePools, oversubscribedPools, drivers, wantsJob });
   }
 
   /**

@@ -28,11 +28,6 @@ export class NodePools {
     }
     if (isBuiltInPool(pool.name))
       return err("bad_request", `modifying node pool ${JSON.stringify(pool.name)} is not allowed`, { field: "Name" });
-    if (pool.schedulerConfiguration !== null)
-      return err("invalid", 'Feature "Node Pools Governance" is unlicensed', {
-        field: "SchedulerConfiguration",
-        hint: "set the scheduler's configuration for the whole region instead",
-      });
     const hash = createHash("sha256").update(encodeBinary(NodePool, { ...pool, hash: null }));
     return this.#ports.propose({ name: "nodePoolPut", payload: { pool: { ...pool, hash: hash.digest() } } });
   }
@@ -42,7 +37,10 @@ export class NodePools {
   }
 }
 
-function faultOf({ name, description }: NodePool): string | undefined {
+function faultOf({ name, description, schedulerConfiguration }: NodePool): string | undefined {
   if (!NAME.test(name)) return `invalid name ${JSON.stringify(name)}, must match regex ${NAME.source}`;
+  const algorithm = schedulerConfiguration?.schedulerAlgorithm ?? "";
+  if (!["", "binpack", "spread"].includes(algorithm))
+    return `invalid scheduler algorithm ${JSON.stringify(algorithm)}, must be "binpack" or "spread"`;
   return description.length > DESCRIPTION_MAX ? `description longer than ${DESCRIPTION_MAX}` : undefined;
 }
