@@ -32,6 +32,14 @@ function setEligibility(world: RolloutWorld, number: number, eligibility: "eligi
 
 const notOn = (name: string) => ({ constraints: [{ lTarget: "${node.unique.name}", operand: "!=", rTarget: name }] });
 
+/** A node has room for only one such disk. */
+const ephemeralDisk = { sizeMb: 60_000, sticky: false, migrate: false };
+
+function fillFirstNode(world: RolloutWorld): void {
+  const constraints = [{ lTarget: "${node.unique.name}", operand: "=", rTarget: sampleNode(1).name }];
+  world.register(sampleJob({ id: "big", taskGroups: [sampleGroup({ count: 1, constraints, ephemeralDisk })] }));
+}
+
 describe("the rollout of a system job", () => {
   test("changes `max_parallel` nodes at a time, also after a restart of the server", () => {
     const world = running(5);
@@ -113,10 +121,7 @@ describe("the rollout of a system job", () => {
 
   test("passes over a node that has no room, and then fails at the deadline", () => {
     const world = running(3);
-    const sizeMb = Math.floor((sampleNode(1).nodeResources?.disk?.diskMb ?? 0) * 0.6);
-    const ephemeralDisk = { sizeMb, sticky: false, migrate: false };
-    const constraints = [{ lTarget: "${node.unique.name}", operand: "=", rTarget: sampleNode(1).name }];
-    world.register(sampleJob({ id: "big", taskGroups: [sampleGroup({ count: 1, constraints, ephemeralDisk })] }));
+    fillFirstNode(world);
     world.pass(10).takeTranscript();
     world.register(daemon("two", {}, { ephemeralDisk }));
     expect(world.pass(90).takeTranscript()).toMatchInlineSnapshot(`
@@ -127,6 +132,19 @@ describe("the rollout of a system job", () => {
         100 s  1/1 v0; 1/1 v0 + 2/2 v1, v1 Failed due to progress deadline
       "
     `);
+  });
+
+  test.each([
+    [3, "successful"],
+    [1, "failed"],
+  ])("on %i nodes, of which one never had room, ends as %s", (nodes, status) => {
+    const world = new RolloutWorld(nodes);
+    fillFirstNode(world);
+    for (const text of ["one", "two"]) {
+      world.register(daemon(text, { canary: 10, autoPromote: true }, { ephemeralDisk }));
+      expect(deploymentOf(world.pass(70))?.status).toBe(status);
+    }
+    expect(world.isBlocked).toBe(true);
   });
 
   test("reaches 5,000 nodes", { timeout: 120_000 }, () => {

@@ -43,6 +43,8 @@ export class SystemPlacer {
   readonly #draft: PlanDraft;
   /** The number of nodes that `distinct_hosts` or `distinct_property` has ruled out. */
   #skipped = 0;
+  /** The number of nodes that do not run the group and have no room for it. */
+  #full = 0;
 
   constructor(job: Job, plan: SystemGroupPlan, draft: PlanDraft) {
     this.#store = draft.context.store;
@@ -58,7 +60,9 @@ export class SystemPlacer {
     const job = pace.earlierVersion;
     const filling = job ? groupOf(job, group.name) : group;
     if (filling) yield* this.#placeBatch({ group: filling, job, places: missing, spare: [] });
-    return total - this.#skipped;
+    const suitable = total - this.#skipped;
+    // A version must run somewhere before it can be stable.
+    return Math.max(Math.min(1, suitable), suitable - this.#full);
   }
 
   *#placeBatch({ places, spare, ...batch }: Batch): Steps<void> {
@@ -79,6 +83,7 @@ export class SystemPlacer {
       if (found.kind === "exhausted" || this.#plan.isStranded) {
         draft.fail(() => this.#metricOf(fit, node, found));
         draft.keep(previous, fit);
+        if (previous === undefined) this.#full++;
       } else if (!batch.job) this.#skipped++;
       // One node that is full must not keep the new version from all the others.
       const next = spare[queue.length - places.length];
