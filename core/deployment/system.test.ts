@@ -55,6 +55,32 @@ describe("the rollout of a system job", () => {
     `);
   });
 
+  test.each([{ staggerNs: 25e9 }, { staggerNs: 3600e9, healthyDeadlineNs: 35e9 }])(
+    "waits for `stagger` between its steps, as far as the progress deadline allows: %j",
+    (update) => {
+      const world = running(3);
+      world.register(daemon("two", update));
+      world.pass(15).restart();
+      expect(world.pass(50).takeTranscript()).toBe(`
+   10 s  2/2 v0 + 0/1 v1, v1 Deployment is running
+   20 s  2/2 v0 + 1/1 v1, v1 Deployment is running
+   35 s  1/1 v0 + 1/2 v1, v1 Deployment is running
+   45 s  1/1 v0 + 2/2 v1, v1 Deployment is running
+   60 s  2/3 v1, v1 Deployment is running
+   70 s  3/3 v1, v1 Deployment completed successfully
+`);
+    },
+  );
+
+  test("keeps one evaluation for its next step, and none once the job is stopped", () => {
+    const world = running(2);
+    world.register(daemon("two", { staggerNs: 30e9 }));
+    world.pass(15).evaluate("web");
+    expect([...world.pass(1).store.openEvaluations()]).toMatchObject([{ triggeredBy: "rolling-update" }]);
+    world.register({ ...daemon("two"), stop: true });
+    expect([...world.store.openEvaluations()]).toEqual([]);
+  });
+
   test("includes a node that joins, and does not wait for those that fail or become ineligible", () => {
     const world = running(4);
     world.register(daemon("two"));

@@ -28,7 +28,7 @@ import { placeSticky, statefulFirst } from "./sticky.ts";
 import { type EvictingPlace, EvictingPlacer, Preemptions } from "./preemption.ts";
 import { type GroupPlan, reconcileGroup } from "./reconcile.ts";
 import { Residence } from "./residence.ts";
-import { type Delayed, type FollowUps, planFollowUps, type Postponement, trackerAfter } from "./reschedule.ts";
+import { type FollowUps, planFollowUps, type Postponement, trackerAfter } from "./reschedule.ts";
 import {
   changedTargets,
   type GroupTarget,
@@ -38,6 +38,7 @@ import {
   type Rollout,
   rolloutOf,
 } from "./rollout.ts";
+import { staggerFollowUps } from "./stagger.ts";
 import { eachInSteps, type Steps, withoutPauses } from "./steps.ts";
 import { reasons, type Stop, stopAll, stopOf } from "./stops.ts";
 import { SystemPlacer } from "./system-placer.ts";
@@ -87,8 +88,8 @@ export interface Decision {
   /** The broken allocations that later evaluations will replace. */
   readonly postponed: readonly Postponement[];
   /**
-   * New evaluations that will replace broken allocations, and earlier ones that are canceled because nothing waits for
-   * them.
+   * New evaluations that will replace broken allocations or continue a rollout, and earlier ones that are canceled because
+   * nothing waits for them.
    */
   readonly followUps: readonly Evaluation[];
 }
@@ -118,14 +119,18 @@ export function* scheduleInSteps(
     : yield* new Scheduling(evaluation, job, slots, input).decide();
 }
 
-/** Plans the evaluations that will replace the delayed allocations. `slots` are all allocations of the job. */
+/** Plans the evaluations that will replace allocations later. `slots` are all allocations of the job. */
 function followUpsOf(
   evaluation: Evaluation,
   { store, nowMs, random }: SchedulerInput,
   slots: readonly number[],
-  delayed: readonly Delayed[],
+  plans: readonly (GroupPlan | SystemGroupPlan)[],
 ): FollowUps {
-  return planFollowUps(store, slots, delayed, { evaluation, nowMs, newId: () => uuidFrom(random) });
+  const origin = { evaluation, nowMs, newId: () => uuidFrom(random) };
+  const delayed = plans.flatMap((plan) => plan.delayed);
+  const { evaluations, postponed } = planFollowUps(store, slots, delayed, origin);
+  const nextStepMs = Math.min(...plans.flatMap((plan) => ("pace" in plan ? (plan.pace.nextStepMs ?? []) : [])));
+  return { evaluations: [...evaluations, ...staggerFollowUps(store, nextStepMs, origin)], postponed };
 }
 
 function stopDecision(
@@ -220,8 +225,7 @@ class Scheduling {
     }
     yield;
     const deployment = this.#newDeployment(plans, targets);
-    const delayed = plans.flatMap((plan) => plan.delayed);
-    const followUps = followUpsOf(this.#evaluation, this.#input, this.#slots, delayed);
+    const followUps = followUpsOf(this.#evaluation, this.#input, this.#slots, plans);
     const updates = plans.map((plan): [string, DesiredUpdates] => [
       plan.group.name,
       desiredUpdates(plan, this.#preemptions?.countFor(plan.group.name) ?? 0),

@@ -1,6 +1,8 @@
 import { isDeploymentActive, type Job, type TaskGroup, type UpdateStrategy } from "#core/model";
 import type { Store } from "#core/store";
+import type { Moment } from "./reschedule.ts";
 import { hasRollout, type Rollout, stateOf, undecided } from "./rollout.ts";
+import { staggerEnds } from "./stagger.ts";
 
 /** The changes that the rollout of a system job allows in a group now. */
 export interface SystemPace {
@@ -18,6 +20,8 @@ export interface SystemPace {
   readonly withdrawn: readonly number[];
   /** The number of allocations that belong to the deployment and count towards its total. */
   readonly members: number;
+  /** The time of the next step, if it only waits for `stagger`. */
+  readonly nextStepMs?: number | undefined;
 }
 
 interface Subject {
@@ -25,6 +29,7 @@ interface Subject {
   readonly job: Job;
   readonly group: TaskGroup;
   readonly candidates: ReadonlySet<number>;
+  readonly moment: Moment;
   readonly rollout: Rollout | undefined;
 }
 
@@ -49,7 +54,7 @@ const unlimited: SystemPace = {
   members: 0,
 };
 
-export function systemPaceOf({ store, job, group, candidates, rollout }: Subject, now: Standing): SystemPace {
+export function systemPaceOf({ store, job, group, candidates, moment, rollout }: Subject, now: Standing): SystemPace {
   if (!rollout || !group.update || !hasRollout(job, group)) return unlimited;
   const { allocations } = store;
   const { deployment } = rollout;
@@ -70,7 +75,10 @@ export function systemPaceOf({ store, job, group, candidates, rollout }: Subject
   const isPaused = deployment?.status === "paused";
   if (canaries === 0 && !isOver && !isPaused) {
     const busy = undecided(store, rollout, now.current) + now.inPlace.filter((slot) => !isHealthy(slot)).length;
-    return { ...unlimited, members: members.length, replaceable: Math.max(0, group.update.maxParallel - busy) };
+    const ends = staggerEnds(store, group.update, members.filter(isHealthy), moment.nowMs);
+    const replaceable = Math.max(0, group.update.maxParallel - busy - ends.length);
+    const nextStepMs = now.due.length > replaceable ? ends[0] : undefined;
+    return { ...unlimited, members: members.length, replaceable, nextStepMs };
   }
   const earlierVersion = earlierVersionOf(store, job, now.due, placed.length > 0);
   const isReachable = (slot: number): boolean => candidates.has(allocations.columns.node.get(slot));

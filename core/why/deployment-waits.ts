@@ -60,7 +60,8 @@ function groupWait(
   const max = update?.maxParallel ?? 1;
   const wait = outdated.length === 1 ? "waits for its turn" : "wait for their turn";
   const message = `${allocationsText(outdated.length)} of group ${JSON.stringify(group)} ${wait}: max_parallel = ${max}.`;
-  const remedy = `The next ones are replaced when the new allocations are healthy. Follow that with \`drover deployment status ${shortId(id)}\`.`;
+  const stagger = situation.job.type === "system" ? " and `stagger` has passed" : "";
+  const remedy = `The next ones are replaced when the new allocations are healthy${stagger}. Follow that with \`drover deployment status ${shortId(id)}\`.`;
   return empty(JobWait, { kind: "max-parallel", group, message, remedy });
 }
 

@@ -96,6 +96,7 @@ export class WebJob {
         update {
           canary           = ${canary}
           min_healthy_time = "200ms"
+          stagger          = "500ms"
           auto_revert      = true
         }
         network {

@@ -14,6 +14,7 @@ interface Plan {
   readonly type: "service" | "system";
   readonly count: number;
   readonly maxParallel: number;
+  readonly staggerNs?: number;
   readonly canary: number;
   readonly autoPromote: boolean;
   readonly autoRevert: boolean;
@@ -39,7 +40,8 @@ export interface DeploymentSeedResult {
 function draw(random: Prng): Plan {
   const service = drawService(random);
   if (random.below(4) > 0) return service;
-  return { ...service, type: "system", count: 1, canary: Math.round((100 * service.canary) / service.count) };
+  const canary = Math.round((100 * service.canary) / service.count);
+  return { ...service, type: "system", count: 1, canary, staggerNs: random.below(30) * 1e9 };
 }
 
 function drawService(random: Prng): Plan {
@@ -71,7 +73,7 @@ function jobOf(plan: Plan, version: number): Job {
     delayFunction: "exponential",
     maxDelayNs: 30e9,
   });
-  const update = empty(UpdateStrategy, known);
+  const update = empty(UpdateStrategy, { ...known, staggerNs: plan.staggerNs ?? 0 });
   const { type, count } = plan;
   const group = sampleGroup({ count, tasks, update, reschedulePolicy: type === "system" ? null : reschedulePolicy });
   return sampleJob({ type, taskGroups: [group] });
