@@ -69,8 +69,11 @@ export class Fit {
   readonly #lists: ScoreLists;
   #earlierProperties: EarlierProperties | undefined;
 
-  /** `nameIndex` is the number of the instance, on which its volumes may depend. */
-  constructor(job: Job, group: TaskGroup, context: FitContext, nameIndex?: number) {
+  /**
+   * `nameIndex` is the number of the instance, on which its volumes may depend. `previous` has just placed other instances of the
+   * same version of the group. Its counts are taken over, because counting again for each instance would take quadratic time.
+   */
+  constructor(job: Job, group: TaskGroup, context: FitContext, nameIndex?: number, previous?: Fit) {
     this.ask = askOf(group, nameIndex);
     this.volumes = new VolumeNeeds(context.store, job, group, nameIndex);
     this.staticPorts = new Set(group.networks?.[0]?.reservedPorts?.map(({ value }) => value));
@@ -80,9 +83,12 @@ export class Fit {
     this.#lists = new ScoreLists(context.algorithm);
     this.#distinct = distinctHosts(job, group);
     const { store, collisions, jobNodes, search } = context;
-    this.#properties = new DistinctProperties(job, group, store, { job: jobNodes, group: collisions });
+    this.#earlierProperties = previous && previous.#earlierProperties;
+    this.#properties = previous
+      ? previous.#properties
+      : new DistinctProperties(job, group, store, { job: jobNodes, group: collisions });
     this.#affinities = new Affinities(job, group, store, search);
-    this.spreads = new Spreads(job, group, store, collisions);
+    this.spreads = previous?.spreads ?? new Spreads(job, group, store, collisions);
     this.isKeptEven = this.spreads.isEven && this.#affinities.isEmpty;
   }
 

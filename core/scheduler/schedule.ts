@@ -334,8 +334,9 @@ class Scheduling {
     if ("pace" in plan) return yield* this.#systemPlacer(plan, jobNodes).place();
     for (const batch of batchesOf(this.#store, plan)) {
       const all = batch.job ? candidateSlots(this.#store, batch.job) : candidates;
+      let fit: Fit | undefined;
       for (const [part, nodes] of splitByVolumes(this.#store, this.#job, batch, all))
-        yield* this.#placeAnywhere(part, nodes, jobNodes);
+        fit = yield* this.#placeAnywhere(part, nodes, jobNodes, fit);
     }
     return plan.group.count;
   }
@@ -389,11 +390,11 @@ class Scheduling {
     return { store, changes, seed, algorithm, collisions, jobNodes, search };
   }
 
-  *#placeAnywhere(batch: PlaceBatch, nodes: readonly number[], jobNodes: Map<number, number>): Steps<void> {
+  *#placeAnywhere(batch: PlaceBatch, nodes: readonly number[], jobNodes: Map<number, number>, last?: Fit): Steps<Fit> {
     const { group, job, isCanary } = batch;
     const runs = job ?? this.#job;
     const context = this.#fitContext(group, jobNodes);
-    const fit = new Fit(runs, group, context, batch.places[0]?.nameIndex);
+    const fit = new Fit(runs, group, context, batch.places[0]?.nameIndex, last);
     const sticky = yield* placeSticky(this.#store, fit, batch, nodes);
     const placer = new Placer(this.#store, fit, runs.nodePool, context.seed);
     yield* placer.consider(nodes);
@@ -420,6 +421,7 @@ class Scheduling {
     this.#placed.push({ group, job, isCanary, metric, placements: free });
     this.#placed.push({ group, job, isCanary, metric: withoutExhausted(metric), placements: forced });
     this.#noteFeasibility(fit);
+    return fit;
   }
 
   #fail(group: string, metricNow: () => AllocMetric): void {

@@ -1,4 +1,4 @@
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { type Command, persist, restore, stateHash } from "#core/fsm";
 import { defaultSchedulerConfiguration, HostVolume, type Job, type Node, VolumeRequest } from "#core/model";
 import { checkPlan } from "#core/pipeline";
@@ -70,6 +70,17 @@ describe("volumes from the configuration", () => {
     const book = regionBook([sampleNode(1), nodeWith(2, "data"), nodeWith(3, "data")]);
     run(book, { ...jobWith("web", { sticky: true }), type: "system" });
     expect(book.slots()).toHaveLength(2);
+  });
+
+  test("with per_alloc, spreads and distinct properties do not look at every node for every instance", () => {
+    const count = 200;
+    const book = regionBook(Array.from({ length: count }, (_, at) => nodeWith(at + 1, `data[${at}]`)));
+    const spreads = [{ attribute: "${node.datacenter}", weight: 50, spreadTarget: null }];
+    const constraints = [{ lTarget: "${node.datacenter}", operand: "distinct_property", rTarget: "190" }];
+    book.register({ ...jobWith("web", { perAlloc: true }, count), spreads, constraints });
+    const lookups = vi.spyOn(book.store.nodes, "at");
+    expect(book.decide().queued.get("web")).toBe(10);
+    expect(lookups.mock.calls.length).toBeLessThan(40 * count);
   });
 
   test("with per_alloc, each instance follows the volume with its number", () => {
