@@ -119,9 +119,11 @@ export function claimVolumes({ store, index }: Applying, slot: number): void {
   const { job, group, hasVolumes } = allocations.versionAt(slot);
   if (!hasVolumes || isSystemJob(job)) return;
   const [allocId, nodeId] = [allocations.idAt(slot), nodes.idAt(allocations.columns.node.get(slot))];
+  const node = nodes.get(nodeId);
   const nameIndex = allocations.columns.nameIndex.get(slot);
   for (const [at, { sticky, source: volumeName }] of hostVolumeRequests(group).entries()) {
-    if (!sticky) continue;
+    // The volume may have been deleted since the plan was checked. A claim on it would keep the instance from running anywhere.
+    if (!sticky || !node || !hasVolumeNamed(store, node, volumeName)) continue;
     const owner = { namespace: job.namespace, jobId: job.id, taskGroupName: group.name, volumeName, nameIndex };
     const volumeId = volumes.named(nodeId, volumeName)?.id ?? "";
     const claim = volumes.claimOf(owner) ?? {

@@ -1,11 +1,20 @@
 import { describe, expect, test, vi } from "vitest";
+import { Prng } from "#core/base";
 import { type Command, persist, restore, stateHash } from "#core/fsm";
 import { defaultSchedulerConfiguration, HostVolume, type Job, type Node, VolumeRequest } from "#core/model";
-import { checkPlan } from "#core/pipeline";
+import { checkPlan, planEntries } from "#core/pipeline";
 import { empty } from "#core/schema";
 import { UsageChanges } from "#core/store";
 import { explainJob } from "#core/why";
-import { type RegionBook, regionBook, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/support";
+import {
+  regionBook,
+  type RegionBook,
+  sampleEvaluation,
+  sampleGroup,
+  sampleJob,
+  sampleNode,
+  sampleTask,
+} from "#test/support";
 
 const SINGLE = "single-node-single-writer";
 
@@ -167,6 +176,17 @@ describe("sticky volumes", () => {
     expect(why(book, "web")).toContain("instance 0 has claimed sticky host volume 'data' on node 00000001");
     book.apply({ name: "volumeRemove", payload: volume });
     expect(run(book, sticky(1))).toEqual(["node-2"]);
+  });
+
+  test("a volume that is deleted between the check and the writing of a plan is not claimed", () => {
+    const book = regionBook([], [sticky(1)]);
+    const volume = addVolume(book, 1);
+    const decision = book.decide();
+    const parts = { evaluation: sampleEvaluation(), decision, accepted: decision.placed };
+    book.apply({ name: "volumeRemove", payload: volume });
+    for (const payload of planEntries(book.store, parts, new Prng(1))) book.apply({ name: "planResult", payload });
+    expect(book.slots()).toHaveLength(1);
+    expect(book.store.volumes.claimsOfJob("default", "web")).toEqual([]);
   });
 
   test("a snapshot keeps volumes, claims and writers", () => {
