@@ -20,11 +20,12 @@ import { candidateSlots } from "./candidates.ts";
 import { TextSearch } from "./constraint.ts";
 import { countNodes } from "./distinct.ts";
 import { Fit, type FitContext, type Given, noPenalties } from "./fit.ts";
+import { placingOrder } from "./group-order.ts";
 import { withoutExhausted } from "./metric.ts";
 import type { GroupPlacements, PlannedPlacement } from "./placements.ts";
 import { type Found, Placer } from "./placer.ts";
 import { algorithmOf } from "./pool-settings.ts";
-import { placeSticky, statefulFirst } from "./sticky.ts";
+import { placeSticky } from "./sticky.ts";
 import { type EvictingPlace, EvictingPlacer, Preemptions } from "./preemption.ts";
 import { type GroupPlan, reconcileGroup } from "./reconcile.ts";
 import { Residence } from "./residence.ts";
@@ -218,7 +219,7 @@ class Scheduling {
     yield;
     const jobNodes = this.#jobNodes();
     const targets: GroupTarget[] = [];
-    for (const plan of statefulFirst(plans)) {
+    for (const plan of yield* placingOrder(this.#store, this.#job, plans, candidates)) {
       const { group, desiredCanaries } = plan;
       const desiredTotal = yield* this.#placeGroup(plan, candidates, jobNodes);
       if (hasRollout(this.#job, group)) targets.push({ group: group.name, desiredTotal, desiredCanaries });

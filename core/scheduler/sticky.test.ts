@@ -35,17 +35,18 @@ test("a sticky replacement leaves a node that can no longer run it", () => {
 
 test.each<[string, Partial<TaskGroup>]>([
   ["host volume", { volumes: { data: empty(VolumeRequest, { name: "data", type: "host", source: "data" }) } }],
+  ["constraint", { constraints: [{ lTarget: "${node.unique.name}", operand: "=", rTarget: "node-1" }] }],
   ["sticky disk", { ephemeralDisk: { sticky: true, migrate: false, sizeMb: 300 } }],
-])("an update does not give the room of a group with a %s to another group", (_, storage) => {
+])("an update does not give the room of a group with a %s to another group", (_, ties) => {
   const resources = empty(Resources, { cpu: 50, memoryMb: 5000 });
   const group = (name: string, version: string, known: Partial<TaskGroup>) =>
     sampleGroup({ name, count: 1, tasks: [sampleTask({ resources, env: { version } })], ...known });
   const hostVolumes = { data: { name: "data", path: "/srv", readOnly: false, id: "" } };
-  const book = regionBook([sampleNode(1, { hostVolumes })], [sampleJob({ taskGroups: [group("db", "1", storage)] })]);
+  const book = regionBook([sampleNode(1, { hostVolumes })], [sampleJob({ taskGroups: [group("db", "1", ties)] })]);
   book.run();
   book.addNodes(sampleNode(2));
   const affinities = [{ lTarget: "${node.unique.name}", operand: "=", rTarget: "node-1", weight: 100 }];
-  book.register(sampleJob({ taskGroups: [group("app", "2", { affinities }), group("db", "2", storage)] }));
+  book.register(sampleJob({ taskGroups: [group("app", "2", { affinities }), group("db", "2", ties)] }));
   const places = book
     .decide()
     .placed.flatMap((each) => each.placements.map(({ node }) => [each.group.name, book.store.nodes.at(node)?.name]));

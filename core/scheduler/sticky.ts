@@ -1,4 +1,4 @@
-import { hostVolumeRequests, type TaskGroup } from "#core/model";
+import type { TaskGroup } from "#core/model";
 import type { Store } from "#core/store";
 import type { PlaceBatch } from "./batches.ts";
 import type { Fit } from "./fit.ts";
@@ -6,16 +6,7 @@ import type { Found } from "./placer.ts";
 
 const PLACES_PER_STEP = 100;
 
-/**
- * Puts the groups with host volumes first, and then those with sticky disks. An update frees the room of all groups at once,
- * and a group that can run anywhere must not take the room beside the data of another.
- */
-export function statefulFirst<T extends { readonly group: TaskGroup }>(plans: readonly T[]): T[] {
-  const ties = ({ group }: T): number => (hostVolumeRequests(group).length > 0 ? 2 : Number(hasStickyDisk(group)));
-  return plans.toSorted((one, other) => ties(other) - ties(one));
-}
-
-function hasStickyDisk({ ephemeralDisk }: TaskGroup): boolean {
+export function hasStickyDisk({ ephemeralDisk }: TaskGroup): boolean {
   return ephemeralDisk !== null && (ephemeralDisk.sticky || ephemeralDisk.migrate);
 }
 

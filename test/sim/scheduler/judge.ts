@@ -62,7 +62,7 @@ export class Judge {
       this.#remove([...stop, ...replace]);
       for (const alloc of inPlace) Object.assign(alloc, { job, group });
     }
-    for (const needs of all) this.#followGroup(needs);
+    for (const needs of this.#inOrder(all)) this.#followGroup(needs);
     const stopped = before.filter((alloc) => !this.#region.allocs.includes(alloc));
     demandSame(
       "stop",
@@ -70,6 +70,14 @@ export class Judge {
       stopped,
     );
     return this.#placed;
+  }
+
+  /** In an update, the groups that the fewest nodes suit are placed first. */
+  #inOrder(all: readonly Needs[]): readonly Needs[] {
+    if (isSystem(this.#job) || all.every(({ replace }) => replace.length === 0)) return all;
+    const choices = (needs: Needs): number =>
+      this.#region.nodes.filter((node) => isOpen(needs.job, node) && suits(needs, node)).length;
+    return all.toSorted((one, other) => choices(one) - choices(other));
   }
 
   get #running(): ModelAlloc[] {

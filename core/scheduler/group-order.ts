@@ -1,0 +1,39 @@
+import { hostVolumeRequests, isSystemJob, type Job } from "#core/model";
+import type { Store } from "#core/store";
+import { TextSearch } from "./constraint.ts";
+import type { GroupPlan } from "./reconcile.ts";
+import { Residence } from "./residence.ts";
+import { filterInSteps, type Steps } from "./steps.ts";
+import { hasStickyDisk } from "./sticky.ts";
+
+/**
+ * Orders the groups for their placement. An update frees the room of all groups at once, and a group that can run anywhere must
+ * not take the only place of another. So groups with host volumes come first, then those with sticky disks, and in an update
+ * the others follow by the number of nodes that suit them.
+ */
+export function* placingOrder<T extends GroupPlan>(
+  store: Store,
+  job: Job,
+  plans: readonly T[],
+  candidates: readonly number[],
+): Steps<T[]> {
+  const placing = plans.filter(
+    ({ place, canaries, destructive }) => place.length + canaries.length + destructive.length > 0,
+  );
+  const choices = new Map<T, number>();
+  if (!isSystemJob(job) && placing.length > 1 && placing.some(({ destructive }) => destructive.length > 0)) {
+    // A search limits its work, and counting must not use up what the placements need.
+    const residence = new Residence(store, job, new TextSearch(store.nodes.size));
+    for (const plan of placing) {
+      yield;
+      choices.set(plan, (yield* filterInSteps(candidates, residence.suitability(plan.group))).length);
+    }
+  }
+  return plans.toSorted(
+    (one, other) => tiesOf(other) - tiesOf(one) || (choices.get(one) ?? 0) - (choices.get(other) ?? 0),
+  );
+}
+
+function tiesOf({ group }: GroupPlan): number {
+  return hostVolumeRequests(group).length > 0 ? 2 : Number(hasStickyDisk(group));
+}
