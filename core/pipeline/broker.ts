@@ -6,6 +6,8 @@ import { rowKey } from "#core/store";
 const NACK_TIMEOUT_MS = 60_000;
 /** The delays before the second and the third attempt, which is the last one. */
 const REQUEUE_DELAYS_MS = [1000, 20_000];
+/** At most this many evaluations of a job wait behind the one that is next. A flapping node causes new ones without end. */
+const PENDING_PER_JOB_MAX = 10;
 
 /** An evaluation that was handed to a worker. The token proves that the worker still holds it. */
 export interface Delivery {
@@ -154,8 +156,8 @@ export class Broker {
     const { evaluation } = waiting;
     const holder = this.#busyJobs.get(jobKey(evaluation));
     if (holder !== undefined && holder !== evaluation.id) {
-      const pending = this.#pendingOfJob.get(jobKey(evaluation)) ?? [];
-      this.#pendingOfJob.set(jobKey(evaluation), [...pending, evaluation]);
+      const pending = [...(this.#pendingOfJob.get(jobKey(evaluation)) ?? []), evaluation];
+      this.#pendingOfJob.set(jobKey(evaluation), this.#keepNewest(pending, PENDING_PER_JOB_MAX));
       return;
     }
     if (evaluation.jobId !== "") this.#busyJobs.set(jobKey(evaluation), evaluation.id);
@@ -168,15 +170,21 @@ export class Broker {
     const key = jobKey(evaluation);
     if (this.#busyJobs.get(key) !== evaluation.id) return;
     this.#busyJobs.delete(key);
-    const pending = (this.#pendingOfJob.get(key) ?? []).filter(({ id }) => this.#known.has(id));
+    const [next] = this.#keepNewest(this.#pendingOfJob.get(key) ?? [], 1);
     this.#pendingOfJob.delete(key);
-    const newest = pending.toSorted(
-      (left, right) => right.modifyIndex - left.modifyIndex || right.priority - left.priority,
-    );
-    const [next, ...older] = newest;
-    for (const each of older) this.#forget(each);
-    this.#cancelled.push(...older);
     if (next) this.#makeReady({ evaluation: next, deliveries: 0, readyAtMs: 0 });
+  }
+
+  /** Returns the newest evaluations of a job, and cancels the others. */
+  #keepNewest(pending: readonly Evaluation[], count: number): Evaluation[] {
+    const newest = pending
+      .filter(({ id }) => this.#known.has(id))
+      .sort((left, right) => right.modifyIndex - left.modifyIndex || right.priority - left.priority);
+    for (const older of newest.splice(count)) {
+      this.#forget(older);
+      this.#cancelled.push(older);
+    }
+    return newest;
   }
 
   #forget(evaluation: Evaluation): void {

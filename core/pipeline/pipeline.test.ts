@@ -47,6 +47,14 @@ describe("the broker", () => {
     expect(queue.takeCancelled().map((each) => each.id)).toEqual(["second"]);
   });
 
+  test("cancels the surplus of a job even while no worker takes any", () => {
+    const queue = broker();
+    for (let at = 0; at < 100; at++) queue.enqueue(evaluation(String(at), { jobId: "web", modifyIndex: at }), 0);
+    expect([queue.size, queue.takeCancelled().length]).toEqual([11, 89]);
+    queue.ack("0", queue.dequeue(TYPES, 0)?.token ?? "");
+    expect(queue.dequeue(TYPES, 0)?.evaluation.id).toBe("99");
+  });
+
   test("takes an evaluation back when a worker holds it too long, and then refuses the worker's token", () => {
     const queue = broker();
     queue.enqueue(evaluation("a"), 0);

@@ -290,6 +290,7 @@ class Duties {
       this.#nextConflictsMs = nowMs + MINUTE_MS;
       this.#retry(this.#blocked.unblockConflicts());
     }
+    this.#cancelNeedless();
     if (nowMs >= this.#nextGarbageMs) {
       this.#nextGarbageMs = nowMs + this.#options.garbageIntervalMs;
       void this.#collectGarbage();
