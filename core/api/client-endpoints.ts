@@ -63,7 +63,10 @@ export const clientEndpoints = {
     path: "/v1/allocation/:id/stop",
     kind: "write",
     access: inNamespace("alloc-lifecycle"),
-    query: { no_shutdown_delay: { type: "bool", help: "do not wait for the shutdown delay" } },
+    query: {
+      no_shutdown_delay: { type: "bool", help: "do not wait for the shutdown delay" },
+      reschedule: { type: "bool", help: "replace the allocation like a failed one, but without a delay" },
+    },
     help: "stops an allocation and lets another take its place",
   },
   "allocation.stats": {

@@ -1,7 +1,7 @@
 import { err, ok, type Result } from "#core/base";
 import { DesiredTransition, type DrainSpec, type DrainStrategy, type Node } from "#core/model";
 import { empty } from "#core/schema";
-import type { Store } from "#core/store";
+import { isBroken, type Store } from "#core/store";
 import { slotsOf } from "./apply-allocations.ts";
 import { putEvaluation } from "./apply-evaluations.ts";
 import { event, unknownNode, withEvent } from "./apply-nodes.ts";
@@ -90,13 +90,13 @@ export function applyAllocationMigration(applying: Applying, migration: Allocati
 
 export function applyAllocationReplace(
   applying: Applying,
-  { id, noShutdownDelay, evaluation }: AllocationReplace,
+  { id, noShutdownDelay, reschedule, evaluation }: AllocationReplace,
 ): Result<Outcome> {
   const { store } = applying;
   const slot = store.allocations.slotOf(id);
   if (slot === undefined) return err("not_found", "allocation not found");
-  if (store.allocations.isLiveAt(slot))
-    setTransition(store, slot, { migrate: true, reschedule: false, noShutdownDelay });
+  if (store.allocations.isLiveAt(slot)) setTransition(store, slot, { migrate: true, reschedule, noShutdownDelay });
+  else if (reschedule && isBroken(store, slot)) setTransition(store, slot, { forceReschedule: true });
   putEvaluation(applying, evaluation);
   return ok({});
 }

@@ -29,7 +29,13 @@ export const SummariesRepair: Struct<SummariesRepair, DraftFields<typeof summari
   summariesRepairFields,
 );
 
-const allocationReplaceFields = { id: text(1), noShutdownDelay: bool(2), evaluation: ref(3, () => Evaluation) };
+const allocationReplaceFields = {
+  id: text(1),
+  noShutdownDelay: bool(2),
+  evaluation: ref(3, () => Evaluation),
+  /** Whether the replacement counts as a rescheduling attempt, which avoids the same node. */
+  reschedule: bool(4),
+};
 /** Marks an allocation that a user wants replaced. The evaluation lets the scheduler stop it and place another. */
 export interface AllocationReplace extends InferFields<typeof allocationReplaceFields> {}
 export const AllocationReplace: Struct<AllocationReplace, DraftFields<typeof allocationReplaceFields>> = struct(

@@ -20,7 +20,8 @@ function displaced(): RegionBook {
   evaluate(book);
   const [nodeId, id] = [sampleNode(1).id, book.store.allocations.idAt(book.slots()[0] as number)];
   book.apply({ name: "nodeEligibility", payload: { nodeId, eligibility: "ineligible", evaluations: [] } });
-  book.apply({ name: "allocationReplace", payload: { id, noShutdownDelay: false, evaluation: sampleEvaluation() } });
+  const payload = { id, noShutdownDelay: false, reschedule: false, evaluation: sampleEvaluation() };
+  book.apply({ name: "allocationReplace", payload });
   evaluate(book);
   book.report("complete", book.slots());
   return book;

@@ -162,7 +162,7 @@ export function trackerAfter(store: Store, previous: number, nowMs: number): Res
   const { reschedulePolicy: policy } = allocations.versionAt(previous).group;
   const events = rescheduleEventsAt(store, previous);
   const hasFailed = allocations.clientAt(previous) === "failed" || allocations.healthAt(previous) === "unhealthy";
-  if (!policy || !hasFailed)
+  if (!policy || !(hasFailed || isRescheduleAsked(store, previous)))
     return events.length === 0 ? null : empty(RescheduleTracker, { events, lastReschedule: "ok" });
   const event = empty(RescheduleEvent, {
     rescheduleTimeMs: nowMs,
@@ -171,4 +171,9 @@ export function trackerAfter(store: Store, previous: number, nowMs: number): Res
     delayNs: nextAttemptAt(store, previous)?.delayNs ?? policy.delayNs,
   });
   return empty(RescheduleTracker, { events: rescheduleEventsAfter(policy, events, event), lastReschedule: "ok" });
+}
+
+function isRescheduleAsked(store: Store, slot: number): boolean {
+  const hasControl = store.allocations.columns.control.get(slot) !== 0;
+  return hasControl && store.controlAt(slot).desiredTransition?.reschedule === true;
 }

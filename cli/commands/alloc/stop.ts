@@ -15,6 +15,11 @@ export const command: Command = {
       type: "bool",
       help: "Does not wait for the shutdown_delay of the group and its tasks.",
     },
+    {
+      name: "reschedule",
+      type: "bool",
+      help: "Prefers another node, and counts as a rescheduling attempt. Also replaces a failed allocation.",
+    },
     { name: "verbose", type: "bool", help: "Shows ids in full." },
   ],
   run,
@@ -27,7 +32,7 @@ async function run(context: Context): Promise<number> {
   const alloc = await chooseAllocation(context, wanted);
   if (!alloc.ok) return fail(context, "", alloc.failure);
   const { id, namespace } = alloc.value;
-  const query = { namespace, no_shutdown_delay: flags.bool("no-shutdown-delay") };
+  const query = { namespace, no_shutdown_delay: flags.bool("no-shutdown-delay"), reschedule: flags.bool("reschedule") };
   const stopped = await api.call("allocation.stop", { params: { id }, query });
   if (!stopped.ok) return fail(context, "Error stopping allocation: ", stopped.failure);
   const { EvalID: evalId } = JSON.parse(stopped.value.body) as { readonly EvalID: string };

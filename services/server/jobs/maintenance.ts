@@ -17,7 +17,7 @@ export class Maintenance {
   /** Lets the scheduler stop an allocation and place another instead. */
   async stopAllocation(
     id: string,
-    noShutdownDelay: boolean,
+    options: { readonly noShutdownDelay: boolean; readonly reschedule: boolean },
   ): Promise<Result<{ readonly evalId: string; readonly index: number }>> {
     const { clock, random, propose } = this.#ports;
     const store = this.#ports.store();
@@ -28,7 +28,7 @@ export class Maintenance {
     if (!job) return err("not_found", `job "${owner.id}" was purged, which has stopped its allocations already`);
     const birth = { id: uuidFrom(random), nowMs: clock.nowMs() };
     const evaluation = newEvaluation(job, "alloc-stop", birth, { jobModifyIndex: job.jobModifyIndex });
-    const written = await propose({ name: "allocationReplace", payload: { id, noShutdownDelay, evaluation } });
+    const written = await propose({ name: "allocationReplace", payload: { id, ...options, evaluation } });
     return written.ok ? ok({ evalId: evaluation.id, index: written.value.index }) : written;
   }
 

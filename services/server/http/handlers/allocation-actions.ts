@@ -28,7 +28,10 @@ const signal: Handler = (request, ports) => {
 const stop: Handler = async (request, ports) => {
   const noShutdownDelay = queryBool(request.query, "no_shutdown_delay");
   if (!noShutdownDelay.ok) return failed(noShutdownDelay.failure);
-  const stopped = await ports.maintenance.stopAllocation(allocIdOf(request), noShutdownDelay.value);
+  const reschedule = queryBool(request.query, "reschedule");
+  if (!reschedule.ok) return failed(reschedule.failure);
+  const options = { noShutdownDelay: noShutdownDelay.value, reschedule: reschedule.value };
+  const stopped = await ports.maintenance.stopAllocation(allocIdOf(request), options);
   if (!stopped.ok) return failed(stopped.failure);
   const { evalId, index } = stopped.value;
   return json(JSON.stringify({ EvalID: evalId, Index: index }), { "X-Nomad-Index": String(index) });
