@@ -1,4 +1,6 @@
-import { ok, type Result } from "#core/base";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { failureOf, type Logger, ok, type Result } from "#core/base";
 import { ClientHttp } from "#client/http";
 import { RpcLink } from "#client/link";
 import { answerRequest, type ClientNode } from "#client/node";
@@ -23,6 +25,7 @@ export async function startClientAgent(
   const link = new RpcLink({
     servers: options.serverAddresses,
     region: options.region,
+    introductionToken: () => options.introductionToken || storedIntroduction(directory, logger),
     requests: () => parts.client && answerRequest.bind(undefined, parts.client),
     timers,
     random,
@@ -67,4 +70,15 @@ export async function startClientAgent(
     return left;
   };
   return ok({ httpPort: bound.value, directory, leave });
+}
+
+/** The file is read for every registration, so a refused node can be given a token without a restart. */
+function storedIntroduction({ clientState }: DataDirectory, logger: Logger): string {
+  try {
+    return readFileSync(join(clientState, "intro_token.jwt"), "utf8").trim();
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== "ENOENT")
+      logger.log("warn", `cannot read the introduction token: ${failureOf(error).message}`);
+    return "";
+  }
 }

@@ -30,6 +30,8 @@ export function httpPorts(
       contact: () => ({ knownLeader: consensus.leadership.leader !== undefined, lastContactMs: 0 }),
     },
     jobs,
+    keyring: server.keyring,
+    identities: server.identities,
     deployments,
     nodes: nodeChanges,
     nodePools,

@@ -2,6 +2,7 @@ import type { AgentSettings } from "#core/config";
 import { parseBytes } from "#core/values";
 import type { HostNames } from "#core/api";
 import { err, ok, type Result } from "#core/base";
+import { refuseKeyringSettings } from "./keyring-settings.ts";
 
 /** Settings from the command line, which override those of the configuration files. */
 export interface AgentFlags {
@@ -22,6 +23,7 @@ export interface AgentFlags {
   readonly nodeClass?: string | undefined;
   readonly nodePool?: string | undefined;
   readonly meta?: Readonly<Record<string, string>> | undefined;
+  readonly introductionToken?: string | undefined;
   readonly bootstrapExpect?: number | undefined;
 }
 
@@ -49,6 +51,7 @@ export interface AgentOptions {
   readonly clientEnabled: boolean;
   /** The RPC addresses (`host:port`) of the servers, for an agent that does not run a server. */
   readonly serverAddresses: readonly string[];
+  readonly introductionToken: string | undefined;
   readonly logLevel: string;
   readonly logJson: boolean;
   readonly maxSourceBytes: number;
@@ -89,6 +92,7 @@ export function resolveOptions(files: AgentSettings, flags: AgentFlags, hostname
     serverEnabled: flags.server ?? settings.server?.enabled ?? isDev,
     clientEnabled: flags.client ?? settings.client?.enabled ?? isDev,
     serverAddresses: serverAddresses(settings),
+    introductionToken: flags.introductionToken,
     logLevel: flags.logLevel ?? settings.log_level ?? "info",
     logJson: flags.logJson ?? settings.log_json ?? false,
     maxSourceBytes: parseBytes(settings.server?.job_max_source_size ?? "1M") ?? 1_000_000,
@@ -182,7 +186,7 @@ function check(options: AgentOptions): Result<AgentOptions> {
       field: "client.servers",
       hint: 'set client { servers = ["ADDRESS:4647"] } or -servers, or enable the server in the same agent',
     });
-  return refuseUnprotected(settings) ?? ok(options);
+  return refuseUnprotected(settings) ?? refuseKeyringSettings(settings) ?? ok(options);
 }
 
 const TLS_SWITCHES = ["http", "rpc", "verify_https_client", "verify_server_hostname"] as const;

@@ -16,13 +16,13 @@ export interface RpcPart {
 /** Listens on the RPC port. `connected` is called for HTTP connections that arrive through it. */
 export async function openRpc(
   options: AgentOptions,
-  { nodes, consensus }: ServerPart,
+  { nodes, identities, consensus }: ServerPart,
   client: () => ClientNode | undefined,
   { timers, random, logger }: Machine,
   connected: (socket: Duplex) => void,
 ): Promise<Result<RpcPart>> {
   const log = logger.child("rpc");
-  const streams = new NodeStreams({ nodes, region: options.region, timers, random, logger: log });
+  const streams = new NodeStreams({ nodes, identities, region: options.region, timers, random, logger: log });
   const disks = new DiskRelay({
     store: () => consensus.store,
     identify: (nodeId, secretId) => nodes.identify(nodeId, secretId),

@@ -78,7 +78,7 @@ async function startParts(
   parts.dns = dns.value;
   consensus.start();
   await established(server, machine);
-  const client = await startClient(options, directory, parts, inProcessLink(server.nodes, rpc.value.disks), machine);
+  const client = await startClient(options, directory, parts, inProcessLink(server, rpc.value.disks), machine);
   if (!client.ok) return client;
   return ok({ httpPort: bound.value, directory, leave: (hurry) => leaveAll(options, directory, parts, hurry) });
 }
@@ -95,6 +95,8 @@ async function startClient(
   const client = await openClient(options, directory, link, readApi, machine);
   if (!client.ok) return client;
   parts.client = client.value;
+  // The first root key is written while the client examines the machine. The node must not appear without it.
+  if (parts.server.consensus.leadership.isEstablished) await parts.server.keyring.keys.active();
   client.value.start();
   return ok(undefined);
 }

@@ -1,9 +1,10 @@
 import { packReport, PushReader, splitPush } from "#core/rpc";
 import type { AllocationBatch, NodeCredentials, ServerLink } from "#client/link";
 import type { DiskRelay, Nodes } from "#server/nodes";
+import type { ServerPart } from "./server-part.ts";
 
 /** Connects a client to the server in the same process. */
-export function inProcessLink(nodes: Nodes, disks: DiskRelay): ServerLink {
+export function inProcessLink({ nodes, identities }: ServerPart, disks: DiskRelay): ServerLink {
   let [nodeId, secretId] = ["", ""];
   const reveal = ({ secretId: secret }: NodeCredentials): string => secret.reveal("authenticate");
   return {
@@ -14,6 +15,7 @@ export function inProcessLink(nodes: Nodes, disks: DiskRelay): ServerLink {
     },
     heartbeat: (beat) => nodes.heartbeat(beat.nodeId, reveal(beat), beat.status),
     updateAllocations: (updates) => nodes.report(nodeId, secretId, updates.map(packReport)),
+    signIdentity: (request) => identities.sign(request),
     askForDisk: (request, signal) => disks.answer(request, signal),
     watchAllocations: (credentials, onBatch) => watch(nodes, credentials.nodeId, reveal(credentials), onBatch),
   };

@@ -12,7 +12,7 @@ import {
 } from "#core/raft";
 import { type Store, Watches } from "#core/store";
 import { Consensus, restoreNewest } from "#server/consensus";
-import type { Keyring } from "#server/keyring";
+import type { Identities, Keyring } from "#server/keyring";
 import { defaultGarbageRules, Leader, type LeaderOptions, type NodeChange, nodeEvaluations } from "#server/leader";
 import {
   bootstrapBatch,
@@ -30,7 +30,7 @@ import { SnapshotFolder } from "#server/snapshot";
 import { PlanApplier, SliceQueue, Turns, Worker, type WorkerPorts } from "#server/worker";
 import { type DataDirectory, roomHint, type ServerIdentity } from "./data-directory.ts";
 import { DiskRoom } from "./disk-room.ts";
-import { openKeyring } from "./keyring-part.ts";
+import { openIdentities, openKeyring } from "./keyring-part.ts";
 import type { AgentOptions } from "./options.ts";
 import { createUserServices, type UserServices } from "./user-services.ts";
 
@@ -55,6 +55,7 @@ export interface Machine {
 export interface ServerPart extends UserServices {
   readonly consensus: Consensus;
   readonly keyring: Keyring;
+  readonly identities: Identities;
   readonly leader: Leader;
   readonly nodes: Nodes;
   readonly watches: Watches;
@@ -192,6 +193,7 @@ function assemble(
     current: () => consensus.current(),
   });
   const userServices = createUserServices(options, machine, { consensus, disk, nodeEvaluations: evaluationsOfNode });
+  const identities = openIdentities(options, { consensus, keyring, nodes }, machine);
   consensus.onApplied((changes) => {
     applier.applied(changes);
     watches.notify(changes, consensus.store);
@@ -206,7 +208,7 @@ function assemble(
     await userServices.close();
     await log.close();
   };
-  return { ...userServices, consensus, keyring, leader, nodes, watches, identity, close };
+  return { ...userServices, consensus, keyring, identities, leader, nodes, watches, identity, close };
 }
 
 function workerPorts(leader: Leader, applier: PlanApplier, store: () => Store, machine: Machine): WorkerPorts {

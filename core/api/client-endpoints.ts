@@ -192,6 +192,22 @@ export const clientEndpoints = {
     query: ofNode,
     help: "sets and removes metadata of a node",
   },
+  "client.identity.read": {
+    methods: READ,
+    path: "/v1/client/identity",
+    kind: "read",
+    access: { scope: "node", level: "read" },
+    query: ofNode,
+    help: "reads the claims of a node's identity",
+  },
+  "client.identity.renew": {
+    methods: WRITE,
+    path: "/v1/client/identity/renew",
+    kind: "write",
+    access: { scope: "node", level: "write" },
+    query: ofNode,
+    help: "renews the identity of a node",
+  },
   "agent.servers": {
     methods: READ,
     path: "/v1/agent/servers",

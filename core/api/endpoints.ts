@@ -1,5 +1,6 @@
 import { BODY_BYTES_MAX, type Endpoint, inNamespace, JOB_BYTES_MAX, type Method, READ, WRITE } from "./endpoint.ts";
 import { clientEndpoints } from "./client-endpoints.ts";
+import { keyringEndpoints } from "./keyring-endpoints.ts";
 import { nodeEndpoints, nodeRead } from "./node-endpoints.ts";
 import { regionEndpoints } from "./region-endpoints.ts";
 import { operatorEndpoints } from "./operator-endpoints.ts";
@@ -390,6 +391,7 @@ export const endpoints = {
     access: management,
     help: "removes jobs, evaluations, allocations and nodes that have ended",
   },
+  ...keyringEndpoints,
   ...operatorEndpoints,
   ...clientEndpoints,
   "acl.token.self": {

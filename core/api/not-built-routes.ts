@@ -6,8 +6,6 @@ import { type Method, READ, WRITE } from "./endpoint.ts";
  */
 export const notBuiltRoutes: readonly (readonly [path: string, methods: readonly Method[]])[] = [
   ["/v1/client/allocation/:id/pause", [...READ, ...WRITE]],
-  ["/v1/client/identity", READ],
-  ["/v1/client/identity/renew", WRITE],
   ["/v1/search", WRITE],
   ["/v1/search/fuzzy", WRITE],
   ["/v1/vars", READ],

@@ -73,6 +73,8 @@ function compile(): readonly Pattern[] {
   const others = [
     ...enterpriseRoutes.map((path) => patternOf(path, none, "enterprise")),
     ...aclRoutes.map((path) => patternOf(path, none, "acl")),
+    // The compatible API answers unknown routes of the keyring as if the method was wrong.
+    patternOf("/v1/operator/keyring/:rest+", none, "endpoint"),
     ...notBuiltRoutes
       .filter(([path]) => !byPath.has(path))
       .map(([path, methods]) => ({ ...patternOf(path, none, "not-built"), methods })),

@@ -1,4 +1,4 @@
-import type { Service, VolumeRequest, WorkloadIdentity } from "#core/model";
+import type { Service, VolumeRequest } from "#core/model";
 import { readsConsul, readsVariables, readsVault } from "./template-calls.ts";
 
 /** A feature that a job may ask for and that this version lacks. */
@@ -23,8 +23,6 @@ export interface Row {
 }
 
 const isOtherCluster = (cluster: string): boolean => cluster !== "" && cluster !== "default";
-/** Every task has a default identity. It matters only if the task wants to see it. */
-const isShown = ({ env, file }: WorkloadIdentity): boolean => env || file;
 /** A service belongs to Consul unless it names another provider. */
 const isOfConsul = ({ provider }: Partial<Service>): boolean => provider !== "nomad";
 const consulServices = {
@@ -87,8 +85,6 @@ export const rows: readonly Row[] = [
   { in: "task", block: "resources.secrets", path: "resources.secretsMb", effect: "fails" },
   { in: "task", block: "service.connect", path: "services.connect", effect: "fails" },
   { in: "task", ...consulServices },
-  { in: "task", block: "identity", path: "identity", effect: "fails", isWanted: isShown },
-  { in: "task", block: "identity", path: "identities", effect: "fails", isWanted: isShown },
 
   { in: "group", path: "maxClientDisconnectNs", ...replacedBy("max_client_disconnect", "lost_after") },
   {

@@ -2,4 +2,12 @@
  * Decides when the root keys of a region are rotated and removed, and what the tokens that they sign say. The
  * cryptography is in services/server/keyring.
  */
+export {
+  type Claims,
+  introductionClaims,
+  introductionFault,
+  nodeToken,
+  type TokenDraft,
+  workloadToken,
+} from "./claims.ts";
 export { isExpendable, nextRotationStep, type RotationRules, signingUse } from "./rotation.ts";

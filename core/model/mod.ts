@@ -450,3 +450,4 @@ export {
 } from "./log-pages.ts";
 export { HOST_NETWORK_ATTRIBUTE, isOwnNetwork, MODE_ATTRIBUTE, NETWORK_AVAILABLE } from "./network-modes.ts";
 export { RootKey, RootKeyMeta, SigningKey, type WrappedKey } from "./root-key.ts";
+export { shownIdentities } from "./shown-identities.ts";

@@ -17,11 +17,13 @@ export {
 } from "./node-requests.ts";
 export {
   AllocationPush,
+  type IdentityRequest,
   NODE_STREAM_VERSION,
   NodeCredentials,
   NodeDown,
   NodeUp,
   PushedAllocation,
+  type WorkloadName,
 } from "./node-stream.ts";
 export { type AllocationChanges, encodedJob, type PushedChanges, PushReader, splitPush } from "./push.ts";
 export { packReport, reportBytes } from "./report.ts";

@@ -62,6 +62,8 @@ const openRequestFields = {
   /** Asks for the `operation` of this volume. The answer is the volume as JSON, with its path and capacity. */
   volume: ref(10, () => HostVolume, { nullable: true }),
   sendDisk: ref(15, () => SendDisk, { nullable: true }),
+  readIdentity: bool(17),
+  renewIdentity: bool(18),
   exec: ref(20, () => CommandRequest, { nullable: true }),
   signal: ref(21, () => SignalRequest, { nullable: true }),
   usage: ref(22, () => TaskRequest, { nullable: true }),

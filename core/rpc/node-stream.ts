@@ -54,6 +54,25 @@ const NodeReports: Struct<NodeReports, DraftFields<typeof nodeReportsFields>> = 
   nodeReportsFields,
 );
 
+const workloadNameFields = { allocId: text(1), task: text(2), name: text(3) };
+/** Names an `identity` block of a task. */
+export interface WorkloadName extends InferFields<typeof workloadNameFields> {}
+const WorkloadName: Struct<WorkloadName, DraftFields<typeof workloadNameFields>> = struct(
+  "RpcWorkloadName",
+  workloadNameFields,
+);
+
+const identityRequestFields = {
+  credentials: ref(1, () => NodeCredentials),
+  workload: ref(2, () => WorkloadName, { nullable: true }),
+};
+/** Asks for a signed identity of a task or, without `workload`, of the node itself. */
+export interface IdentityRequest extends InferFields<typeof identityRequestFields> {}
+const IdentityRequest: Struct<IdentityRequest, DraftFields<typeof identityRequestFields>> = struct(
+  "RpcIdentityRequest",
+  identityRequestFields,
+);
+
 const nodeUpFields = {
   /** The answer has the same number. Each stream counts its calls from 1. */
   callId: int(1),
@@ -66,6 +85,9 @@ const nodeUpFields = {
   reports: ref(7, () => NodeReports, { nullable: true }),
   /** Asks for the allocations of the node. The server sends all of them first, and then every change. */
   watch: ref(8, () => NodeCredentials, { nullable: true }),
+  sign: ref(15, () => IdentityRequest, { nullable: true }),
+  /** Accompanies `register`. */
+  introductionToken: text(16),
 };
 /** A call from a node to its server. Exactly one of the nullable fields is set. */
 export interface NodeUp extends InferFields<typeof nodeUpFields> {}
@@ -132,6 +154,8 @@ const nodeDownFields = {
   lease: ref(3, () => WireLease, { nullable: true }),
   allocations: ref(4, () => AllocationPush, { nullable: true }),
   open: ref(5, () => OpenRequest, { nullable: true }),
+  /** The answer to `sign`. */
+  token: text(10),
 };
 /** A message from a server to a node. It answers a call, pushes allocations, or asks the node to open a call. */
 export interface NodeDown extends InferFields<typeof nodeDownFields> {}

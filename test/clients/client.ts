@@ -61,6 +61,10 @@ export class RememberingServers implements ServerLink {
   /** These servers have no other node, and so no data to pass on. */
   async *askForDisk(): AsyncGenerator<never> {}
 
+  signIdentity(): Promise<Result<string>> {
+    return Promise.resolve(err("denied", "the simulated server has no keys"));
+  }
+
   register(node: Node): Promise<Result<Lease>> {
     if (this.isAway) return Promise.resolve(err("unavailable", "away"));
     this.nodes.push(node);

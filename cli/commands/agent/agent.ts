@@ -19,6 +19,12 @@ export const command: Command = {
     { name: "bootstrap-expect", type: "int", value: "count", help: "The number of servers that form the region." },
     { name: "client", type: "bool", help: "Runs a client." },
     {
+      name: "client-intro-token",
+      type: "text",
+      value: "token",
+      help: "The token from `node intro create` with which a new node registers.",
+    },
+    {
       name: "config",
       type: "list",
       value: "path",
@@ -76,7 +82,7 @@ async function run(context: Context): Promise<number> {
   return runUntilSignal(context, options.value);
 }
 
-function flagsOf({ flags }: Context): AgentFlags {
+function flagsOf({ flags, env }: Context): AgentFlags {
   const meta = Object.fromEntries(
     flags.list("meta").map((pair) => [pair.split("=", 1)[0] as string, pair.slice(pair.indexOf("=") + 1)]),
   );
@@ -95,6 +101,8 @@ function flagsOf({ flags }: Context): AgentFlags {
     server: flags.has("server") ? flags.bool("server") : undefined,
     client: flags.has("client") ? flags.bool("client") : undefined,
     servers: flags.has("servers") ? flags.list("servers").flatMap((value) => value.split(",")) : undefined,
+    introductionToken:
+      flags.text("client-intro-token") ?? env["DROVER_CLIENT_INTRO_TOKEN"] ?? env["NOMAD_CLIENT_INTRO_TOKEN"],
     nodeClass: flags.text("node-class"),
     nodePool: flags.text("node-pool"),
     meta: flags.has("meta") ? meta : undefined,

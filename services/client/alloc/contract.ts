@@ -1,4 +1,4 @@
-import type { Clock, Logger, Random, Timers } from "#core/base";
+import type { Clock, Logger, Random, Result, Timers } from "#core/base";
 import type {
   Allocation,
   AllocNetworkStatus,
@@ -9,6 +9,7 @@ import type {
   TaskGroup,
   TaskState,
 } from "#core/model";
+import type { WorkloadName } from "#core/rpc";
 import type { DescribedStatus } from "#core/runner";
 import type { Downloader } from "#client/artifact";
 import type { Prober } from "#client/checks";
@@ -43,6 +44,7 @@ export interface AllocEnvironment {
   readonly volumes: NodeVolumes;
   readonly disks: Disks;
   readonly networks: Networks;
+  readonly signIdentity: (name: WorkloadName, signal: AbortSignal) => Promise<Result<string>>;
   readonly allocDirectory: string;
   readonly stateDirectory: string;
   readonly region: string;

@@ -29,6 +29,7 @@ function runWith(driver: Partial<Driver>, time: ManualTime): AllocRunner {
     random: new Prng(1),
     logger: quiet,
     drivers: new Map([["raw_exec", { capabilities: { filesystem: "none", canMount: false }, ...driver } as Driver]]),
+    signIdentity: () => Promise.reject(new Error("these tasks have no identities")),
     usableDrivers: new Set(["raw_exec"]),
     prober: new Prober(time),
     volumes: new NodeVolumes({

@@ -8,7 +8,7 @@ import type {
   OfferedService,
   TaskState,
 } from "#core/model";
-import type { AnswerFrame, DiskRequest } from "#core/rpc";
+import type { AnswerFrame, DiskRequest, IdentityRequest } from "#core/rpc";
 
 /**
  * The client's connection to the servers. With `-dev` the server is in the same process; otherwise this is the node
@@ -23,6 +23,7 @@ export interface ServerLink {
    */
   heartbeat(beat: Heartbeat, signal: AbortSignal): Promise<Result<Lease>>;
   updateAllocations(updates: readonly AllocationUpdate[], signal: AbortSignal): Promise<Result<void>>;
+  signIdentity(request: IdentityRequest, signal: AbortSignal): Promise<Result<string>>;
   /** Asks about the ephemeral disks of ended allocations. Reading the answer may throw a `FailureError`. */
   askForDisk(request: DiskRequest, signal: AbortSignal): AsyncIterable<AnswerFrame>;
   /**

@@ -15,6 +15,7 @@ import type { Node } from "#core/model";
 import {
   type AnswerFrame,
   type DiskRequest,
+  type IdentityRequest,
   methods,
   type NodeDown,
   type NodeUp,
@@ -39,6 +40,7 @@ export interface RpcLinkOptions {
   /** The RPC addresses of the servers, as `host:port`. */
   readonly servers: readonly string[];
   readonly region: string;
+  readonly introductionToken?: () => string;
   /** Answers the requests from servers. Returns undefined until the node is open. */
   readonly requests: () => NodeRequests | undefined;
   readonly timers: Timers;
@@ -89,7 +91,8 @@ export class RpcLink implements ServerLink {
   }
 
   async register(node: Node, signal: AbortSignal): Promise<Result<Lease>> {
-    const lease = leaseOf(await this.#call({ register: node }, signal));
+    const introductionToken = this.#options.introductionToken?.() ?? "";
+    const lease = leaseOf(await this.#call({ register: node, introductionToken }, signal));
     // A server that did not know the node has to send all its allocations again.
     if (lease.ok && lease.value.known === false) this.#isWatching = false;
     if (lease.ok && !this.#isWatching) void this.#startWatch();
@@ -108,6 +111,13 @@ export class RpcLink implements ServerLink {
       if (!sent.ok) return sent;
     }
     return ok(undefined);
+  }
+
+  /** A refused identity says nothing about the health of the link, so it is not recorded as trouble. */
+  async signIdentity(sign: IdentityRequest, signal: AbortSignal): Promise<Result<string>> {
+    if (!this.#stream) return err("unavailable", "no server can be reached");
+    const answer = await this.#stream.call({ sign }, signal);
+    return answer.ok ? ok(answer.value.token) : answer;
   }
 
   watchAllocations(credentials: NodeCredentials, onBatch: (batch: AllocationBatch) => void): Disposable {

@@ -32,6 +32,7 @@ import { Presence } from "./presence.ts";
 import { RegionMemory } from "./region-memory.ts";
 import { StatusReporter } from "./reporter.ts";
 import { TaskCommands } from "./task-commands.ts";
+import { NodeTokens } from "./tokens.ts";
 import type { Lease, NodeCredentials, ServerLink } from "#client/link";
 import { sleep } from "#client/waiting";
 
@@ -78,6 +79,7 @@ export class ClientNode {
   readonly garbage: GarbageCollector;
   readonly commands: ClientCommands;
   readonly logs: NodeLogs;
+  readonly tokens: NodeTokens;
   readonly volumes: NodeVolumes;
   readonly #options: ClientNodeOptions;
   readonly #supervisor: SupervisorLink;
@@ -106,6 +108,7 @@ export class ClientNode {
     this.volumes = parts.volumes;
     this.#networks = parts.networks;
     this.#identity = parts.identity;
+    this.tokens = new NodeTokens(link, this.#credentials, clock);
     this.#region = parts.region;
     this.#contact = parts.contact;
     this.#node = withForgotten(
@@ -324,6 +327,7 @@ export class ClientNode {
       volumes: this.volumes,
       networks: this.#networks,
       disks: this.#createDisks(),
+      signIdentity: (name, signal) => this.tokens.sign(name, signal),
       allocDirectory: config.allocDirectory,
       stateDirectory: config.stateDirectory,
       region: config.region,

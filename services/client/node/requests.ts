@@ -35,6 +35,9 @@ export async function answerRequest(
   if (open.collectAll) return done(ok(await commands.collectAll()));
   if (open.hostStats) return asText(ok(await commands.hostStats()), (stats) => encodeJson(HostStats, stats));
   if (open.volume) return ok({ frames: volumeFrames(node, open.volume) });
+  if (open.readIdentity)
+    return asText(await node.tokens.claims(signal), (claims) => JSON.stringify({ Claims: claims }));
+  if (open.renewIdentity) return asText(await node.tokens.renew(signal), () => "{}");
   if (open.meta) return answerMeta(node, open.meta);
   const file = open.listFolder ?? open.statFile ?? open.readFile ?? open.streamFile;
   if (!file) return err("not_built", "this client does not know the server's request", { hint: "upgrade its agent" });

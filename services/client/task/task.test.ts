@@ -199,7 +199,6 @@ describe("features that are missing", () => {
       'this version does not act on volume "data" (job "web", group "web")',
       'this version does not act on template (job "web", group "web", task "main")',
     ]);
-    expect(refusals({ identities: [empty(WorkloadIdentity, { env: true })] })).toHaveLength(1);
   });
 });
 

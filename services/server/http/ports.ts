@@ -3,6 +3,7 @@ import type { Failure, Result, Timers } from "#core/base";
 import type { NodeAnswer, OpenRequest } from "#core/rpc";
 import type { Store, Watches } from "#core/store";
 import type { Deployments, Jobs, Maintenance, Namespaces, Services } from "#server/jobs";
+import type { Identities, Keyring } from "#server/keyring";
 import type { NodeChanges, NodePools } from "#server/nodes";
 import type { HostVolumes } from "#server/volumes";
 import type { Turns } from "./json-list.ts";
@@ -44,6 +45,8 @@ export interface StatePort {
 export interface HttpPorts {
   readonly state: StatePort;
   readonly jobs: Jobs;
+  readonly keyring: Keyring;
+  readonly identities: Identities;
   readonly deployments: Deployments;
   readonly nodes: NodeChanges;
   readonly nodePools: NodePools;

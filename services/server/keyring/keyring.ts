@@ -46,6 +46,15 @@ export class Keyring implements Cipher {
     return err("corrupt", `the data that root key ${keyId} encrypted is damaged`, { hint: "write it again" });
   }
 
+  /** Generates the signing keys that are missing, because a verifier may not ask for the public keys again soon. */
+  async preparePublicKeys(): Promise<Result<unknown>> {
+    const active = await this.keys.active();
+    if (!active.ok) return active;
+    // A lost key signs nothing, and must not hide the others.
+    for (const key of this.#ports.store().rootKeys.all) await this.keys.signerOf(key);
+    return ok(undefined);
+  }
+
   async rotate(rotation: Rotation): Promise<Result<Rotated>> {
     const rotated = await this.keys.rotate(rotation);
     if (rotated.ok) void this.maintain();

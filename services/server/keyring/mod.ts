@@ -2,3 +2,6 @@
 export type { Cipher, Encrypted, KeyUser } from "./cipher.ts";
 export { FileWrapper } from "./file-wrapper.ts";
 export { Keyring } from "./keyring.ts";
+export { Identities, type IdentityOptions } from "./identities.ts";
+export { publicKeys } from "./jwt.ts";
+export type { UpkeepRules } from "./upkeep.ts";

@@ -42,8 +42,8 @@ export class Nodes {
     this.#pushes = new Pushes(ports);
   }
 
-  /** Registers a node, or updates what is known about it. */
-  async register(node: Node): Promise<Result<NodeLease>> {
+  /** Registers a node, or updates what is known about it. `checkIntroduction` is called when the state is current. */
+  async register(node: Node, checkIntroduction?: () => Result<void>): Promise<Result<NodeLease>> {
     const admitted = admitNode(node);
     if (!admitted.ok) return admitted;
     await this.#ports.current();
@@ -54,6 +54,8 @@ export class Nodes {
         hint: "another client registered this node id; use a state directory of its own",
       });
     }
+    const introduced = checkIntroduction?.();
+    if (introduced?.ok === false) return introduced;
     const status = known?.status === "ready" ? "ready" : "initializing";
     const next: Node = { ...node, computedClass: computedClassOf(node), status };
     if (!known || isDifferent(known, next)) {

@@ -8,7 +8,7 @@ import { sampleJob } from "#test/support";
 import type { ByteStream } from "./byte-stream.ts";
 import type { MemoryPort } from "./message-reader.ts";
 import { NodeStream } from "./node-stream.ts";
-import type { NodesPort } from "./ports.ts";
+import type { IdentitiesPort, NodesPort } from "./ports.ts";
 
 /** A node's stream as the server has it; `answers` holds what was sent to the node. */
 class Wire extends Duplex {
@@ -47,7 +47,7 @@ function serve(nodes: Partial<NodesPort>): { readonly wire: Wire; readonly logge
   const wire = new Wire();
   const logged: string[] = [];
   const logger: Logger = { log: (_, message) => void logged.push(message), child: () => logger };
-  const options = { nodes: nodes as NodesPort, region: "global", logger };
+  const options = { nodes: nodes as NodesPort, identities: {} as IdentitiesPort, region: "global", logger };
   const stream = new NodeStream(wire as unknown as ByteStream, options, () => ({ [Symbol.dispose]: () => undefined }));
   stream.start();
   return { wire, logged, stream };

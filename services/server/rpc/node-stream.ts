@@ -12,7 +12,7 @@ import { empty } from "#core/schema";
 import { decodeBinary, encodeBinary, encodeShortLived } from "#core/wire";
 import type { ByteStream } from "./byte-stream.ts";
 import type { NodeLease } from "#server/nodes";
-import type { NodesPort } from "./ports.ts";
+import type { IdentitiesPort, NodesPort } from "./ports.ts";
 
 /**
  * The largest number of requests that a node may make without waiting for answers. Beyond this, nothing more is read
@@ -31,6 +31,7 @@ const UNREAD = "the node reads its messages too slowly";
 
 export interface NodeStreamOptions {
   readonly nodes: NodesPort;
+  readonly identities: IdentitiesPort;
   readonly region: string;
   readonly logger: Logger;
 }
@@ -121,6 +122,10 @@ export class NodeStream {
   async #answer(up: NodeUp): Promise<Partial<NodeDown>> {
     const refused = this.#mismatch(up);
     if (refused) return { failure: toWireFailure(refused) };
+    if (up.sign) {
+      const token = await this.#options.identities.sign(up.sign);
+      return token.ok ? { token: token.value } : { failure: toWireFailure(token.failure) };
+    }
     const done = await this.#do(up);
     if (!done.ok) return { failure: toWireFailure(done.failure) };
     if (done.value === undefined) return {};
@@ -148,8 +153,9 @@ export class NodeStream {
   }
 
   #do(up: NodeUp): Promise<Result<NodeLease | undefined>> {
-    const { nodes } = this.#options;
-    if (up.register) return nodes.register(up.register);
+    const { nodes, identities } = this.#options;
+    const { register: node } = up;
+    if (node) return nodes.register(node, () => identities.admit(node, up.introductionToken));
     if (up.heartbeat) {
       const { credentials, status: nodeStatus } = up.heartbeat;
       return nodes.heartbeat(credentials.nodeId, secretOf(credentials), nodeStatus);

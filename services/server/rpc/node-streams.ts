@@ -3,10 +3,11 @@ import type { NodeAnswer, OpenRequest } from "#core/rpc";
 import type { ByteStream } from "./byte-stream.ts";
 import { NodeCalls } from "./node-calls.ts";
 import { NodeStream } from "./node-stream.ts";
-import type { NodesPort } from "./ports.ts";
+import type { IdentitiesPort, NodesPort } from "./ports.ts";
 
 export interface NodeStreamsOptions {
   readonly nodes: NodesPort;
+  readonly identities: IdentitiesPort;
   readonly region: string;
   readonly timers: Timers;
   readonly random: Random;
@@ -26,8 +27,7 @@ export class NodeStreams {
 
   /** Accepts a new stream from a node. */
   accept(stream: ByteStream): void {
-    const { nodes, region, logger } = this.#options;
-    new NodeStream(stream, { nodes, region, logger }, (nodeId, node) => this.#proven(nodeId, node)).start();
+    new NodeStream(stream, this.#options, (nodeId, node) => this.#proven(nodeId, node)).start();
   }
 
   /** Accepts a call with which a node answers a request. */

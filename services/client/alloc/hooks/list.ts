@@ -1,6 +1,7 @@
 import { artifacts } from "./artifacts.ts";
 import type { HookList } from "./contract.ts";
 import { allocFolders, dispatchPayload, taskFolders } from "./folders.ts";
+import { identities } from "./identities.ts";
 import { templates } from "./templates.ts";
 import { holdVolumes, mountVolumes } from "./volumes.ts";
 import { diskMigration } from "./migration.ts";
@@ -24,6 +25,7 @@ export const hookList: HookList = {
     taskFolders,
     mountVolumes,
     // The following hooks fill the folders. Each one may use or replace the files of those before it.
+    identities,
     dispatchPayload,
     artifacts,
     templates,

@@ -52,8 +52,6 @@ const ownToken: Handler = (_, ports) => {
   return json(JSON.stringify(token), indexHeaders(0, ports));
 };
 
-const openId: Handler = () => text("OIDC Discovery endpoint disabled", 404);
-
 const uiRoot: Handler = () => redirect("/ui/");
 const uiFile: Handler = (request, ports) => page(request.params["file"] ?? "", ports);
 const uiPage: Handler = (_, ports) => page("index.html", ports);
@@ -83,7 +81,6 @@ export const agentHandlers = {
   "regions.list": regions,
   "system.gc": collectGarbage,
   "acl.token.self": ownToken,
-  "openid.configuration": openId,
   "ui.root": uiRoot,
   "ui.page": uiPage,
   "ui.file": uiFile,

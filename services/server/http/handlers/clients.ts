@@ -9,6 +9,7 @@ import { type ApiRequest, decodeBody } from "../request.ts";
 import type { Handler, Handlers } from "./handler.ts";
 
 const MetaBody = struct("NodeMetaApplyRequest", { nodeId: textField(1), meta: map(2, any) });
+const RenewBody = struct("NodeIdentityRenewRequest", { nodeId: textField(1) });
 /** Jobs refer to metadata as `${meta.KEY}`, so every part of a key must be an identifier of HCL. */
 const IDENTIFIER = /^[\p{ID_Start}_][\p{ID_Continue}-]*$/u;
 const NO_CLIENT = text("this agent runs no client", 501);
@@ -42,6 +43,13 @@ const stats: Handler = (request, ports) => relay(ask({ hostStats: true }, reques
 
 const collect: Handler = (request, ports) =>
   relay(ask({ collectAll: true }, request, ports), { kind: "empty", status: 200 });
+
+const readIdentity: Handler = (request, ports) => relay(ask({ readIdentity: true }, request, ports));
+
+const renewIdentity: Handler = (request, ports) => {
+  const body = decodeBody(RenewBody, request.body || "{}");
+  return body.ok ? relay(ask({ renewIdentity: true }, request, ports, body.value)) : failed(body.failure);
+};
 
 const readMeta: Handler = (request, ports) => relay(ask({ meta: { set: {}, unset: [] } }, request, ports));
 
@@ -81,6 +89,8 @@ const updateServers: Handler = (_, { clients }) =>
 export const clientHandlers = {
   "client.stats": stats,
   "client.gc": collect,
+  "client.identity.read": readIdentity,
+  "client.identity.renew": renewIdentity,
   "client.meta.read": readMeta,
   "client.meta.apply": applyMeta,
   "agent.servers": servers,

@@ -15,6 +15,7 @@ import { jobStatuses } from "./job-statuses.ts";
 import { jobExplanations } from "./job-explanations.ts";
 import { jobWrites } from "./job-writes.ts";
 import { jobReads } from "./jobs.ts";
+import { keyringHandlers } from "./keyring.ts";
 import { nodePools } from "./node-pools.ts";
 import { nodeWrites } from "./node-writes.ts";
 import { maintenanceHandlers } from "./maintenance.ts";
@@ -50,6 +51,7 @@ export const handlers: Handlers = {
   ...nodePools,
   ...namespaceHandlers,
   ...maintenanceHandlers,
+  ...keyringHandlers,
   ...operatorHandlers,
   ...serviceHandlers,
   ...volumeHandlers,

@@ -1,0 +1,45 @@
+import { type Endpoint, READ, WRITE } from "./endpoint.ts";
+
+/** The endpoints for root keys and the tokens that they sign. */
+export const keyringEndpoints = {
+  "keyring.list": {
+    methods: READ,
+    path: "/v1/operator/keyring/keys",
+    kind: "read",
+    access: { scope: "operator", level: "read" },
+    help: "lists the root keys",
+  },
+  "keyring.rotate": {
+    methods: WRITE,
+    path: "/v1/operator/keyring/rotate",
+    kind: "write",
+    access: { scope: "operator", level: "write" },
+    query: {
+      full: { type: "bool", help: "encrypt all variables again with the new key" },
+      publish_time: { type: "text", help: "time at which the key becomes active, in nanoseconds since 1970" },
+    },
+    help: "creates a new root key",
+  },
+  "keyring.remove": {
+    methods: ["DELETE"],
+    path: "/v1/operator/keyring/key/:id",
+    kind: "write",
+    access: { scope: "operator", level: "write" },
+    query: { force: { type: "bool", help: "remove the key even if it is in use" } },
+    help: "removes a root key",
+  },
+  "openid.keys": {
+    methods: READ,
+    path: "/.well-known/jwks.json",
+    kind: "read",
+    access: { scope: "none" },
+    help: "the public keys that verify identities",
+  },
+  "node.introduce": {
+    methods: WRITE,
+    path: "/v1/acl/identity/client-introduction-token",
+    kind: "write",
+    access: { scope: "node", level: "write" },
+    help: "creates a token with which new nodes register",
+  },
+} as const satisfies Readonly<Record<string, Endpoint>>;

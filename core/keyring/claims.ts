@@ -1,0 +1,110 @@
+import { err, ok, ownMember, type Result, shortId } from "#core/base";
+import { type Job, type Node, shownIdentities, type Task, type WorkloadIdentity } from "#core/model";
+import { readAllocation, type Store } from "#core/store";
+import { mayRunTasks, nodeIdentityTtlMs } from "./rotation.ts";
+
+/** The audience of tokens that are meant for the servers themselves. */
+const OWN_AUDIENCE = "nomadproject.io";
+
+export type Claims = Readonly<Record<string, unknown>>;
+
+/** A token before it gets its times and its signature. */
+export interface TokenDraft {
+  readonly claims: Claims;
+  /** With 0, the token never expires. */
+  readonly ttlMs: number;
+}
+
+interface IdentityName {
+  readonly allocId: string;
+  readonly task: string;
+  readonly name: string;
+}
+
+/** Drafts an identity of a task. The claims come from the state alone, so a node cannot choose them. */
+export function workloadToken(
+  store: Store,
+  node: Node,
+  { allocId, task: taskName, name }: IdentityName,
+  region: string,
+): Result<TokenDraft & { readonly createIndex: number }> {
+  const { allocations, nodes } = store;
+  const slot = allocations.slotOf(allocId);
+  if (slot === undefined || nodes.idAt(allocations.columns.node.get(slot)) !== node.id)
+    return err("denied", `allocation ${shortId(allocId)} does not belong to this node`);
+  const { job, group } = allocations.versionAt(slot);
+  const task = group.tasks?.find((each) => each.name === taskName);
+  const identity = task && shownIdentities(task).find((each) => each.name === name);
+  if (!identity) return err("denied", `allocation ${shortId(allocId)} has no such identity with env or file`);
+  if (!mayRunTasks(store, slot) && !isCleaningUp(store, slot, task))
+    return err("denied", `allocation ${shortId(allocId)} has ended`);
+  const jobId = familyId(job);
+  const claims = {
+    sub: [region, job.namespace, jobId, group.name, task.name, name].map(escaped).join(":"),
+    aud: identity.audience?.length === 1 ? identity.audience[0] : (identity.audience ?? undefined),
+    nomad_namespace: job.namespace,
+    nomad_job_id: jobId,
+    nomad_allocation_id: allocId,
+    nomad_task: task.name,
+    extra_claims: extraClaims(store, job, identity),
+  };
+  return ok({ claims, ttlMs: identity.ttlNs / 1e6, createIndex: allocations.columns.createIndex.get(slot) });
+}
+
+/** An allocation may count as failed before its poststop tasks have run. */
+function isCleaningUp(store: Store, slot: number, task: Task): boolean {
+  if (task.lifecycle?.hook !== "poststop" || store.allocations.clientAt(slot) !== "failed") return false;
+  return ownMember(readAllocation(store, slot).alloc.taskStates ?? {}, task.name)?.state !== "dead";
+}
+
+/** Launched and dispatched jobs have the identity of their parent, because nobody knows their own ids in advance. */
+function familyId({ id, parentId }: Job): string {
+  return parentId !== "" && id.startsWith(`${parentId}/`) ? parentId : id;
+}
+
+/** Without this, the job `web:api` would match a verifier's rule for the subjects of the job `web`. */
+function escaped(part: string): string {
+  return part.replace(/[%:]/g, encodeURIComponent);
+}
+
+/** The namespace defines the values. A job can only choose among the optional ones. */
+function extraClaims({ namespaces }: Store, job: Job, identity: WorkloadIdentity): Claims | undefined {
+  const namespace = namespaces.get(job.namespace);
+  const chosen = new Set(identity.extraClaims);
+  const optional = Object.entries(namespace?.optionalExtraClaims ?? {}).filter(([name]) => chosen.has(name));
+  const all = [...optional, ...Object.entries(namespace?.requiredExtraClaims ?? {})];
+  return all.length === 0 ? undefined : Object.fromEntries(all);
+}
+
+export function nodeToken(store: Store, node: Node, region: string): TokenDraft {
+  const claims = {
+    sub: ["node", region, node.nodePool, node.id, "default"].map(escaped).join(":"),
+    aud: OWN_AUDIENCE,
+    nomad_node_id: node.id,
+    nomad_node_pool: node.nodePool,
+    nomad_node_class: node.nodeClass,
+    nomad_node_datacenter: node.datacenter,
+  };
+  return { claims, ttlMs: nodeIdentityTtlMs(store, node) };
+}
+
+/** An empty name lets nodes with any name register. */
+export function introductionClaims(region: string, pool: string, name: string): Claims {
+  return {
+    sub: ["node-introduction", region, pool, name, "default"].map(escaped).join(":"),
+    aud: OWN_AUDIENCE,
+    nomad_node_pool: pool,
+    nomad_node_name: name,
+  };
+}
+
+/** Says why the claims of a correctly signed token do not introduce this node. Returns undefined if they do. */
+export function introductionFault(claims: Claims, node: Node, region: string, nowMs: number): string | undefined {
+  const { sub, exp, nomad_node_pool: pool, nomad_node_name: name } = claims;
+  if (typeof pool !== "string" || typeof name !== "string" || sub !== introductionClaims(region, pool, name)["sub"])
+    return "its token is not an introduction token of this region";
+  if (typeof exp !== "number" || exp * 1000 <= nowMs) return "its introduction token has expired";
+  if (pool !== node.nodePool) return `its introduction token is for the node pool ${JSON.stringify(pool)}`;
+  if (name !== "" && name !== node.name) return `its introduction token is for the node ${JSON.stringify(name)}`;
+  return undefined;
+}
