@@ -6,7 +6,6 @@ import {
   type DesiredStatus,
   type Evaluation,
   isDeploymentActive,
-  isEvaluationOver,
   type Job,
   type JobScalingEvents,
   type JobSubmission,
@@ -21,6 +20,7 @@ import { decodeBinary, encodeBinary } from "#core/wire";
 import { AllocationTable, type Health, healths, type NewAllocation } from "./allocation-table.ts";
 import type { AllocationChange, AllocationEvent, ChangeSet, RowChange, TableName } from "./change.ts";
 import { tableNames } from "./change.ts";
+import { EvaluationCounts } from "./evaluation-counts.ts";
 import { freezeAllocations, type FrozenStore } from "./frozen-store.ts";
 import { JobIndexes } from "./job-indexes.ts";
 import { NodeTable } from "./node-table.ts";
@@ -68,7 +68,7 @@ export class Store {
   /** The id of the newest deployment of each job. */
   readonly #latestDeployments = new Map<string, string>();
   readonly #activeDeployments = new Set<string>();
-  readonly #openEvaluations = new Set<string>();
+  readonly #evaluationCounts = new EvaluationCounts(this.allocations);
   readonly #indexes = new Map<TableName, number>();
   #configuration: SchedulerConfiguration | undefined;
   #regionId = "";
@@ -185,7 +185,7 @@ export class Store {
 
   /** Returns the evaluations that are waiting or being processed. */
   openEvaluations(): Evaluation[] {
-    return [...this.#openEvaluations]
+    return [...this.#evaluationCounts.open]
       .map((id) => this.evaluations.get(id))
       .filter((evaluation) => evaluation !== undefined);
   }
@@ -305,14 +305,14 @@ export class Store {
 
   putEvaluation(evaluation: Evaluation): void {
     const { id, namespace, jobId } = evaluation;
-    this.#countEvaluation(this.evaluations.get(id), evaluation);
+    this.#evaluationCounts.change(this.evaluations.get(id), evaluation);
     this.evaluations.set(id, evaluation);
     this.#evaluationsOfJob.set(rowKey(namespace, jobId, id), id);
     this.#note({ table: "evals", id, namespace, kind: "upsert", jobId });
   }
 
   deleteEvaluation({ id, namespace, jobId }: Evaluation): void {
-    this.#countEvaluation(this.evaluations.get(id), undefined);
+    this.#evaluationCounts.change(this.evaluations.get(id), undefined);
     this.evaluations.delete(id);
     this.#evaluationsOfJob.delete(rowKey(namespace, jobId, id));
     this.#note({ table: "evals", id, namespace, kind: "delete", jobId });
@@ -464,22 +464,6 @@ export class Store {
 
   tableIndexes(): readonly (readonly [TableName, number])[] {
     return tableNames.map((table) => [table, this.#indexes.get(table) ?? 0]);
-  }
-
-  #countEvaluation(before: Evaluation | undefined, after: Evaluation | undefined): void {
-    const { allocations } = this;
-    if (after && !before) allocations.jobs.at(allocations.useJob(after.namespace, after.jobId)).evaluations++;
-    const known = before ?? after;
-    const counts = known && allocations.countsOf(known.namespace, known.jobId);
-    if (!counts) return;
-    if (after && !isEvaluationOver(after)) this.#openEvaluations.add(after.id);
-    else this.#openEvaluations.delete(known.id);
-    counts.openEvaluations += Number(after !== undefined && !isEvaluationOver(after));
-    counts.openEvaluations -= Number(before !== undefined && !isEvaluationOver(before));
-    counts.blockedEvaluations += Number(after?.status === "blocked") - Number(before?.status === "blocked");
-    if (after) return;
-    counts.evaluations--;
-    allocations.jobs.drop(allocations.jobs.find(rowKey(counts.namespace, counts.jobId)) as number);
   }
 
   #touchAllocation(slot: number, event: AllocationEvent, timeMs: number): void {
