@@ -36,6 +36,7 @@ export function httpPorts(
     nodes: nodeChanges,
     nodePools,
     namespaces: server.namespaces,
+    variables: server.variables,
     maintenance: server.maintenance,
     services: server.services,
     clients: clientsPort(server, streams, client, machine.timers),

@@ -27,12 +27,14 @@ import {
 } from "#server/log";
 import { Nodes } from "#server/nodes";
 import { SnapshotFolder } from "#server/snapshot";
+import type { Variables } from "#server/variables";
 import { PlanApplier, SliceQueue, Turns, Worker, type WorkerPorts } from "#server/worker";
 import { type DataDirectory, roomHint, type ServerIdentity } from "./data-directory.ts";
 import { DiskRoom } from "./disk-room.ts";
 import { openIdentities, openKeyring } from "./keyring-part.ts";
 import type { AgentOptions } from "./options.ts";
 import { createUserServices, type UserServices } from "./user-services.ts";
+import { openVariables } from "./variables-part.ts";
 
 const SNAPSHOT_THRESHOLD = 8192;
 /**
@@ -58,6 +60,7 @@ export interface ServerPart extends UserServices {
   readonly identities: Identities;
   readonly leader: Leader;
   readonly nodes: Nodes;
+  readonly variables: Variables;
   readonly watches: Watches;
   readonly identity: ServerIdentity;
 }
@@ -194,6 +197,7 @@ function assemble(
   });
   const userServices = createUserServices(options, machine, { consensus, disk, nodeEvaluations: evaluationsOfNode });
   const identities = openIdentities(options, { consensus, keyring, nodes }, machine);
+  const variables = openVariables(consensus, keyring, disk, machine);
   consensus.onApplied((changes) => {
     applier.applied(changes);
     watches.notify(changes, consensus.store);
@@ -204,11 +208,12 @@ function assemble(
   const close = async (): Promise<void> => {
     leader.lead(false);
     keyring.lead(false);
+    variables.locks.lead(false);
     await consensus.stop();
     await userServices.close();
     await log.close();
   };
-  return { ...userServices, consensus, keyring, identities, leader, nodes, watches, identity, close };
+  return { ...userServices, consensus, keyring, identities, leader, nodes, variables, watches, identity, close };
 }
 
 function workerPorts(leader: Leader, applier: PlanApplier, store: () => Store, machine: Machine): WorkerPorts {

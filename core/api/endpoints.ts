@@ -5,6 +5,7 @@ import { nodeEndpoints, nodeRead } from "./node-endpoints.ts";
 import { regionEndpoints } from "./region-endpoints.ts";
 import { operatorEndpoints } from "./operator-endpoints.ts";
 import { serviceEndpoints } from "./service-endpoints.ts";
+import { variableEndpoints } from "./variable-endpoints.ts";
 import { volumeEndpoints } from "./volume-endpoints.ts";
 
 const readJob = inNamespace("read-job");
@@ -346,6 +347,7 @@ export const endpoints = {
   },
   ...nodeEndpoints,
   ...serviceEndpoints,
+  ...variableEndpoints,
   ...volumeEndpoints,
   "agent.self": {
     methods: READ,

@@ -8,7 +8,6 @@ export const notBuiltRoutes: readonly (readonly [path: string, methods: readonly
   ["/v1/client/allocation/:id/pause", [...READ, ...WRITE]],
   ["/v1/search", WRITE],
   ["/v1/search/fuzzy", WRITE],
-  ["/v1/vars", READ],
   ["/v1/plugins", READ],
   ["/v1/volume/csi/:id+", [...READ, ...WRITE, "DELETE"]],
   ["/v1/volumes/external", READ],

@@ -63,8 +63,10 @@ function removeRootKey(applying: Applying, { keyId, isForced }: RootKeyRemove): 
   const key = store.rootKeys.get(keyId);
   if (!key) return unknownKey();
   if (key.state === "active") return err("invalid", "active root key cannot be deleted - call rotate first");
-  const use = isForced ? undefined : signingUse(store, key, timeMs);
-  if (use !== undefined)
+  const use = store.variables.usesKey(keyId)
+    ? "variables use the key until `drover operator root keyring rotate -full` has encrypted them again"
+    : signingUse(store, key, timeMs);
+  if (use !== undefined && !isForced)
     return err("invalid", "root key in use, cannot delete", {
       hint: `${use}; -force removes the key anyway, which makes its tokens invalid and its variables unreadable`,
     });

@@ -37,7 +37,7 @@ export function applyNamespacePut({ store, index }: Applying, namespace: Namespa
   return ok({});
 }
 
-/** Deletes a namespace unless jobs or volumes still use it. */
+/** Deletes a namespace unless jobs, volumes or variables still use it. */
 export function applyNamespaceDelete({ store }: Applying, { name, region }: NamespaceDelete): Result<Outcome> {
   if (name === "default") return err("invalid", "can not delete default namespace");
   if (!store.namespaces.get(name)) return err("invalid", "namespace not found");
@@ -52,6 +52,13 @@ export function applyNamespaceDelete({ store }: Applying, { name, region }: Name
   if (volume) {
     const hint = `delete its volumes first; \`drover volume status -namespace ${name}\` lists them`;
     return err("invalid", listed([`namespace ${JSON.stringify(name)} has volumes in regions: [${region}]`]), { hint });
+  }
+  const [variable] = store.variables.rows.values(rowKey(name, ""));
+  if (variable) {
+    const hint = `purge its variables first; \`drover var list -namespace ${name}\` lists them`;
+    return err("invalid", listed([`namespace ${JSON.stringify(name)} has variables in regions: [${region}]`]), {
+      hint,
+    });
   }
   store.deleteNamespace(name);
   return ok({});

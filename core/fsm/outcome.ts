@@ -1,5 +1,6 @@
 import type { ClientStatus, Job } from "#core/model";
 import type { GroupVersion, Store } from "#core/store";
+import type { VariableDecision } from "#core/variables";
 
 /** The answer for the caller who proposed a command, in addition to the index of its entry. */
 export interface Outcome {
@@ -8,6 +9,7 @@ export interface Outcome {
   readonly child?: Pick<Job, "id" | "createIndex">;
   /** The number of placements in a plan that came too late, because their node or job no longer exists. */
   readonly refusedPlacements?: number;
+  readonly decision?: VariableDecision;
 }
 
 /** The context of the log entry that is being applied. */

@@ -14,6 +14,7 @@ import {
   PeriodicLaunch,
   RootKey,
   SchedulerConfiguration,
+  StoredVariable,
 } from "#core/model";
 import type { Struct } from "#core/schema";
 import { type FrozenStore, Store, type TableName } from "#core/store";
@@ -126,6 +127,12 @@ const sections: readonly Section[] = [
     RootKey,
     (store) => store.rootKeys,
     (store, row) => store.rootKeys.put(row),
+  ),
+  section(
+    55,
+    StoredVariable,
+    (store) => store.variables.values(),
+    (store, row) => store.variables.put(row),
   ),
 ];
 

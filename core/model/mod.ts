@@ -429,6 +429,7 @@ export {
   VOLUME_PLUGIN_PREFIX,
   volumePluginAttribute,
 } from "./host-volume.ts";
+export { StoredLock, StoredVariable, Variable, VariableChange, type VariableLock } from "./variable.ts";
 export {
   areRivalUses,
   hostAccessModes,

@@ -17,6 +17,7 @@ export const tableNames = [
   "root_keys",
   "host_volumes",
   "host_volume_claims",
+  "variables",
 ] as const;
 
 export type TableName = (typeof tableNames)[number];

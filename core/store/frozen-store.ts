@@ -11,6 +11,7 @@ import type {
   PeriodicLaunch,
   RootKey,
   SchedulerConfiguration,
+  StoredVariable,
 } from "#core/model";
 import { type AllocationColumns, type AllocationTable } from "./allocation-table.ts";
 import type { FrozenBytes } from "./byte-store.ts";
@@ -54,6 +55,7 @@ export interface FrozenStore extends Disposable {
   readonly rootKeys: readonly RootKey[];
   readonly periodicLaunches: RowTable<PeriodicLaunch>;
   readonly scalingEvents: RowTable<JobScalingEvents>;
+  readonly variables: RowTable<StoredVariable>;
   readonly volumes: VolumeRows;
   readonly schedulerConfiguration: SchedulerConfiguration | undefined;
   readonly allocations: FrozenAllocations;

@@ -29,6 +29,7 @@ import { RootKeyTable } from "./root-key-table.ts";
 import { RowTable, rowKey, versionKey } from "./row-table.ts";
 import { SequencedTable } from "./sequenced-table.ts";
 import { ServiceTable } from "./service-table.ts";
+import { VariableTable } from "./variable-table.ts";
 import { VolumeTable } from "./volume-table.ts";
 
 /** Counts the readers that still use slots which they have read earlier. */
@@ -61,6 +62,7 @@ export class Store {
   readonly scalingEvents = new RowTable<JobScalingEvents>();
   readonly rootKeys = new RootKeyTable((change) => this.#note(change));
   readonly services = new ServiceTable(this.allocations, (change) => this.#note(change));
+  readonly variables = new VariableTable((change) => this.#note(change));
   readonly volumes = new VolumeTable((change) => this.#note(change));
   readonly #evaluationsOfJob = new RowTable<string>();
   readonly #jobIndexes = new JobIndexes();
@@ -151,6 +153,7 @@ export class Store {
       rootKeys: this.rootKeys.all,
       periodicLaunches: this.periodicLaunches.clone(),
       scalingEvents: this.scalingEvents.clone(),
+      variables: this.variables.rows.clone(),
       volumes: this.volumes.freeze(),
       schedulerConfiguration: this.#configuration,
       allocations: freezeAllocations(this.allocations),

@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from "vitest";
 import { CallerQuota } from "#core/api";
 import { Prng } from "#core/base";
-import { type Job, PeriodicConfig } from "#core/model";
+import { type Job, PeriodicConfig, StoredVariable } from "#core/model";
 import { empty } from "#core/schema";
-import { uuidWordsAt, Watches } from "#core/store";
+import { rowKey, uuidWordsAt, Watches } from "#core/store";
 import { indentJson } from "#core/wire";
 import { realTimers } from "#test/clients";
 import { regionBook, sampleJob, sampleNode } from "#test/support";
@@ -293,4 +293,33 @@ test("a token of another list is refused", async () => {
   const answer = await fetch(`http://127.0.0.1:${port}/v1/allocations?next_token=default.web`);
   expect(answer.status).toBe(400);
   expect(await answer.text()).toBe('next_token "default.web" does not belong to this list');
+});
+
+describe("a list of 100,000 variables", () => {
+  const seen = new Set<string>();
+
+  beforeAll(() => {
+    const blank = empty(StoredVariable, { namespace: "default" });
+    const counting: ProxyHandler<StoredVariable> = {
+      get(row, name) {
+        seen.add(row.path);
+        return row[name as keyof StoredVariable];
+      },
+    };
+    for (let number = 100_000; number < 200_000; number++) {
+      const path = `app/${number}`;
+      store.variables.rows.set(rowKey("default", path), new Proxy({ ...blank, path }, counting));
+    }
+  });
+
+  test.each([
+    ["", "100050"],
+    ["reverse=true", "199949"],
+    ["prefix=app/19", "190050"],
+    ["namespace=*&next_token=default.app/150000", "150050"],
+  ])("looks only at the rows of a page with the query %j", async (query, next) => {
+    seen.clear();
+    expect((await list(`vars?per_page=50&${query}`)).token).toBe(`default.app/${next}`);
+    expect(seen.size).toBe(51);
+  });
 });

@@ -21,6 +21,8 @@ export interface ApiRequest {
   readonly bodyBytes: Uint8Array;
   /** The address that the request comes from. */
   readonly caller: string;
+  /** The id and the secret of the node that asks for its tasks, separated by a colon. */
+  readonly nodeCredentials: string | undefined;
   /** Aborts when the caller hangs up or the server stops. */
   readonly signal: AbortSignal;
   /** The memory that a list in the answer uses. */

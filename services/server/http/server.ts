@@ -185,6 +185,7 @@ export class HttpServer {
         query: (name) => url.query.get(name) ?? undefined,
         body: body.toString("utf8"),
         bodyBytes: body,
+        nodeCredentials: request.headers["x-drover-node"]?.toString(),
         caller: callerOf(request.raw.socket),
         signal: this.#signalOf(request.raw, reply),
         memory: this.#memoryOf(request.raw, reply),

@@ -24,6 +24,7 @@ import { nodeReads } from "./nodes.ts";
 import { operatorHandlers } from "./operator.ts";
 import { scalingHandlers } from "./scaling.ts";
 import { serviceHandlers } from "./services.ts";
+import { variableHandlers } from "./variables.ts";
 import { versionWrites } from "./version-writes.ts";
 import { volumeHandlers } from "./volumes.ts";
 
@@ -54,6 +55,7 @@ export const handlers: Handlers = {
   ...keyringHandlers,
   ...operatorHandlers,
   ...serviceHandlers,
+  ...variableHandlers,
   ...volumeHandlers,
   ...agentHandlers,
 };

@@ -1,0 +1,59 @@
+import type { StoredVariable } from "#core/model";
+import type { RowChange } from "./change.ts";
+import { RowTable, rowKey } from "./row-table.ts";
+
+/** The variables of a region. Their items stay encrypted here. */
+export class VariableTable {
+  /** The rows are ordered by namespace and path. */
+  readonly rows = new RowTable<StoredVariable>();
+  readonly #byKey = new RowTable<StoredVariable>();
+  readonly #locked = new RowTable<StoredVariable>();
+  readonly #note: (change: RowChange) => void;
+
+  constructor(note: (change: RowChange) => void) {
+    this.#note = note;
+  }
+
+  get(namespace: string, path: string): StoredVariable | undefined {
+    return this.rows.get(rowKey(namespace, path));
+  }
+
+  locked(): Iterable<StoredVariable> {
+    return this.#locked.values();
+  }
+
+  encryptedWith(keyId: string): Iterable<StoredVariable> {
+    return this.#byKey.values(rowKey(keyId, ""));
+  }
+
+  usesKey(keyId: string): boolean {
+    const [first] = this.encryptedWith(keyId);
+    return first !== undefined;
+  }
+
+  put(variable: StoredVariable): void {
+    this.putSilently(variable);
+    this.#note({ table: "variables", id: variable.path, namespace: variable.namespace, kind: "upsert" });
+  }
+
+  /** Stores a change that readers cannot see, and therefore wakes none of them. */
+  putSilently(variable: StoredVariable): void {
+    const key = rowKey(variable.namespace, variable.path);
+    this.#removeFromIndexes(key);
+    this.rows.set(key, variable);
+    if (variable.encrypted) this.#byKey.set(rowKey(variable.encrypted.keyId, key), variable);
+    if (variable.lock) this.#locked.set(key, variable);
+  }
+
+  delete(namespace: string, path: string): void {
+    const key = rowKey(namespace, path);
+    this.#removeFromIndexes(key);
+    if (this.rows.delete(key)) this.#note({ table: "variables", id: path, namespace, kind: "delete" });
+  }
+
+  #removeFromIndexes(key: string): void {
+    const known = this.rows.get(key);
+    if (known?.encrypted) this.#byKey.delete(rowKey(known.encrypted.keyId, key));
+    if (known?.lock) this.#locked.delete(key);
+  }
+}

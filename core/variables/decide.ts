@@ -1,0 +1,58 @@
+import { err, ok, type Result } from "#core/base";
+import type { StoredLock, StoredVariable, VariableChange } from "#core/model";
+
+export interface VariableDecision {
+  /** `outdated` means that the check index does not match, and `locked` that the caller does not hold the lock. */
+  readonly kind: "changed" | "outdated" | "locked";
+  /** The variable as it is after the decision, if it exists. */
+  readonly variable: StoredVariable | undefined;
+}
+
+interface Moment {
+  readonly index: number;
+  readonly timeMs: number;
+}
+
+export function decideChange(
+  known: StoredVariable | undefined,
+  change: VariableChange,
+  moment: Moment,
+): Result<VariableDecision> {
+  const { operation, checkIndex } = change;
+  if (endsLock(change) && !known) return err("not_found", "variable not found");
+  if (endsLock(change) && !known?.lock) return err("invalid", "variable doesn't hold a lock");
+  if (!isAllowedBy(known?.lock, change)) return ok({ kind: "locked", variable: known });
+  if (checkIndex !== null && checkIndex !== (known?.modifyIndex ?? 0)) return ok({ kind: "outdated", variable: known });
+  return ok({ kind: "changed", variable: operation === "delete" ? undefined : changed(known, change, moment) });
+}
+
+function endsLock({ operation }: VariableChange): boolean {
+  return operation === "release" || operation === "expire";
+}
+
+function isAllowedBy(held: StoredLock | null | undefined, change: VariableChange): boolean {
+  // A writer who names a lock that is gone has lost it, and must not overwrite the work of a later holder.
+  if (!held) return change.operation === "acquire" || change.lock === null;
+  return held.id === change.lock?.id && (!held.isExpired || endsLock(change));
+}
+
+function changed(known: StoredVariable | undefined, change: VariableChange, { index, timeMs }: Moment): StoredVariable {
+  return {
+    namespace: change.namespace,
+    path: change.path,
+    createIndex: known?.createIndex ?? index,
+    modifyIndex: index,
+    createTimeMs: known?.createTimeMs ?? timeMs,
+    modifyTimeMs: timeMs,
+    encrypted: change.encrypted ?? known?.encrypted ?? null,
+    lock: nextLock(known?.lock, change),
+  };
+}
+
+function nextLock(held: StoredLock | null | undefined, { operation, lock }: VariableChange): StoredLock | null {
+  if (operation === "release") return null;
+  if (!held || !lock) return lock;
+  if (operation === "expire") return { ...held, isExpired: true };
+  // A write that names only the id carries the default durations. The holder still relies on those that it chose.
+  return { ...held, ttlNs: Math.max(held.ttlNs, lock.ttlNs), delayNs: Math.max(held.delayNs, lock.delayNs) };
+}

@@ -1,0 +1,97 @@
+import { parseUnsigned } from "#core/api";
+import { err, failure, ok, type Result } from "#core/base";
+import { type StoredVariable, Variable } from "#core/model";
+import { empty } from "#core/schema";
+import { shownVariable } from "#core/variables";
+import { encodeJson } from "#core/wire";
+import type { VariableWrite } from "#server/variables";
+import type { HttpPorts } from "../ports.ts";
+import { failed, type Headers, json, type Reply, text } from "../reply.ts";
+import { type ApiRequest, decodeBody } from "../request.ts";
+import { required, withFlags } from "./handler.ts";
+
+const LOCK_OPERATIONS = ["lock-acquire", "lock-renew", "lock-release"] as const;
+const LOCKED_HINT = "the variable is locked by somebody else, or your lock has ended";
+
+interface Target {
+  readonly namespace: string;
+  readonly path: string;
+  readonly checkIndex: number | null;
+  readonly lockOperation: (typeof LOCK_OPERATIONS)[number] | undefined;
+}
+
+const indexHeader = (index: number): Headers => ({ "X-Nomad-Index": String(index) });
+
+export function pathOf({ params }: ApiRequest): Result<string> {
+  return required(params["path"], "missing variable path", "path");
+}
+
+export async function decryptedJson(stored: StoredVariable, { variables }: HttpPorts): Promise<Result<string>> {
+  const variable = await variables.decrypt(stored);
+  return variable.ok ? ok(encodeJson(Variable, variable.value)) : variable;
+}
+
+function targetOf(request: ApiRequest): Result<Target> {
+  const path = pathOf(request);
+  if (!path.ok) return path;
+  const [lockOperation, another] = LOCK_OPERATIONS.filter((name) => request.query(name) !== undefined);
+  if (another) return err("bad_request", "multiple lock operations");
+  const cas = request.query("cas");
+  if (cas && lockOperation) return err("bad_request", "CAS can't be used with lock operations");
+  const checkIndex = cas ? parseUnsigned(cas) : null;
+  if (checkIndex === undefined)
+    return err("bad_request", `can not parse cas: strconv.ParseUint: parsing ${JSON.stringify(cas)}: invalid syntax`);
+  return ok({ namespace: request.namespace, path: path.value, checkIndex, lockOperation });
+}
+
+export const putVariable = withFlags(targetOf, async (request, ports, named) => {
+  const body = decodeBody(Variable, request.body);
+  if (!body.ok) return failed(body.failure);
+  const target = { ...named, namespace: request.namedNamespace ?? (body.value.namespace || named.namespace) };
+  const sent = { ...body.value, namespace: target.namespace, path: target.path };
+  if (target.lockOperation === "lock-acquire") return replyTo(await ports.variables.acquire(sent), target, ports);
+  if (target.lockOperation) return renewOrRelease(sent.lock?.id ?? "", target, ports);
+  if (Object.keys(sent.items ?? {}).length === 0) return text("variable missing required Items object", 400);
+  return replyTo(await ports.variables.put(sent, target.checkIndex), target, ports);
+});
+
+export const deleteVariable = withFlags(targetOf, async (_request, ports, target) =>
+  replyTo(await ports.variables.delete(target.namespace, target.path, target.checkIndex), target, ports),
+);
+
+async function renewOrRelease(lockId: string, target: Target, ports: HttpPorts): Promise<Reply> {
+  const { namespace, path, lockOperation } = target;
+  if (lockId === "")
+    return failed(failure("invalid", "1 error occurred:\n\t* missing lock ID\n\n", { field: "Lock.ID" }));
+  if (lockOperation === "lock-release")
+    return replyTo(await ports.variables.release(namespace, path, lockId), target, ports);
+  const renewed = ports.variables.locks.renew(namespace, path, lockId);
+  return renewed.ok ? json(metadataJson(renewed.value)) : failed(renewed.failure);
+}
+
+/** As in the compatible API, the answer to a conflict is a variable in JSON whose content type says that it is plain text. */
+async function replyTo(written: Result<VariableWrite>, target: Target, ports: HttpPorts): Promise<Reply> {
+  if (!written.ok) {
+    const reply = failed(written.failure);
+    return { ...reply, headers: { ...reply.headers, ...indexHeader(0) } };
+  }
+  const { kind, variable, index } = written.value;
+  const headers = indexHeader(index);
+  if (kind === "locked")
+    return text(blankJson(target), 409, { "X-Drover-Hint": LOCKED_HINT, ...(!target.lockOperation && indexHeader(0)) });
+  if (!variable)
+    return kind === "outdated" ? text(blankJson(target), 409, headers) : { kind: "empty", status: 204, headers };
+  if (target.lockOperation === "lock-release") return json(metadataJson(variable), headers);
+  // The caller must learn what happened to its write even if the key of the earlier items is lost.
+  const decrypted = await decryptedJson(variable, ports);
+  const body = decrypted.ok ? decrypted.value : metadataJson(variable);
+  return kind === "outdated" ? text(body, 409, headers) : json(body, headers);
+}
+
+function metadataJson(stored: StoredVariable): string {
+  return encodeJson(Variable, shownVariable(stored));
+}
+
+function blankJson({ namespace, path }: Target): string {
+  return encodeJson(Variable, empty(Variable, { namespace, path }));
+}

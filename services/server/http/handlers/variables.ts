@@ -1,0 +1,65 @@
+import { ok, type Result } from "#core/base";
+import { type StoredVariable, Variable } from "#core/model";
+import { ref, struct } from "#core/schema";
+import { type Store, watchKey } from "#core/store";
+import { shownVariable } from "#core/variables";
+import { checkNodeAccess } from "#server/variables";
+import { namespacedRows } from "../pages.ts";
+import { answer, type Found } from "../read.ts";
+import { failed } from "../reply.ts";
+import { filterOn, type Handler, type Handlers, readList } from "./handler.ts";
+import { decryptedJson, deleteVariable, pathOf, putVariable } from "./variable-writes.ts";
+
+/** With index 0, a caller could not wait for the first variable. */
+const variablesIndex = (store: Store): number => Math.max(1, store.tableIndex("variables"));
+
+/** The compatible API refuses a filter on `Path`, so the fields of a variable lie below `VariableMetadata`. */
+const Filtered = struct("FilteredVariable", { variableMetadata: ref(1, () => Variable) });
+const compileFilter = filterOn(Filtered, (row: StoredVariable) => ({ variableMetadata: shownVariable(row) }));
+
+const filter: typeof compileFilter = (expression) => {
+  const compiled = compileFilter(expression);
+  if (compiled.ok || compiled.failure.hint !== undefined) return compiled;
+  const hint = 'write an expression such as VariableMetadata.Path matches "db$"';
+  return { ok: false, failure: { ...compiled.failure, hint } };
+};
+
+const list: Handler = (request, ports) =>
+  readList(
+    {
+      noun: Variable,
+      watch: () => [watchKey.table("variables")],
+      rows(store) {
+        const allowed = checkNodeAccess(store, request.nodeCredentials, request.namespace);
+        return allowed.ok ? namespacedRows(store.variables.rows, request) : allowed;
+      },
+      isShown: ({ path }) => path.startsWith(request.options.prefix),
+      filter,
+      token: ({ namespace, path }) => `${namespace}.${path}`,
+      stub: shownVariable,
+      index: variablesIndex,
+    },
+    request,
+    ports,
+  );
+
+const read: Handler = (request, ports) => {
+  const { namespace, nodeCredentials } = request;
+  const path = pathOf(request);
+  if (!path.ok) return failed(path.failure);
+  const find = (store: Store): Result<Found> => {
+    const allowed = checkNodeAccess(store, nodeCredentials, namespace);
+    if (!allowed.ok) return allowed;
+    const stored = store.variables.get(namespace, path.value);
+    if (!stored) return ok({ index: variablesIndex(store), json: undefined, missing: "variable not found" });
+    return ok({ index: stored.modifyIndex, json: () => decryptedJson(stored, ports) });
+  };
+  return answer({ watch: [watchKey.row("variables", path.value, namespace)], find }, request, ports);
+};
+
+export const variableHandlers = {
+  "variables.list": list,
+  "variable.read": read,
+  "variable.put": putVariable,
+  "variable.delete": deleteVariable,
+} satisfies Partial<Handlers>;

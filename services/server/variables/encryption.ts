@@ -1,0 +1,59 @@
+import { err, ok, type Result, utf8Decode, utf8Encode } from "#core/base";
+import type { StoredVariable, Variable } from "#core/model";
+import { shownVariable } from "#core/variables";
+import type { Cipher } from "#server/keyring";
+import type { VariablePorts } from "./ports.ts";
+
+const REENCRYPTED_AT_ONCE = 128;
+const REENCRYPTED_BYTES = 256 * 1024;
+
+/** The cipher authenticates this text, so items that were copied to another path cannot be decrypted there. */
+function contextOf({ namespace, path }: Variable | StoredVariable): string {
+  return `variable ${path}@${namespace}`;
+}
+
+export async function encryptItems(cipher: Cipher, variable: Variable): Promise<Result<StoredVariable["encrypted"]>> {
+  if (Object.keys(variable.items ?? {}).length === 0) return ok(null);
+  return cipher.encrypt(utf8Encode(JSON.stringify(variable.items)), contextOf(variable));
+}
+
+export async function decryptVariable(cipher: Cipher, stored: StoredVariable): Promise<Result<Variable>> {
+  if (!stored.encrypted) return ok(shownVariable(stored));
+  const clear = await cipher.decrypt(stored.encrypted, contextOf(stored));
+  if (clear.ok)
+    return ok({ ...shownVariable(stored), items: JSON.parse(utf8Decode(clear.value)) as Variable["items"] });
+  const { code, message, hint } = clear.failure;
+  // With status 404, templates would take the variable for deleted.
+  return err(code === "not_found" ? "corrupt" : code, `${contextOf(stored)} cannot be decrypted: ${message}`, { hint });
+}
+
+/** Encrypts all variables of a key with the active key. A variable that changes meanwhile is read again if it still has the old key. */
+export async function reencryptVariables(
+  { store, cipher, propose }: VariablePorts,
+  keyId: string,
+): Promise<Result<void>> {
+  while (store().variables.usesKey(keyId)) {
+    const variables: StoredVariable[] = [];
+    for (const stored of firstBatch(store().variables.encryptedWith(keyId))) {
+      const clear = await decryptVariable(cipher, stored);
+      const encrypted = clear.ok ? await encryptItems(cipher, clear.value) : clear;
+      if (!encrypted.ok) return encrypted;
+      if (encrypted.value?.keyId === keyId) return err("conflict", `key ${keyId} is still the active key`);
+      variables.push({ ...stored, encrypted: encrypted.value });
+    }
+    const written = await propose({ name: "variablesReencrypt", payload: { variables } });
+    if (!written.ok) return written;
+  }
+  return ok(undefined);
+}
+
+function firstBatch(variables: Iterable<StoredVariable>): StoredVariable[] {
+  const batch: StoredVariable[] = [];
+  let sizeBytes = 0;
+  for (const variable of variables) {
+    batch.push(variable);
+    sizeBytes += variable.encrypted?.data.length ?? 0;
+    if (batch.length === REENCRYPTED_AT_ONCE || sizeBytes >= REENCRYPTED_BYTES) break;
+  }
+  return batch;
+}
