@@ -5,10 +5,10 @@ import type { ApiAnswer, ReadApi } from "#client/template";
 
 /** Reads from the HTTP API of a server. `connect` returns undefined if there is no server. */
 export function apiReader(connect: () => Duplex | undefined): ReadApi {
-  return async (path, bytesMax, signal) => {
+  return async (path, bytesMax, signal, nodeCredentials) => {
     const socket = connect();
     if (!socket) return err("no_path", "no server is known");
-    return get(socket, path, bytesMax, signal).finally(() => socket.destroy());
+    return get(socket, path, bytesMax, signal, nodeCredentials).finally(() => socket.destroy());
   };
 }
 
@@ -34,10 +34,16 @@ function socketTo(peer: () => Duplex): Duplex {
   });
 }
 
-function get(socket: Duplex, path: string, bytesMax: number, signal: AbortSignal): Promise<Result<ApiAnswer>> {
+function get(
+  socket: Duplex,
+  path: string,
+  bytesMax: number,
+  signal: AbortSignal,
+  node?: string,
+): Promise<Result<ApiAnswer>> {
   return new Promise((resolve) => {
     const fail = (error: Error): void => resolve(err("unavailable", error.message));
-    const headers = { host: "localhost", connection: "close" };
+    const headers = { host: "localhost", connection: "close", ...(node !== undefined && { "x-drover-node": node }) };
     const sent = request({ createConnection: () => socket, path, headers, signal }, (answer) => {
       const index = Number(answer.headers["x-nomad-index"] ?? 0);
       let text = "";
@@ -47,9 +53,15 @@ function get(socket: Duplex, path: string, bytesMax: number, signal: AbortSignal
         text += chunk;
         if (text.length > bytesMax) answer.destroy(new Error("the answer is too long"));
       });
-      answer.on("end", () => resolve(answer.statusCode === 200 ? ok({ text, index }) : err("unavailable", text)));
+      answer.on("end", () => resolve(resultOf(answer.statusCode, text, index)));
     });
     sent.on("error", fail);
     sent.end();
   });
+}
+
+/** Status 404 comes with an index if the object is missing, and without one if the server does not know the route. */
+function resultOf(status: number | undefined, text: string, index: number): Result<ApiAnswer> {
+  if (status === 404 && index > 0) return ok({ text: "null", index });
+  return status === 200 ? ok({ text, index }) : err("unavailable", text);
 }

@@ -1,5 +1,5 @@
 import type { Service, VolumeRequest } from "#core/model";
-import { readsConsul, readsVariables, readsVault } from "./template-calls.ts";
+import { readsConsul, readsVault } from "./template-calls.ts";
 
 /** A feature that a job may ask for and that this version lacks. */
 export interface Row {
@@ -48,7 +48,7 @@ const templateThat = (isWanted: typeof readsConsul, what: string): Row => ({
   path: "templates",
   effect: "fails",
   isWanted,
-  explanation: `cannot read ${what} in templates yet. They can use nomadService, nomadServices, file and env`,
+  explanation: `cannot read ${what} in templates yet. They can use nomadService, nomadServices, nomadVar, file and env`,
 });
 
 export const rows: readonly Row[] = [
@@ -67,7 +67,6 @@ export const rows: readonly Row[] = [
   { in: "group", ...consulServices },
   templateThat(readsConsul, "from Consul"),
   templateThat(readsVault, "from Vault"),
-  templateThat(readsVariables, "variables"),
   {
     in: "task",
     block: "artifact",
@@ -78,7 +77,14 @@ export const rows: readonly Row[] = [
   },
   { in: "task", block: "vault", path: "vault", effect: "fails" },
   { in: "task", block: "consul", path: "consul", effect: "fails" },
-  { in: "task", block: "secret", path: "secrets", effect: "fails" },
+  {
+    in: "task",
+    block: "secret",
+    path: "secrets",
+    effect: "fails",
+    isWanted: ({ provider }: { provider: string }) => provider !== "nomad",
+    explanation: 'reads secrets only from variables. Use provider = "nomad"',
+  },
   { in: "task", block: "csi_plugin", path: "csiPluginConfig", effect: "fails" },
   { in: "task", block: "schedule", path: "schedule", effect: "fails" },
   { in: "task", block: "resources.device", path: "resources.devices", effect: "fails" },

@@ -4,11 +4,9 @@ const CONSUL =
   "key keyExists keyOrDefault ls safeLs tree safeTree service connect services node nodes datacenters partitions " +
   "peerings exportedServices importedServices caRoots caLeaf";
 const VAULT = "secret secrets pkiCert";
-const VARIABLES = "nomadVar nomadVarExists nomadVarList nomadVarListSafe";
 
 export const readsConsul = callsOneOf(CONSUL);
 export const readsVault = callsOneOf(VAULT);
-export const readsVariables = callsOneOf(VARIABLES);
 
 function callsOneOf(list: string): (template: Partial<Template>) => boolean {
   const names = new Set(list.split(" "));

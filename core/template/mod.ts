@@ -21,10 +21,16 @@ export { type Pass, render, renderWith } from "./rendering/render.ts";
 export { renderTemplate } from "./rendering/render-answer.ts";
 
 // The values that a template needs from outside.
-export type { Dependency } from "./data/dependency.ts";
+export type { Dependency, VariableScope } from "./data/dependency.ts";
 export { type Answer, snapshotOf } from "./data/snapshot.ts";
 export { decodeAnswer, type EncodedAnswer, encodeAnswer } from "./data/codec.ts";
-export { type RegistrationData, serviceAnswer, serviceNamesAnswer } from "./world/nomad.ts";
+export {
+  type RegistrationData,
+  serviceAnswer,
+  serviceNamesAnswer,
+  variableAnswer,
+  variableListAnswer,
+} from "./world/nomad.ts";
 export { type WorldData, worldOf } from "./world/world.ts";
 
 // The machine that a template sees, and the limits of one rendering.

@@ -58,3 +58,9 @@ export type Dependency = { readonly name: string } & (
 );
 
 export type DependencyOf<K extends Dependency["kind"]> = Extract<Dependency, { readonly kind: K }>;
+
+/** The namespace and the region that the path of a variable means unless it names others. */
+export interface VariableScope {
+  readonly namespace: string;
+  readonly region: string;
+}

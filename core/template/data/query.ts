@@ -1,5 +1,5 @@
 import { CallFault } from "../syntax/fault.ts";
-import type { DependencyOf } from "./dependency.ts";
+import type { DependencyOf, VariableScope } from "./dependency.ts";
 
 /**
  * The syntax of the queries that name dependencies, such as `tag.service?ns=a@dc~near|filter` and
@@ -142,15 +142,15 @@ export function nomadServicesQuery(text: string): DependencyOf<"nomadServices"> 
   return { kind: "nomadServices", name: `nomad.services${region === "" ? "" : `(@${region})`}`, region };
 }
 
-export function variableQuery(text: string, form: "block" | "exists"): DependencyOf<"variable"> {
+export function variableQuery(text: string, form: "block" | "exists", scope: VariableScope): DependencyOf<"variable"> {
   const groups = match(variableForm, text, "nomad.var.get");
-  const { path = "", namespace = "default", region = "global" } = groups;
+  const { path = "", namespace = scope.namespace, region = scope.region } = groups;
   return { kind: "variable", name: `nomad.var.${form}(${path}@${namespace}.${region})`, path, namespace, region, form };
 }
 
-export function variableListQuery(text: string): DependencyOf<"variableList"> {
+export function variableListQuery(text: string, scope: VariableScope): DependencyOf<"variableList"> {
   const groups = match(variableForm, text, "nomad.var.list");
-  const { path: prefix = "", namespace = "default", region = "global" } = groups;
+  const { path: prefix = "", namespace = scope.namespace, region = scope.region } = groups;
   return { kind: "variableList", name: `nomad.var.list(${prefix}@${namespace}.${region})`, prefix, namespace, region };
 }
 

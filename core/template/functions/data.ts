@@ -1,4 +1,4 @@
-import type { Dependency, DependencyOf } from "../data/dependency.ts";
+import type { Dependency, DependencyOf, VariableScope } from "../data/dependency.ts";
 import { variableMetaType, variableOf } from "../data/objects.ts";
 import {
   certificateQuery,
@@ -43,8 +43,16 @@ function keyOf(session: Session, path: Value, form: "block" | "exists" | "defaul
   return session.queries.get(`key.${form}`, text(path), (query) => keyQuery(query, form));
 }
 
+function variableScopeOf({ host }: Session): VariableScope {
+  return host.variableScope ?? { namespace: "default", region: "global" };
+}
+
 function variableOfPath(session: Session, path: Value, form: "block" | "exists"): Dependency {
-  return session.queries.get(`variable.${form}`, text(path), (query) => variableQuery(query, form));
+  const scope = variableScopeOf(session);
+  // Tasks of different namespaces share the cache if their templates have the same text.
+  return session.queries.get(`variable.${form}@${scope.namespace}.${scope.region}`, text(path), (query) =>
+    variableQuery(query, form, scope),
+  );
 }
 
 function keyOrDefault([path, other]: readonly Value[], session: Session): Value {
@@ -110,7 +118,10 @@ function nomadService(args: readonly Value[], session: Session): Value {
 
 function variables(isSafe: boolean) {
   return (args: readonly Value[], session: Session): Value => {
-    const dependency = variableListQuery(optional(args, isSafe ? "nomadVarListSafe" : "nomadVarList"));
+    const dependency = variableListQuery(
+      optional(args, isSafe ? "nomadVarListSafe" : "nomadVarList"),
+      variableScopeOf(session),
+    );
     const found = ask(session, dependency, new List([], "*dependency.NomadVarMeta")) as List;
     if (isSafe && found.items.length === 0) session.wait(dependency);
     return found;

@@ -1,4 +1,5 @@
 import type { Random } from "#core/base";
+import type { VariableScope } from "../data/dependency.ts";
 
 export interface NetworkAddress {
   /** The name of the interface, such as `eth0`. */
@@ -60,6 +61,7 @@ export interface Host {
   /** The environment variables of the task. */
   readonly environment: ReadonlyMap<string, string>;
   readonly addresses: readonly NetworkAddress[];
+  readonly variableScope?: VariableScope | undefined;
   /** Returns an error message if a template may not read this path, because it lies outside the task's folder. */
   readonly refusePath: (path: string) => string | undefined;
   /** Returns an error message if the user or group does not exist. */

@@ -9,7 +9,11 @@ import { choose, type Weighable } from "./rendezvous.ts";
 interface VariableData {
   readonly path: string;
   readonly namespace?: string;
-  readonly items: Readonly<Record<string, string>>;
+  readonly items: Readonly<Record<string, string>> | null;
+  readonly createIndex?: number;
+  readonly modifyIndex?: number;
+  readonly createTimeMs?: number;
+  readonly modifyTimeMs?: number;
 }
 
 export interface RegistrationData extends Weighable {
@@ -23,7 +27,7 @@ export interface NomadData {
   readonly services?: readonly RegistrationData[];
 }
 
-/** Every object in an answer has this index, because a data file has no history of changes. */
+/** Every object from a data file has this index, because such a file has no history of changes. */
 const INDEX = 10;
 
 /** Answers requests for Nomad services and variables from a data file. */
@@ -56,16 +60,25 @@ export class NomadWorld {
 
   #variable({ path, namespace }: DependencyOf<"variable">): Answer {
     const variable = this.#variables.find((one) => one.path === path && (one.namespace ?? "default") === namespace);
-    if (variable === undefined) return absent;
-    return found(variableOf(variable.items, metaOf(variable)), Object.values(variable.items));
+    return variableAnswer(variable);
   }
 
   #list({ prefix, namespace }: DependencyOf<"variableList">): Answer {
     const listed = this.#variables.filter(
       (one) => one.path.startsWith(prefix) && (namespace === "*" || (one.namespace ?? "default") === namespace),
     );
-    return listAnswer(listed.map(metaOf), "*dependency.NomadVarMeta");
+    return variableListAnswer(listed);
   }
+}
+
+export function variableAnswer(variable: VariableData | undefined): Answer {
+  if (variable === undefined) return absent;
+  const items = variable.items ?? {};
+  return found(variableOf(items, metaOf(variable)), Object.values(items));
+}
+
+export function variableListAnswer(variables: readonly VariableData[]): Answer {
+  return listAnswer(variables.map(metaOf), "*dependency.NomadVarMeta");
 }
 
 export function serviceAnswer(
@@ -91,14 +104,18 @@ export function serviceNamesAnswer(services: readonly Pick<RegistrationData, "Se
   return listAnswer(snippets, "*dependency.NomadServicesSnippet");
 }
 
-function metaOf({ path, namespace = "default" }: VariableData): Struct {
+function nanoseconds(timeMs = 0): Int {
+  return new Int("int64", timeMs === 0 ? 0 : BigInt(timeMs) * 1_000_000n);
+}
+
+function metaOf({ path, namespace = "default", ...history }: VariableData): Struct {
   return new Struct(variableMetaType, {
     Namespace: namespace,
     Path: path,
-    CreateIndex: new Int("uint64", INDEX),
-    ModifyIndex: new Int("uint64", INDEX),
-    CreateTime: new Int("int64", 0),
-    ModifyTime: new Int("int64", 0),
+    CreateIndex: new Int("uint64", history.createIndex ?? INDEX),
+    ModifyIndex: new Int("uint64", history.modifyIndex ?? INDEX),
+    CreateTime: nanoseconds(history.createTimeMs),
+    ModifyTime: nanoseconds(history.modifyTimeMs),
   });
 }
 

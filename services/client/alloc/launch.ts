@@ -15,6 +15,7 @@ import {
   taskScope,
 } from "#client/task";
 import type { AllocEnvironment, GroupInJob, TaskInJob } from "./contract.ts";
+import type { Additions } from "./hooks/contract.ts";
 
 const MIB = 1024 * 1024;
 const DEFAULT_LOGS = { maxFiles: 10, maxFileSizeMb: 10, disabled: false };
@@ -48,13 +49,14 @@ export function ownersOf(of: GroupInJob, environment: AllocEnvironment): User[] 
   return [...new Map(owners.map((owner) => [owner.uid, owner])).values()];
 }
 
-export function scopeOf(of: TaskInJob, environment: AllocEnvironment, hookEnv?: Scope["env"]): Scope {
+export function scopeOf(of: TaskInJob, environment: AllocEnvironment, added: Additions = {}): Scope {
   const alloc = allocPlaces(environment.allocDirectory, of.allocation.id);
   const places = taskPlaces(alloc, of.task.name);
   const filesystem = environment.drivers.get(of.task.driver)?.capabilities.filesystem ?? "none";
   return taskScope({
     ...of,
-    hookEnv,
+    hookEnv: added.env,
+    secrets: added.secrets,
     node: environment.node(),
     network: environment.networks.statusOf(of.allocation.id),
     region: environment.region,
@@ -71,11 +73,11 @@ export function launchRequest(
   of: TaskInJob,
   environment: AllocEnvironment,
   runId: string,
-  hookEnv?: Scope["env"],
+  added: Additions,
 ): LaunchRequest {
   const alloc = allocPlaces(environment.allocDirectory, of.allocation.id);
   const places = taskPlaces(alloc, of.task.name);
-  const scope = scopeOf(of, environment, hookEnv);
+  const scope = scopeOf(of, environment, added);
   const logs = of.task.logConfig ?? DEFAULT_LOGS;
   const cpu = environment.node().nodeResources?.cpu;
   const granted = of.allocation.allocatedResources?.tasks?.[of.task.name];

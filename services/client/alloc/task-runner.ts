@@ -187,7 +187,7 @@ export class TaskRunner implements TaskControl {
       control: this,
       signal: this.#ending.signal,
       emit: (event) => this.#note(event),
-      scope: () => scopeOf(of, environment, added.env),
+      scope: () => scopeOf(of, environment, added),
       owner: () => ownerOf(of, environment),
     };
   }
@@ -208,7 +208,7 @@ export class TaskRunner implements TaskControl {
     if (!store.isStored(this.#allocId)) return { ok: false, failure: NO_ROOM };
     try {
       const added = hooks.added(this.name);
-      const request = launchRequest(this.#inJob(), environment, this.runId(run), added.env);
+      const request = launchRequest(this.#inJob(), environment, this.runId(run), added);
       return await this.driver.start(combined(request, added), this.#watch(run), signal);
     } catch (error) {
       const { message } = failureOf(error);
@@ -235,9 +235,20 @@ export class TaskRunner implements TaskControl {
   #recovered(): void {
     this.#isUnsure = false;
     this.#host.recovered(this.name);
-    if (this.#ending.signal.aborted) return;
-    for (const hook of this.#neededHooks())
-      hook.resume?.(this.#hookContext(), this.#host.hooks.memory({ hook: hook.name, task: this.name }));
+    if (!this.#ending.signal.aborted) void this.#resumeHooks();
+  }
+
+  async #resumeHooks(): Promise<void> {
+    const { hooks } = this.#host;
+    const { run } = this.#machine;
+    for (const hook of this.#neededHooks()) {
+      if (hook.runsAtTakeover) {
+        const repeated = await hooks.run([hook], this.name, () => this.#hookContext());
+        // If the task has ended meanwhile, its next start runs the remaining hooks.
+        if (!repeated.ok || this.#machine.run !== run || this.#machine.phase !== "running") return;
+      }
+      hook.resume?.(this.#hookContext(), hooks.memory({ hook: hook.name, task: this.name }));
+    }
   }
 
   /**

@@ -52,6 +52,7 @@ export async function fingerprintMachine(
     "nomad.version": product.compatibleVersion,
     "nomad.advertise.address": config.advertiseAddress,
     "nomad.service_discovery": "true",
+    "plugins.secrets.nomad.version": "1.0.0",
     [`${product.name}.version`]: product.version,
   };
   const resources = resourcesOf(config, processor, network.value, named.value, { totalMhz, memoryMib, freeMib });

@@ -332,7 +332,12 @@ export class ClientNode {
       stateDirectory: config.stateDirectory,
       region: config.region,
       downloader: new Downloader(config.artifact, timers),
-      templates: lazyTemplates({ ...this.#options, settings: config.template, region: config.region }),
+      templates: lazyTemplates({
+        ...this.#options,
+        settings: config.template,
+        region: config.region,
+        credentials: this.#credentials,
+      }),
       maxKillTimeoutNs: () => this.#maxKillTimeoutMs * 1e6,
       hostEnv: passedOn(config.hostEnv, config.options),
       node: () => this.#node,

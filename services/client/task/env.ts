@@ -56,6 +56,7 @@ export interface TaskContext {
   readonly hostEnv: Readonly<Record<string, string>>;
   /** The variables from hooks, such as those of templates. The `env` block can refer to them, but not replace them. */
   readonly hookEnv?: Readonly<Record<string, string>> | undefined;
+  readonly secrets?: Scope["secrets"];
   readonly directories: { readonly alloc: string; readonly task: string; readonly secrets: string };
 }
 
@@ -68,12 +69,12 @@ type Env = Record<string, string>;
 export function taskScope(context: TaskContext): Scope {
   const node = nodeValues(context.node, context.region);
   const base: Env = { ...context.hostEnv, ...ownVariables(context), ...context.hookEnv };
-  const scope = { node, env: base };
+  const scope = { node, env: base, secrets: context.secrets };
   const added = Object.entries(context.task.env ?? {}).map(([key, value]) => [
     interpolate(key, scope),
     interpolate(value, scope),
   ]);
-  return { node, env: { ...base, ...(Object.fromEntries(added) as Env), ...context.hookEnv } };
+  return { ...scope, env: { ...base, ...(Object.fromEntries(added) as Env), ...context.hookEnv } };
 }
 
 /** Returns the names of variables that `/bin/sh` does not pass on, because they are not identifiers. */

@@ -5,6 +5,8 @@ export interface Scope {
   /** The values by their full names, such as `node.unique.id`, `attr.cpu.arch` or `meta.rack`. */
   readonly node: Readonly<Record<string, string>>;
   readonly env: Readonly<Record<string, string>>;
+  /** The items of each `secret` block, by the name of the block. */
+  readonly secrets?: ReadonlyMap<string, Readonly<Record<string, string>>> | undefined;
 }
 
 /** Spaces are trimmed separately, because a pattern that skipped them would take minutes for a few thousand spaces. */
@@ -38,7 +40,19 @@ function resolve(name: string, scope: Scope): string | undefined {
   const index = inBrackets !== undefined && QUOTED.exec(inBrackets.trim());
   if (index) return ownMember(scope.env, index[1] as string) ?? "";
   if (/^(node|attr|meta)\./.test(name)) return scope.node[name] ?? "";
-  return ownMember(scope.env, name);
+  return secretItem(name, scope) ?? ownMember(scope.env, name);
+}
+
+/** Throws if a secret lacks the item, because the task would otherwise use the reference itself as its password. */
+function secretItem(name: string, { secrets }: Scope): string | undefined {
+  const [, block = "", key = ""] = /^secret\.(\w+)\.(.+)$/.exec(name) ?? [];
+  const items = secrets?.get(block);
+  if (items === undefined) return undefined;
+  const value = ownMember(items, key);
+  if (value !== undefined) return value;
+  throw new FailureError(
+    failure("not_found", `secret "${block}" has no item ${JSON.stringify(key)}; add it to the variable`),
+  );
 }
 
 /** Replaces the references in all texts inside a value, including the keys of maps. */

@@ -1,11 +1,13 @@
 import { networkInterfaces } from "node:os";
 import type { Clock, Result } from "#core/base";
+import type { Variable } from "#core/model";
 import { addressesOfInterfaces, deniedByDefault } from "#core/template";
 import { type QueryOptions, SharedQueries } from "./queries.ts";
 import { rendererLimits, TemplateRenderer } from "./renderer.ts";
 import type { TemplateSettings } from "./settings.ts";
 import { liveSources } from "./sources.ts";
 import { TaskTemplates, type TemplatesOfTask } from "./task-templates.ts";
+import { watchVariable } from "./variables.ts";
 
 /** A template that takes too long fails its task, so the limit allows for a node whose tasks use all processors. */
 const RENDER_LIMIT_MS = 5_000;
@@ -27,12 +29,28 @@ export class NodeTemplates {
     this.#queries = new SharedQueries({ ...options, waitMs: options.settings.queryWaitMs });
   }
 
+  /** Waits until a variable exists. Resolves with undefined if the signal aborts first. */
+  variable(namespace: string, path: string, signal: AbortSignal): Promise<Variable | undefined> {
+    if (signal.aborted) return Promise.resolve(undefined);
+    return new Promise((resolve) => {
+      const end = (variable: Variable | undefined): void => {
+        watch.stop();
+        signal.removeEventListener("abort", abort);
+        resolve(variable);
+      };
+      const abort = (): void => end(undefined);
+      const watch = watchVariable(this.#queries, namespace, path, (variable) => variable && end(variable));
+      signal.addEventListener("abort", abort);
+    });
+  }
+
   prepare(namespace: string, task: TemplatesOfTask): Result<TaskTemplates> {
     return TaskTemplates.prepare({
       ...this.#options,
       ...task,
       addresses: addressesOfInterfaces(networkInterfaces()),
       denied: this.#options.settings.denied ?? deniedByDefault,
+      variableScope: { namespace, region: this.#options.region },
       renderer: this.#renderer,
       sources: liveSources(this.#queries, namespace, this.#options.region),
     });

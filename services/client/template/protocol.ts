@@ -1,5 +1,5 @@
 import type { Result } from "#core/base";
-import type { EncodedAnswer, NetworkAddress, Pass, TemplateText } from "#core/template";
+import type { EncodedAnswer, NetworkAddress, Pass, TemplateText, VariableScope } from "#core/template";
 
 /** A request to the worker thread to render a template once. */
 export interface RenderJob {
@@ -14,6 +14,7 @@ export interface RenderSettings {
   readonly nowMs: number;
   readonly environment: Readonly<Record<string, string>>;
   readonly addresses: readonly NetworkAddress[];
+  readonly variableScope?: VariableScope | undefined;
   readonly failsOnMissingKey: boolean;
   /** The functions that the template may not call. */
   readonly denied: readonly string[];

@@ -1,15 +1,32 @@
-import { err, failureOf, type Logger, ok, type Random, type Result, type TimerHandle, type Timers } from "#core/base";
+import {
+  err,
+  failureOf,
+  type Logger,
+  ok,
+  type Random,
+  type Result,
+  type Secret,
+  type TimerHandle,
+  type Timers,
+} from "#core/base";
 
 export interface ApiAnswer {
   readonly text: string;
   readonly index: number;
 }
 
-/** Sends a GET request to the HTTP API of a server. */
-export type ReadApi = (path: string, bytesMax: number, signal: AbortSignal) => Promise<Result<ApiAnswer>>;
+/** Sends a GET request to the HTTP API of a server. If the object does not exist, the answer is the JSON text `null`. */
+export type ReadApi = (
+  path: string,
+  bytesMax: number,
+  signal: AbortSignal,
+  nodeCredentials?: string,
+) => Promise<Result<ApiAnswer>>;
 
 export interface QueryOptions {
   readonly readApi: ReadApi;
+  /** The servers let a node read variables only in the namespaces of its allocations. */
+  readonly credentials: { readonly nodeId: string; readonly secretId: Secret };
   readonly timers: Timers;
   readonly random: Random;
   readonly logger: Logger;
@@ -25,11 +42,11 @@ const LATE_MS = 45_000;
 /** The pause between two requests, which doubles with each failure. */
 const PAUSE_MS = 250;
 const PAUSE_MS_MAX = 15_000;
-/** Each blocking query occupies a connection of a server. Further lists are read at intervals instead. */
+/** Each blocking query occupies a connection of a server. Further queries are repeated at intervals instead. */
 const BLOCKING_MAX = 8;
 const POLL_MS = 5_000;
 
-/** Follows lists in the API of the servers. All tasks of the node that need the same list share one blocking query. */
+/** Follows lists and variables in the API of the servers. All tasks of the node that need the same one share one blocking query. */
 export class SharedQueries {
   readonly #options: QueryOptions;
   readonly #queries = new Map<string, Query>();
@@ -102,14 +119,20 @@ class Query {
   }
 
   async #read(): Promise<Result<unknown>> {
-    const { readApi, timers, waitMs = DEFAULT_WAIT_MS } = this.#options;
+    const { readApi, credentials, timers, waitMs = DEFAULT_WAIT_MS } = this.#options;
     const request = (this.#request = new AbortController());
     this.#timer = timers.after(waitMs + LATE_MS, () => request.abort());
     // After a failure, the servers may have been restored from a backup with a lower index.
     const index = this.#failures > 0 || !this.#blocking.has(this) ? 0 : (this.#known?.index ?? 0);
-    const answer = await readApi(`${this.#path}&index=${index}&wait=${waitMs}ms`, ANSWER_BYTES_MAX, request.signal);
+    const node = `${credentials.nodeId}:${credentials.secretId.reveal("authenticate")}`;
+    const answer = await readApi(
+      `${this.#path}&index=${index}&wait=${waitMs}ms`,
+      ANSWER_BYTES_MAX,
+      request.signal,
+      node,
+    );
     if (!answer.ok) return answer;
-    this.#known = { rows: JSON.parse(answer.value.text) ?? [], index: answer.value.index };
+    this.#known = { rows: JSON.parse(answer.value.text), index: answer.value.index };
     return ok(this.#known.rows);
   }
 }

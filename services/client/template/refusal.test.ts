@@ -13,7 +13,8 @@ function isRefused(embeddedTmpl: string, more: Partial<Template> = {}): boolean 
 }
 
 test("a job is refused for exactly those functions whose data a node cannot provide", () => {
-  const provided = new Set(["nomadService", "nomadServices", "file"]);
+  const variables = ["nomadVar", "nomadVarExists", "nomadVarList", "nomadVarListSafe"];
+  const provided = new Set(["nomadService", "nomadServices", "file", ...variables]);
   const lacking = templateFunctions.filter(({ kind, name }) => kind === "data" && !provided.has(name));
   expect(templateFunctions.filter(({ name }) => isRefused(`{{ with (${name} "a") }}`))).toEqual(lacking);
 });

@@ -6,33 +6,49 @@ import {
   type RegistrationData,
   serviceAnswer,
   serviceNamesAnswer,
+  variableAnswer,
+  variableListAnswer,
 } from "#core/template";
 import { hashOf } from "./history.ts";
 import type { SharedQueries } from "./queries.ts";
 import type { DependencySources } from "./task-templates.ts";
+import { watchVariable, watchVariables } from "./variables.ts";
 
 type NamespaceRows = readonly { readonly Services: readonly RegistrationData[] }[];
 
-/** Provides the services of a task's namespace to its templates. */
+/** Provides the services and variables of a task's namespace to its templates. */
 export function liveSources(queries: SharedQueries, namespace: string, region: string): DependencySources {
   return {
     watch(dependency, onAnswer) {
-      const message = refusalOf(dependency, region);
+      const message = refusalOf(dependency, namespace, region);
       if (message !== undefined) {
         queueMicrotask(() => onAnswer({ kind: "error", message }));
         return { stop: () => undefined };
       }
-      const list =
-        dependency.kind === "nomadService" ? `service/${encodeURIComponent(dependency.service)}` : "services";
       let known = "";
-      return queries.watch(`/v1/${list}?namespace=${encodeURIComponent(namespace)}`, (rows) => {
-        const answer = answerOf(dependency, rows);
+      return follow(queries, namespace, dependency, (answer) => {
         const hash = hashOf(encodeAnswer(answer));
         if (hash !== known) onAnswer(answer);
         known = hash;
       });
     },
   };
+}
+
+function follow(
+  queries: SharedQueries,
+  namespace: string,
+  dependency: Dependency,
+  onAnswer: (answer: Answer) => void,
+): { stop(): void } {
+  if (dependency.kind === "variable")
+    return watchVariable(queries, namespace, dependency.path, (variable) => onAnswer(variableAnswer(variable)));
+  if (dependency.kind === "variableList")
+    return watchVariables(queries, namespace, dependency.prefix, (listed) => onAnswer(variableListAnswer(listed)));
+  const list = dependency.kind === "nomadService" ? `service/${encodeURIComponent(dependency.service)}` : "services";
+  return queries.watch(`/v1/${list}?namespace=${encodeURIComponent(namespace)}`, (rows) =>
+    onAnswer(answerOf(dependency, rows ?? [])),
+  );
 }
 
 function answerOf(dependency: Dependency, rows: unknown): Answer {
@@ -47,11 +63,17 @@ function answerOf(dependency: Dependency, rows: unknown): Answer {
 }
 
 /** A task would wait forever for a value that cannot arrive, so it fails with the reason instead. */
-function refusalOf(dependency: Dependency, region: string): string | undefined {
+function refusalOf(dependency: Dependency, namespace: string, region: string): string | undefined {
   const cannotRead = (what: string): string =>
     `${product.displayName} ${product.version} cannot read ${what} in templates yet`;
   if (dependency.kind === "nomadService" || dependency.kind === "nomadServices")
     return ["", region].includes(dependency.region) ? undefined : cannotRead("from other regions");
-  if (["variable", "variableList"].includes(dependency.kind)) return cannotRead("variables");
+  if (dependency.kind === "variable" || dependency.kind === "variableList") {
+    if (dependency.region !== region) return cannotRead("from other regions");
+    // A list of all namespaces contains what the task may read.
+    if (dependency.namespace === namespace || (dependency.kind === "variableList" && dependency.namespace === "*"))
+      return undefined;
+    return `a task can read only the variables of its own namespace; copy the variable to ${JSON.stringify(namespace)}`;
+  }
   return cannotRead(["secret", "secretList", "certificate"].includes(dependency.kind) ? "from Vault" : "from Consul");
 }

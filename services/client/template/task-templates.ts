@@ -13,6 +13,7 @@ import {
   type SetMember,
   TemplateSet,
   type TemplateText,
+  type VariableScope,
 } from "#core/template";
 import { type FileAccess, isWithin, type Owner, writeInside } from "#client/confined";
 import { FileWatches } from "./file-watches.ts";
@@ -70,6 +71,7 @@ export interface TemplatesOfTask {
 
 export interface TaskTemplatesOptions extends TemplatesOfTask {
   readonly addresses: readonly NetworkAddress[];
+  readonly variableScope?: VariableScope;
   readonly denied: readonly string[];
   readonly settings?: TemplateSettings;
   readonly renderer: Renderer;
@@ -87,7 +89,7 @@ interface Item {
 }
 
 const MISSING_INTERVAL_MS = 3000;
-/** The number of services and files that the templates of one task may use. */
+/** The number of services, variables and files that the templates of one task may use. */
 const WATCHES_MAX = 256;
 /** Excludes setuid and setgid, with which a job could create a program that runs as the file's owner. */
 const PERMISSIONS = 0o777;
@@ -242,11 +244,12 @@ export class TaskTemplates {
   }
 
   #render({ text, block }: Item, answers: ReadonlyMap<string, Answer>): Promise<Result<Pass>> {
-    const { renderer, clock, environment, addresses, denied } = this.#options;
+    const { renderer, clock, environment, addresses, variableScope, denied } = this.#options;
     return renderer.render(text, answers, {
       nowMs: clock.nowMs(),
       environment,
       addresses,
+      variableScope,
       failsOnMissingKey: block.errMissingKey,
       denied,
       sandbox: this.#sandbox,
@@ -311,7 +314,9 @@ export class TaskTemplates {
 
   #watch(dependency: Dependency): void {
     if (this.#watches.size >= WATCHES_MAX)
-      return this.#fail(`Template failed: the templates of a task may use at most ${WATCHES_MAX} services and files`);
+      return this.#fail(
+        `Template failed: the templates of a task may use at most ${WATCHES_MAX} services, variables and files`,
+      );
     const onAnswer = (answer: Answer): void => {
       this.#set.receive(dependency, answer, this.#options.clock.monotonicMs());
       this.#step();

@@ -39,12 +39,13 @@ function runPlugin(command: string, args: readonly string[], env: Readonly<Recor
   return { problem, stdout: done.stdout ?? "", stderr: done.stderr ?? "" };
 }
 
-function hostOf({ nowMs, environment, addresses, sandbox }: RenderSettings): Host {
+function hostOf({ nowMs, environment, addresses, variableScope, sandbox }: RenderSettings): Host {
   return {
     nowMs,
     random,
     environment: new Map(Object.entries(environment)),
     addresses,
+    variableScope,
     refusePath: (path) => refusePath(sandbox, path),
     refuseOwner: () => undefined,
     runPlugin: (command, args) => runPlugin(command, args, environment),

@@ -9,7 +9,7 @@ import type { AllocEnvironment, GroupInJob, TaskInJob } from "../contract.ts";
  * The values that a hook adds to the launch of tasks. Variables and mounts of several hooks are combined. For the other
  * members, the later hook wins.
  */
-export type Additions = Partial<LaunchRequest>;
+export type Additions = Partial<LaunchRequest> & Pick<Scope, "secrets">;
 
 export interface HookFailure {
   readonly message: string;
@@ -79,6 +79,8 @@ export interface Hook<Subject, Context, State> {
   readonly repeats: "never" | "after-reboot" | "every-start";
   /** By default, a hook is undone when all tasks have ended. With `removal`, it lasts as long as the files do. */
   readonly undoneAt?: "end" | "removal";
+  /** Whether the hook also runs for a task that this agent has taken over, because later hooks need its additions to resume. */
+  readonly runsAtTakeover?: boolean;
   isNeeded(subject: Subject, environment: AllocEnvironment): boolean;
   run(context: Context, memory: HookMemory<State>): HookResult | Promise<HookResult>;
   /** Checks before each start that the work still exists. If it does not, the hook is undone and runs again. */

@@ -2,6 +2,7 @@ import { artifacts } from "./artifacts.ts";
 import type { HookList } from "./contract.ts";
 import { allocFolders, dispatchPayload, taskFolders } from "./folders.ts";
 import { identities } from "./identities.ts";
+import { secrets } from "./secrets.ts";
 import { templates } from "./templates.ts";
 import { holdVolumes, mountVolumes } from "./volumes.ts";
 import { diskMigration } from "./migration.ts";
@@ -27,6 +28,8 @@ export const hookList: HookList = {
     // The following hooks fill the folders. Each one may use or replace the files of those before it.
     identities,
     dispatchPayload,
+    // Artifacts and templates may refer to secrets.
+    secrets,
     artifacts,
     templates,
   ],
