@@ -26,6 +26,7 @@ const groups: Readonly<Record<string, string>> = {
   service: "Interact with registered services",
   system: "Interact with the system API",
   template: "Render and check templates",
+  var: "Interact with variables",
   volume: "Interact with volumes",
 };
 

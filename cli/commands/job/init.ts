@@ -1,6 +1,7 @@
 import { existsSync, writeFileSync } from "node:fs";
-import { err, failureOf } from "#core/base";
+import { err, failureOf, ok } from "#core/base";
 import { type Command, type Context, fail, failUsage } from "#cli/shell";
+import { listTemplates, readTemplate } from "./stored-templates.ts";
 
 const DEFAULT_NAME = "example.nomad.hcl";
 
@@ -10,7 +11,7 @@ export const command: Command = {
   summary: "Create an example job file",
   usage: "[options] <filename>",
   help: `Writes an example job file that works on this machine. The default name is ${DEFAULT_NAME}.`,
-  usesApi: false,
+  usesApi: true,
   flags: [
     { name: "list-templates", type: "bool", help: "Lists the job templates that are stored in variables." },
     { name: "short", type: "bool", help: "Leaves out the comments." },
@@ -82,25 +83,27 @@ job "example" {
 async function run(context: Context): Promise<number> {
   const { args, flags, io } = context;
   if (args.length > 1) return failUsage(context, "This command takes no arguments or one: <filename>");
-  if (flags.has("list-templates") || flags.has("template"))
-    return fail(
-      context,
-      "",
-      err("not_built", "Job templates are stored in variables, which this version does not support").failure,
-    );
+  if (flags.bool("list-templates")) return listTemplates(context);
   const name = args[0] ?? DEFAULT_NAME;
   if (existsSync(name)) {
     io.err(`Job '${name}' already exists\n`);
     return 1;
   }
-  const text = example.replace("NODE", process.execPath.replaceAll("\\", "\\\\"));
+  const template = flags.text("template");
+  const text = template === undefined ? ok(exampleText(flags.bool("short"))) : await readTemplate(context, template);
+  if (!text.ok) return fail(context, "", text.failure);
   try {
-    writeFileSync(name, flags.bool("short") ? withoutComments(text) : text);
+    writeFileSync(name, text.value);
   } catch (error) {
     return fail(context, "", err("io", `Failed to write '${name}': ${failureOf(error).message}`).failure);
   }
   io.out(`Example job file written to ${name}\n`);
   return 0;
+}
+
+function exampleText(isShort: boolean): string {
+  const text = example.replace("NODE", process.execPath.replaceAll("\\", "\\\\"));
+  return isShort ? withoutComments(text) : text;
 }
 
 function withoutComments(text: string): string {

@@ -1,0 +1,44 @@
+import { spawn } from "node:child_process";
+import { constants } from "node:os";
+import { setTimeout as sleep } from "node:timers/promises";
+import { err, ok, type Result } from "#core/base";
+
+const FORWARDED = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT"] as const;
+const EXIT_BY_SIGNAL = 128;
+const LOOK_MS = 50;
+
+/** A command in a process group of its own, so that signals also reach the programs that a shell has started. */
+export class Child {
+  /** Resolves with the exit code. */
+  readonly ended: Promise<Result<number>>;
+  readonly #pid: number | undefined;
+
+  constructor([program = "", ...args]: readonly string[]) {
+    for (const signal of FORWARDED) process.on(signal, () => this.#signal(signal));
+    const child = spawn(program, args, { stdio: "inherit", detached: true });
+    this.#pid = child.pid;
+    this.ended = new Promise((resolve) => {
+      child.once("error", ({ message }) => resolve(err("io", `the command cannot be started: ${message}`)));
+      child.once("exit", (code, signal) =>
+        resolve(ok(signal ? EXIT_BY_SIGNAL + constants.signals[signal] : (code ?? 1))),
+      );
+    });
+  }
+
+  /** Ends all processes that are left in the group. */
+  async stop(graceMs: number): Promise<void> {
+    const deadlineMs = performance.now() + graceMs;
+    this.#signal("SIGTERM");
+    while (this.#signal(0) && performance.now() < deadlineMs) await sleep(LOOK_MS);
+    this.#signal("SIGKILL");
+  }
+
+  /** Returns false if the group has no process any more. */
+  #signal(signal: NodeJS.Signals | 0): boolean {
+    try {
+      return this.#pid !== undefined && process.kill(-this.#pid, signal);
+    } catch {
+      return false;
+    }
+  }
+}
