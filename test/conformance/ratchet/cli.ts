@@ -150,7 +150,7 @@ class Run {
       .join("\n");
     const differences = [
       exit === item.exit ? undefined : `exit ${exit}, expected ${item.exit}: ${stderr.slice(0, 300)}`,
-      this.#expectation.differs(item.stdout, withoutMissingFeatures(stdout)),
+      this.#expectation.differs(item.stdout, withoutMissingFeatures(stdout) + endMark(item.stdout, stdout)),
       this.#expectation.differs(item.stderr, said),
     ].filter((difference) => difference !== undefined);
     const output = `${stdout}[stderr]\n${said}[exit ${exit}]`;
@@ -168,4 +168,10 @@ class Run {
       child.stdin?.end();
     });
   }
+}
+
+/** A transcript marks output that does not end with a line break. */
+function endMark(expected: string, output: string): string {
+  const mark = " [no newline]";
+  return expected.endsWith(mark) && !output.endsWith("\n") ? mark : "";
 }
