@@ -1,7 +1,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { type Clock, err, ok, type Result, type Timers } from "#core/base";
 import type { ConsulAddress } from "./address.ts";
-import { bodyOf, Passage, type PassedAnswer, type PassedRequest } from "./passage.ts";
+import { bodyOf, ConnectionPool, type RelayedAnswer, type RelayedRequest } from "./connection-pool.ts";
 
 /**
  * The number of blocking queries that may wait at the agent at the same time. An agent accepts 200 connections from one
@@ -46,11 +46,11 @@ export class Relay {
   readonly #clock: Clock;
   readonly #timers: Timers;
   readonly #server: Server;
-  readonly #blocking: Passage;
-  readonly #reads: Passage;
-  readonly #writes: Passage;
+  readonly #blocking: ConnectionPool;
+  readonly #reads: ConnectionPool;
+  readonly #writes: ConnectionPool;
   /** The blocking queries that are waiting, by token and URL, because Consul's answer depends on both. */
-  readonly #asked = new Map<string, Promise<PassedAnswer>>();
+  readonly #asked = new Map<string, Promise<RelayedAnswer>>();
   #blockingCount = 0;
   /** The number of queries that may block, reduced after each refusal by the agent. */
   #limit = BLOCKING_MAX;
@@ -59,9 +59,9 @@ export class Relay {
   private constructor(address: ConsulAddress, { clock, timers }: RelayOptions) {
     this.#clock = clock;
     this.#timers = timers;
-    this.#blocking = new Passage(address, BLOCKING_MAX);
-    this.#reads = new Passage(address, READS_AT_ONCE);
-    this.#writes = new Passage(address, WRITES_AT_ONCE);
+    this.#blocking = new ConnectionPool(address, BLOCKING_MAX);
+    this.#reads = new ConnectionPool(address, READS_AT_ONCE);
+    this.#writes = new ConnectionPool(address, WRITES_AT_ONCE);
     this.#server = createServer((request, answer) => void this.#serve(request, answer));
     // Keep idle connections open. If the relay closed one just as a client uses it again, the client would take that
     // for the end of the relay.
@@ -82,14 +82,14 @@ export class Relay {
   close(): void {
     this.#server.close();
     this.#server.closeAllConnections();
-    for (const passage of [this.#blocking, this.#reads, this.#writes]) passage.close();
+    for (const pool of [this.#blocking, this.#reads, this.#writes]) pool.close();
   }
 
   /** Opens a connection for reads and one for writes before blocking queries take all connections. Both stay open. */
   #reserve(): void {
     const harmless = { method: "GET", url: "/v1/status/leader", headers: {}, body: Buffer.alloc(0) };
     // If Consul is unreachable, the first real request opens these connections.
-    for (const passage of [this.#writes, this.#reads]) void this.#insist(passage, harmless).catch(() => undefined);
+    for (const pool of [this.#writes, this.#reads]) void this.#insist(pool, harmless).catch(() => undefined);
   }
 
   async #serve(incoming: IncomingMessage, outgoing: ServerResponse): Promise<void> {
@@ -103,7 +103,7 @@ export class Relay {
     }
   }
 
-  #pass(request: PassedRequest): Promise<PassedAnswer> {
+  #pass(request: RelayedRequest): Promise<RelayedAnswer> {
     if (request.method !== "GET") return this.#insist(this.#writes, request);
     if (!isBlocking(request)) return this.#insist(this.#reads, request);
     const key = `${String(request.headers["x-consul-token"])} ${request.url}`;
@@ -118,7 +118,7 @@ export class Relay {
    * Sends a blocking query. It is not cancelled when its client disappears, because Consul counts the connection until
    * the query ends anyway.
    */
-  async #block(request: PassedRequest): Promise<PassedAnswer> {
+  async #block(request: RelayedRequest): Promise<RelayedAnswer> {
     if (this.#blockingCount < this.#allowed) {
       this.#blockingCount++;
       const answer = await attempt(this.#blocking, request).finally(() => this.#blockingCount--);
@@ -131,13 +131,13 @@ export class Relay {
    * Repeats a request until the agent accepts it. The first failure may also mean that Consul has just ended; only a
    * second one counts as a refusal.
    */
-  async #insist(passage: Passage, request: PassedRequest): Promise<PassedAnswer> {
-    if (this.#clock.monotonicMs() - this.#refusedMs >= REGROW_MS) passage.isCrowded = false;
+  async #insist(pool: ConnectionPool, request: RelayedRequest): Promise<RelayedAnswer> {
+    if (this.#clock.monotonicMs() - this.#refusedMs >= REGROW_MS) pool.isCrowded = false;
     for (let tries = 1; tries <= TRIES_MAX; tries++) {
-      const answer = await attempt(passage, request);
+      const answer = await attempt(pool, request);
       if (answer !== "refused") return answer;
       if (tries > 1) this.#refused();
-      passage.isCrowded = true;
+      pool.isCrowded = true;
       await this.#pause(RETRY_MS);
     }
     throw new Error("it takes no more connections from this machine (limits.http_max_conns_per_client)");
@@ -164,9 +164,9 @@ export class Relay {
  * Sends a request. An agent that accepts no more connections closes a new one immediately; newer versions answer with
  * status 429 first.
  */
-async function attempt(passage: Passage, request: PassedRequest): Promise<PassedAnswer | "refused"> {
+async function attempt(pool: ConnectionPool, request: RelayedRequest): Promise<RelayedAnswer | "refused"> {
   try {
-    const answer = await passage.send(request);
+    const answer = await pool.send(request);
     return answer.status === 429 ? "refused" : answer;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === "ECONNRESET") return "refused";
@@ -174,11 +174,11 @@ async function attempt(passage: Passage, request: PassedRequest): Promise<Passed
   }
 }
 
-function isBlocking({ url }: PassedRequest): boolean {
+function isBlocking({ url }: RelayedRequest): boolean {
   return /[?&]wait=/.test(url);
 }
 
 /** Turns a blocking query into one that is answered immediately with the current state. */
-function withoutWait(request: PassedRequest): PassedRequest {
+function withoutWait(request: RelayedRequest): RelayedRequest {
   return { ...request, url: request.url.replace(/([?&])(?:wait|index|hash)=[^&]*/g, "$1") };
 }

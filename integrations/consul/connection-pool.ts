@@ -10,21 +10,21 @@ const IDLE_MAX = 2;
 /** The longest time without an answer. No blocking query waits that long. */
 const SILENCE_MAX_MS = 60_000;
 
-export interface PassedRequest {
+export interface RelayedRequest {
   readonly method: string;
   readonly url: string;
   readonly headers: IncomingHttpHeaders;
   readonly body: Buffer;
 }
 
-export interface PassedAnswer {
+export interface RelayedAnswer {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
   readonly body: Buffer;
 }
 
 /** A pool of connections to a Consul agent that passes requests on unchanged. */
-export class Passage {
+export class ConnectionPool {
   readonly #address: ConsulAddress;
   readonly #agent: HttpAgent;
   readonly #connectionsMax: number;
@@ -39,7 +39,7 @@ export class Passage {
   }
 
   /** Sends a request. The promise is rejected if no answer arrives. */
-  async send({ method, url, headers, body }: PassedRequest): Promise<PassedAnswer> {
+  async send({ method, url, headers, body }: RelayedRequest): Promise<RelayedAnswer> {
     const { url: base, socketPath } = this.#address;
     const { protocol, hostname, port, pathname } = new URL(base);
     const ask = protocol === "https:" ? requestHttps : requestHttp;
