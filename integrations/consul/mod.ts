@@ -18,6 +18,6 @@ export * from "./kv.ts";
 export { type ConsulIdentity, probe } from "./probe.ts";
 export type { Question } from "./question.ts";
 export { SharedTransport } from "./shared-transport.ts";
-export { checkSight, type Sight } from "./sight.ts";
+export { checkReadAccess, type ReadAccess } from "./read-access.ts";
 export { type ConsulAnswer, type ConsulRequest, NpmTransport, type Transport } from "./transport.ts";
 export { type Answer, Watches } from "./watches.ts";

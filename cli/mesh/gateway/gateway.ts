@@ -1,4 +1,4 @@
-import type { ServiceRegistration, Sight, Watches } from "#integrations/consul";
+import type { ServiceRegistration, ReadAccess, Watches } from "#integrations/consul";
 import { isEverywhere, ownCheck } from "../proxy/registration.ts";
 import type { Place, ProxyRole, RoleObserver } from "../proxy/role.ts";
 import { IngressSource } from "./ingress.ts";
@@ -37,7 +37,7 @@ export class GatewayRole implements ProxyRole {
     return this.#options.service;
   }
 
-  get sight(): Sight {
+  get readAccess(): ReadAccess {
     return this.#options.kind === "mesh" ? "everything" : "nodes";
   }
 

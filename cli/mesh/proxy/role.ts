@@ -1,5 +1,5 @@
 import type { Failure } from "#core/base";
-import type { ServiceRegistration, Sight, Watches } from "#integrations/consul";
+import type { ServiceRegistration, ReadAccess, Watches } from "#integrations/consul";
 import type { Resource } from "#integrations/envoy";
 import type { NamedPort } from "./ports.ts";
 
@@ -34,7 +34,7 @@ export interface ProxyRole {
   readonly bindAddress: string;
   readonly bindPort: number | undefined;
   /** The parts of the catalogue that its token must be allowed to read. */
-  readonly sight: Sight;
+  readonly readAccess: ReadAccess;
   /** Ports that the user named for other listeners. */
   readonly namedPorts: readonly NamedPort[];
   /** Whether the proxy has one port of its own. An ingress gateway does not: its configuration entry lists the ports. */

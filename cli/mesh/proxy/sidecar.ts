@@ -1,4 +1,4 @@
-import type { AgentService, ServiceRegistration, Sight, Watches } from "#integrations/consul";
+import type { AgentService, ServiceRegistration, ReadAccess, Watches } from "#integrations/consul";
 import { resourcesOf } from "#integrations/envoy";
 import type { SidecarOptions } from "./definition.ts";
 import { registrationOf, sidecarId } from "./registration.ts";
@@ -35,7 +35,7 @@ export class SidecarRole implements ProxyRole {
     return `${this.#parent.Service}-sidecar-proxy`;
   }
 
-  get sight(): Sight {
+  get readAccess(): ReadAccess {
     return this.#options.upstreams.length > 0 ? "nodes" : "nothing";
   }
 

@@ -2,7 +2,7 @@ import { err, ok, ownMember, type Result } from "#core/base";
 import { healthOf, type HealthRow, isHttp, type Share, subsetFilter } from "#core/mesh";
 import {
   callExisting,
-  checkSight,
+  checkReadAccess,
   connectQuestion,
   readChain,
   requestOf,
@@ -124,8 +124,8 @@ async function checkSplit(
     });
   if (resolver?.Redirect)
     return err("conflict", `service-resolver/${service} redirects to another service, so a split would have no effect`);
-  const sight = await checkSight(transport, "nodes");
-  if (!sight.ok) return sight;
+  const readAccess = await checkReadAccess(transport, "nodes");
+  if (!readAccess.ok) return readAccess;
   const rows = await readInstances(transport, service, undefined);
   if (!rows.ok) return rows;
   for (const share of shares) {

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { ok, type Result } from "#core/base";
 import { refusalOf } from "./call.ts";
-import { checkSight } from "./sight.ts";
+import { checkReadAccess } from "./read-access.ts";
 import type { ConsulAnswer, ConsulRequest, Transport } from "./transport.ts";
 
 class FixedTransport implements Transport {
@@ -20,11 +20,11 @@ class FixedTransport implements Transport {
 
 test("a token that may not read the catalogue is recognized because entries that always exist are missing", async () => {
   const blind = new FixedTransport({ "/agent/members": "[]", "/catalog/services": "{}" });
-  expect(await checkSight(blind, "nothing")).toMatchObject({ ok: true });
-  expect(await checkSight(blind, "nodes")).toMatchObject({ failure: { code: "denied" } });
+  expect(await checkReadAccess(blind, "nothing")).toMatchObject({ ok: true });
+  expect(await checkReadAccess(blind, "nodes")).toMatchObject({ failure: { code: "denied" } });
   const partly = new FixedTransport({ "/agent/members": '[{"Name":"n"}]', "/catalog/services": '{"api":[]}' });
-  expect(await checkSight(partly, "nodes")).toMatchObject({ ok: true });
-  expect(await checkSight(partly, "everything")).toMatchObject({ failure: { code: "denied" } });
+  expect(await checkReadAccess(partly, "nodes")).toMatchObject({ ok: true });
+  expect(await checkReadAccess(partly, "everything")).toMatchObject({ failure: { code: "denied" } });
 });
 
 test.each([
