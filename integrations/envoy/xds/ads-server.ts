@@ -10,7 +10,7 @@ import {
 } from "@grpc/grpc-js";
 import { err, failureOf, type Logger, ok, type Result, type Timers } from "#core/base";
 import { type ResourceKind, typeUrls } from "../resources/common.ts";
-import { Entrance } from "./entrance.ts";
+import { AdmissionQueue } from "./admission-queue.ts";
 import { deltaBytes, prepare } from "./prepared.ts";
 import { readDelta, readWhole } from "./requests.ts";
 import { DeltaStream, type KindStatus, type ResourceSet, type StreamResponse } from "./stream.ts";
@@ -73,7 +73,7 @@ export class AdsServer {
   readonly #options: AdsServerOptions;
   readonly #server = new Server(serverOptions);
   readonly #listener: NetServer;
-  readonly #entrance: Entrance;
+  readonly #admissionQueue: AdmissionQueue;
   readonly #resources = new Map<string, ResourceSet>();
   readonly #sessions = new Map<string, Set<Session>>();
   #streams = 0;
@@ -85,11 +85,11 @@ export class AdsServer {
       whole: this.#guarded((stream, configured) => this.#whole(stream, configured)),
     });
     const injector = this.#server.createConnectionInjector(ServerCredentials.createInsecure());
-    this.#entrance = new Entrance((socket) => {
+    this.#admissionQueue = new AdmissionQueue((socket) => {
       injector.injectConnection(socket);
       socket.resume();
     }, options.timers);
-    this.#listener = createServer({ pauseOnConnect: true }, (socket) => this.#entrance.take(socket));
+    this.#listener = createServer({ pauseOnConnect: true }, (socket) => this.#admissionQueue.take(socket));
     this.#listener.maxConnections = CONNECTIONS_MAX;
   }
 
@@ -134,7 +134,7 @@ export class AdsServer {
 
   #guarded(serve: (stream: Stream, configured: () => void) => void): handleBidiStreamingCall<Buffer, Buffer> {
     return (stream) => {
-      const leave = this.#entrance.opened();
+      const leave = this.#admissionQueue.opened();
       stream.once("close", leave);
       stream.on("error", () => undefined);
       if (this.#streams >= STREAMS_MAX) return fail(stream, status.RESOURCE_EXHAUSTED, "too many streams");

@@ -2,24 +2,24 @@ import { Socket } from "node:net";
 import { setImmediate as turn } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { ManualTime } from "#test/clients";
-import { Entrance } from "./entrance.ts";
+import { AdmissionQueue } from "./admission-queue.ts";
 
 function world() {
   const time = new ManualTime();
   const sockets = Array.from({ length: 200 }, () => new Socket());
   const admitted: number[] = [];
-  const entrance = new Entrance((socket) => void admitted.push(sockets.indexOf(socket)), time);
-  for (const socket of sockets) entrance.take(socket);
-  return { time, admitted, entrance, sockets };
+  const queue = new AdmissionQueue((socket) => void admitted.push(sockets.indexOf(socket)), time);
+  for (const socket of sockets) queue.take(socket);
+  return { time, admitted, queue, sockets };
 }
 
 const range = (count: number): number[] => Array.from({ length: count }, (_, at) => at);
 
 test("48 connections are admitted in order, and one more for each that is configured", async () => {
-  const { admitted, entrance } = world();
+  const { admitted, queue } = world();
   await turn();
   expect(admitted).toEqual(range(48));
-  const configured = Array.from({ length: 48 }, () => entrance.opened());
+  const configured = Array.from({ length: 48 }, () => queue.opened());
   await turn();
   expect(admitted).toHaveLength(48);
   for (const done of configured.slice(0, 5)) done();

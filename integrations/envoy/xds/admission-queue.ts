@@ -5,12 +5,12 @@ import type { TimerHandle, Timers } from "#core/base";
  * The number of connections that may be waiting for their first configuration. Node handles up to 48 × 1,024 ready
  * sockets before it does anything else; with this limit, there are never that many.
  */
-const VISITS_MAX = 48;
+const ADMISSIONS_MAX = 48;
 /** A connection that takes longer no longer counts towards the limit, so that it does not hold up others. */
-const VISIT_MS = 1000;
+const ADMISSION_MS = 1000;
 
 /** A connection that was admitted and has not been configured yet. */
-interface Visit {
+interface Admission {
   readonly timer: TimerHandle;
 }
 
@@ -19,13 +19,13 @@ interface Visit {
  * would do nothing else until all of them were served. Data from waiting connections is not read and stays in the
  * kernel.
  */
-export class Entrance {
+export class AdmissionQueue {
   readonly #admit: (socket: Socket) => void;
   readonly #timers: Timers;
-  readonly #visits = new Set<Visit>();
+  readonly #admissions = new Set<Admission>();
   #waiting: Socket[] = [];
   /** Admitted connections whose stream has not been opened yet, oldest first. */
-  #unclaimed: Visit[] = [];
+  #unclaimed: Admission[] = [];
   #isDue = false;
 
   constructor(admit: (socket: Socket) => void, timers: Timers) {
@@ -44,14 +44,14 @@ export class Entrance {
    * does not matter on which connection the stream was opened, because each connection has one stream.
    */
   opened(): () => void {
-    const visit = this.#unclaimed.shift();
+    const admission = this.#unclaimed.shift();
     return () => {
-      if (visit) this.#leave(visit);
+      if (admission) this.#release(admission);
     };
   }
 
   #fillSoon(): void {
-    if (this.#isDue || this.#waiting.length === 0 || this.#visits.size >= VISITS_MAX) return;
+    if (this.#isDue || this.#waiting.length === 0 || this.#admissions.size >= ADMISSIONS_MAX) return;
     this.#isDue = true;
     setImmediate(() => {
       this.#isDue = false;
@@ -60,22 +60,22 @@ export class Entrance {
   }
 
   #fill(): void {
-    const next = this.#waiting.splice(0, VISITS_MAX - this.#visits.size);
+    const next = this.#waiting.splice(0, ADMISSIONS_MAX - this.#admissions.size);
     for (const socket of next) {
       if (socket.destroyed) continue;
-      const visit: Visit = { timer: this.#timers.after(VISIT_MS, () => this.#leave(visit)) };
-      this.#visits.add(visit);
-      this.#unclaimed.push(visit);
-      socket.once("close", () => this.#leave(visit));
+      const admission: Admission = { timer: this.#timers.after(ADMISSION_MS, () => this.#release(admission)) };
+      this.#admissions.add(admission);
+      this.#unclaimed.push(admission);
+      socket.once("close", () => this.#release(admission));
       this.#admit(socket);
     }
     this.#fillSoon();
   }
 
-  #leave(visit: Visit): void {
-    if (!this.#visits.delete(visit)) return;
-    visit.timer.cancel();
-    this.#unclaimed = this.#unclaimed.filter((other) => other !== visit);
+  #release(admission: Admission): void {
+    if (!this.#admissions.delete(admission)) return;
+    admission.timer.cancel();
+    this.#unclaimed = this.#unclaimed.filter((other) => other !== admission);
     this.#fillSoon();
   }
 }
