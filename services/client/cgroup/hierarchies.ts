@@ -38,14 +38,14 @@ export function controlFolder(cgroup: string, controller: string): string {
  * Returns the folder that keeps track of the processes of a group, and the file to which a process with one thread
  * writes 0 to enter it. In version 1, `tasks` avoids a lock for which `cgroup.procs` waits several milliseconds.
  */
-export function trackingCgroup(cgroup: string): { readonly folder: string; readonly entrance: string } {
+export function trackingCgroup(cgroup: string): { readonly folder: string; readonly membersFile: string } {
   const folder = controlFolder(cgroup, "pids");
-  return { folder, entrance: join(folder, hierarchies().version === 2 ? "cgroup.procs" : "tasks") };
+  return { folder, membersFile: join(folder, hierarchies().version === 2 ? "cgroup.procs" : "tasks") };
 }
 
 export function canCreateCgroups(): boolean {
   try {
-    accessSync(trackingCgroup("/").entrance, constants.W_OK);
+    accessSync(trackingCgroup("/").membersFile, constants.W_OK);
     return true;
   } catch {
     return false;

@@ -218,7 +218,7 @@ export class Run {
     const stderr = request.stderr === null ? "/dev/null" : this.#places.stderr;
     const { command, args, container } = request;
     const words = container ? prepareContainer(command, container.bundle, container.spec) : [command, ...args];
-    return ["-c", shellLine(tools), this.#places.base, stdout, stderr, cgroupEntrance(request), ...words];
+    return ["-c", shellLine(tools), this.#places.base, stdout, stderr, cgroupMembersFile(request), ...words];
   }
 
   async #awaitPid(child: ChildProcess): Promise<Result<void>> {
@@ -351,11 +351,11 @@ function isPipe(path: string): boolean {
 }
 
 /** Creates the control group of a plain process, and returns the file through which it enters. runc does both itself. */
-function cgroupEntrance({ cgroup, container }: RunRequest): string {
+function cgroupMembersFile({ cgroup, container }: RunRequest): string {
   if (cgroup === undefined || container) return "/dev/null";
-  const { folder, entrance } = trackingCgroup(cgroup);
+  const { folder, membersFile } = trackingCgroup(cgroup);
   mkdirSync(folder, { recursive: true });
-  return entrance;
+  return membersFile;
 }
 
 function spawnFailure(child: ChildProcess): Promise<Error | undefined> {
