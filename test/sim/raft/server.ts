@@ -31,7 +31,7 @@ interface SnapshotFile {
 }
 
 /** The objects that all servers of a world share. */
-interface Surroundings {
+interface WorldContext {
   readonly swarm: Swarm;
   readonly ledger: Ledger;
   readonly buggify: Buggify;
@@ -66,14 +66,14 @@ export class SimulatedServer {
   readonly #ledger: Ledger;
   readonly #buggify: Buggify;
 
-  constructor(id: string, log: NodeLog, clockRate: number, random: Prng, surroundings: Surroundings) {
+  constructor(id: string, log: NodeLog, clockRate: number, random: Prng, context: WorldContext) {
     this.id = id;
     this.log = log;
     this.clockRate = clockRate;
     this.#random = random;
-    this.#swarm = surroundings.swarm;
-    this.#ledger = surroundings.ledger;
-    this.#buggify = surroundings.buggify;
+    this.#swarm = context.swarm;
+    this.#ledger = context.ledger;
+    this.#buggify = context.buggify;
     this.syncMs = this.#swarm.syncMs;
     this.raft = this.#make({ hardState: emptyHardState, snapshot: undefined, entries: [] });
   }

@@ -3,19 +3,19 @@ import { err, failureOf, ok, type Result } from "#core/base";
 import type { ExecRequest, ExecSession } from "#client/driver/contract";
 import { startSession } from "#client/process";
 import { findBinary } from "./binary.ts";
-import { prefixOf, type Surroundings } from "./host.ts";
+import { prefixOf, type ExecContext } from "./host.ts";
 
 export function runBesideTask(
-  surroundings: Surroundings,
+  execContext: ExecContext,
   ownUid: number,
   { command: [command = "", ...args], env: extraEnv, terminal }: ExecRequest,
   signal: AbortSignal,
 ): Promise<Result<ExecSession>> {
-  const prefix = prefixOf(surroundings, ownUid);
+  const prefix = prefixOf(execContext, ownUid);
   if (!prefix.ok) return Promise.resolve(prefix);
   const { words, uid } = prefix.value;
-  const { cwd } = surroundings;
-  const env = { ...surroundings.env, ...extraEnv };
+  const { cwd } = execContext;
+  const env = { ...execContext.env, ...extraEnv };
   const binary = findBinary({ command, taskDirectory: cwd, path: env["PATH"] ?? "", uid });
   if (!binary.ok) return Promise.resolve(binary);
   const wrapped = wrapEnv(env);
@@ -30,7 +30,7 @@ export function runBesideTask(
  * variables pass through them under harmless names, and `words` restores them afterwards. They are not passed as
  * arguments, which every user can read. As for the task itself, only names that a shell accepts arrive.
  */
-function wrapEnv(env: Surroundings["env"]): { readonly env: Surroundings["env"]; readonly words: readonly string[] } {
+function wrapEnv(env: ExecContext["env"]): { readonly env: ExecContext["env"]; readonly words: readonly string[] } {
   const variables = Object.entries(env).filter(([name]) => /^[A-Za-z_]\w*$/.test(name));
   const wrapped = variables.map(([name, value], index) => [`_DROVER_${index}`, `${name}=${value}`] as const);
   const steps = wrapped.map(([name]) => `command export "$${name}"; unset ${name}; `);
@@ -38,10 +38,10 @@ function wrapEnv(env: Surroundings["env"]): { readonly env: Surroundings["env"];
 }
 
 /**
- * Finds the surroundings of a task that an earlier agent has started. They are not on disk, because the environment may
+ * Finds the execution context of a task that an earlier agent has started. It is not on disk, because the environment may
  * hold secrets. A task can overwrite its own environment, but the shell that leads its process group has the original.
  */
-export function readSurroundings(pid: number, ownUid: number): Result<Surroundings> {
+export function readExecContext(pid: number, ownUid: number): Result<ExecContext> {
   try {
     const status = readFileSync(`/proc/${pid}/status`, "utf8");
     const uid = Number(/^Uid:\s+(\d+)/m.exec(status)?.[1]);

@@ -20,12 +20,12 @@ import {
 import { signalNumber } from "#client/process";
 import type { OutputRules, RunListener, RunRequest, RunStatus } from "#client/supervisor";
 import { binaryCandidates, findBinary, makeExecutable } from "./binary.ts";
-import { readSurroundings, runBesideTask } from "./commands.ts";
-import { prefixOf, type Surroundings } from "./host.ts";
+import { readExecContext, runBesideTask } from "./commands.ts";
+import { prefixOf, type ExecContext } from "./host.ts";
 import { groupUsage } from "./usage.ts";
 
-/** The command that the supervisor must start for a task. Only a task without isolation has `surroundings`. */
-export type RunPlan = Omit<RunRequest, "runId" | "stdout" | "stderr"> & { readonly surroundings?: Surroundings };
+/** The command that the supervisor must start for a task. Only a task without isolation has an `execContext`. */
+export type RunPlan = Omit<RunRequest, "runId" | "stdout" | "stderr"> & { readonly execContext?: ExecContext };
 
 interface HostProgram {
   readonly command: string;
@@ -33,7 +33,7 @@ interface HostProgram {
   readonly work_dir?: string;
 }
 
-type KnownRun = RunStatus & { readonly surroundings?: Surroundings | undefined };
+type KnownRun = RunStatus & { readonly execContext?: ExecContext | undefined };
 
 /** The beginning of Nomad's message for a command that could not be started. Clients of the API may look for it. */
 const LAUNCH_FAILED = "failed to launch command with executor: rpc error: code = Unknown desc = ";
@@ -61,11 +61,11 @@ export abstract class SupervisedDriver implements Driver {
     const planned = this.plan(request);
     if (!planned.ok) return startFailed(planned.failure.message, false);
     const { runId, logs } = request;
-    const { surroundings, ...plan } = planned.value;
+    const { execContext, ...plan } = planned.value;
     const run = { ...plan, runId, stdout: outputRules(logs, "stdout"), stderr: outputRules(logs, "stderr") };
     const started = await this.context.supervisor.start(run, listenerOf(runId, watcher));
     if (!started.ok) return startFailed(LAUNCH_FAILED + started.failure.message, true);
-    this.#runs.set(runId, { ...started.value, surroundings });
+    this.#runs.set(runId, { ...started.value, execContext });
     return { ok: true, pid: started.value.pid };
   }
 
@@ -101,8 +101,8 @@ export abstract class SupervisedDriver implements Driver {
     const run = this.#runs.get(runId);
     if (run === undefined) return err("not_found", "the task is not running");
     const { ownUid } = this.context;
-    const surroundings = run.surroundings ? ok(run.surroundings) : readSurroundings(run.pid, ownUid);
-    return surroundings.ok ? runBesideTask(surroundings.value, ownUid, request, signal) : surroundings;
+    const execContext = run.execContext ? ok(run.execContext) : readExecContext(run.pid, ownUid);
+    return execContext.ok ? runBesideTask(execContext.value, ownUid, request, signal) : execContext;
   }
 
   protected runOf(runId: string): RunStatus | undefined {
@@ -120,8 +120,8 @@ export abstract class SupervisedDriver implements Driver {
     const { taskDirectory, env, user, cores } = request;
     const { ownUid } = this.context;
     const cwd = program.work_dir || taskDirectory;
-    const surroundings = { cwd, env, user, network: request.network, resolvFile: request.resolvFile };
-    const prefix = prefixOf(surroundings, ownUid);
+    const execContext = { cwd, env, user, network: request.network, resolvFile: request.resolvFile };
+    const prefix = prefixOf(execContext, ownUid);
     if (!prefix.ok) return launchFailure(prefix.failure);
     const search = { command: program.command, taskDirectory, path: env["PATH"] ?? "", uid: prefix.value.uid };
     for (const path of binaryCandidates({ ...search, path: "" })) makeExecutable(taskDirectory, path);
@@ -129,7 +129,7 @@ export abstract class SupervisedDriver implements Driver {
     if (!binary.ok) return launchFailure(binary.failure);
     const [command = "", ...args] = [...prefix.value.words, binary.value, ...program.args];
     const cgroup = ownUid === 0 && canCreateCgroups() ? this.cgroupOf(request.runId) : undefined;
-    return ok({ command, args, cwd, env, cores, cgroup, surroundings });
+    return ok({ command, args, cwd, env, cores, cgroup, execContext });
   }
 }
 

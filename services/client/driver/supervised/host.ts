@@ -5,23 +5,23 @@ import { enterNetwork } from "./network.ts";
 import { becomeUser } from "./user.ts";
 
 /** The folder, variables, user and network of a task without isolation. Commands in the task share them. */
-export interface Surroundings extends Pick<LaunchRequest, "network" | "resolvFile"> {
+export interface ExecContext extends Pick<LaunchRequest, "network" | "resolvFile"> {
   readonly cwd: string;
   readonly env: Readonly<Record<string, string>>;
   /** The name or the number of the user. It is empty for the agent's own user. */
   readonly user: string;
 }
 
-/** The command prefix that sets up a task's `Surroundings`, and the id of the user that then runs the command. */
+/** The command prefix that sets up a task's `ExecContext`, and the id of the user that then runs the command. */
 interface Prefix {
   readonly words: readonly string[];
   readonly uid: number;
 }
 
-export function prefixOf(surroundings: Surroundings, ownUid: number): Result<Prefix> {
-  const prefix = userPrefix(surroundings.user, ownUid);
+export function prefixOf(execContext: ExecContext, ownUid: number): Result<Prefix> {
+  const prefix = userPrefix(execContext.user, ownUid);
   if (!prefix.ok) return prefix;
-  const entering = enterNetwork(surroundings);
+  const entering = enterNetwork(execContext);
   return entering.ok ? ok({ ...prefix.value, words: [...entering.value, ...prefix.value.words] }) : entering;
 }
 
