@@ -49,13 +49,13 @@ function correct(table, words, nearest) {
   const names = [...Object.keys(table.commands), ...Object.keys(table.groups)].map((name) => name.split(" "));
   const found = [];
   for (const word of words) {
-    const fitting = names.filter(
+    const matching = names.filter(
       (name) => found.every((known, at) => name[at] === known) && name.length > found.length,
     );
-    if (fitting.length === 0) break;
+    if (matching.length === 0) break;
     const next = nearest(
       word,
-      fitting.map((name) => name[found.length]),
+      matching.map((name) => name[found.length]),
     );
     if (next === undefined) return { typed: words.slice(0, found.length + 1), found: undefined };
     found.push(next);

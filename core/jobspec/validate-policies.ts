@@ -62,7 +62,7 @@ export function rescheduleProblems(policy: ReschedulePolicy | null, job: Job): P
       ],
       [!unlimited && intervalNs < 15 * SECOND_NS, `Interval cannot be less than 15s (got ${text(intervalNs)})`],
     ),
-    ...(unlimited || !knownFunction ? [] : fittingProblems(policy)),
+    ...(unlimited || !knownFunction ? [] : shortIntervalProblems(policy)),
   ];
 }
 
@@ -94,7 +94,7 @@ function possibleAttempts(policy: ReschedulePolicy): number {
   return possible;
 }
 
-function fittingProblems(policy: ReschedulePolicy): Problems {
+function shortIntervalProblems(policy: ReschedulePolicy): Problems {
   const { attempts, intervalNs, delayNs, delayFunction, maxDelayNs } = policy;
   const needed = neededNs(policy, attempts);
   if (needed <= intervalNs) return [];

@@ -256,12 +256,12 @@ function givenValue(variable: Variable, given: GivenValue, texts: TextValues): V
     return convert(value, variable.type ?? dynamicType);
   } catch (error) {
     if (!(error instanceof ConversionFault)) throw error;
-    reportUnfitting(variable, given, error.message, texts);
+    reportTypeMismatch(variable, given, error.message, texts);
     return undefined;
   }
 }
 
-function reportUnfitting({ name }: Variable, given: GivenValue, reason: string, texts: TextValues): void {
+function reportTypeMismatch({ name }: Variable, given: GivenValue, reason: string, texts: TextValues): void {
   const summary = `Invalid value of ${originNames[given.origin]} for variable`;
   const compatible =
     given.origin === "arg"

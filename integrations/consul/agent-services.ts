@@ -51,7 +51,7 @@ export interface ProxyExpose {
 }
 
 /**
- * The body of `PUT /v1/agent/service/register`. It may only contain fields that the agent's version knows; `fitting`
+ * The body of `PUT /v1/agent/service/register`. It may only contain fields that the agent's version knows; `withoutUnknownFields`
  * removes the others.
  */
 export interface ServiceRegistration {

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { featuresOf } from "./features.ts";
-import { fitting } from "./fields.ts";
+import { withoutUnknownFields } from "./fields.ts";
 import { newestRegistration } from "./newest-registration.ts";
 
 /** The number of fields that are removed from a registration that contains every known field. */
@@ -15,11 +15,11 @@ test.each([
   ["1.18.2", 2],
   ["1.20.0+ent", 0],
 ])("for Consul version %j, %d unknown fields are removed", (version, count) => {
-  const { leftOut } = fitting(newestRegistration, featuresOf(version, version.includes("+ent")));
+  const { leftOut } = withoutUnknownFields(newestRegistration, featuresOf(version, version.includes("+ent")));
   expect(leftOut).toHaveLength(count);
 });
 
 test("fields that Consul does not interpret are left as they are", () => {
   const given = { ID: "x", Name: "x", Proxy: { Config: { Mode: "m", SocketPath: "s" } }, Meta: { SocketPath: "/a" } };
-  expect(fitting(given, featuresOf("1.8.7"))).toEqual({ registration: given, leftOut: [] });
+  expect(withoutUnknownFields(given, featuresOf("1.8.7"))).toEqual({ registration: given, leftOut: [] });
 });

@@ -30,7 +30,7 @@ const fieldsSince: ReadonlyMap<string, number> = new Map(
 const enterpriseFields: readonly string[] = ["Namespace", "Partition"];
 
 /** Removes the fields that the agent's version does not know, and lists them in `leftOut`. */
-export function fitting<T extends object>(
+export function withoutUnknownFields<T extends object>(
   registration: T,
   { version, isEnterprise }: Features,
 ): { readonly registration: T; readonly leftOut: readonly string[] } {

@@ -12,7 +12,7 @@ export * from "./connect.ts";
 export * from "./discovery.ts";
 export * from "./gateways.ts";
 export { featuresOf } from "./features.ts";
-export { fitting } from "./fields.ts";
+export { withoutUnknownFields } from "./fields.ts";
 export { newestRegistration } from "./newest-registration.ts";
 export * from "./kv.ts";
 export { type ConsulIdentity, probe } from "./probe.ts";

@@ -66,8 +66,8 @@ export async function allocationOfJob(context: Context, wanted: string): Promise
       hint: `\`drover job status ${id}\` shows what it waits for, and the jobs that it has launched`,
     });
   const group = context.flags.text("group");
-  const fitting = found.value.filter((alloc) => group === undefined || alloc.taskGroup === group);
-  const chosen = fitting.find((alloc) => alloc.clientStatus === "running") ?? fitting.at(-1);
+  const matching = found.value.filter((alloc) => group === undefined || alloc.taskGroup === group);
+  const chosen = matching.find((alloc) => alloc.clientStatus === "running") ?? matching.at(-1);
   if (!chosen)
     return err("not_found", `No allocations for job ${JSON.stringify(wanted)} and group ${JSON.stringify(group)}`);
   return findAllocation(context, chosen.id);

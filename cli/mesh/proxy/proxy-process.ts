@@ -12,7 +12,7 @@ import { PROXY_WELL } from "#core/mesh";
 import {
   type ConsulIdentity,
   deregisterService,
-  fitting,
+  withoutUnknownFields,
   registerService,
   type Transport,
   updateTtl,
@@ -236,7 +236,7 @@ export class ProxyProcess {
     const { role, transport } = this.#parts;
     const { features } = this.#parts.identity;
     const whole = role.registration(this.#port, this.#isReady());
-    const { registration } = fitting(whole, features);
+    const { registration } = withoutUnknownFields(whole, features);
     // The state of the checks is reported separately. Only the rest of the registration decides whether it must be
     // written again.
     const { Checks: _checks, ...rest } = registration;

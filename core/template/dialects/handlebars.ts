@@ -147,8 +147,8 @@ function call(declared: TemplateFunction, args: readonly Value[], session: Sessi
   // If no argument decides the result, the index is -1, which selects the last argument.
   if (name === "and" || name === "or") return args.at(args.findIndex((arg) => isTrue(arg) === (name === "or")));
   if (name === "scratch" && args.length > 0) return scratch(declared, args, session);
-  const isFitting = variadic === undefined ? args.length === params.length : args.length >= params.length;
-  if (!isFitting) {
+  const hasValidArity = variadic === undefined ? args.length === params.length : args.length >= params.length;
+  if (!hasValidArity) {
     const want = variadic === undefined ? String(params.length) : `at least ${params.length}`;
     throw new CallFault(`wrong number of args for ${name}: want ${want} got ${args.length}`);
   }

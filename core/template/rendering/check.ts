@@ -65,8 +65,8 @@ function problemAt({ message, place, hint }: Failure, source: string, length?: n
   const start = unitOfByte(text, column - 1);
   wordAt.lastIndex = start;
   const shown = length ?? wordAt.exec(text)?.[0].length ?? 1;
-  const fitting = Math.max(1, Math.min(shown, text.length - start));
-  return { message, place: { file, line, column: start + 1 }, length: fitting, hint };
+  const clamped = Math.max(1, Math.min(shown, text.length - start));
+  return { message, place: { file, line, column: start + 1 }, length: clamped, hint };
 }
 
 /** Converts a column in bytes, which errors use like Go, to an index into the line, which is needed to mark a range. */

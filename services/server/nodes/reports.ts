@@ -74,8 +74,8 @@ export class Reports {
 
   /** Resolves when the reports are written. */
   add(nodeId: string, reports: readonly AllocationReport[]): Promise<Result<void>> {
-    if (reports.length <= 1) return this.#addOne(nodeId, reports[0] && fitting(reports[0]));
-    return allWritten(new Set(reports.map((report) => this.#addOne(nodeId, fitting(report)))));
+    if (reports.length <= 1) return this.#addOne(nodeId, reports[0] && withinSizeLimits(reports[0]));
+    return allWritten(new Set(reports.map((report) => this.#addOne(nodeId, withinSizeLimits(report)))));
   }
 
   #addOne(nodeId: string, report: AllocationReport | undefined): Promise<Result<void>> {
@@ -182,7 +182,7 @@ function jobOfReport(store: Store, nodeId: string, allocId: string): Job | undef
  * Leaves out details and services that are too large to be stored. The status must arrive in any case, because the job waits
  * for it.
  */
-function fitting(report: AllocationReport): AllocationReport {
+function withinSizeLimits(report: AllocationReport): AllocationReport {
   if (report.services === null && report.details.length <= RECORD_BYTES_MAX) return report;
   const details = report.details.length > RECORD_BYTES_MAX ? new Uint8Array() : report.details;
   const services = (report.services ?? []).length > SERVICES_PER_GROUP_MAX ? null : report.services;

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { featuresOf, fitting, newestRegistration } from "#integrations/consul";
+import { featuresOf, withoutUnknownFields, newestRegistration } from "#integrations/consul";
 import { component, ConsulProcess } from "#test/support";
 
 /** The oldest supported version of Consul refuses a registration that contains a field that it does not know. */
@@ -18,15 +18,15 @@ describe.skipIf(component("consul") === undefined)("an agent of the oldest suppo
     return answer.status;
   }
 
-  test("accepts a registration after `fitting` has removed the newer fields", async () => {
-    const { registration, leftOut } = fitting(newestRegistration, featuresOf("1.8.7"));
+  test("accepts a registration after `withoutUnknownFields` has removed the newer fields", async () => {
+    const { registration, leftOut } = withoutUnknownFields(newestRegistration, featuresOf("1.8.7"));
     expect(await register(newestRegistration)).toBe(400);
     expect(await register(registration)).toBe(200);
     expect(leftOut).toContain("Proxy.TransparentProxy");
   });
 
-  test("refuses every single field that `fitting` removes", async () => {
-    const { leftOut } = fitting(newestRegistration, featuresOf("1.8.7"));
+  test("refuses every single field that `withoutUnknownFields` removes", async () => {
+    const { leftOut } = withoutUnknownFields(newestRegistration, featuresOf("1.8.7"));
     for (const field of leftOut) expect([field, await register(withOnly(field, leftOut))]).toEqual([field, 400]);
   });
 });
