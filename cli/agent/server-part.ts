@@ -28,7 +28,7 @@ import {
 import { Nodes } from "#server/nodes";
 import { SnapshotFolder } from "#server/snapshot";
 import type { Variables } from "#server/variables";
-import { PlanApplier, SliceQueue, Turns, Worker, type WorkerPorts } from "#server/worker";
+import { PlanApplier, SliceQueue, SchedulingLock, Worker, type WorkerPorts } from "#server/worker";
 import { type DataDirectory, roomHint, type ServerIdentity } from "./data-directory.ts";
 import { DiskRoom } from "./disk-room.ts";
 import { openIdentities, openKeyring } from "./keyring-part.ts";
@@ -223,7 +223,7 @@ function workerPorts(leader: Leader, applier: PlanApplier, store: () => Store, m
     clock,
     random,
     logger: logger.child("worker"),
-    turns: new Turns(),
+    schedulingLock: new SchedulingLock(),
     nextTurn: () => new Promise(slices.add),
     inFlight: () => applier.inFlight(),
     submit: (plan) => applier.submit(plan),

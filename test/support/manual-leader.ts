@@ -4,7 +4,7 @@ import type { Evaluation } from "#core/model";
 import { Store } from "#core/store";
 import { Leader, type LeaderOptions, type NodeChange, nodeEvaluations } from "#server/leader";
 import { NodeChanges, Nodes } from "#server/nodes";
-import { PlanApplier, Turns, Worker, type WorkerPorts } from "#server/worker";
+import { PlanApplier, SchedulingLock, Worker, type WorkerPorts } from "#server/worker";
 import { soundPlan } from "./plan-checker.ts";
 import { ManualTime } from "#test/clients";
 
@@ -52,7 +52,7 @@ export class ManualLeader {
     const ports: WorkerPorts = {
       ...common,
       logger,
-      turns: new Turns(),
+      schedulingLock: new SchedulingLock(),
       nextTurn: () => new Promise((resolve) => setImmediate(resolve)),
       inFlight: () => this.#applier.inFlight(),
       submit: (plan) => this.#submit(plan),

@@ -5,5 +5,5 @@
 export { inTurns } from "./in-turns.ts";
 export { PlanApplier } from "./plan-applier.ts";
 export { SliceQueue } from "./slice-queue.ts";
-export { Turns } from "./turns.ts";
+export { SchedulingLock } from "./scheduling-lock.ts";
 export { Worker, type WorkerPorts } from "./worker.ts";

@@ -5,7 +5,7 @@ import { blockedEvaluation, type Decision, scheduleInSteps } from "#core/schedul
 import type { Store, UsageChanges } from "#core/store";
 import { inTurns } from "./in-turns.ts";
 import type { PlanOutcome, SubmittedPlan } from "./plan-applier.ts";
-import type { Turns } from "./turns.ts";
+import type { SchedulingLock } from "./scheduling-lock.ts";
 
 /**
  * The number of attempts to schedule an evaluation before a worker gives up. After progress, the count starts again.
@@ -28,7 +28,7 @@ export interface WorkerPorts {
   readonly inFlight: () => UsageChanges;
   readonly submit: (plan: SubmittedPlan) => Promise<Result<PlanOutcome>>;
   /** All workers of a server share these. */
-  readonly turns: Turns;
+  readonly schedulingLock: SchedulingLock;
   /** Resolves in the next turn of the event loop, so that other work can be done in between. */
   readonly nextTurn: () => Promise<void>;
   readonly clock: Clock;
@@ -79,7 +79,7 @@ export class Worker {
   }
 
   async #attempt(evaluation: Evaluation): Promise<Result<PlanOutcome>> {
-    const turn = await this.#ports.turns.take();
+    const guard = await this.#ports.schedulingLock.acquire();
     // A decision contains slots, which must stay valid until the last entry of the plan is encoded.
     const held = this.#ports.store().hold();
     try {
@@ -90,10 +90,10 @@ export class Worker {
       const finished = this.#finished(evaluation, decision, snapshotIndex);
       const submitted = this.#ports.submit({ evaluation, decision, verdict, finished });
       // Other workers may schedule while this plan is written, because its resources are counted from now on.
-      turn[Symbol.dispose]();
+      guard[Symbol.dispose]();
       return await submitted;
     } finally {
-      turn[Symbol.dispose]();
+      guard[Symbol.dispose]();
       held[Symbol.dispose]();
     }
   }

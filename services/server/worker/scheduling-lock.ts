@@ -2,19 +2,19 @@
  * Lets one worker schedule at a time. Two plans that are made at the same time would choose the same nodes, because each of
  * them counts the resources of the other only after the other is complete.
  */
-export class Turns {
-  readonly #waiting: ((turn: Disposable) => void)[] = [];
+export class SchedulingLock {
+  readonly #waiting: ((guard: Disposable) => void)[] = [];
   #isTaken = false;
 
-  /** Resolves when it is the caller's turn. The turn lasts until the returned object is disposed of. */
-  take(): Promise<Disposable> {
+  /** Resolves when the caller holds the lock. Disposing of the returned object releases it. */
+  acquire(): Promise<Disposable> {
     return new Promise((resolve) => {
       this.#waiting.push(resolve);
-      this.#begin();
+      this.#grantNext();
     });
   }
 
-  #begin(): void {
+  #grantNext(): void {
     const first = this.#isTaken ? undefined : this.#waiting.shift();
     if (!first) return;
     this.#isTaken = true;
@@ -23,7 +23,7 @@ export class Turns {
       if (isOver) return;
       isOver = true;
       this.#isTaken = false;
-      this.#begin();
+      this.#grantNext();
     };
     first({ [Symbol.dispose]: end });
   }

@@ -1,13 +1,13 @@
 import { expect, test } from "vitest";
-import { Turns } from "#server/worker";
+import { SchedulingLock } from "#server/worker";
 
-test("only one worker has its turn, and the others follow in order", async () => {
-  const turns = new Turns();
+test("only one worker holds the lock, and the others follow in order", async () => {
+  const schedulingLock = new SchedulingLock();
   const begun: number[] = [];
   const taken = [1, 2, 3].map(async (worker) => {
-    const turn = await turns.take();
+    const guard = await schedulingLock.acquire();
     begun.push(worker);
-    return turn;
+    return guard;
   });
   const first = await (taken[0] as Promise<Disposable>);
   expect(begun).toEqual([1]);
