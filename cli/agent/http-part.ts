@@ -2,7 +2,7 @@ import { CallerQuota } from "#core/api";
 import { err, ok, type Result, type Timers } from "#core/base";
 import { answerRequest, type ClientNode } from "#client/node";
 import type { Consensus } from "#server/consensus";
-import { type ClientsPort, type HttpPorts, listLengthQuota, Turns } from "#server/http";
+import { type ClientsPort, type HttpPorts, listLengthQuota, YieldQueue } from "#server/http";
 import type { NodeStreams } from "#server/rpc";
 import type { AgentOptions } from "./options.ts";
 import type { SelfReport } from "./self.ts";
@@ -56,7 +56,7 @@ export function httpPorts(
     connectionsPerAddress: options.connectionsPerAddress,
     parked: new CallerQuota(parkedPerAddress(options.connectionsPerAddress)),
     listLengths: listLengthQuota(),
-    turns: new Turns(),
+    yieldQueue: new YieldQueue(),
     aclEnabled: options.settings.acl?.enabled ?? false,
     responseHeaders: options.settings.http_api_response_headers ?? {},
     uiPage: (file) => uiPage(file, { nodeName: options.nodeName, region: options.region, store: consensus.store }),

@@ -15,7 +15,7 @@ export interface EncodedList {
 
 export interface ListOptions<R> {
   readonly encode: (row: R) => string;
-  readonly turns: Turns;
+  readonly yieldQueue: YieldQueue;
   /** Holds the encoded items until the answer was sent. */
   readonly memory: AnswerMemory;
   /** Says whether a row belongs to the list. By default all do. */
@@ -32,7 +32,7 @@ export interface ListOptions<R> {
  * have 100,000 rows, so this takes as many turns of the event loop as it needs. The state may change in between.
  */
 export async function encodeList<R>(rows: Iterable<R>, options: ListOptions<R>): Promise<Result<EncodedList>> {
-  const { encode, turns, memory, isShown, perPage = 0, token, signal } = options;
+  const { encode, yieldQueue, memory, isShown, perPage = 0, token, signal } = options;
   const items: string[] = [];
   let length = 0;
   let endMs = performance.now() + SLICE_MS;
@@ -48,7 +48,7 @@ export async function encodeList<R>(rows: Iterable<R>, options: ListOptions<R>):
       if (!memory.take(text.length)) return tooMany();
     }
     if (performance.now() < endMs) continue;
-    await turns.next();
+    await yieldQueue.next();
     if (signal?.aborted) return err("cancelled", "the caller has hung up");
     endMs = performance.now() + SLICE_MS;
   }
@@ -56,7 +56,7 @@ export async function encodeList<R>(rows: Iterable<R>, options: ListOptions<R>):
 }
 
 /** Gives long lists their turns of the event loop. Each turn continues only one list, however many there are. */
-export class Turns {
+export class YieldQueue {
   #last: Promise<void> = Promise.resolve();
 
   /** Resolves in a later turn of the event loop. */

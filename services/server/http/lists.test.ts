@@ -7,7 +7,7 @@ import { rowKey, uuidWordsAt, Watches } from "#core/store";
 import { indentJson } from "#core/wire";
 import { realTimers } from "#test/clients";
 import { regionBook, sampleJob, sampleNode } from "#test/support";
-import { Turns } from "./json-list.ts";
+import { YieldQueue } from "./json-list.ts";
 import type { HttpPorts } from "./ports.ts";
 import { HttpServer } from "./server.ts";
 
@@ -61,7 +61,7 @@ const server = new HttpServer({
   connectionsPerAddress: 0,
   parked: new CallerQuota(10),
   listLengths: lengths,
-  turns: new Turns(),
+  yieldQueue: new YieldQueue(),
   timers: realTimers,
   responseHeaders: {},
 } as unknown as HttpPorts);

@@ -1,6 +1,6 @@
 /** The HTTP API: answers the endpoints that `core/api` declares, with the state and the services that it is given. */
 export { listLengthQuota } from "./answer-memory.ts";
 export { textOf } from "./ask-node.ts";
-export { Turns } from "./json-list.ts";
+export { YieldQueue } from "./json-list.ts";
 export type { ClientsPort, HttpPorts } from "./ports.ts";
 export { HttpServer } from "./server.ts";

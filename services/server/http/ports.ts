@@ -7,7 +7,7 @@ import type { Identities, Keyring } from "#server/keyring";
 import type { NodeChanges, NodePools } from "#server/nodes";
 import type { Variables } from "#server/variables";
 import type { HostVolumes } from "#server/volumes";
-import type { Turns } from "./json-list.ts";
+import type { YieldQueue } from "./json-list.ts";
 
 /** Asks the clients that run on the nodes. */
 export interface ClientsPort {
@@ -71,7 +71,7 @@ export interface HttpPorts {
   /** The characters of the lists that are being made or sent for each caller. */
   readonly listLengths: CallerQuota;
   /** Shares the time of the event loop between long lists. */
-  readonly turns: Turns;
+  readonly yieldQueue: YieldQueue;
   readonly responseHeaders: Readonly<Record<string, string>>;
   /** Returns a file of the web UI. */
   readonly uiPage: (file: string) => { readonly contentType: string; readonly body: string } | undefined;

@@ -114,7 +114,7 @@ async function walk<R, S>(
     try {
       const page = await encodeList(rows, {
         encode: (row) => encode(row, store),
-        turns: ports.turns,
+        yieldQueue: ports.yieldQueue,
         memory: request.memory,
         isShown: (row) => (isShown(row, store) ? passes.value(row, store) : ok(false)),
         perPage: options.perPage,

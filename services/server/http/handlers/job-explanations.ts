@@ -14,7 +14,7 @@ const why: Handler = async (request, ports) => {
     nodeId: query("node") ?? "",
   };
   const index = ports.state.store().lastIndex;
-  const explained = await ports.jobs.explain(question, () => ports.turns.next(), signal);
+  const explained = await ports.jobs.explain(question, () => ports.yieldQueue.next(), signal);
   if (!explained.ok) return failed(explained.failure);
   return json(encodeJson(JobExplanation, explained.value), indexHeaders(index, ports));
 };

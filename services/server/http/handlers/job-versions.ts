@@ -54,7 +54,11 @@ function findVersions(store: Store, request: ApiRequest, ports: HttpPorts, wish:
   const text = async (): Promise<Result<string>> => {
     const diffs = pairs.value.length === 0 ? ok("null") : await ports.jobs.compare(pairs.value);
     if (!diffs.ok) return diffs;
-    const options = { encode: (job: Job) => encodeJson(Job, job), turns: ports.turns, memory: request.memory };
+    const options = {
+      encode: (job: Job) => encodeJson(Job, job),
+      yieldQueue: ports.yieldQueue,
+      memory: request.memory,
+    };
     const list = await encodeList(found, options);
     return list.ok ? ok(`{"Diffs":${diffs.value},"Versions":[${list.value.items.join(",")}],${meta.slice(1)}`) : list;
   };

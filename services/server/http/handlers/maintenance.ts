@@ -35,7 +35,7 @@ async function idsOf(expression: string, request: ApiRequest, ports: HttpPorts):
   const found = await encodeList(ports.state.store().evaluations.clone().values(), {
     encode: ({ id }) => id,
     isShown: (evaluation) => filter.value.test(evaluation),
-    turns: ports.turns,
+    yieldQueue: ports.yieldQueue,
     memory: request.memory,
     signal: request.signal,
   });
@@ -52,7 +52,7 @@ const reconcileSummaries: Handler = async (request, ports) => {
       return "";
     },
     isShown: (job) => ok(repairedSummary(store, job) !== undefined),
-    turns: ports.turns,
+    yieldQueue: ports.yieldQueue,
     memory: request.memory,
     signal: request.signal,
   });
