@@ -30,7 +30,7 @@ import { NamedTimers } from "./named-timers.ts";
 import type { AllocStore } from "./store.ts";
 import { type TaskHost, TaskRunner } from "./task-runner.ts";
 
-type Turn = () => readonly AllocEffect[];
+type Transition = () => readonly AllocEffect[];
 
 /**
  * Runs one allocation: passes events to its state machine and carries out its decisions. Each decision is written to
@@ -43,7 +43,7 @@ export class AllocRunner {
   readonly #observer: AllocObserver;
   readonly #logger: Logger;
   readonly #timers: NamedTimers;
-  readonly #turns: Turn[] = [];
+  readonly #transitions: Transition[] = [];
   #allocation: Allocation;
   #job: Job;
   #group: TaskGroup;
@@ -53,7 +53,7 @@ export class AllocRunner {
   readonly #hooks: HookRunner;
   readonly #tasks: ReadonlyMap<string, TaskRunner>;
   #cleanup: "due" | "running" | "over" = "due";
-  #isTurning = false;
+  #isInTransition = false;
   #isDetached = false;
 
   private constructor(
@@ -68,7 +68,7 @@ export class AllocRunner {
     this.#ages = new Ages(environment.clock);
     this.#timers = new NamedTimers(environment.timers);
     const hooks = {
-      changed: () => this.#turn(() => []),
+      changed: () => this.#transition(() => []),
       restart: (check: Check) => this.#restartFailing(check),
       upMs: (tasks: readonly string[]) => this.#upMs(tasks),
     };
@@ -143,7 +143,7 @@ export class AllocRunner {
 
   /** Starts a new allocation. */
   begin(): void {
-    this.#turn(() => this.#machine.begin(this.#nowMs));
+    this.#transition(() => this.#machine.begin(this.#nowMs));
   }
 
   /**
@@ -151,7 +151,7 @@ export class AllocRunner {
    * the allocation, and before it recorded that it was stopping. The servers do not repeat the request.
    */
   resume(): void {
-    this.#turn(() => this.#machine.resume(this.#nowMs));
+    this.#transition(() => this.#machine.resume(this.#nowMs));
     if (!this.isWanted && !this.isDone) this.stop(false);
   }
 
@@ -164,8 +164,8 @@ export class AllocRunner {
     this.#job = parts.value.job;
     this.#group = parts.value.group;
     this.#machine.update(this.#specs(), this.#rules());
-    // If the allocation now belongs to a deployment, this turn judges its health.
-    if (this.isWanted) this.#turn(() => []);
+    // If the allocation now belongs to a deployment, this transition judges its health.
+    if (this.isWanted) this.#transition(() => []);
     else if (!this.isDone) this.stop(allocation.desiredTransition.noShutdownDelay ?? false);
   }
 
@@ -175,7 +175,7 @@ export class AllocRunner {
   }
 
   stop(skipShutdownDelay: boolean): void {
-    this.#turn(() => this.#machine.stop(skipShutdownDelay, this.#nowMs));
+    this.#transition(() => this.#machine.stop(skipShutdownDelay, this.#nowMs));
   }
 
   /** Stops the tasks because no server can be reached. The allocation counts as lost from now on, also for the next agent. */
@@ -191,7 +191,7 @@ export class AllocRunner {
 
   /** Runs the whole lifecycle again, including the prestart and poststart tasks that have finished. */
   restartAll(): void {
-    this.#turn(() => this.#machine.restartAll("User requested all tasks to restart", this.#nowMs));
+    this.#transition(() => this.#machine.restartAll("User requested all tasks to restart", this.#nowMs));
   }
 
   /** Restarts the tasks of a check that has failed too often, or all main tasks if it names none. */
@@ -284,19 +284,19 @@ export class AllocRunner {
   }
 
   #feed(task: string, input: TaskInput): void {
-    this.#turn(() => this.#machine.step(task, input, this.#nowMs));
+    this.#transition(() => this.#machine.step(task, input, this.#nowMs));
   }
 
   /**
-   * Runs state transitions (turns) one at a time. If an effect completes synchronously, the turn that it causes is
+   * Runs state transitions one at a time. If an effect completes synchronously, the transition that it causes is
    * queued and cannot change the state in the middle of the current one.
    */
-  #turn(turn: Turn): void {
+  #transition(transition: Transition): void {
     if (this.#isDetached) return;
-    this.#turns.push(turn);
-    if (this.#isTurning) return;
-    this.#isTurning = true;
-    for (let next = this.#turns.shift(); next !== undefined; next = this.#turns.shift()) {
+    this.#transitions.push(transition);
+    if (this.#isInTransition) return;
+    this.#isInTransition = true;
+    for (let next = this.#transitions.shift(); next !== undefined; next = this.#transitions.shift()) {
       const effects = next();
       this.#followServices();
       this.#judgeHealth();
@@ -306,7 +306,7 @@ export class AllocRunner {
       for (const effect of effects) this.#carryOut(effect);
       if (this.#cleanup === "due" && this.#machine.isDone && !this.isDone) void this.#cleanUp();
     }
-    this.#isTurning = false;
+    this.#isInTransition = false;
   }
 
   #followServices(): void {
@@ -329,7 +329,8 @@ export class AllocRunner {
     const beganAtMs = Math.max(this.#machine.beganAtMs, deploymentStatus?.timestampMs ?? 0);
     const checks = rules.healthCheck === "task_states" ? undefined : this.#services.health;
     const health = judgeHealth(tasks, rules, beganAtMs, (at) => this.#ages.ageMs(at), checks);
-    if (health.kind === "undecided") return this.#timers.arm("health", health.afterMs, () => this.#turn(() => []));
+    if (health.kind === "undecided")
+      return this.#timers.arm("health", health.afterMs, () => this.#transition(() => []));
     this.#timers.disarm("health");
     this.#ages.clear();
     if (health.kind === "unhealthy" && health.event) this.#noteAll(health.event);
@@ -351,7 +352,7 @@ export class AllocRunner {
   #noteAll(event: EventDraft): void {
     for (const task of this.#machine.tasks)
       if (!task.isDead)
-        this.#turns.push(() => this.#machine.step(task.spec.name, { kind: "note", event }, this.#nowMs));
+        this.#transitions.push(() => this.#machine.step(task.spec.name, { kind: "note", event }, this.#nowMs));
   }
 
   #persist(): void {
@@ -362,7 +363,7 @@ export class AllocRunner {
     if (effect.kind === "task") return this.#task(effect.task).carryOut(effect.effect);
     if (effect.kind === "disarm") return this.#timers.disarm(effect.timer);
     const { timer, delayMs } = effect;
-    this.#timers.arm(timer, delayMs, () => this.#turn(() => this.#machine.timer(timer, this.#nowMs)));
+    this.#timers.arm(timer, delayMs, () => this.#transition(() => this.#machine.timer(timer, this.#nowMs)));
   }
 
   #inJob(): GroupInJob {
@@ -385,7 +386,7 @@ export class AllocRunner {
       allocHooks: new SharedRun((all) => this.#runHooks(all)),
       inJob: () => this.#inJob(),
       feed: (task, input) => this.#feed(task, input),
-      recovered: (task) => this.#turn(() => this.#machine.recovered(task, this.#nowMs)),
+      recovered: (task) => this.#transition(() => this.#machine.recovered(task, this.#nowMs)),
     };
     return new Map([...this.#machine.tasks].map((machine) => [machine.spec.name, new TaskRunner(machine, host)]));
   }
@@ -411,6 +412,6 @@ export class AllocRunner {
     const undone = await this.#hooks.undo("end");
     if (!undone.ok) this.#logger.log("warn", undone.failure.message, { hint: "garbage collection will try again" });
     this.#cleanup = "over";
-    this.#turn(() => []);
+    this.#transition(() => []);
   }
 }
