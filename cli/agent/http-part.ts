@@ -107,12 +107,14 @@ function clientsPort(
   return {
     ownNodeId,
     isConnected,
-    async ask(nodeId, wish, signal) {
+    async ask(nodeId, nodeRequest, signal) {
       // Status commands can omit resource usage, and `job logs` retries, so neither waits for a node to reconnect.
-      const waitMs = wish.usage || wish.hostStats || wish.logPages ? 0 : RECONNECT_MS;
+      const waitMs = nodeRequest.usage || nodeRequest.hostStats || nodeRequest.logPages ? 0 : RECONNECT_MS;
       if (!(await isTrueWithin(waitMs, () => isConnected(nodeId), timers, signal))) return notConnected(server, nodeId);
       const own = client();
-      return own?.node.id === nodeId ? answerRequest(own, wish, signal) : streams.ask(nodeId, wish, signal);
+      return own?.node.id === nodeId
+        ? answerRequest(own, nodeRequest, signal)
+        : streams.ask(nodeId, nodeRequest, signal);
     },
   };
 }

@@ -26,9 +26,11 @@ export async function openRpc(
   const disks = new DiskRelay({
     store: () => consensus.store,
     identify: (nodeId, secretId) => nodes.identify(nodeId, secretId),
-    ask(nodeId, wish, signal) {
+    ask(nodeId, nodeRequest, signal) {
       const own = client();
-      return own?.node.id === nodeId ? answerRequest(own, wish, signal) : streams.ask(nodeId, wish, signal);
+      return own?.node.id === nodeId
+        ? answerRequest(own, nodeRequest, signal)
+        : streams.ask(nodeId, nodeRequest, signal);
     },
   });
   const tunnel = new HttpTunnel(connected);

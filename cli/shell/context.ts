@@ -73,7 +73,7 @@ export function failUsage(context: Context, message: string): number {
  */
 export function uiHint(context: Context, what: string, path: string, end = ""): void {
   if (context.program !== product.compatibleName) return;
-  const wish = context.env["DROVER_CLI_SHOW_HINTS"] ?? context.env["NOMAD_CLI_SHOW_HINTS"];
-  if (wish === "0" || wish === "false") return;
+  const setting = context.env["DROVER_CLI_SHOW_HINTS"] ?? context.env["NOMAD_CLI_SHOW_HINTS"];
+  if (setting === "0" || setting === "false") return;
   context.io.err(`\n\n==> ${what} in the Web UI: ${context.address}/ui/${path}\n${end}`);
 }

@@ -20,7 +20,7 @@ export const DiskRequest: Struct<DiskRequest, DraftFields<typeof diskRequestFiel
   diskRequestFields,
 );
 
-export type DiskWish = Pick<DiskRequest, "replacementId" | "heldIds">;
+export type DiskQuery = Pick<DiskRequest, "replacementId" | "heldIds">;
 
 const sendDiskFields = { allocId: text(1), tasks: list(2, text) };
 /** Asks a node for the shared data of an ended allocation, and for the local data of these tasks. */

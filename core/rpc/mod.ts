@@ -2,7 +2,7 @@
  * Declares the methods and messages that agents exchange. Messages have the binary form of core/wire. Never change or
  * reuse a field number; readers skip the numbers that they do not know.
  */
-export { DISK_TRANSFER_MS, DiskRequest, type DiskWish, HELD_DISKS_MAX, type SendDisk } from "./disk.ts";
+export { DISK_TRANSFER_MS, DiskRequest, type DiskQuery, HELD_DISKS_MAX, type SendDisk } from "./disk.ts";
 export { fromWireFailure, toWireFailure, WireFailure } from "./failure.ts";
 export { MESSAGE_BYTES_MAX, REQUEST_BYTES_MAX, type Method, methods, PART_BYTES } from "./methods.ts";
 export { type AnswerFrame, CallUp, type FileFrame, LogsRequest, type NodeAnswer, OpenRequest } from "./node-call.ts";

@@ -1,17 +1,17 @@
 import type { Node, TaskGroup } from "#core/model";
 import { groupUsage, type Usage, type UsageChanges, withVolumes } from "#core/store";
-import { assignCores, type CoreWish, coreWishesOf, withCoreShares } from "./cores.ts";
+import { assignCores, type CoreRequest, coreRequestsOf, withCoreShares } from "./cores.ts";
 
 /** The resources that one allocation of a group needs. */
 export interface Ask {
   readonly group: TaskGroup;
   /** The resources without cores, whose share of the node's CPU depends on the node. */
   readonly usage: Usage;
-  readonly cores: readonly CoreWish[];
+  readonly cores: readonly CoreRequest[];
 }
 
 export function askOf(group: TaskGroup, nameIndex?: number): Ask {
-  return { group, usage: withVolumes(groupUsage(group), group, nameIndex), cores: coreWishesOf(group) };
+  return { group, usage: withVolumes(groupUsage(group), group, nameIndex), cores: coreRequestsOf(group) };
 }
 
 /** Returns the resources that the allocation would use on this node. */

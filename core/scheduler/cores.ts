@@ -5,35 +5,35 @@ import type { Usage } from "#core/store";
 const nothing: readonly TaskCores[] = [];
 
 /** A task that needs dedicated processor cores. */
-export interface CoreWish {
+export interface CoreRequest {
   readonly task: string;
   readonly count: number;
 }
 
-export function coreWishesOf(group: TaskGroup): readonly CoreWish[] {
+export function coreRequestsOf(group: TaskGroup): readonly CoreRequest[] {
   return (group.tasks ?? [])
     .map(({ name, resources }) => ({ task: name, count: resources?.cores ?? 0 }))
     .filter(({ count }) => count > 0);
 }
 
 /** Adds the part of the node's CPU that the wanted cores make up. */
-export function withCoreShares(usage: Usage, wishes: readonly CoreWish[], node: Node): Usage {
-  const count = wishes.reduce((sum, wish) => sum + wish.count, 0);
+export function withCoreShares(usage: Usage, requests: readonly CoreRequest[], node: Node): Usage {
+  const count = requests.reduce((sum, request) => sum + request.count, 0);
   return { ...usage, cpuMhz: usage.cpuMhz + count * mhzPerCore(node) };
 }
 
 /** Gives each task the lowest cores that are free. Returns undefined if there are too few. */
 export function assignCores(
   node: Node,
-  wishes: readonly CoreWish[],
+  requests: readonly CoreRequest[],
   isTaken: (core: number) => boolean,
 ): readonly TaskCores[] | undefined {
-  if (wishes.length === 0) return nothing;
+  if (requests.length === 0) return nothing;
   const free = freeCores(node, isTaken);
-  const assigned = wishes.map(({ task, count }) =>
+  const assigned = requests.map(({ task, count }) =>
     empty(TaskCores, { task, cores: free.splice(0, count), cpuMhz: count * mhzPerCore(node) }),
   );
-  return wishes.every(({ count }, at) => assigned[at]?.cores?.length === count) ? assigned : undefined;
+  return requests.every(({ count }, at) => assigned[at]?.cores?.length === count) ? assigned : undefined;
 }
 
 /** Returns the numbers of the cores that an allocation may have for itself, the lowest first. */

@@ -15,8 +15,8 @@ function nodeAfterUpdate(disk: Partial<EphemeralDisk>, mustLeave = false): strin
   book.run();
   book.addNodes(...nodes.slice(1));
   const second = { lTarget: "${node.unique.name}", operand: "=", rTarget: "node-2" };
-  const wishes = mustLeave ? { constraints: [second] } : { affinities: [{ ...second, weight: 100 }] };
-  book.register(sampleJob({ taskGroups: taskGroups("2"), ...wishes }));
+  const rules = mustLeave ? { constraints: [second] } : { affinities: [{ ...second, weight: 100 }] };
+  book.register(sampleJob({ taskGroups: taskGroups("2"), ...rules }));
   const [placed] = book.decide().placed.flatMap(({ placements }) => placements);
   return placed && book.store.nodes.at(placed.node)?.name;
 }

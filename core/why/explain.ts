@@ -25,7 +25,7 @@ const NO_ID = "00000000-0000-0000-0000-000000000000";
 type Steps<T> = Generator<undefined, T, undefined>;
 
 /** The part of a job that a caller asks about. */
-export interface Wish {
+export interface ExplainScope {
   /** The only task group to explain, or undefined for all groups. */
   readonly group: TaskGroup | undefined;
   /** The slot of the only node to explain, or undefined for all nodes. */
@@ -37,14 +37,14 @@ export interface Wish {
  * would do now, and then asks for the obstacles on each node. The caller must hold the slots of the store
  * (`Store.hold`).
  */
-export function* explainJob(store: Store, job: Job, wish: Wish, nowMs: number): Steps<JobExplanation> {
+export function* explainJob(store: Store, job: Job, scope: ExplainScope, nowMs: number): Steps<JobExplanation> {
   const known = { jobId: job.id, namespace: job.namespace };
   const idle = idleWaitOf(job, nowMs);
   if (idle) return empty(JobExplanation, { ...known, summary: idle.message, waits: [idle], groups: [] });
-  const situation = yield* situationOf(store, job, wish, nowMs);
+  const situation = yield* situationOf(store, job, scope, nowMs);
   const waits = yield* waitsOf(situation);
-  const chosen = situation.groups.filter((group) => isExplained(situation, group, wish));
-  const groups = chosen.length === 0 ? [] : yield* explainGroups(situation, chosen.slice(0, GROUPS_MAX), wish);
+  const chosen = situation.groups.filter((group) => isExplained(situation, group, scope));
+  const groups = chosen.length === 0 ? [] : yield* explainGroups(situation, chosen.slice(0, GROUPS_MAX), scope);
   const omittedGroups = chosen.length - groups.length;
   return { ...known, summary: summaryOf(situation, waits), waits, groups, omittedGroups };
 }
@@ -52,7 +52,7 @@ export function* explainJob(store: Store, job: Job, wish: Wish, nowMs: number): 
 function* explainGroups(
   { store, job, decision }: Situation,
   groups: readonly TaskGroup[],
-  { node }: Wish,
+  { node }: ExplainScope,
 ): Steps<GroupExplanation[]> {
   yield;
   const prospects = new Prospects(store, job, decision);
@@ -65,7 +65,7 @@ function* explainGroups(
   return explained;
 }
 
-function* situationOf(store: Store, job: Job, { group }: Wish, nowMs: number): Steps<Situation> {
+function* situationOf(store: Store, job: Job, { group }: ExplainScope, nowMs: number): Steps<Situation> {
   const evaluation = newEvaluation(job, "job-register", { id: NO_ID, nowMs });
   const decision = yield* scheduleInSteps(evaluation, { store, nowMs, random: new Prng(1) });
   yield;
@@ -79,7 +79,7 @@ function* situationOf(store: Store, job: Job, { group }: Wish, nowMs: number): S
 }
 
 /** Nodes are examined if a group lacks a place, if the caller names a node, or if a system job runs on no node. */
-function isExplained(situation: Situation, { name, count }: TaskGroup, { node }: Wish): boolean {
+function isExplained(situation: Situation, { name, count }: TaskGroup, { node }: ExplainScope): boolean {
   const { store, job, decision, slotsOfGroup } = situation;
   if (node !== undefined || (decision.queued.get(name) ?? 0) > 0) return true;
   if (!isSystemJob(job) || count === 0 || decision.placed.some(({ group }) => group.name === name)) return false;

@@ -43,8 +43,8 @@ function region(nodes: readonly Node[], ...jobs: readonly Job[]): RegionBook {
 
 function explain(book: RegionBook, id: string, node?: number): JobExplanation {
   const { store } = book;
-  const wish = { group: undefined, node: node === undefined ? undefined : store.nodes.slotOf(sampleNode(node).id) };
-  const steps = explainJob(store, store.job("default", id) as Job, wish, book.nowMs());
+  const scope = { group: undefined, node: node === undefined ? undefined : store.nodes.slotOf(sampleNode(node).id) };
+  const steps = explainJob(store, store.job("default", id) as Job, scope, book.nowMs());
   for (;;) {
     const step = steps.next();
     if (step.done) return step.value;
@@ -202,8 +202,8 @@ describe("the nodes of a group", () => {
     );
     const book = region(nodes, job("other", 5000, {}, { count: 10_000 }), job("web", 4000, { datacenters: ["dc1"] }));
     const { store } = book;
-    const wish = { group: undefined, node: undefined };
-    const steps = explainJob(store, store.job("default", "web") as Job, wish, book.nowMs());
+    const scope = { group: undefined, node: undefined };
+    const steps = explainJob(store, store.job("default", "web") as Job, scope, book.nowMs());
     let count = 0;
     let step = steps.next();
     for (; !step.done; step = steps.next()) count++;

@@ -42,9 +42,9 @@ async function firstBoot(): Promise<void> {
     folder,
     await Promise.all([ContainerDaemon.start("docker"), ContainerDaemon.start("podman")]),
   );
-  const wish = { Volume: { Name: VOLUME, Parameters: { mode: "0755" } } };
-  const volumePath = (await node.agent.call<{ Volume: { HostPath: string } }>("/v1/volume/host/create", wish)).Volume
-    .HostPath;
+  const specification = { Volume: { Name: VOLUME, Parameters: { mode: "0755" } } };
+  const volumePath = (await node.agent.call<{ Volume: { HostPath: string } }>("/v1/volume/host/create", specification))
+    .Volume.HostPath;
   compileCounter(volumePath);
   // The first tasks also create what all later ones share, such as the bridge. Those things do not count as leftovers.
   const first = lasting.map(

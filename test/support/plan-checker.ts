@@ -169,10 +169,10 @@ function spreadFaults(after: Aftermath, job: Job, group: TaskGroup): string[] {
 function evenAttribute(job: Job, group: TaskGroup): string | undefined {
   const [spread, ...others] = [...(job.spreads ?? []), ...(group.spreads ?? [])];
   if (!spread || others.length > 0 || spread.spreadTarget?.length) return undefined;
-  const hasWishes = [job, group, ...(group.tasks ?? [])].some(
+  const hasPlacementRules = [job, group, ...(group.tasks ?? [])].some(
     (each) => each.constraints?.length || each.affinities?.length,
   );
-  return hasWishes ? undefined : spread.attribute;
+  return hasPlacementRules ? undefined : spread.attribute;
 }
 
 /** Whether no eviction, earlier failure or earlier version has had a say in the choice of nodes. */

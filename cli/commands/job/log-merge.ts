@@ -106,7 +106,7 @@ export class LogMerge {
     const { read, nowMs, nodeFailed, signal } = this.#ports;
     const sentMs = nowMs();
     if (signal.aborted || sentMs < (this.#failedNodes.get(nodeId) ?? 0)) return;
-    const answer = await read(nodeId, readers.map(wishOf));
+    const answer = await read(nodeId, readers.map(wantedLogOf));
     if (!answer.ok) {
       if (!this.#failedNodes.has(nodeId)) nodeFailed(nodeId, answer.failure);
       this.#failedNodes.set(nodeId, nowMs() + REST_FACTOR * (nowMs() - sentMs));
@@ -134,6 +134,6 @@ function nextTimeOf({ waiting }: Reader): number {
   return waiting[0]?.time ?? Infinity;
 }
 
-function wishOf({ log: { allocId, task, type, isFinal }, next, lastLines }: Reader): WantedLog {
+function wantedLogOf({ log: { allocId, task, type, isFinal }, next, lastLines }: Reader): WantedLog {
   return { allocId, task, type, from: next, lastLines, waitsForLineEnd: !isFinal };
 }

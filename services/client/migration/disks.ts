@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs";
 import { type Clock, failure, FailureError, ok, type Result, type TimerHandle, type Timers } from "#core/base";
-import { type AnswerFrame, type DiskWish, HELD_DISKS_MAX, type NodeAnswer } from "#core/rpc";
+import { type AnswerFrame, type DiskQuery, HELD_DISKS_MAX, type NodeAnswer } from "#core/rpc";
 import { readDisk } from "./send.ts";
 
 const ASK_INTERVAL_MS = 2_000;
@@ -13,7 +13,7 @@ interface DisksOptions {
   readonly timers: Timers;
   /** Aborts when the agent stops. */
   readonly signal: AbortSignal;
-  readonly ask: (wish: DiskWish, signal: AbortSignal) => AsyncIterable<AnswerFrame>;
+  readonly ask: (query: DiskQuery, signal: AbortSignal) => AsyncIterable<AnswerFrame>;
 }
 
 /** Keeps the data of ended allocations for their replacements, and exchanges it with other nodes. */

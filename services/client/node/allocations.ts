@@ -246,7 +246,7 @@ export class Allocations {
     const clientStatus =
       runner.isWanted || hasEnded(sent.clientStatus) ? sent.clientStatus : runner.allocation.clientStatus;
     const allocation = { ...sent, job, clientStatus };
-    if (wishOf(allocation) === wishOf(runner.allocation)) return;
+    if (desiredStateKey(allocation) === desiredStateKey(runner.allocation)) return;
     this.#options.store.writeAllocation(allocation);
     runner.update(allocation);
   }
@@ -371,7 +371,7 @@ function groupIn({ job, taskGroup }: Allocation): TaskGroup | undefined {
  * when only their own notes have changed, or when this node itself has reported something. The end of an allocation counts
  * as a change, so that it is stored once the servers know it.
  */
-function wishOf({ job, deploymentStatus, clientStatus, ...rest }: Allocation): string {
+function desiredStateKey({ job, deploymentStatus, clientStatus, ...rest }: Allocation): string {
   const notes = { clientDescription: "", taskStates: null, networkStatus: null };
   const decisions = { desiredDescription: "", nextAllocation: "", allocStates: null };
   const indexes = { modifyIndex: 0, allocModifyIndex: 0, modifyTimeMs: 0 };

@@ -364,7 +364,7 @@ export class ClientNode {
       clock,
       timers,
       signal: this.#abort.signal,
-      ask: (wish, signal) => link.askForDisk({ ...wish, ...caller }, signal),
+      ask: (query, signal) => link.askForDisk({ ...query, ...caller }, signal),
     });
   }
 

@@ -21,12 +21,12 @@ export function nodeOfAllocation(allocId: string, ports: HttpPorts): Result<stri
 
 /** Asks the node that runs the allocation in the path of the request. */
 export async function askAllocation(
-  wish: Partial<OpenRequest>,
+  nodeRequest: Partial<OpenRequest>,
   request: ApiRequest,
   ports: HttpPorts,
 ): Promise<Result<NodeAnswer>> {
   const nodeId = nodeOfAllocation(allocIdOf(request), ports);
-  return nodeId.ok ? ports.clients.ask(nodeId.value, wish, request.signal) : nodeId;
+  return nodeId.ok ? ports.clients.ask(nodeId.value, nodeRequest, request.signal) : nodeId;
 }
 
 /** Reads the whole answer of a node. */

@@ -15,7 +15,7 @@ export interface ClientsPort {
   ownNodeId(): string | undefined;
   isConnected(nodeId: string): boolean;
   /** Most requests wait a few seconds for a node that is not connected. The answer ends when `signal` aborts. */
-  ask(nodeId: string, wish: Partial<OpenRequest>, signal: AbortSignal): Promise<Result<NodeAnswer>>;
+  ask(nodeId: string, nodeRequest: Partial<OpenRequest>, signal: AbortSignal): Promise<Result<NodeAnswer>>;
 }
 
 export interface HealthPart {

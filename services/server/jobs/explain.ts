@@ -1,7 +1,7 @@
 import { type Clock, err, ok, type Result } from "#core/base";
 import type { Job, JobExplanation } from "#core/model";
 import type { Store } from "#core/store";
-import { explainJob, type Wish } from "#core/why";
+import { explainJob, type ExplainScope } from "#core/why";
 import { inTurns } from "#server/worker";
 
 /** A caller's question why a job does not run. The group and the node may be empty. */
@@ -25,15 +25,15 @@ export async function explain(question: Question, ports: ExplainPorts): Promise<
   const { store, clock, signal } = ports;
   const job = store.job(question.namespace, question.jobId);
   if (!job) return err("not_found", "job not found", { hint: "`drover job status` lists the jobs of a namespace" });
-  const wish = wishOf(store, job, question);
-  if (!wish.ok) return wish;
+  const scope = scopeOf(store, job, question);
+  if (!scope.ok) return scope;
   // The slots must stay valid until all steps are done.
   const held = store.hold();
-  const steps = untilAborted(explainJob(store, job, wish.value, clock.nowMs()), signal);
+  const steps = untilAborted(explainJob(store, job, scope.value, clock.nowMs()), signal);
   return inTurns(steps, ports).finally(() => held[Symbol.dispose]());
 }
 
-function wishOf({ nodes }: Store, job: Job, { group: name, nodeId }: Question): Result<Wish> {
+function scopeOf({ nodes }: Store, job: Job, { group: name, nodeId }: Question): Result<ExplainScope> {
   const groups = job.taskGroups ?? [];
   const group = groups.find((each) => each.name === name);
   if (name !== "" && !group) {

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { err, failureOf, ok } from "#core/base";
-import type { DiskWish } from "#core/rpc";
+import type { DiskQuery } from "#core/rpc";
 import { regionBook, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/support";
 import { DiskRelay } from "./disk-relay.ts";
 
@@ -14,21 +14,21 @@ function moving(migrate: boolean) {
     book.run();
   }
   const { allocations } = book.store;
-  const [old = 0, next = 0] = ["stop", "run"].map((wish) =>
-    book.slots().find((slot) => allocations.desiredAt(slot) === wish),
+  const [old = 0, next = 0] = ["stop", "run"].map((desired) =>
+    book.slots().find((slot) => allocations.desiredAt(slot) === desired),
   );
   const relay = new DiskRelay({
     store: () => book.store,
     identify: async (_, secretId) => (secretId === "s" ? ok(sampleNode(0)) : err("denied", "wrong secret")),
     ask: async (nodeId, { sendDisk }) => err("no_path", `asked ${nodeId} for ${sendDisk?.allocId}`),
   });
-  const ask = (node: number, wish: Partial<DiskWish> = {}, secretId = "s") => {
+  const ask = (node: number, query: Partial<DiskQuery> = {}, secretId = "s") => {
     const request = {
       nodeId: sampleNode(node).id,
       secretId,
       replacementId: allocations.idAt(next),
       heldIds: null,
-      ...wish,
+      ...query,
     };
     return relay
       .answer(request, new AbortController().signal)
@@ -58,9 +58,9 @@ test("the data of a group that does not migrate stays on its node", async () => 
 
 test("the old node may collect the data as soon as the replacement runs", async () => {
   const { book, old, next, oldId, ask } = moving(true);
-  const wish = { replacementId: "", heldIds: [oldId] };
+  const query = { replacementId: "", heldIds: [oldId] };
   book.report("complete", [old]);
-  expect(await ask(1, wish)).toBeUndefined();
+  expect(await ask(1, query)).toBeUndefined();
   book.report("running", [next]);
-  expect(await ask(1, wish)).toBe(oldId);
+  expect(await ask(1, query)).toBe(oldId);
 });

@@ -6,7 +6,7 @@ import { diskSources, isDiskAwaited, type Store } from "#core/store";
 interface DiskRelayPorts {
   readonly store: () => Store;
   readonly identify: (nodeId: string, secretId: string) => Promise<Result<Node>>;
-  readonly ask: (nodeId: string, wish: Partial<OpenRequest>, signal: AbortSignal) => Promise<Result<NodeAnswer>>;
+  readonly ask: (nodeId: string, nodeRequest: Partial<OpenRequest>, signal: AbortSignal) => Promise<Result<NodeAnswer>>;
 }
 
 /** Passes the data of an ended allocation to the node of its replacement. Nodes may be unable to reach each other. */

@@ -34,7 +34,11 @@ export class NodeCalls {
    * Asks a node. `send` sends the request and returns false if the node cannot be reached. Resolves with the answer of
    * the node, or fails as soon as the caller gives up or the stream of the node ends.
    */
-  ask(send: (open: OpenRequest) => boolean, wish: Partial<OpenRequest>, { signal, ended }: Limits): Promise<Answer> {
+  ask(
+    send: (open: OpenRequest) => boolean,
+    nodeRequest: Partial<OpenRequest>,
+    { signal, ended }: Limits,
+  ): Promise<Answer> {
     if (this.#owed.size >= OWED_MAX)
       return Promise.resolve(err("too_many", "too many requests wait for nodes", { hint: "try again in a moment" }));
     if (signal.aborted) return Promise.resolve(err("cancelled", "the caller hung up"));
@@ -54,7 +58,7 @@ export class NodeCalls {
       this.#owed.set(requestId, settle);
       signal.addEventListener("abort", onAbort, { once: true });
       ended.addEventListener("abort", onEnd, { once: true });
-      if (!send(empty(OpenRequest, { ...wish, requestId, remainingMs: CALL_BACK_TIMEOUT_MS })))
+      if (!send(empty(OpenRequest, { ...nodeRequest, requestId, remainingMs: CALL_BACK_TIMEOUT_MS })))
         settle(err("no_path", "No path to node"));
     });
   }

@@ -40,13 +40,13 @@ export class NodeStreams {
   }
 
   /** Fails with `no_path` if the node is not connected to this server. */
-  ask(nodeId: string, wish: Partial<OpenRequest>, signal: AbortSignal): Promise<Result<NodeAnswer>> {
+  ask(nodeId: string, nodeRequest: Partial<OpenRequest>, signal: AbortSignal): Promise<Result<NodeAnswer>> {
     const stream = this.#byNode.get(nodeId);
     if (!stream)
       return Promise.resolve(
         err("no_path", "No path to node", { hint: `node ${nodeId} is not connected: see \`node status\`` }),
       );
-    return this.#calls.ask((open) => stream.ask(open), wish, { signal, ended: stream.ended });
+    return this.#calls.ask((open) => stream.ask(open), nodeRequest, { signal, ended: stream.ended });
   }
 
   /**

@@ -116,11 +116,13 @@ describe.concurrent("dynamic host volumes", () => {
   });
 
   test("a plugin gets the parameters, grows a volume, and its errors reach the user", async () => {
-    const wish = { PluginID: "array", Parameters: { tier: "fast" }, RequestedCapacityMinBytes: 100 };
+    const specification = { PluginID: "array", Parameters: { tier: "fast" }, RequestedCapacityMinBytes: 100 };
     writeFileSync(at("grown.fail"), "");
-    await expect(create("grown", wish)).rejects.toThrow("plugin array exited with code 3: the array is offline");
+    await expect(create("grown", specification)).rejects.toThrow(
+      "plugin array exited with code 3: the array is offline",
+    );
     rmSync(at("grown.fail"));
-    const volume = await create("grown", wish);
+    const volume = await create("grown", specification);
     expect(calls("grown")).toContain('create default {"tier":"fast"}');
     expect(await create("grown", { ID: volume.ID, RequestedCapacityMinBytes: 200 })).toMatchObject({
       CapacityBytes: 200,

@@ -7,7 +7,7 @@ import {
   type ModelNode,
   type ModelSpread,
   type ModelTask,
-  type Wishes,
+  type PlacementRules,
 } from "./region.ts";
 
 type Kind = Pick<ModelJob, "type">;
@@ -60,16 +60,16 @@ export class Dice extends Prng {
   }
 
   #changed(group: ModelGroup, kind: Kind): ModelGroup {
-    const { count, task, wishes } = this.#group(group.name, kind);
-    return { ...group, ...this.oneOf<Partial<ModelGroup>>({ count }, { task }, { wishes }, { count, task }) };
+    const { count, task, rules } = this.#group(group.name, kind);
+    return { ...group, ...this.oneOf<Partial<ModelGroup>>({ count }, { task }, { rules }, { count, task }) };
   }
 
-  #jobSettings(kind: Kind): Pick<ModelJob, "priority" | "datacenters" | "pool" | "wishes"> {
+  #jobSettings(kind: Kind): Pick<ModelJob, "priority" | "datacenters" | "pool" | "rules"> {
     return {
       priority: this.oneOf(20, 41, 50, 60, 90),
       datacenters: this.oneIn(3) ? this.oneOf<string[]>(["data*"], ["datacenter1"], ["datacenter2", "edge"]) : ["*"],
       pool: this.oneIn(6) ? this.oneOf("all", "all", "special") : "default",
-      wishes: this.#wishes(kind),
+      rules: this.#rules(kind),
     };
   }
 
@@ -79,7 +79,7 @@ export class Dice extends Prng {
       name,
       count,
       task: this.#task(),
-      wishes: this.#wishes(kind),
+      rules: this.#rules(kind),
       reschedules: !isSystem(kind) && !this.oneIn(3),
     };
   }
@@ -96,7 +96,7 @@ export class Dice extends Prng {
     };
   }
 
-  #wishes(kind: Kind): Wishes {
+  #rules(kind: Kind): PlacementRules {
     const wants = (chances: number): boolean => !isSystem(kind) && this.oneIn(chances);
     return {
       constraints: this.oneIn(5) ? [this.#condition()] : [],

@@ -116,8 +116,7 @@ export class Judge {
     const { job, group, node } = alloc;
     const isRival = (other: ModelAlloc): boolean =>
       other.node === node &&
-      ((job.wishes.distinctHosts && other.job.id === job.id) ||
-        (group.wishes.distinctHosts && isOfGroup(other, alloc)));
+      ((job.rules.distinctHosts && other.job.id === job.id) || (group.rules.distinctHosts && isOfGroup(other, alloc)));
     return (
       hasRoom(alloc, node, this.#running) && !this.#running.some((other) => collide(alloc, other) || isRival(other))
     );

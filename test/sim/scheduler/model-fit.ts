@@ -9,7 +9,7 @@ import {
   type ModelNode,
   type ModelTask,
   sum,
-  type Wishes,
+  type PlacementRules,
   type Work,
 } from "./region.ts";
 
@@ -34,7 +34,7 @@ function isInReach({ datacenters, pool }: ModelJob, node: ModelNode): boolean {
 
 /** Whether the node is of the right kind, whatever its status is and whatever runs there. */
 export function suits({ job, group }: Work, node: ModelNode): boolean {
-  const constraints = [...job.wishes.constraints, ...group.wishes.constraints];
+  const constraints = [...job.rules.constraints, ...group.rules.constraints];
   return isInReach(job, node) && node.hasDriver && constraints.every((each) => meets(node, each));
 }
 
@@ -44,7 +44,7 @@ export function meets(node: ModelNode, { property, operand, value }: Condition):
 
 /** Whether `distinct_hosts` and `distinct_property` allow another allocation on the node. */
 export function isApart(work: Work, node: ModelNode, running: readonly ModelAlloc[]): boolean {
-  const allows = ({ distinctHosts, distinctProperty }: Wishes, others: readonly ModelAlloc[]): boolean => {
+  const allows = ({ distinctHosts, distinctProperty }: PlacementRules, others: readonly ModelAlloc[]): boolean => {
     if (distinctHosts && others.some((other) => other.node === node)) return false;
     if (!distinctProperty) return true;
     const { property, limit } = distinctProperty;
@@ -54,12 +54,12 @@ export function isApart(work: Work, node: ModelNode, running: readonly ModelAllo
   };
   const ofJob = running.filter(({ job }) => job.id === work.job.id);
   const ofGroup = running.filter((alloc) => isOfGroup(alloc, work));
-  return allows(work.job.wishes, ofJob) && allows(work.group.wishes, ofGroup);
+  return allows(work.job.rules, ofJob) && allows(work.group.rules, ofGroup);
 }
 
 /** Whether keeping an allocation would exceed its own `distinct_property`, and by more than before the plan. */
 export function crowds(alloc: ModelAlloc, running: readonly ModelAlloc[], before: readonly ModelAlloc[]): boolean {
-  const exceeds = ({ distinctProperty }: Wishes, isCounted: (other: ModelAlloc) => boolean): boolean => {
+  const exceeds = ({ distinctProperty }: PlacementRules, isCounted: (other: ModelAlloc) => boolean): boolean => {
     if (!distinctProperty) return false;
     const { property, limit } = distinctProperty;
     const count = (allocs: readonly ModelAlloc[]): number =>
@@ -67,8 +67,8 @@ export function crowds(alloc: ModelAlloc, running: readonly ModelAlloc[], before
     return alloc.node[property] !== undefined && count([...running, alloc]) > Math.max(limit, count(before));
   };
   return (
-    exceeds(alloc.job.wishes, ({ job }) => job.id === alloc.job.id) ||
-    exceeds(alloc.group.wishes, (other) => isOfGroup(other, alloc))
+    exceeds(alloc.job.rules, ({ job }) => job.id === alloc.job.id) ||
+    exceeds(alloc.group.rules, (other) => isOfGroup(other, alloc))
   );
 }
 

@@ -16,15 +16,15 @@ export class Scoring {
   readonly #work: Work;
   readonly #considered: readonly ModelNode[];
   readonly #spreads: readonly ModelSpread[];
-  readonly #affinities: Work["job"]["wishes"]["affinities"];
+  readonly #affinities: Work["job"]["rules"]["affinities"];
 
   /** `considered` are the nodes whose values take part in spreads. */
   constructor(region: Region, work: Work, considered: readonly ModelNode[]) {
     this.#region = region;
     this.#work = work;
     this.#considered = considered;
-    this.#spreads = [...work.job.wishes.spreads, ...work.group.wishes.spreads];
-    this.#affinities = [...work.job.wishes.affinities, ...work.group.wishes.affinities];
+    this.#spreads = [...work.job.rules.spreads, ...work.group.rules.spreads];
+    this.#affinities = [...work.job.rules.affinities, ...work.group.rules.affinities];
   }
 
   /** Returns those of the nodes that compete. A single even spread admits only the values with the fewest allocations. */

@@ -41,7 +41,7 @@ export interface ModelSpread {
 }
 
 /** The placement rules that a job and each of its groups can have. */
-export interface Wishes {
+export interface PlacementRules {
   readonly constraints: readonly Condition[];
   readonly affinities: readonly (Condition & { readonly weight: number })[];
   readonly spreads: readonly ModelSpread[];
@@ -63,7 +63,7 @@ export interface ModelGroup {
   readonly name: string;
   readonly count: number;
   readonly task: ModelTask;
-  readonly wishes: Wishes;
+  readonly rules: PlacementRules;
   /** Whether a failed allocation is replaced at once. Otherwise it is never replaced. */
   readonly reschedules: boolean;
 }
@@ -75,7 +75,7 @@ export interface ModelJob {
   readonly priority: number;
   readonly datacenters: readonly string[];
   readonly pool: string;
-  readonly wishes: Wishes;
+  readonly rules: PlacementRules;
   readonly groups: readonly ModelGroup[];
   readonly isStopped: boolean;
 }

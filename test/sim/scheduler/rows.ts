@@ -22,7 +22,7 @@ import {
   type ModelNode,
   type ModelTask,
   type Property,
-  type Wishes,
+  type PlacementRules,
 } from "./region.ts";
 
 const atOnce = empty(ReschedulePolicy, { unlimited: true, delayNs: 0, delayFunction: "constant" });
@@ -51,7 +51,7 @@ export function nodeRow(node: ModelNode): Node {
 
 /** A new `name` makes the job a new version even if nothing else has changed. */
 export function jobRow(
-  { id, type, priority, datacenters, pool, wishes, groups, isStopped }: ModelJob,
+  { id, type, priority, datacenters, pool, rules, groups, isStopped }: ModelJob,
   name: string,
 ): Job {
   const taskGroups = groups.map(groupRow);
@@ -64,11 +64,11 @@ export function jobRow(
     nodePool: pool,
     stop: isStopped,
     taskGroups,
-    ...wishRows(wishes),
+    ...ruleRows(rules),
   });
 }
 
-function groupRow({ name, count, task, wishes, reschedules }: ModelGroup): TaskGroup {
+function groupRow({ name, count, task, rules, reschedules }: ModelGroup): TaskGroup {
   return sampleGroup({
     name,
     count,
@@ -76,7 +76,7 @@ function groupRow({ name, count, task, wishes, reschedules }: ModelGroup): TaskG
     ephemeralDisk: { sizeMb: task.disk, sticky: false, migrate: false },
     networks: networkRows(task),
     reschedulePolicy: reschedules ? atOnce : null,
-    ...wishRows(wishes),
+    ...ruleRows(rules),
   });
 }
 
@@ -87,17 +87,17 @@ function networkRows({ staticPort, dynamicPorts: length }: ModelTask): TaskGroup
   return [empty(NetworkResource, { reservedPorts, dynamicPorts })];
 }
 
-function wishRows(wishes: Wishes): Pick<Job, "constraints" | "affinities" | "spreads"> {
-  const constraints = wishes.constraints.map(constraintRow);
-  if (wishes.distinctHosts) constraints.push({ lTarget: "", operand: "distinct_hosts", rTarget: "true" });
-  if (wishes.distinctProperty) {
-    const { property, limit } = wishes.distinctProperty;
+function ruleRows(rules: PlacementRules): Pick<Job, "constraints" | "affinities" | "spreads"> {
+  const constraints = rules.constraints.map(constraintRow);
+  if (rules.distinctHosts) constraints.push({ lTarget: "", operand: "distinct_hosts", rTarget: "true" });
+  if (rules.distinctProperty) {
+    const { property, limit } = rules.distinctProperty;
     constraints.push({ lTarget: targetOf(property), operand: "distinct_property", rTarget: `${limit}` });
   }
   return {
     constraints,
-    affinities: wishes.affinities.map((each) => ({ ...constraintRow(each), weight: each.weight })),
-    spreads: wishes.spreads.map(({ property, weight, targets }) => ({
+    affinities: rules.affinities.map((each) => ({ ...constraintRow(each), weight: each.weight })),
+    spreads: rules.spreads.map(({ property, weight, targets }) => ({
       attribute: targetOf(property),
       weight,
       spreadTarget: targets,

@@ -14,12 +14,12 @@ import { launchFailure, makeExecutable, type RunPlan, SupervisedDriver } from "#
 import type { User } from "#client/process";
 import { bindMount, chrootMounts, fileSystemOf, findInside, shellLibraries } from "./file-system.ts";
 import { findRuntime, SYSTEM_PATH } from "./machine.ts";
-import { DEFAULT_USER, grantPrivileges, type IsolationOptions, type IsolationWishes } from "./privileges.ts";
+import { DEFAULT_USER, grantPrivileges, type IsolationOptions, type RequestedPrivileges } from "./privileges.ts";
 import { execInContainer } from "./session.ts";
 import { containerSpec } from "./spec.ts";
 
 /** The program that a driver wants to run for a task. */
-export interface Program extends IsolationWishes {
+export interface Program extends RequestedPrivileges {
   readonly command: string;
   readonly args: readonly string[];
   readonly env?: Readonly<Record<string, string>>;

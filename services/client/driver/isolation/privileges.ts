@@ -3,7 +3,7 @@ import { type isolationPlugin, type isolationTask, type SettingValues, usualCapa
 import { findUser, groupsOf, type User } from "#client/process";
 
 export type IsolationOptions = SettingValues<typeof isolationPlugin>;
-export type IsolationWishes = Partial<SettingValues<typeof isolationTask>>;
+export type RequestedPrivileges = Partial<SettingValues<typeof isolationTask>>;
 
 /** The rules that the operator of a node has set for the tasks of one driver. */
 export interface Policy {
@@ -34,15 +34,15 @@ const CAPABILITIES = `chown dac_override dac_read_search fowner fsetid kill setg
 const USUAL_FOR_USERS = ["net_bind_service"];
 
 /** Returns the privileges that a task asks for, or says which of them the node does not allow. */
-export function grantPrivileges(policy: Policy, userName: string, wishes: IsolationWishes): Result<Privileges> {
+export function grantPrivileges(policy: Policy, userName: string, requested: RequestedPrivileges): Result<Privileges> {
   const user = findUser(userName || DEFAULT_USER);
   if (!user.ok) return user;
   const groups = groupsOf(user.value);
   const refusal = refuseUser(policy, user.value) ?? refuseIds(policy, user.value, groups);
   if (refusal !== undefined) return err("denied", refusal);
-  const capabilities = grantCapabilities(policy, user.value, wishes);
+  const capabilities = grantCapabilities(policy, user.value, requested);
   if (!capabilities.ok) return capabilities;
-  const shared = grantHostModes(policy, wishes);
+  const shared = grantHostModes(policy, requested);
   return shared.ok ? ok({ user: user.value, groups, capabilities: capabilities.value, shared: shared.value }) : shared;
 }
 
@@ -66,8 +66,12 @@ function refuseIds({ driver, options }: Policy, user: User, groups: readonly num
   return refuse("denied_host_uids", [user.uid]) ?? refuse("denied_host_gids", groups);
 }
 
-function grantCapabilities({ driver, options }: Policy, user: User, wishes: IsolationWishes): Result<string[]> {
-  const [allowed, added, dropped] = [spelled(options.allow_caps), spelled(wishes.cap_add), spelled(wishes.cap_drop)];
+function grantCapabilities({ driver, options }: Policy, user: User, requested: RequestedPrivileges): Result<string[]> {
+  const [allowed, added, dropped] = [
+    spelled(options.allow_caps),
+    spelled(requested.cap_add),
+    spelled(requested.cap_drop),
+  ];
   const unknown = [...added, ...dropped].find((name) => !CAPABILITIES.includes(name));
   if (unknown !== undefined) return err("invalid", `there is no capability "${unknown}"; see capabilities(7)`);
   const refused = added.filter((name) => !allowed.includes(name)).join(", ");
@@ -86,9 +90,9 @@ function spelled(names: readonly string[] = []): string[] {
   return plain.includes("all") ? CAPABILITIES : plain;
 }
 
-function grantHostModes({ driver, options }: Policy, wishes: IsolationWishes): Result<string[]> {
+function grantHostModes({ driver, options }: Policy, requested: RequestedPrivileges): Result<string[]> {
   const kinds = ["pid", "ipc"] as const;
-  const shared = kinds.filter((kind) => (wishes[`${kind}_mode`] || options[`default_${kind}_mode`]) === "host");
+  const shared = kinds.filter((kind) => (requested[`${kind}_mode`] || options[`default_${kind}_mode`]) === "host");
   const unusual = shared.find((kind) => options[`default_${kind}_mode`] !== "host");
   if (unusual === undefined || options.allow_host_modes) return ok(shared);
   return err(

@@ -21,8 +21,8 @@ const restart: Handler = (request, ports) => {
 const signal: Handler = (request, ports) => {
   const body = decodeBody(SignalBody, request.body);
   if (!body.ok) return failed({ ...body.failure, message: `Failed to decode body: ${body.failure.message}` });
-  const wish = { allocId: allocIdOf(request), task: body.value.task, signal: body.value.signal || "SIGKILL" };
-  return relay(askAllocation({ signal: wish }, request, ports), DONE);
+  const signalRequest = { allocId: allocIdOf(request), task: body.value.task, signal: body.value.signal || "SIGKILL" };
+  return relay(askAllocation({ signal: signalRequest }, request, ports), DONE);
 };
 
 const stop: Handler = async (request, ports) => {

@@ -56,8 +56,10 @@ const logs: Handler = async (request, ports) => {
   const plain = flagOf(request, "plain", false);
   if (!plain.ok) return failed(plain.failure);
   // The servers may have forgotten an allocation whose logs are kept, so the caller names its node.
-  const [nodeId, wish] = [request.query("kept_on"), { logs: wanted.value }];
-  const answer = await (nodeId ? ports.clients.ask(nodeId, wish, request.signal) : askAllocation(wish, request, ports));
+  const [nodeId, nodeRequest] = [request.query("kept_on"), { logs: wanted.value }];
+  const answer = await (nodeId
+    ? ports.clients.ask(nodeId, nodeRequest, request.signal)
+    : askAllocation(nodeRequest, request, ports));
   if (!answer.ok) return failed(answer.failure);
   return streamed(answer.value, plain.value ? "text/plain" : "application/json", plain.value);
 };

@@ -23,7 +23,7 @@ interface Choice {
 
 /** Asks the node that the request names, or else the node of this agent. */
 async function ask(
-  wish: Partial<OpenRequest>,
+  nodeRequest: Partial<OpenRequest>,
   request: ApiRequest,
   ports: HttpPorts,
   choice: Choice = {},
@@ -36,7 +36,7 @@ async function ask(
   const checked = checkId(nodeId, "node");
   if (!checked.ok) return checked;
   if (!ports.state.store().nodes.get(nodeId)) return err(choice.unknown ?? "invalid", `Unknown node ${nodeId}`);
-  return ports.clients.ask(nodeId, wish, request.signal);
+  return ports.clients.ask(nodeId, nodeRequest, request.signal);
 }
 
 const stats: Handler = (request, ports) => relay(ask({ hostStats: true }, request, ports, { unknown: "not_found" }));

@@ -18,12 +18,12 @@ const StatusesBody = struct("JobStatusesRequest", {
 });
 
 /** The jobs that a caller wants to see. Without `names`, these are all of a namespace. */
-interface Wish {
+interface JobSelection {
   readonly names: readonly { readonly id: string; readonly namespace: string }[] | undefined;
   readonly withChildren: boolean;
 }
 
-function wishOf(request: ApiRequest): Result<Wish> {
+function selectionOf(request: ApiRequest): Result<JobSelection> {
   const withChildren = queryBool(request.query, "include_children");
   if (!withChildren.ok) return withChildren;
   if (request.body === "") return ok({ names: undefined, withChildren: withChildren.value });
@@ -39,7 +39,7 @@ function wishOf(request: ApiRequest): Result<Wish> {
 const tokenOf = ({ modifyIndex, namespace, id }: Job): string => `${modifyIndex}.${namespace}.${id}`;
 
 /** Returns the jobs in the order of their last changes: the newest first, or the oldest first with `reverse`. */
-function rowsOf(store: Store, request: ApiRequest, { names, withChildren }: Wish): Result<Iterable<Job>> {
+function rowsOf(store: Store, request: ApiRequest, { names, withChildren }: JobSelection): Result<Iterable<Job>> {
   const { nextToken, reverse } = request.options;
   const parts = /^(\d{1,15})\.([^.]+)\.(.+)$/s.exec(nextToken);
   if (nextToken !== "" && !parts) return wrongToken(nextToken);
@@ -113,15 +113,15 @@ function deploymentOf(deployment: Deployment): NonNullable<JobStatusesJob["lates
 }
 
 const statuses: Handler = (request, ports) => {
-  const wish = wishOf(request);
-  if (!wish.ok) return failed(wish.failure);
-  const { names, withChildren } = wish.value;
+  const selection = selectionOf(request);
+  if (!selection.ok) return failed(selection.failure);
+  const { names, withChildren } = selection.value;
   const isOfNamespace = isInNamespace(request);
   return readList(
     {
       noun: JobStatusesJob,
       watch: () => [watchKey.table("jobs"), watchKey.table("allocs"), watchKey.table("deployments")],
-      rows: (store) => rowsOf(store, request, wish.value),
+      rows: (store) => rowsOf(store, request, selection.value),
       isShown: (job: Job) => names !== undefined || (isOfNamespace(job) && (withChildren || job.parentId === "")),
       filter: filterOn(Job, (job: Job) => job),
       token: tokenOf,

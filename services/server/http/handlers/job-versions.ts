@@ -9,7 +9,7 @@ import type { HttpPorts } from "../ports.ts";
 import type { ApiRequest } from "../request.ts";
 import { withFlags } from "./handler.ts";
 
-interface Wish {
+interface DiffOptions {
   readonly withDiffs: boolean;
   /**
    * The version (or its tag) with which all others are compared. By default, each version is compared with the one
@@ -18,18 +18,18 @@ interface Wish {
   readonly base: number | string | undefined;
 }
 
-export const versions = withFlags(wishOf, (request, ports, wish) =>
+export const versions = withFlags(diffOptionsOf, (request, ports, diffOptions) =>
   answer(
     {
       watch: [watchKey.row("job_versions", request.params["id"] ?? "", request.namespace)],
-      find: (store) => findVersions(store, request, ports, wish),
+      find: (store) => findVersions(store, request, ports, diffOptions),
     },
     request,
     ports,
   ),
 );
 
-function wishOf(request: ApiRequest): Result<Wish> {
+function diffOptionsOf(request: ApiRequest): Result<DiffOptions> {
   const withDiffs = queryBool(request.query, "diffs");
   if (!withDiffs.ok) return withDiffs;
   const tag = request.query("diff_tag") ?? "";
@@ -42,12 +42,12 @@ function wishOf(request: ApiRequest): Result<Wish> {
   return err("invalid", message, { field: "diff_version" });
 }
 
-function findVersions(store: Store, request: ApiRequest, ports: HttpPorts, wish: Wish): Result<Found> {
+function findVersions(store: Store, request: ApiRequest, ports: HttpPorts, diffOptions: DiffOptions): Result<Found> {
   const found = store.versionsOf(request.namespace, request.params["id"] ?? "");
   // An older version can also change, when it is tagged.
   const index = Math.max(0, ...found.map((job) => job.modifyIndex)) || store.tableIndex("job_versions");
   if (found.length === 0) return ok({ index, json: undefined, missing: "job versions not found" });
-  const pairs = wish.withDiffs ? pairsOf(found, wish.base) : ok([]);
+  const pairs = diffOptions.withDiffs ? pairsOf(found, diffOptions.base) : ok([]);
   if (!pairs.ok) return pairs;
   const { knownLeader, lastContactMs } = ports.state.contact();
   const meta = encodeValue({ Index: index, KnownLeader: knownLeader, LastContact: lastContactMs, NextToken: "" });

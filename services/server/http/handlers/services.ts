@@ -79,8 +79,8 @@ function listInstances(of: Instances, request: ApiRequest, ports: HttpPorts): Pr
 
 const readService: Handler = (request, ports) => {
   const [name, namespace] = [nameOf(request), wantedNamespace(request)];
-  const wish = request.query("choose") ?? "";
-  const choice = wish === "" ? ok(undefined) : parseChoice(wish);
+  const choose = request.query("choose") ?? "";
+  const choice = choose === "" ? ok(undefined) : parseChoice(choose);
   if (!choice.ok) return failed(choice.failure);
   return listInstances(
     {
