@@ -89,11 +89,11 @@ async function openConsensus(
 ): Promise<{ readonly consensus: Consensus; readonly close: () => Promise<void> }> {
   const random = new Prng(1);
   const identity = { clusterId: uuidFrom(random), serverId: uuidFrom(random), incarnation: 1 };
-  const holder: { consensus?: Consensus; founded?: () => void } = {};
-  const founded = new Promise<void>((resolve) => (holder.founded = resolve));
+  const holder: { consensus?: Consensus; bootstrapped?: () => void } = {};
+  const bootstrapped = new Promise<void>((resolve) => (holder.bootstrapped = resolve));
   const listener = {
     durable: (epoch: number, index: number, term: number) =>
-      holder.consensus ? holder.consensus.durable(epoch, index, term) : holder.founded?.(),
+      holder.consensus ? holder.consensus.durable(epoch, index, term) : holder.bootstrapped?.(),
     fatal: (reason: { readonly message: string }) => {
       throw new Error(reason.message);
     },
@@ -109,7 +109,7 @@ async function openConsensus(
   if (!opened.ok) throw new Error(opened.failure.message);
   const state = bootstrap(configurationOf([{ id: identity.serverId, address: "bench", suffrage: "voter" }]));
   opened.value.log.append(bootstrapBatch(state));
-  await founded;
+  await bootstrapped;
   const raft = new Raft({ id: identity.serverId, timing: timingOf(1), random, ...defaultLimits }, state);
   const clock = { nowMs: () => Date.now(), monotonicMs: () => performance.now() };
   const ports = {

@@ -29,9 +29,9 @@ class Trio {
   #nowMs = 0;
 
   constructor() {
-    const founding = configurationOf(ids.map((id) => ({ id, address: id, suffrage: "voter" })));
+    const initial = configurationOf(ids.map((id) => ({ id, address: id, suffrage: "voter" })));
     for (const id of ids) {
-      const raft = new Raft({ id, timing: timingOf(1), random: new Prng(1), ...defaultLimits }, bootstrap(founding));
+      const raft = new Raft({ id, timing: timingOf(1), random: new Prng(1), ...defaultLimits }, bootstrap(initial));
       this.#servers.set(id, raft);
       this.#take(id, raft.start(0));
     }

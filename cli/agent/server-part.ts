@@ -76,7 +76,7 @@ export async function openServer(
   // Consensus is created from the entries of the log, and the log reports to consensus. `link` connects them
   // afterwards.
   const link: { consensus?: Consensus } = {};
-  const founding = deferred();
+  const bootstrapWrite = deferred();
   const disk = new DiskRoom(directory.root, machine.logger);
   const opened = await openLog({
     folder: directory.raft,
@@ -86,7 +86,7 @@ export async function openServer(
     isOnlyServer: true,
     listener: {
       durable: (epoch, index, term) =>
-        link.consensus ? link.consensus.durable(epoch, index, term) : founding.resolve(),
+        link.consensus ? link.consensus.durable(epoch, index, term) : bootstrapWrite.resolve(),
       fatal: machine.stop,
       lowSpace: (isLow) => disk.noteLow(isLow),
     },
@@ -96,7 +96,7 @@ export async function openServer(
   if (!opened.ok) return opened;
   for (const finding of opened.value.recovery.findings)
     machine.logger.log("warn", "the recovery of the Raft log found a problem", { finding });
-  const recovered = await found(opened.value, identity, options, snapshot, founding.promise);
+  const recovered = await bootstrapIfNew(opened.value, identity, options, snapshot, bootstrapWrite.promise);
   const consensus = consensusOf(options, identity, machine, { recovered, store, snapshots, opened: opened.value });
   link.consensus = consensus;
   const keyring = openKeyring(options, directory.keystore, consensus, machine);
@@ -110,18 +110,18 @@ function deferred(): { promise: Promise<void>; resolve: () => void } {
 }
 
 /** Creates a new region with this server as its only voter, if the log is empty. */
-async function found(
+async function bootstrapIfNew(
   opened: OpenedLog,
   identity: ServerIdentity,
   options: AgentOptions,
   snapshot: SnapshotDescription | undefined,
-  founded: Promise<void>,
+  bootstrapped: Promise<void>,
 ): Promise<RecoveredState> {
   if (snapshot !== undefined || !isNewLog(opened)) return recoveredState(opened, snapshot);
   const address = `${options.rpcAddress}:${options.ports.rpc}`;
   const state = bootstrap(configurationOf([{ id: identity.serverId, address, suffrage: "voter" }]));
   opened.log.append(bootstrapBatch(state));
-  await founded;
+  await bootstrapped;
   return state;
 }
 

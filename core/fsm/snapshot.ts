@@ -261,7 +261,7 @@ function readHead(store: Store, reader: ByteReader): void {
   if (version > FORMAT_VERSION)
     throw corrupt(`format version ${version} is newer than this program reads (${FORMAT_VERSION})`);
   store.begin(reader.uint());
-  store.foundRegion(reader.text());
+  store.bootstrapRegion(reader.text());
 }
 
 function restoreRows(store: Store, number: number, reader: ByteReader, jobs: JobRowReader): void {

@@ -169,7 +169,7 @@ const rules: { readonly [N in CommandName]: Rule<N> } = {
   deploymentPromotion: applyDeploymentPromotion,
   deploymentHealth: applyDeploymentHealth,
   regionFound(applying, payload) {
-    applying.store.foundRegion(payload.regionId);
+    applying.store.bootstrapRegion(payload.regionId);
     ensurePools(applying);
     return ok({});
   },

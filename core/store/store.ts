@@ -87,7 +87,7 @@ export class Store {
   }
 
   /** Sets the id of the region's state. If it already has one, nothing changes. */
-  foundRegion(regionId: string): void {
+  bootstrapRegion(regionId: string): void {
     this.#regionId ||= regionId;
   }
 

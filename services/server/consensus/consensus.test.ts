@@ -16,7 +16,7 @@ import { Consensus, type Machine, type Written } from "./mod.ts";
 
 const logger: Logger = { log: () => undefined, child: () => logger };
 const id = uuidFrom(new Prng(1));
-const founded = bootstrap(configurationOf([{ id, address: "here", suffrage: "voter" }]));
+const bootstrapped = bootstrap(configurationOf([{ id, address: "here", suffrage: "voter" }]));
 
 /** A log whose entries become durable when the test calls `sync`. */
 class HeldLog {
@@ -59,7 +59,7 @@ class Echo implements Machine {
 }
 
 /** Creates one server with a manual clock. `turn` runs the work that waits for the next turn of the event loop. */
-function open(recovered: RecoveredState = founded) {
+function open(recovered: RecoveredState = bootstrapped) {
   const random = new Prng(1);
   const log = new HeldLog();
   const time = new ManualTime();
@@ -120,7 +120,7 @@ function longLog(count: number): RecoveredState {
     { length: count },
     (_, at): Entry => ({ index: at + 2, term: 1, kind: "command", data: entry(1, 2) }),
   );
-  return { ...founded, entries: [...founded.entries, ...commands] };
+  return { ...bootstrapped, entries: [...bootstrapped.entries, ...commands] };
 }
 
 test("every write gets the result of its own entry, even if writes of several turns overlap", async () => {

@@ -60,8 +60,8 @@ export class LocalServer {
   constructor(servers: readonly string[], number: number, messages: Messages) {
     this.#id = servers[number] as string;
     this.#messages = messages;
-    const founding = configurationOf(servers.map((id) => ({ id, address: id, suffrage: "voter" })));
-    const { hardState, entries } = bootstrap(founding);
+    const initial = configurationOf(servers.map((id) => ({ id, address: id, suffrage: "voter" })));
+    const { hardState, entries } = bootstrap(initial);
     const common = { truncateAfter: undefined, reset: undefined };
     this.#log.begin([{ type: "persist", term: 1, index: 1, epoch: 0, ...common, hardState, entries }]);
     this.#log.finish();

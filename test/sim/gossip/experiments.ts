@@ -11,7 +11,7 @@ export interface DetectionResult {
 
 export function measureDetection(seed: number, count: number, profile: GossipProfile = lanProfile): DetectionResult {
   const world = new GossipWorld(seed, profile, lanNetwork);
-  world.found(count);
+  world.bootstrap(count);
   world.run(3_000 + world.random.below(1_000));
   const victim = `m${world.random.below(count)}`;
   const atMs = world.nowMs;
@@ -47,7 +47,7 @@ export function disseminationFormulaMs(count: number, profile: GossipProfile = l
 /** Counts live members that were declared failed, with this rate of packet loss. */
 export function countFalseDeaths(seed: number, count: number, lossRate: number, forMs: number): number {
   const world = new GossipWorld(seed, lanProfile, { ...lanNetwork, lossRate });
-  world.found(count);
+  world.bootstrap(count);
   world.run(forMs);
   return falseDeaths(world);
 }
@@ -73,7 +73,7 @@ export function countDeathsUnderPauses(
 ): number {
   const world = new GossipWorld(seed, profile, lanNetwork);
   world.losesWhilePaused = kind === "stopped-machine";
-  world.found(count);
+  world.bootstrap(count);
   for (let number = 0; number < count / 10; number++) pauseForEver(world, `m${number}`);
   world.run(forMs);
   return falseDeaths(world);
@@ -116,7 +116,7 @@ function binomialAtMost(limit: number, tries: number, share: number): number {
 /** Separates a pool into two halves for a while. Returns the time in milliseconds until they are one pool again. */
 export function measureReunion(seed: number, count: number, apartMs: number): number {
   const world = new GossipWorld(seed, lanProfile, lanNetwork);
-  world.found(count);
+  world.bootstrap(count);
   world.run(2_000);
   const half = (name: string): boolean => Number(name.slice(1)) < count / 2;
   world.isBlocked = (from, to) => half(from) !== half(to);

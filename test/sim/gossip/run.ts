@@ -84,7 +84,7 @@ export function runPool(swarm: PoolSwarm, narrate?: PoolNarrator): GossipSeedRes
   const left = new Set<string>();
   let failure: Failing | undefined;
   try {
-    world.found(members);
+    world.bootstrap(members);
     for (const action of swarm.actions) world.after(action.atMs, () => act(world, action, left, narrate));
     world.run(hostileMs);
     heal(world);

@@ -78,7 +78,7 @@ export class GossipWorld {
   }
 
   /** Creates a pool of members that already know each other. */
-  found(count: number): void {
+  bootstrap(count: number): void {
     const names = Array.from({ length: count }, (_, number) => `m${number}`);
     const known = names.map(
       (name): Member => ({ name, address: name, tags: {}, incarnation: 1, state: "alive", sinceMs: 0 }),

@@ -40,14 +40,14 @@ export class ScriptedCluster {
   readonly #acknowledgedBefore = new Map<number, number>();
 
   constructor(voters: readonly string[], others: readonly string[]) {
-    const founding = configurationOf(voters.map((id) => ({ id, address: id, suffrage: "voter" })));
-    for (const id of [...voters, ...others]) this.#addActor(id, voters.includes(id) ? founding : undefined);
+    const initial = configurationOf(voters.map((id) => ({ id, address: id, suffrage: "voter" })));
+    for (const id of [...voters, ...others]) this.#addActor(id, voters.includes(id) ? initial : undefined);
   }
 
-  #addActor(id: string, founding: Configuration | undefined): void {
+  #addActor(id: string, initial: Configuration | undefined): void {
     const log = new ModelLog();
-    const recovered = founding ? bootstrap(founding) : log.recover(undefined);
-    if (founding) {
+    const recovered = initial ? bootstrap(initial) : log.recover(undefined);
+    if (initial) {
       const { hardState, entries } = recovered;
       const common = { truncateAfter: undefined, reset: undefined };
       log.begin([{ type: "persist", term: 1, index: 1, epoch: 0, ...common, hardState, entries }]);

@@ -87,7 +87,7 @@ export class SimulatedServer {
   }
 
   /** Writes the initial state to the log before the server starts. */
-  found(configuration: Configuration): void {
+  bootstrap(configuration: Configuration): void {
     const { hardState, entries } = bootstrap(configuration);
     const common = { truncateAfter: undefined, reset: undefined };
     this.log.begin([{ type: "persist", term: 1, index: 1, epoch: 0, ...common, hardState, entries }]);

@@ -73,9 +73,9 @@ export class RaftWorld {
     this.network = new SimulatedNetwork(swarm, new Prng(swarm.seed * 11 + 2));
     this.#hasDisks = swarm.profile === "disk";
     this.#checksMajority = swarm.profile === "plain" && swarm.snapshotEvery === 0;
-    const founding = this.#makeServers();
+    const initial = this.#makeServers();
     for (const server of this.servers) {
-      if (founding.members.some((member) => member.id === server.id)) server.found(founding);
+      if (initial.members.some((member) => member.id === server.id)) server.bootstrap(initial);
       this.#carryOut(server, server.start(0));
     }
   }
