@@ -1,6 +1,6 @@
 import { ok, type Result } from "#core/base";
 import { callJson, callVoid, part, requestOf } from "./call.ts";
-import type { Question } from "./question.ts";
+import type { BlockingQuery } from "./blocking-query.ts";
 import type { Transport } from "./transport.ts";
 
 /** A service instance, as `GET /v1/agent/service/:id` returns it. */
@@ -83,9 +83,9 @@ export interface CheckDefinition {
 
 /**
  * Asks for a service instance. The agent answers from its own state and reports every change immediately, including the
- * removal of the service. Such questions are watched by hash instead of by index.
+ * removal of the service. Such queries are watched by hash instead of by index.
  */
-export function serviceQuestion(id: string): Question {
+export function serviceQuery(id: string): BlockingQuery {
   return {
     path: `/agent/service/${part(id)}`,
     by: "hash",
@@ -94,7 +94,7 @@ export function serviceQuestion(id: string): Question {
 }
 
 export function readService(transport: Transport, id: string): Promise<Result<AgentService | null>> {
-  return callJson(transport, requestOf(serviceQuestion(id)));
+  return callJson(transport, requestOf(serviceQuery(id)));
 }
 
 /** Lists the service instances that are registered at the agent, as far as the token may see them. */

@@ -1,6 +1,6 @@
 import { err, failure, type Failure, ok, type Result } from "#core/base";
 import type { ConsulAnswer, ConsulRequest, Transport } from "./transport.ts";
-import type { Question } from "./question.ts";
+import type { BlockingQuery } from "./blocking-query.ts";
 
 /** Sends a request and returns the parsed body, or null if Consul answers 404. */
 export async function callJson<T>(transport: Transport, request: ConsulRequest): Promise<Result<T | null>> {
@@ -17,20 +17,20 @@ export async function callExisting<T>(transport: Transport, request: ConsulReque
 }
 
 /**
- * Returns a request for the current answer to a question. It asks for a consistent answer, because a newly elected
+ * Returns a request for the current answer to a query. It asks for a consistent answer, because a newly elected
  * leader may first answer from an outdated state.
  */
-export function requestOf(question: Question): ConsulRequest {
-  const { path, query, needs } = question;
-  const whole = { ...query, ...consistentOf(question) };
+export function requestOf(blockingQuery: BlockingQuery): ConsulRequest {
+  const { path, query, needs } = blockingQuery;
+  const whole = { ...query, ...consistentOf(blockingQuery) };
   return { method: "GET", path, query: whole, ...(needs !== undefined && { needs }) };
 }
 
 /**
- * Returns the consistency mode for a question. Questions by index are answered by Consul's servers; questions by hash
+ * Returns the consistency mode for a query. Queries by index are answered by Consul's servers; queries by hash
  * are answered by the agent itself and need none.
  */
-export function consistentOf({ by }: Question): { readonly consistent?: string } {
+export function consistentOf({ by }: BlockingQuery): { readonly consistent?: string } {
   return by === "index" ? { consistent: "" } : {};
 }
 

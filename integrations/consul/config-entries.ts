@@ -1,6 +1,6 @@
 import { err, ok, type Result } from "#core/base";
 import { callJson, callVoid, parseAnswer, part, requestOf } from "./call.ts";
-import type { Question } from "./question.ts";
+import type { BlockingQuery } from "./blocking-query.ts";
 import type { Transport } from "./transport.ts";
 
 /** Any configuration entry, with the field names of Consul's API. */
@@ -31,7 +31,7 @@ export interface ServiceSplitter extends ConfigEntry {
   readonly Splits: readonly { readonly Weight: number; readonly Service?: string; readonly ServiceSubset?: string }[];
 }
 
-export function entryQuestion(kind: string, name: string): Question {
+export function entryQuery(kind: string, name: string): BlockingQuery {
   return { path: `/config/${part(kind)}/${part(name)}`, by: "index", needs: `service:read on ${JSON.stringify(name)}` };
 }
 
@@ -41,7 +41,7 @@ export function readEntry<T extends ConfigEntry>(
   kind: T["Kind"],
   name: string,
 ): Promise<Result<T | null>> {
-  return callJson(transport, requestOf(entryQuestion(kind, name)));
+  return callJson(transport, requestOf(entryQuery(kind, name)));
 }
 
 /**

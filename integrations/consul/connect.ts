@@ -2,7 +2,7 @@ import { ok, ownMember, type Result, Secret } from "#core/base";
 import type { Intention } from "#core/mesh";
 import { callExisting, part, requestOf } from "./call.ts";
 import type { ConfigEntry } from "./config-entries.ts";
-import type { Question } from "./question.ts";
+import type { BlockingQuery } from "./blocking-query.ts";
 import type { Transport } from "./transport.ts";
 
 /**
@@ -43,9 +43,9 @@ interface LeafJson {
   readonly ValidBefore: string;
 }
 
-export const rootsQuestion: Question = { path: "/agent/connect/ca/roots", by: "index" };
+export const rootsQuery: BlockingQuery = { path: "/agent/connect/ca/roots", by: "index" };
 
-export function leafQuestion(service: string): Question {
+export function leafQuery(service: string): BlockingQuery {
   return {
     path: `/agent/connect/ca/leaf/${part(service)}`,
     by: "index",
@@ -57,7 +57,7 @@ export function leafQuestion(service: string): Question {
  * Asks for the intentions that apply to a destination, sorted by precedence. This endpoint returns intentions however
  * they were created.
  */
-export function intentionsQuestion(destination: string): Question {
+export function intentionsQuery(destination: string): BlockingQuery {
   return {
     path: "/connect/intentions/match",
     query: { by: "destination", name: destination },
@@ -120,14 +120,14 @@ export function withPermissions(intentions: readonly Intention[], entry: ConfigE
 }
 
 export function readRoots(transport: Transport): Promise<Result<CaRoots>> {
-  return callExisting(transport, requestOf(rootsQuestion));
+  return callExisting(transport, requestOf(rootsQuery));
 }
 
 export async function matchIntentions(
   transport: Transport,
   destination: string,
 ): Promise<Result<readonly Intention[]>> {
-  const found = await callExisting<Matches>(transport, requestOf(intentionsQuestion(destination)));
+  const found = await callExisting<Matches>(transport, requestOf(intentionsQuery(destination)));
   return found.ok ? ok(ownMember(found.value, destination) ?? []) : found;
 }
 

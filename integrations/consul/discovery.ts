@@ -1,10 +1,10 @@
 import type { ChainTarget, DiscoveryChain, HealthRow } from "#core/mesh";
-import type { Question } from "./question.ts";
+import type { BlockingQuery } from "./blocking-query.ts";
 import { ok, type Result } from "#core/base";
 import { callExisting, part, requestOf } from "./call.ts";
 import type { Transport } from "./transport.ts";
 
-export function chainQuestion(service: string, datacenter?: string): Question {
+export function chainQuery(service: string, datacenter?: string): BlockingQuery {
   return {
     path: `/discovery-chain/${part(service)}`,
     query: { "compile-dc": datacenter },
@@ -18,25 +18,25 @@ export function chainQuestion(service: string, datacenter?: string): Question {
  * `OnlyPassing` is not passed on to Consul: after Consul was unreachable, the state of the checks must be visible here
  * to be corrected.
  */
-export function targetQuestion({ Service: service, Datacenter: datacenter, Subset: subset }: ChainTarget): Question {
-  return healthQuestion("connect", service, { datacenter, filter: subset?.Filter });
+export function targetQuery({ Service: service, Datacenter: datacenter, Subset: subset }: ChainTarget): BlockingQuery {
+  return healthQuery("connect", service, { datacenter, filter: subset?.Filter });
 }
 
 /** Asks for the instances that are registered under a service's own name, not for their sidecars. */
-export function instancesQuestion(service: string, datacenter?: string, filter?: string): Question {
-  return healthQuestion("service", service, { datacenter, filter });
+export function instancesQuery(service: string, datacenter?: string, filter?: string): BlockingQuery {
+  return healthQuery("service", service, { datacenter, filter });
 }
 
 /** Asks for the sidecars (or instances with built-in mesh support) of a service in the agent's own datacenter. */
-export function connectQuestion(service: string, filter: string | undefined): Question {
-  return healthQuestion("connect", service, { datacenter: undefined, filter });
+export function connectQuery(service: string, filter: string | undefined): BlockingQuery {
+  return healthQuery("connect", service, { datacenter: undefined, filter });
 }
 
-function healthQuestion(
+function healthQuery(
   kind: "connect" | "service",
   service: string,
   { datacenter, filter }: { readonly datacenter: string | undefined; readonly filter: string | undefined },
-): Question {
+): BlockingQuery {
   return {
     path: `/health/${kind}/${part(service)}`,
     query: { dc: datacenter, filter: filter === "" ? undefined : filter },
@@ -54,6 +54,6 @@ export function parseHealth(text: string): readonly HealthRow[] {
 }
 
 export async function readChain(transport: Transport, service: string): Promise<Result<DiscoveryChain>> {
-  const read = await callExisting<{ readonly Chain: DiscoveryChain }>(transport, requestOf(chainQuestion(service)));
+  const read = await callExisting<{ readonly Chain: DiscoveryChain }>(transport, requestOf(chainQuery(service)));
   return read.ok ? ok(read.value.Chain) : read;
 }

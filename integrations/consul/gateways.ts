@@ -1,6 +1,6 @@
 import { callJson, part, requestOf } from "./call.ts";
 import { type ConfigEntry, readEntry } from "./config-entries.ts";
-import type { Question } from "./question.ts";
+import type { BlockingQuery } from "./blocking-query.ts";
 import type { Transport } from "./transport.ts";
 
 /** A service that a gateway serves, with wildcards resolved: a row of `GET /v1/catalog/gateway-services/:gateway`. */
@@ -19,7 +19,7 @@ export interface GatewayService {
   readonly FromWildcard?: boolean;
 }
 
-export function gatewayServicesQuestion(gateway: string): Question {
+export function gatewayServicesQuery(gateway: string): BlockingQuery {
   return {
     path: `/catalog/gateway-services/${part(gateway)}`,
     by: "index",
@@ -41,8 +41,8 @@ export async function unseenServices(
   gateway: string,
 ): Promise<readonly string[]> {
   const entry = await readEntry(transport, kind, gateway);
-  const rows = await callJson<readonly GatewayService[]>(transport, requestOf(gatewayServicesQuestion(gateway)));
-  // If a question is not permitted at all, the watch that asks it reports that.
+  const rows = await callJson<readonly GatewayService[]>(transport, requestOf(gatewayServicesQuery(gateway)));
+  // If a query is not permitted at all, the watch that asks it reports that.
   if (!entry.ok || !rows.ok) return [];
   const seen = new Set(rows.value?.map((row) => row.Service.Name));
   return namesIn(entry.value).filter((name) => name !== "*" && !seen.has(name));
@@ -56,14 +56,14 @@ function namesIn(entry: ConfigEntry | null): string[] {
 }
 
 /**
- * Asks for all datacenters. Consul does not support blocking queries here, so the question is repeated once a second.
+ * Asks for all datacenters. Consul does not support blocking queries here, so the query is repeated once a second.
  */
-export const datacentersQuestion: Question = { path: "/catalog/datacenters", by: "index" };
+export const datacentersQuery: BlockingQuery = { path: "/catalog/datacenters", by: "index" };
 
 /** Asks for the names of all services in the catalogue, including those of sidecars and gateways. */
-export const catalogQuestion: Question = { path: "/catalog/services", by: "index", needs: "service:read" };
+export const catalogQuery: BlockingQuery = { path: "/catalog/services", by: "index", needs: "service:read" };
 
 /** Asks for all configuration entries of a kind. */
-export function entriesQuestion(kind: string): Question {
+export function entriesQuery(kind: string): BlockingQuery {
   return { path: `/config/${part(kind)}`, by: "index", needs: "service:read" };
 }

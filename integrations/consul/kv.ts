@@ -1,6 +1,6 @@
 import { ok, type Result } from "#core/base";
 import { callExisting, callJson, callVoid, parseAnswer, part } from "./call.ts";
-import type { Question } from "./question.ts";
+import type { BlockingQuery } from "./blocking-query.ts";
 import type { Transport } from "./transport.ts";
 
 export interface KvPair {
@@ -22,12 +22,12 @@ function pathOf(key: string): string {
   return `/kv/${key.split("/").map(part).join("/")}`;
 }
 
-export function keyQuestion(key: string): Question {
+export function keyQuery(key: string): BlockingQuery {
   return { path: pathOf(key), by: "index", needs: `key:read on ${JSON.stringify(key)}` };
 }
 
 /** Asks for all keys with a prefix. Keys that the token may not read are missing in the answer. */
-export function prefixQuestion(prefix: string): Question {
+export function prefixQuery(prefix: string): BlockingQuery {
   const needs = `key_prefix ${JSON.stringify(prefix)} read`;
   return { path: pathOf(prefix), query: { recurse: "" }, by: "index", needs };
 }

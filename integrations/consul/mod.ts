@@ -16,7 +16,7 @@ export { withoutUnknownFields } from "./fields.ts";
 export { newestRegistration } from "./newest-registration.ts";
 export * from "./kv.ts";
 export { type ConsulIdentity, probe } from "./probe.ts";
-export type { Question } from "./question.ts";
+export type { BlockingQuery } from "./blocking-query.ts";
 export { SharedTransport } from "./shared-transport.ts";
 export { checkReadAccess, type ReadAccess } from "./read-access.ts";
 export { type ConsulAnswer, type ConsulRequest, NpmTransport, type Transport } from "./transport.ts";

@@ -9,7 +9,7 @@ export interface ConsulIdentity {
   readonly datacenter: string;
   readonly nodeName: string;
   /**
-   * Whether calls are allowed if no intention decides. If ACLs do not permit the question, the answer is assumed to be
+   * Whether calls are allowed if no intention decides. If ACLs do not permit the query, the answer is assumed to be
    * no.
    */
   readonly defaultAllow: boolean;

@@ -26,7 +26,7 @@ class CountingTransport implements Transport {
   close(): void {}
 }
 
-test("250 questions are all answered, with about a hundred open queries at most", async () => {
+test("250 queries are all answered, with about a hundred open requests at most", async () => {
   const transport = new CountingTransport();
   const watches = new Watches({ transport, clock: systemClock, timers: systemTimers, random: systemRandom });
   const answered = new Set<string>();

@@ -1,9 +1,9 @@
 import { type Clock, type Failure, type Random, type Result, type TimerHandle, type Timers } from "#core/base";
 import { consistentOf, refusalOf, requestOf } from "./call.ts";
-import type { Question } from "./question.ts";
+import type { BlockingQuery } from "./blocking-query.ts";
 import type { ConsulAnswer, ConsulRequest, Transport } from "./transport.ts";
 
-/** An answer to a watched question. `text` is undefined for status 404. */
+/** An answer to a watched query. `text` is undefined for status 404. */
 export interface Answer {
   readonly text: string | undefined;
   /** The default policy for calls that no intention decides, which Consul sends as a header. */
@@ -13,7 +13,7 @@ export interface Answer {
 export interface WatchObserver {
   changed(answer: Answer): void;
   /**
-   * Called when Consul stops answering or refuses the question, but only once until it answers again. The last answer
+   * Called when Consul stops answering or refuses the query, but only once until it answers again. The last answer
    * remains valid.
    */
   degraded(reason: Failure): void;
@@ -40,7 +40,7 @@ const MARGIN_MS = 10_000;
 const RETRY_FIRST_MS = 250;
 const RETRY_MAX_MS = 30_000;
 /**
- * Consul may answer a blocking query although nothing has changed. After such answers the question is repeated
+ * Consul may answer a blocking query although nothing has changed. After such answers the query is repeated
  * immediately twice, and then once a second, so that an index that changes often does not cause a busy loop.
  */
 const IDLE_BURST = 2;
@@ -50,11 +50,11 @@ const IDLE_INTERVAL_MS = 1_000;
  * beyond 200.
  */
 const BLOCKING_MAX = 100;
-/** The questions beyond that number are asked one after another. A round of them begins at most this often. */
+/** The queries beyond that number are asked one after another. A round of them begins at most this often. */
 const ROUND_MS = 1_000;
 
 /**
- * Watches questions with blocking queries. Observers of the same question share one query. If there are more questions
+ * Runs blocking queries. Observers of the same query share one request. If there are more queries
  * than connections, the remaining ones are asked in turn without blocking. Their changes are noticed about a second
  * later.
  */
@@ -70,12 +70,12 @@ export class Watches {
   }
 
   /**
-   * Watches a question until the result is disposed. The observer receives the first answer, and later ones only if
+   * Watches a query until the result is disposed. The observer receives the first answer, and later ones only if
    * their content differs.
    */
-  watch(question: Question, observer: WatchObserver): Disposable {
-    const key = keyOf(question);
-    const watch = this.#watches.get(key) ?? this.#inTurn.get(key) ?? this.#begin(key, question);
+  watch(blockingQuery: BlockingQuery, observer: WatchObserver): Disposable {
+    const key = keyOf(blockingQuery);
+    const watch = this.#watches.get(key) ?? this.#inTurn.get(key) ?? this.#begin(key, blockingQuery);
     watch.add(observer);
     return {
       [Symbol.dispose]: () => {
@@ -100,8 +100,8 @@ export class Watches {
     this.#round?.cancel();
   }
 
-  #begin(key: string, question: Question): SharedWatch {
-    const watch = new SharedWatch(question, this.#options);
+  #begin(key: string, blockingQuery: BlockingQuery): SharedWatch {
+    const watch = new SharedWatch(blockingQuery, this.#options);
     if (this.#watches.size >= BLOCKING_MAX) {
       this.#inTurn.set(key, watch);
       void this.#askInTurn();
@@ -126,7 +126,7 @@ export class Watches {
     if (this.#isRound) return;
     this.#isRound = true;
     const beganMs = this.#options.clock.monotonicMs();
-    // A question that joins during the round is asked in the same round.
+    // A query that joins during the round is asked in the same round.
     for (const [key, watch] of this.#inTurn) if (this.#inTurn.has(key)) await watch.askOnce();
     const restMs = ROUND_MS - (this.#options.clock.monotonicMs() - beganMs);
     this.#round = this.#options.timers.after(Math.max(0, restMs), () => {
@@ -136,9 +136,9 @@ export class Watches {
   }
 }
 
-/** One question with all its observers. */
+/** One query with all its observers. */
 class SharedWatch {
-  readonly #question: Question;
+  readonly #blockingQuery: BlockingQuery;
   readonly #options: WatchesOptions;
   readonly #observers = new Set<WatchObserver>();
   readonly #abort = new AbortController();
@@ -158,8 +158,8 @@ class SharedWatch {
   #creditAtMs = 0;
   #timer: TimerHandle | undefined;
 
-  constructor(question: Question, options: WatchesOptions) {
-    this.#question = question;
+  constructor(blockingQuery: BlockingQuery, options: WatchesOptions) {
+    this.#blockingQuery = blockingQuery;
     this.#options = options;
   }
 
@@ -200,7 +200,7 @@ class SharedWatch {
   async #answer(): Promise<"failed" | "changed" | "same"> {
     const answer = await this.#options.transport.send(this.#request());
     if (this.#abort.signal.aborted) return "same";
-    const reason = reasonOf(answer, this.#question);
+    const reason = reasonOf(answer, this.#blockingQuery);
     if (reason || !answer.ok) {
       this.#failed(reason as Failure);
       return "failed";
@@ -210,11 +210,11 @@ class SharedWatch {
   }
 
   #request(): ConsulRequest {
-    const { query = {}, by } = this.#question;
+    const { query = {}, by } = this.#blockingQuery;
     const position = this.#position === "" ? {} : { [by]: this.#position, wait: `${WAIT_MS}ms` };
-    const consistency = this.#isUnsure ? consistentOf(this.#question) : {};
+    const consistency = this.#isUnsure ? consistentOf(this.#blockingQuery) : {};
     return {
-      ...requestOf(this.#question),
+      ...requestOf(this.#blockingQuery),
       query: { ...query, ...position, ...consistency },
       timeoutMs: WAIT_MS + WAIT_MS / 16 + MARGIN_MS,
       signal: this.#abort.signal,
@@ -238,10 +238,10 @@ class SharedWatch {
 
   /**
    * Decides whether an answer counts. If the index is lower than before, the answer may come from a server with an
-   * outdated state, so the question is repeated with a consistent query.
+   * outdated state, so the query is repeated with a consistent query.
    */
   #believes(headers: ConsulAnswer["headers"]): boolean {
-    if (this.#question.by === "hash") return true;
+    if (this.#blockingQuery.by === "hash") return true;
     const index = indexIn(headers);
     const isBehind = !this.#isUnsure && index < this.#index;
     this.#index = index;
@@ -251,7 +251,7 @@ class SharedWatch {
   }
 
   #nextPosition(headers: ConsulAnswer["headers"]): string {
-    return this.#question.by === "hash" ? (headers["x-consul-contenthash"] ?? "") : String(indexIn(headers));
+    return this.#blockingQuery.by === "hash" ? (headers["x-consul-contenthash"] ?? "") : String(indexIn(headers));
   }
 
   #idleMs(): number {
@@ -301,12 +301,12 @@ function indexIn(headers: ConsulAnswer["headers"]): number {
   return Math.max(1, Number(headers["x-consul-index"] ?? 0));
 }
 
-function reasonOf(answer: Result<ConsulAnswer>, question: Question): Failure | undefined {
+function reasonOf(answer: Result<ConsulAnswer>, blockingQuery: BlockingQuery): Failure | undefined {
   if (!answer.ok) return answer.failure;
   if (answer.value.status === 404) return undefined;
-  return refusalOf(answer.value, requestOf(question));
+  return refusalOf(answer.value, requestOf(blockingQuery));
 }
 
-function keyOf({ path, query = {}, by }: Question): string {
+function keyOf({ path, query = {}, by }: BlockingQuery): string {
   return JSON.stringify([by, path, Object.entries(query).toSorted(([left], [right]) => (left < right ? -1 : 1))]);
 }

@@ -1,9 +1,9 @@
 import {
   type CaRoots,
   type GatewayService,
-  gatewayServicesQuestion,
+  gatewayServicesQuery,
   type Leaf,
-  leafQuestion,
+  leafQuery,
   parseGatewayServices,
   parseLeaf,
   type Watches,
@@ -44,10 +44,10 @@ export class IngressSource implements Disposable {
       gatewayService: options.gatewayService,
     });
     this.#set.watchRoots((roots) => (this.#roots = roots));
-    this.#set.watch("leaf", leafQuestion(options.service), (text) => {
+    this.#set.watch("leaf", leafQuery(options.service), (text) => {
       this.#leaf = text === undefined ? undefined : parseLeaf(text);
     });
-    this.#set.watch("services", gatewayServicesQuestion(options.service), (text) => {
+    this.#set.watch("services", gatewayServicesQuery(options.service), (text) => {
       this.#rows = text === undefined ? [] : parseGatewayServices(text);
       this.#chains.follow(this.#rows.map((row) => ({ service: row.Service.Name, datacenter: undefined })));
     });

@@ -1,11 +1,11 @@
 import type { HealthRow } from "#core/mesh";
 import {
   type CaRoots,
-  catalogQuestion,
-  connectQuestion,
-  datacentersQuestion,
-  entriesQuestion,
-  instancesQuestion,
+  catalogQuery,
+  connectQuery,
+  datacentersQuery,
+  entriesQuery,
+  instancesQuery,
   type ServiceResolver,
   type Watches,
 } from "#integrations/consul";
@@ -46,15 +46,15 @@ export class MeshSource implements Disposable {
     this.#observer = observer;
     this.#set = new WatchSet(watches, observer, () => this.#tell());
     this.#set.watchRoots((roots) => (this.#roots = roots));
-    this.#set.watch("datacenters", datacentersQuestion, (text) => {
+    this.#set.watch("datacenters", datacentersQuery, (text) => {
       this.#datacenters = JSON.parse(text ?? "[]") as readonly string[];
       this.#watchRemotes();
     });
-    this.#set.watch("catalog", catalogQuestion, (text) => {
+    this.#set.watch("catalog", catalogQuery, (text) => {
       this.#names = Object.keys(JSON.parse(text ?? "{}") as object);
       this.#watchServices();
     });
-    this.#set.watch("resolvers", entriesQuestion("service-resolver"), (text) => {
+    this.#set.watch("resolvers", entriesQuery("service-resolver"), (text) => {
       this.#resolvers = (JSON.parse(text ?? "[]") ?? []) as readonly ServiceResolver[];
       this.#watchServices();
     });
@@ -70,7 +70,7 @@ export class MeshSource implements Disposable {
 
   #watchRemotes(): void {
     const wanted = new Map(this.#remotes().map((remote) => [`remote ${remote}`, remote]));
-    this.#follow("remote ", wanted, (remote) => instancesQuestion(this.#options.service, remote));
+    this.#follow("remote ", wanted, (remote) => instancesQuery(this.#options.service, remote));
   }
 
   /**
@@ -92,17 +92,17 @@ export class MeshSource implements Disposable {
 
   #watchServices(): void {
     if (!this.#names || !this.#resolvers) return;
-    this.#follow("service ", this.#served(), ({ name, filter }) => connectQuestion(name, filter));
+    this.#follow("service ", this.#served(), ({ name, filter }) => connectQuery(name, filter));
   }
 
   #follow<T>(
     prefix: string,
     wanted: ReadonlyMap<string, T>,
-    question: (item: T) => ReturnType<typeof connectQuestion>,
+    blockingQuery: (item: T) => ReturnType<typeof connectQuery>,
   ): void {
     for (const gone of this.#set.keepOnly(prefix, wanted)) this.#rows.delete(gone);
     for (const [key, item] of wanted)
-      this.#set.watchInstances(key, question(item), (rows) => this.#rows.set(key, rows));
+      this.#set.watchInstances(key, blockingQuery(item), (rows) => this.#rows.set(key, rows));
   }
 
   /**

@@ -1,12 +1,12 @@
 import type { HealthRow, Intention } from "#core/mesh";
 import {
   type ConfigEntry,
-  entryQuestion,
+  entryQuery,
   type GatewayService,
-  instancesQuestion,
-  intentionsQuestion,
+  instancesQuery,
+  intentionsQuery,
   type Leaf,
-  leafQuestion,
+  leafQuery,
   needsPermissions,
   parseHealth,
   parseIntentions,
@@ -42,21 +42,21 @@ export class TerminatedWatches {
   constructor(set: WatchSet, name: string) {
     this.#set = set;
     this.#name = name;
-    set.watch(this.#key("leaf"), leafQuestion(name), (text) => {
+    set.watch(this.#key("leaf"), leafQuery(name), (text) => {
       this.#leaf = text === undefined ? undefined : parseLeaf(text);
     });
-    set.watch(this.#key("intentions"), intentionsQuestion(name), (text, { defaultPolicy }) => {
+    set.watch(this.#key("intentions"), intentionsQuery(name), (text, { defaultPolicy }) => {
       this.#intentions = text === undefined ? [] : parseIntentions(text, name);
       this.defaultPolicy = defaultPolicy;
       if (needsPermissions(this.#intentions)) this.#watchPermissions();
     });
-    set.watch(this.#key("defaults"), entryQuestion("service-defaults", name), (text) => {
+    set.watch(this.#key("defaults"), entryQuery("service-defaults", name), (text) => {
       this.#defaults = entryOf(text);
     });
-    set.watch(this.#key("proxy-defaults"), entryQuestion("proxy-defaults", "global"), (text) => {
+    set.watch(this.#key("proxy-defaults"), entryQuery("proxy-defaults", "global"), (text) => {
       this.#proxyDefaults = entryOf(text);
     });
-    set.watch(this.#key("resolver"), entryQuestion("service-resolver", name), (text) => {
+    set.watch(this.#key("resolver"), entryQuery("service-resolver", name), (text) => {
       const { Subsets: subsets } = (entryOf(text) ?? {}) as Partial<ServiceResolver>;
       this.#subsets = Object.entries(subsets ?? {}).map(([subset, { Filter: filter = "" }]) => [subset, filter]);
       this.#watchInstances([["", ""], ...this.#subsets]);
@@ -90,7 +90,7 @@ export class TerminatedWatches {
     const key = this.#key("permissions");
     if (this.#set.has(key)) return;
     this.#permissions = undefined;
-    this.#set.watch(key, entryQuestion("service-intentions", this.#name), (text) => {
+    this.#set.watch(key, entryQuery("service-intentions", this.#name), (text) => {
       this.#permissions = entryOf(text);
     });
   }
@@ -102,7 +102,7 @@ export class TerminatedWatches {
     for (const known of this.#instances.keys())
       if (!subsets.some(([subset]) => subset === known)) this.#instances.delete(known);
     for (const [key, { subset, filter }] of wanted)
-      this.#set.watch(key, instancesQuestion(this.#name, undefined, filter), (text) => {
+      this.#set.watch(key, instancesQuery(this.#name, undefined, filter), (text) => {
         this.#instances.set(subset, text === undefined ? [] : parseHealth(text));
       });
   }

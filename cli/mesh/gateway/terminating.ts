@@ -1,7 +1,7 @@
 import {
   type CaRoots,
   type GatewayService,
-  gatewayServicesQuestion,
+  gatewayServicesQuery,
   parseGatewayServices,
   type Watches,
 } from "#integrations/consul";
@@ -34,7 +34,7 @@ export class TerminatingSource implements Disposable {
     this.#observer = observer;
     this.#set = new WatchSet(watches, observer, () => this.#tell());
     this.#set.watchRoots((roots) => (this.#roots = roots));
-    this.#set.watch("services", gatewayServicesQuestion(options.service), (text) => {
+    this.#set.watch("services", gatewayServicesQuery(options.service), (text) => {
       this.#rows = text === undefined ? [] : parseGatewayServices(text);
       this.#follow(this.#rows);
     });

@@ -1,5 +1,5 @@
 import type { ChainTarget, DiscoveryChain, HealthRow } from "#core/mesh";
-import { chainQuestion, instancesQuestion, parseChain, prefixQuestion, targetQuestion } from "#integrations/consul";
+import { chainQuery, instancesQuery, parseChain, prefixQuery, targetQuery } from "#integrations/consul";
 import { gatewayDatacenter, type Mirror, throughGateways } from "#integrations/envoy";
 import { MIRROR_ROOT, parseMirrors } from "./mirrors.ts";
 import type { WatchSet } from "./watch-set.ts";
@@ -43,7 +43,7 @@ export class ChainWatches {
   follow(called: readonly Called[]): void {
     this.#called = new Map(called.map((each) => [chainKey(each), each]));
     for (const [key, each] of this.#called)
-      this.#set.watch(`chain ${key}`, chainQuestion(each.service, each.datacenter), (text) => {
+      this.#set.watch(`chain ${key}`, chainQuery(each.service, each.datacenter), (text) => {
         if (text === undefined) return;
         this.#chains.set(key, withGatewayMode(parseChain(text), this.#called.get(key)?.meshGateway));
         this.#watchTargets();
@@ -104,7 +104,7 @@ export class ChainWatches {
     const take = (text: string | undefined): void => {
       this.#mirrors = text === undefined ? new Map() : parseMirrors(text);
     };
-    this.#set.watch("mirrors", prefixQuestion(MIRROR_ROOT), take, { isOptional: true });
+    this.#set.watch("mirrors", prefixQuery(MIRROR_ROOT), take, { isOptional: true });
   }
 
   /** Keeps one watch for each target and each datacenter with gateways, and ends the watches of those that are gone. */
@@ -115,7 +115,7 @@ export class ChainWatches {
         targets.set(targetKey(key, target), target);
     for (const name of this.#set.keepOnly("target ", targets)) this.#instances.delete(name);
     for (const [name, target] of targets)
-      this.#set.watchInstances(name, targetQuestion(target), (rows) => this.#instances.set(name, rows));
+      this.#set.watchInstances(name, targetQuery(target), (rows) => this.#instances.set(name, rows));
     this.#watchGateways([...targets.values()].flatMap((target) => this.#gatewayOf(target) ?? []));
   }
 
@@ -123,7 +123,7 @@ export class ChainWatches {
     const wanted = new Map(datacenters.map((datacenter) => [`gateways ${datacenter}`, datacenter]));
     for (const name of this.#set.keepOnly("gateways ", wanted)) this.#gateways.delete(name.slice("gateways ".length));
     for (const [name, datacenter] of wanted)
-      this.#set.watchInstances(name, instancesQuestion(this.#gatewayService, datacenter), (rows) =>
+      this.#set.watchInstances(name, instancesQuery(this.#gatewayService, datacenter), (rows) =>
         this.#gateways.set(datacenter, rows),
       );
   }

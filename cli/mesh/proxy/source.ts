@@ -3,14 +3,14 @@ import {
   type AgentService,
   type CaRoots,
   type ConfigEntry,
-  entryQuestion,
-  intentionsQuestion,
+  entryQuery,
+  intentionsQuery,
   type Leaf,
-  leafQuestion,
+  leafQuery,
   needsPermissions,
   parseIntentions,
   parseLeaf,
-  serviceQuestion,
+  serviceQuery,
   type Watches,
   withPermissions,
 } from "#integrations/consul";
@@ -83,22 +83,22 @@ export class ProxySource implements Disposable {
   }
 
   #watchOwn({ serviceId, service }: SourceOptions): void {
-    this.#set.watchService("parent", serviceQuestion(serviceId), (text) => {
+    this.#set.watchService("parent", serviceQuery(serviceId), (text) => {
       this.#parent = text === undefined ? null : (JSON.parse(text) as AgentService);
     });
     this.#set.watchRoots((roots) => (this.#roots = roots));
-    this.#set.watch("leaf", leafQuestion(service), (text) => {
+    this.#set.watch("leaf", leafQuery(service), (text) => {
       this.#leaf = text === undefined ? undefined : parseLeaf(text);
     });
-    this.#set.watch("intentions", intentionsQuestion(service), (text, { defaultPolicy }) => {
+    this.#set.watch("intentions", intentionsQuery(service), (text, { defaultPolicy }) => {
       this.#intentions = text === undefined ? [] : parseIntentions(text, service);
       this.#defaultPolicy = defaultPolicy;
       if (needsPermissions(this.#intentions)) this.#watchPermissions();
     });
-    this.#set.watch("proxy-defaults", entryQuestion("proxy-defaults", "global"), (text) => {
+    this.#set.watch("proxy-defaults", entryQuery("proxy-defaults", "global"), (text) => {
       this.#proxyDefaults = entryOf(text);
     });
-    this.#set.watch("service-defaults", entryQuestion("service-defaults", service), (text) => {
+    this.#set.watch("service-defaults", entryQuery("service-defaults", service), (text) => {
       this.#serviceDefaults = entryOf(text);
     });
   }
@@ -106,7 +106,7 @@ export class ProxySource implements Disposable {
   #watchPermissions(): void {
     if (this.#set.has("permissions")) return;
     this.#permissions = undefined;
-    this.#set.watch("permissions", entryQuestion("service-intentions", this.#service), (text) => {
+    this.#set.watch("permissions", entryQuery("service-intentions", this.#service), (text) => {
       this.#permissions = entryOf(text);
     });
   }

@@ -5,8 +5,8 @@ import {
   type CaRoots,
   parseHealth,
   parseRoots,
-  type Question,
-  rootsQuestion,
+  type BlockingQuery,
+  rootsQuery,
   type Watches,
 } from "#integrations/consul";
 
@@ -25,7 +25,7 @@ export interface WatchSetObserver {
 }
 
 /**
- * The blocking queries ("questions") that one proxy sends to Consul, by name. The observer is notified once when any of
+ * The blocking queries that one proxy sends to Consul, by name. The observer is notified once when any of
  * them fails, and once when all have recovered.
  */
 export class WatchSet implements Disposable {
@@ -34,10 +34,10 @@ export class WatchSet implements Disposable {
   readonly #changed: () => void;
   readonly #open = new Map<string, Disposable>();
   readonly #degraded = new Set<string>();
-  /** The questions in the grace period after a Consul outage or restart, with the timers that end this period. */
+  /** The queries in the grace period after a Consul outage or restart, with the timers that end this period. */
   readonly #returned = new Map<string, TimerHandle>();
   readonly #settled = new Map<string, () => void>();
-  /** The questions that have just recovered from an outage, until their first answer has been passed on. */
+  /** The queries that have just recovered from an outage, until their first answer has been passed on. */
   readonly #justReturned = new Set<string>();
   #isTelling = false;
   #isDisposed = false;
@@ -54,17 +54,17 @@ export class WatchSet implements Disposable {
   }
 
   /**
-   * Asks a question until it is no longer wanted. `take` receives the text of each answer, or undefined for status 404.
-   * The observer is not told if an optional question is not answered.
+   * Watches a query until it is no longer wanted. `take` receives the text of each answer, or undefined for status 404.
+   * The observer is not told if an optional query is not answered.
    */
   watch(
     name: string,
-    question: Question,
+    blockingQuery: BlockingQuery,
     take: (text: string | undefined, answer: Answer) => void,
     { isOptional }: { readonly isOptional: boolean } = { isOptional: false },
   ): void {
     if (this.#open.has(name)) return;
-    const watch = this.#watches.watch(question, {
+    const watch = this.#watches.watch(blockingQuery, {
       changed: (answer) => {
         if (this.#isDisposed) return;
         take(answer.text, answer);
@@ -89,11 +89,11 @@ export class WatchSet implements Disposable {
    * Watches the instances of a service. For a while after Consul was unreachable, or after the agent of an instance has
    * restarted, instances whose proxies have not had time to report keep their earlier state.
    */
-  watchInstances(name: string, question: Question, take: (rows: readonly HealthRow[]) => void): void {
+  watchInstances(name: string, blockingQuery: BlockingQuery, take: (rows: readonly HealthRow[]) => void): void {
     if (this.#open.has(name)) return;
     let known: readonly HealthRow[] = [];
     let latest: readonly HealthRow[] = [];
-    this.watch(name, question, (text) => {
+    this.watch(name, blockingQuery, (text) => {
       latest = text === undefined ? [] : parseHealth(text);
       if (!this.#returned.has(name) && isAgentRestarted(known, latest)) this.#settleLater(name);
       known = this.#returned.has(name) ? untilReported(known, latest) : latest;
@@ -109,8 +109,8 @@ export class WatchSet implements Disposable {
    * Watches a service that is registered with the agent. If the service is missing after an outage of the agent, it
    * counts as gone only after there was enough time to register it again.
    */
-  watchService(name: string, question: Question, take: (text: string | undefined) => void): void {
-    this.watch(name, question, (text) => {
+  watchService(name: string, blockingQuery: BlockingQuery, take: (text: string | undefined) => void): void {
+    this.watch(name, blockingQuery, (text) => {
       this.#returned.get(name)?.cancel();
       this.#returned.delete(name);
       if (text !== undefined || !this.#justReturned.has(name)) return take(text);
@@ -124,13 +124,13 @@ export class WatchSet implements Disposable {
 
   /** Ignores an answer without any roots, and keeps the known ones. */
   watchRoots(take: (roots: CaRoots) => void): void {
-    this.watch("roots", rootsQuestion, (text) => {
+    this.watch("roots", rootsQuery, (text) => {
       const roots = parseRoots(text);
       if (roots) take(roots);
     });
   }
 
-  /** Ends the questions with this prefix that are no longer wanted, and returns their names. */
+  /** Ends the queries with this prefix that are no longer wanted, and returns their names. */
   keepOnly(prefix: string, wanted: { has(name: string): boolean }): string[] {
     const gone = [...this.#open.keys()].filter((name) => name.startsWith(prefix) && !wanted.has(name));
     for (const name of gone) {

@@ -3,7 +3,7 @@ import { healthOf, type HealthRow, isHttp, type Share, subsetFilter } from "#cor
 import {
   callExisting,
   checkReadAccess,
-  connectQuestion,
+  connectQuery,
   readChain,
   requestOf,
   type ResolverSubset,
@@ -185,5 +185,5 @@ function readInstances(
   service: string,
   filter: string | undefined,
 ): Promise<Result<readonly HealthRow[]>> {
-  return callExisting(transport, requestOf(connectQuestion(service, filter)));
+  return callExisting(transport, requestOf(connectQuery(service, filter)));
 }

@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
 import { regionBook, sampleJob, sampleNode } from "#test/support";
-import { explain, type Question } from "./explain.ts";
+import { explain, type ExplainRequest } from "./explain.ts";
 
 const nodes = Array.from({ length: 100 }, (_, at) => sampleNode(at + 1, { status: "down" }));
 const book = regionBook(nodes, [sampleJob()]);
-const question: Question = { namespace: "default", jobId: "web", group: "", nodeId: "" };
+const question: ExplainRequest = { namespace: "default", jobId: "web", group: "", nodeId: "" };
 
 /** Every look at this clock takes a second, so that each step gets a turn of its own. */
 function slowClock(): { nowMs: () => number; monotonicMs: () => number } {
@@ -12,7 +12,7 @@ function slowClock(): { nowMs: () => number; monotonicMs: () => number } {
   return { nowMs: () => book.nowMs(), monotonicMs: () => (timeMs += 1000) };
 }
 
-function ask(known: Partial<Question>, onTurn = (): void => undefined, { signal } = new AbortController()) {
+function ask(known: Partial<ExplainRequest>, onTurn = (): void => undefined, { signal } = new AbortController()) {
   const nextTurn = (): Promise<void> => Promise.resolve(onTurn());
   return explain({ ...question, ...known }, { store: book.store, clock: slowClock(), nextTurn, signal });
 }

@@ -5,7 +5,7 @@ import { explainJob, type ExplainScope } from "#core/why";
 import { inTurns } from "#server/worker";
 
 /** A caller's question why a job does not run. The group and the node may be empty. */
-export interface Question {
+export interface ExplainRequest {
   readonly namespace: string;
   readonly jobId: string;
   readonly group: string;
@@ -21,7 +21,7 @@ interface ExplainPorts {
   readonly signal: AbortSignal;
 }
 
-export async function explain(question: Question, ports: ExplainPorts): Promise<Result<JobExplanation>> {
+export async function explain(question: ExplainRequest, ports: ExplainPorts): Promise<Result<JobExplanation>> {
   const { store, clock, signal } = ports;
   const job = store.job(question.namespace, question.jobId);
   if (!job) return err("not_found", "job not found", { hint: "`drover job status` lists the jobs of a namespace" });
@@ -33,7 +33,7 @@ export async function explain(question: Question, ports: ExplainPorts): Promise<
   return inTurns(steps, ports).finally(() => held[Symbol.dispose]());
 }
 
-function scopeOf({ nodes }: Store, job: Job, { group: name, nodeId }: Question): Result<ExplainScope> {
+function scopeOf({ nodes }: Store, job: Job, { group: name, nodeId }: ExplainRequest): Result<ExplainScope> {
   const groups = job.taskGroups ?? [];
   const group = groups.find((each) => each.name === name);
   if (name !== "" && !group) {

@@ -21,7 +21,7 @@ import { type Admission, type AdmissionContext, check, type KnownNames } from ".
 import type { CheckedJob } from "./check-text.ts";
 import type { JobChecker } from "./checker.ts";
 import type { JobComparer } from "./comparer.ts";
-import { explain, type Question } from "./explain.ts";
+import { explain, type ExplainRequest } from "./explain.ts";
 import { type Dispatch, dispatch, forceLaunch, type Launched, type StatePorts } from "./launch.ts";
 import { refuseForbidden } from "./namespaces.ts";
 import type { ParseOutcome } from "./parse-text.ts";
@@ -204,7 +204,11 @@ export class Jobs {
   }
 
   /** Explains why a job does not run completely. The caller says how its turns of the event loop are shared. */
-  explain(question: Question, nextTurn: () => Promise<void>, signal: AbortSignal): Promise<Result<JobExplanation>> {
+  explain(
+    question: ExplainRequest,
+    nextTurn: () => Promise<void>,
+    signal: AbortSignal,
+  ): Promise<Result<JobExplanation>> {
     return explain(question, { store: this.#ports.store(), clock: this.#ports.clock, nextTurn, signal });
   }
 

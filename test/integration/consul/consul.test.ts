@@ -4,13 +4,13 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { Prng, Secret } from "#core/base";
 import {
   addressFrom,
-  chainQuestion,
+  chainQuery,
   createIntention,
   createSession,
   deleteEntry,
   deregisterService,
-  keyQuestion,
-  leafQuestion,
+  keyQuery,
+  leafQuery,
   matchIntentions,
   NpmTransport,
   parseChain,
@@ -25,8 +25,8 @@ import {
   registerService,
   renewSession,
   type ServiceSplitter,
-  serviceQuestion,
-  targetQuestion,
+  serviceQuery,
+  targetQuery,
   updateTtl,
   Watches,
   writeEntry,
@@ -95,7 +95,7 @@ describe.skipIf(!isPresent)("without ACLs", () => {
 
   test("a service with its own sidecar can be registered, read, watched and deregistered", async () => {
     const { log, observer } = noting((text) => (JSON.parse(text) as { Meta: object }).Meta);
-    using watch = watches.watch(serviceQuestion("api-1"), observer);
+    using watch = watches.watch(serviceQuery("api-1"), observer);
     expect(watch).toBeDefined();
     await until("it is told of its absence", () => log.length === 1);
     const registration = { ID: "api-1", Name: "api", Port: 8080, Meta: { version: "v1" } };
@@ -117,7 +117,7 @@ describe.skipIf(!isPresent)("without ACLs", () => {
   test("several watches share one blocking query, hear of a change at once, and ignore other writes", async () => {
     const several = [0, 1, 2].map(() => noting((text) => Buffer.from(parsePairs(text)[0]?.value ?? []).toString()));
     const before = watches.size;
-    const asked = several.map(({ observer }) => watches.watch(keyQuestion("app/a"), observer));
+    const asked = several.map(({ observer }) => watches.watch(keyQuery("app/a"), observer));
     expect(watches.size).toBe(before + 1);
     await until("all are told that it is not there", () => several.every(({ log }) => log.length === 1));
     expect(await writeKey(transport, "app/a", Buffer.from([0xff, 0, 0x7b]), { cas: 0 })).toEqual({
@@ -142,7 +142,7 @@ describe.skipIf(!isPresent)("without ACLs", () => {
     expect(roots).toMatchObject({ ok: true, value: { Roots: [{ Active: true }] } });
     const leaves: ReturnType<typeof parseLeaf>[] = [];
     const { observer } = noting((text) => leaves.push(parseLeaf(text)));
-    using watch = watches.watch(leafQuestion("api"), observer);
+    using watch = watches.watch(leafQuery("api"), observer);
     expect(watch).toBeDefined();
     await until("the leaf comes", () => leaves.length === 1);
     const [leaf] = leaves;
@@ -155,7 +155,7 @@ describe.skipIf(!isPresent)("without ACLs", () => {
   test("config entries are written by compare-and-set, and a compiled discovery chain follows them", async () => {
     const seen: string[][] = [];
     const { observer } = noting((text) => seen.push(Object.values(parseChain(text).Nodes).map((node) => node.Type)));
-    using watch = watches.watch(chainQuestion("web"), observer);
+    using watch = watches.watch(chainQuery("web"), observer);
     expect(watch).toBeDefined();
     await until("the default chain comes", () => seen.length === 1);
     const defaults = { Kind: "service-defaults", Name: "web", Protocol: "http" };
@@ -201,7 +201,7 @@ describe.skipIf(!isPresent)("without ACLs", () => {
     };
     const ids: string[][] = [];
     const { observer } = noting((text) => ids.push(parseHealth(text).map((row) => row.Service.ID)));
-    using watch = watches.watch(targetQuestion(target), observer);
+    using watch = watches.watch(targetQuery(target), observer);
     expect(watch).toBeDefined();
     await until("they come", () => ids.length > 0);
     expect(ids).toEqual([["p-v2"]]);
@@ -238,7 +238,7 @@ describe.skipIf(!isPresent)("without ACLs", () => {
   test("while Consul cannot be reached, a watch keeps its last answer, reports this once, and continues later", async () => {
     const { log, observer } = noting((text) => Buffer.from(parsePairs(text)[0]?.value ?? []).toString());
     await writeKey(transport, "app/c", Buffer.from("one"), {});
-    using watch = watches.watch(keyQuestion("app/c"), observer);
+    using watch = watches.watch(keyQuery("app/c"), observer);
     expect(watch).toBeDefined();
     await until("it is told", () => log.length === 1);
     await consul.kill();

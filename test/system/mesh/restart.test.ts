@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { systemClock, systemRandom, systemTimers } from "#cli/platform";
-import { NpmTransport, type Question, Watches } from "#integrations/consul";
+import { NpmTransport, type BlockingQuery, Watches } from "#integrations/consul";
 import { component, ConsulProcess, until } from "#test/support";
 
 const isPresent = component("consul") !== undefined;
@@ -33,7 +33,7 @@ describe.skipIf(!isPresent)("a Consul server that restarts with a long log", () 
     const answers = new Map<number, number>();
     const seen = new Set<number>();
     for (let at = 0; at < WATCHES; at++)
-      watches.watch(questionOf(at), {
+      watches.watch(queryOf(at), {
         changed: ({ text }) => {
           const instances = (JSON.parse(text ?? "[]") as unknown[]).length;
           answers.set(instances, (answers.get(instances) ?? 0) + 1);
@@ -55,8 +55,8 @@ describe.skipIf(!isPresent)("a Consul server that restarts with a long log", () 
   });
 });
 
-/** Returns a different question for each number, all with the same answer. */
-function questionOf(at: number): Question {
+/** Returns a different query for each number, all with the same answer. */
+function queryOf(at: number): BlockingQuery {
   return { path: "/health/service/api", query: { filter: `Service.ID != "none-${at}"` }, by: "index" };
 }
 

@@ -2,7 +2,7 @@
  * A query that Consul answers again when the result changes. Consul calls these blocking queries:
  * https://developer.hashicorp.com/consul/api-docs/features/blocking
  */
-export interface Question {
+export interface BlockingQuery {
   /** The path below `/v1`, with its parts already URL-encoded. */
   readonly path: string;
   readonly query?: Readonly<Record<string, string | undefined>>;
