@@ -41,9 +41,9 @@ function cluster(instances: number, nodes: number) {
 test("1,000 instances are merged in order across pages and clocks, and a quiet round asks each node once", async () => {
   const { world, merge } = cluster(1000, 20);
   world.nowMs = 5000;
-  await merge.printNews(false);
+  await merge.printNewLines(false);
   world.requests = 0;
-  await merge.printNews(false);
+  await merge.printNewLines(false);
   expect(world.printed).toEqual(Array.from({ length: 5000 }, (_, time) => time));
   expect(world.requests).toBe(20);
 });
@@ -52,7 +52,7 @@ test("a node that is away is reported once, does not hold up the others, and cat
   const { world, merge } = cluster(2, 2);
   for (const downNode of ["", "1", "1", ""]) {
     Object.assign(world, { downNode, nowMs: world.nowMs + 2 });
-    await merge.printNews(false);
+    await merge.printNewLines(false);
   }
   expect(world).toMatchObject({ printed: [0, 1, 2, 4, 3, 5, 6, 7], failed: ["1"] });
 });

@@ -74,7 +74,7 @@ export class LogMerge {
    * Prints the lines that were written before this call. Later ones wait for the next call, because a node that was
    * asked earlier may have lines that belong before them. With `isLast`, there is no next call.
    */
-  async printNews(isLast: boolean): Promise<void> {
+  async printNewLines(isLast: boolean): Promise<void> {
     const { nowMs, print, signal } = this.#ports;
     const untilMs = nowMs();
     const readers = [...this.#readers.values()];

@@ -54,7 +54,7 @@ async function run(context: Context): Promise<number> {
   printer.makeRoomFor(logs);
   merge.setLogs(logs, lastLines < 0 ? null : lastLines);
   if (flags.bool("f")) return follow(context, found.value, merge, printer);
-  await merge.printNews(true);
+  await merge.printNewLines(true);
   if (failedNodes.size > 1) io.err(`The logs on ${failedNodes.size} nodes are missing.\n`);
   return failedNodes.size > 0 ? EXIT_INCOMPLETE : 0;
 }
@@ -68,7 +68,7 @@ async function follow(
   const watching = sources.watch();
   while (!signal.aborted) {
     const beganMs = nowMs();
-    await merge.printNews(false);
+    await merge.printNewLines(false);
     await sleep(Math.min(Math.max(nowMs() - beganMs, PAUSE_MS_MIN), PAUSE_MS_MAX));
     const { logs } = sources;
     printer.makeRoomFor(logs);
