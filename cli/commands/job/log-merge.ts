@@ -11,7 +11,7 @@ import {
 /** A command has four connections to its agent, and one of them waits for new allocations. */
 const REQUESTS_AT_ONCE_MAX = 3;
 /** After a failed request, a node is skipped for this many times the request's duration, so that it rarely delays others. */
-const REST_FACTOR = 5;
+const BACKOFF_FACTOR = 5;
 
 /** One output stream of one task. */
 export interface TaskLog {
@@ -109,7 +109,7 @@ export class LogMerge {
     const answer = await read(nodeId, readers.map(wantedLogOf));
     if (!answer.ok) {
       if (!this.#failedNodes.has(nodeId)) nodeFailed(nodeId, answer.failure);
-      this.#failedNodes.set(nodeId, nowMs() + REST_FACTOR * (nowMs() - sentMs));
+      this.#failedNodes.set(nodeId, nowMs() + BACKOFF_FACTOR * (nowMs() - sentMs));
       return;
     }
     this.#failedNodes.delete(nodeId);
