@@ -71,11 +71,11 @@ export function reconcileGroup(
   const regular = kept.filter((slot) => !isCanary(slot));
   const moving = regular.filter((slot) => departures.leaves(slot));
   const there = regular.filter((slot) => !departures.leaves(slot)).toSorted(byNameIndex(store));
-  const doubles = rollout ? doublesIn(store, there) : new Set<number>();
-  const here = doubles.size === 0 ? there : there.filter((slot) => !doubles.has(slot));
+  const duplicates = rollout ? duplicatesIn(store, there) : new Set<number>();
+  const here = duplicates.size === 0 ? there : there.filter((slot) => !duplicates.has(slot));
   const staying = here.slice(0, group.count);
   // A failed allocation of a service is stopped too, so that it no longer looks like a part of the job.
-  const surplus = [...doubles, ...here.slice(group.count)].filter(
+  const surplus = [...duplicates, ...here.slice(group.count)].filter(
     (slot) => rollout || store.allocations.isLiveAt(slot),
   );
   const sorted = withoutPauses(moment.residence.sort(group, sortByUpdate(store, job, staying, kindOf)));
@@ -138,13 +138,13 @@ function keptAfter(holders: readonly number[], { resumed, needless }: Reunion): 
 }
 
 /** Finds the older allocations among those that share a name. Promoting a canary leaves such duplicates behind. */
-function doublesIn({ allocations: { columns } }: Store, ordered: readonly number[]): Set<number> {
-  const doubles = new Set<number>();
+function duplicatesIn({ allocations: { columns } }: Store, ordered: readonly number[]): Set<number> {
+  const duplicates = new Set<number>();
   for (const [at, slot] of ordered.entries()) {
     const next = ordered[at + 1];
-    if (next !== undefined && columns.nameIndex.get(next) === columns.nameIndex.get(slot)) doubles.add(slot);
+    if (next !== undefined && columns.nameIndex.get(next) === columns.nameIndex.get(slot)) duplicates.add(slot);
   }
-  return doubles;
+  return duplicates;
 }
 
 const replacedLater: ReadonlySet<string> = new Set([
