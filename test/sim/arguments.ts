@@ -48,7 +48,7 @@ export const usage = `usage: npm run sim                          a short tour
   --json              print the results as JSON lines
   -v                  print the transcript
 
-exit codes: 0 nothing was found, 1 wrong arguments, 2 a promise was broken, 3 no progress, 4 the code crashed,
+exit codes: 0 nothing was found, 1 wrong arguments, 2 an invariant was violated, 3 no progress, 4 the code crashed,
 5 too little happened to draw a conclusion
 `;
 

@@ -15,6 +15,6 @@ export function runDeployments(args: SimArguments, output: SimOutput): number {
     output.write(`${result.broken}\nnpm run sim -- deployment --seed ${seed} -v\n`);
     return exitCodes.safety;
   }
-  output.write(`${count} seeds: ${successful} deployments were successful, ${failed} failed; every promise was kept\n`);
+  output.write(`${count} seeds: ${successful} deployments were successful, ${failed} failed; every invariant held\n`);
   return exitCodes.clean;
 }

@@ -31,7 +31,7 @@ it("1 means that the arguments are wrong", () => {
   expect(sim("raft", "--mutant", "nobody").code).toBe(1);
 });
 
-it("2 means that a promise was broken, and a smaller case is saved together with the command that replays it", () => {
+it("2 means that an invariant was violated, and a smaller case is saved together with the command that replays it", () => {
   const { code, out } = sim("raft", "--mutant", "noLogCheck", "--profile", "plain", "--until-failure");
   expect(code).toBe(2);
   const script = /--script (\S+) --mutant noLogCheck {3}# commit \S+\n$/.exec(out)?.[1];

@@ -28,7 +28,7 @@ export const usage = `usage: npm run soak -- faults [options]   repeat every fau
   -seed N     begin with this seed (default: chosen at random)
   -only ITEM  one fault, by its name or the number of its group
 
-exit codes: 0 every promise held, 1 a trial failed, 2 usage
+exit codes: 0 every invariant held, 1 a trial failed, 2 usage
 `;
 
 const TIMES: ReadonlyMap<string, number> = new Map([

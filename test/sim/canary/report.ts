@@ -1,11 +1,11 @@
 import type { SimOutput } from "../output.ts";
 import { type Rollout, type RolloutResult, runRollout } from "./rollout.ts";
 
-/** A kind of rollout, and what is promised about many of them. */
-export interface Promised {
+/** A kind of rollout, and the targets for the outcomes of many such rollouts. */
+export interface RolloutCase {
   readonly name: string;
   readonly rollout: Rollout;
-  /** The promised shares, between 0 and 1. If one is undefined, the value is only shown. */
+  /** The target shares, between 0 and 1. If one is undefined, the value is only shown. */
   readonly promotedMin?: number;
   readonly promotedMax?: number;
   readonly rolledBackByErrorsMax?: number;
@@ -18,8 +18,8 @@ function rollout(stableRate: number, canaryRate: number, requestsMax = REQUESTS_
   return { stableRate, canaryRate, requestsMax, requestsPerCheck: REQUESTS_PER_CHECK };
 }
 
-/** The rows of the table in docs/canary.md. The first two are the promise, and the others are for comparison. */
-export const promises: readonly Promised[] = [
+/** The rows of the table in docs/canary.md. The first two are the guarantee, and the others are for comparison. */
+export const rolloutCases: readonly RolloutCase[] = [
   {
     name: "identical, 0.1 %",
     rollout: rollout(0.001, 0.001),
@@ -46,8 +46,8 @@ export interface Report {
   readonly broken: readonly string[];
 }
 
-export function reportOf(promised: Promised, seeds: number, from: number): Report {
-  const results = Array.from({ length: seeds }, (_, at) => runRollout(from + at, promised.rollout));
+export function reportOf(rolloutCase: RolloutCase, seeds: number, from: number): Report {
+  const results = Array.from({ length: seeds }, (_, at) => runRollout(from + at, rolloutCase.rollout));
   const share = (holds: (result: RolloutResult) => boolean): number => results.filter(holds).length / seeds;
   const samples = results.flatMap((result) => result.samples).toSorted((left, right) => left - right);
   const quantile = (of: number): number => samples[Math.min(samples.length - 1, Math.floor(of * samples.length))] ?? 0;
@@ -56,11 +56,17 @@ export function reportOf(promised: Promised, seeds: number, from: number): Repor
     rolledBackByErrors: share(({ outcome, isInconclusive }) => outcome === "rolled-back" && !isInconclusive),
     inconclusive: share(({ isInconclusive }) => isInconclusive),
   };
-  return { ...shares, p50: quantile(0.5), p80: quantile(0.8), p99: quantile(0.99), broken: brokenOf(promised, shares) };
+  return {
+    ...shares,
+    p50: quantile(0.5),
+    p80: quantile(0.8),
+    p99: quantile(0.99),
+    broken: brokenOf(rolloutCase, shares),
+  };
 }
 
 function brokenOf(
-  { promotedMin = 0, promotedMax = 1, rolledBackByErrorsMax = 1 }: Promised,
+  { promotedMin = 0, promotedMax = 1, rolledBackByErrorsMax = 1 }: RolloutCase,
   { promoted, rolledBackByErrors }: Pick<Report, "promoted" | "rolledBackByErrors">,
 ): string[] {
   return [
@@ -70,16 +76,16 @@ function brokenOf(
   ].filter((line) => line !== false);
 }
 
-/** Prints the results of all kinds of rollouts. Returns false if a promise is broken. */
+/** Prints the results of all kinds of rollouts. Returns false if a target is missed. */
 export function writeReports(output: SimOutput, seeds: number, from: number): boolean {
   const head = ["promoted", "rolled back", "inconclusive", "p50", "p80", "p99"];
   output.write(`${seeds} rollouts each, four steps, ${REQUESTS_PER_CHECK} canary requests a check\n`);
   output.write(`${"".padEnd(30)}${head.map((word) => word.padStart(13)).join("")} canary requests a step\n`);
   let isKept = true;
-  for (const promised of promises) {
-    const { promoted, rolledBackByErrors, inconclusive, p50, p80, p99, broken } = reportOf(promised, seeds, from);
+  for (const rolloutCase of rolloutCases) {
+    const { promoted, rolledBackByErrors, inconclusive, p50, p80, p99, broken } = reportOf(rolloutCase, seeds, from);
     const cells = [percent(promoted), percent(rolledBackByErrors), percent(inconclusive), p50, p80, p99];
-    output.write(`${promised.name.padEnd(30)}${cells.map((cell) => String(cell).padStart(13)).join("")}\n`);
+    output.write(`${rolloutCase.name.padEnd(30)}${cells.map((cell) => String(cell).padStart(13)).join("")}\n`);
     for (const line of broken) output.write(`  BROKEN: ${line}\n`);
     isKept &&= broken.length === 0;
   }

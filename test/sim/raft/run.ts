@@ -83,7 +83,7 @@ export function runSwarm(swarm: Swarm, narrate?: Narrator, keep?: (history: read
   };
 }
 
-/** Checks the history of the clients, separately for each register, against the promise of each kind of read. */
+/** Checks the history of the clients, separately for each register, against the guarantee of each kind of read. */
 function checkClients(world: RaftWorld): void {
   const { history } = world;
   if (history === undefined) return;
