@@ -16,7 +16,7 @@ import { endpointOf } from "./endpoint.ts";
 import { Images } from "./images.ts";
 import { mountsOf } from "./mounts.ts";
 import { pauseName, publishedPorts } from "./network.ts";
-import { refuseWishes } from "./policy.ts";
+import { policyViolationOf } from "./policy.ts";
 import { Records, type RunRecord } from "./records.ts";
 import { ContainerRun, isAlive } from "./run.ts";
 import type { Launch, Setup } from "./setup.ts";
@@ -67,7 +67,7 @@ export class Containers {
     const config = readTaskConfig(this.#setup.name, containerTask, request.config);
     if (!config.ok) return config;
     const launch = { ...this.#setup, request, config: config.value };
-    const refusal = refuseWishes(launch);
+    const refusal = policyViolationOf(launch);
     if (refusal !== undefined) return err("denied", refusal);
     this.#inherited.delete(request.runId);
     this.#holders.add(request.runId);

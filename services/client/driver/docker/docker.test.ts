@@ -7,11 +7,11 @@ import { assert, ok } from "#core/base";
 import { containerPlugin, containerTask, readSettings } from "#core/drivers";
 import { logIndexes, RotatingLog } from "#client/log";
 import { LogCopy } from "./log-copy.ts";
-import { capabilitiesOf, refuseWishes } from "./policy.ts";
+import { capabilitiesOf, policyViolationOf } from "./policy.ts";
 import type { LogMark } from "./records.ts";
 import { parseReference } from "./reference.ts";
 
-function wishes(ofTask: object, ofNode: object = {}) {
+function policyInput(ofTask: object, ofNode: object = {}) {
   const config = readSettings("docker", containerTask, { image: "a", ...ofTask });
   const options = readSettings("docker", containerPlugin, { pids_limit: 10, ...ofNode });
   assert(config.ok && options.ok, "the settings of the test are valid");
@@ -38,12 +38,12 @@ test.each<[object, object]>([
   [{ mounts: [{ target: "/a" }] }, { volumes: { enabled: true } }],
   [{ volume_driver: "nfs" }, { volumes: { enabled: true } }],
 ])("%j needs %j", (config, options) => {
-  expect(refuseWishes(wishes(config))).toContain(`see ${Object.keys(options)[0]}`);
-  expect(refuseWishes(wishes(config, options))).toBeUndefined();
+  expect(policyViolationOf(policyInput(config))).toContain(`see ${Object.keys(options)[0]}`);
+  expect(policyViolationOf(policyInput(config, options))).toBeUndefined();
 });
 
 test("a task gets the usual capabilities only as far as they are allowed", () => {
-  const granted = capabilitiesOf(wishes({ cap_drop: ["kill"] }, { allow_caps: ["chown", "kill", "sys_admin"] }));
+  const granted = capabilitiesOf(policyInput({ cap_drop: ["kill"] }, { allow_caps: ["chown", "kill", "sys_admin"] }));
   expect(granted).toEqual({ CapAdd: ["CHOWN"], CapDrop: ["ALL"] });
 });
 

@@ -24,9 +24,12 @@ interface Bind {
 export async function mountsOf(launch: Launch, staging: Staging): Promise<Result<Docker.HostConfig>> {
   const { config } = launch;
   const blocks = [...config.mount, ...config.mounts];
-  const wished = [...config.volumes.map(bindOfText), ...blocks.filter(({ type }) => type === "bind").map(bindOfBlock)];
-  const binds = givenBinds(launch).filter(({ target }) => !wished.some((bind) => bind.target === target));
-  for (const bind of wished) {
+  const requested = [
+    ...config.volumes.map(bindOfText),
+    ...blocks.filter(({ type }) => type === "bind").map(bindOfBlock),
+  ];
+  const binds = givenBinds(launch).filter(({ target }) => !requested.some((bind) => bind.target === target));
+  for (const bind of requested) {
     if (bind.source === "" || !isAbsolute(bind.target) || !bind.options.every((option) => BIND_OPTION.test(option)))
       return err("invalid", `the volume "${textOf(bind)}" must have the form SOURCE:/TARGET[:ro]`);
     const source = await sourceOf(bind, launch, staging);

@@ -1,14 +1,14 @@
 import { usualCapabilities } from "#core/drivers";
 import type { ContainerConfig, Launch } from "./setup.ts";
 
-type Wishes = Pick<Launch, "name" | "options" | "config">;
+type PolicyInput = Pick<Launch, "name" | "options" | "config">;
 
 const PRIVATE_MODES = ["", "private", "none", "shareable"];
 
 /** Says which setting of a task the operator of the node has not allowed, or returns undefined if there is none. */
-export function refuseWishes({ name, options, config }: Wishes): string | undefined {
-  const refuse = (wish: string, option: string): string =>
-    `${wish} is not allowed on this node; see ${option} in the agent's plugin "${name}"`;
+export function policyViolationOf({ name, options, config }: PolicyInput): string | undefined {
+  const refuse = (setting: string, option: string): string =>
+    `${setting} is not allowed on this node; see ${option} in the agent's plugin "${name}"`;
   const privilege = options.allow_privileged ? undefined : privilegeIn(config);
   if (privilege !== undefined) return refuse(privilege, "allow_privileged");
   const allowed = spelled(options.allow_caps);
@@ -38,7 +38,7 @@ function privilegeIn(config: ContainerConfig): string | undefined {
 }
 
 /** Lists every capability of the container, so that the defaults of the daemon do not matter. */
-export function capabilitiesOf({ options, config }: Wishes): { CapAdd: string[]; CapDrop: string[] } {
+export function capabilitiesOf({ options, config }: PolicyInput): { CapAdd: string[]; CapDrop: string[] } {
   const [allowed, added, dropped] = [spelled(options.allow_caps), spelled(config.cap_add), spelled(config.cap_drop)];
   if (added.includes("ALL") || config.privileged) return { CapAdd: added, CapDrop: dropped };
   const kept = spelled(usualCapabilities).filter((each) => covers(allowed, each) && !covers(dropped, each));
