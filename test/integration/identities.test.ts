@@ -53,12 +53,13 @@ async function allocationOf(id: string): Promise<AllocRow | undefined> {
 }
 
 /** Returns the folder of the task. */
-async function run(id: string, task: object): Promise<string> {
+async function run(id: string, task: object, more: object = {}): Promise<string> {
   const group = {
     RestartPolicy: { Attempts: 9, Interval: 600e9, Delay: 1e8, Mode: "fail" },
     ReschedulePolicy: { Attempts: 0, Unlimited: false },
   };
-  await server.call("/v1/jobs", scriptJob(id, SCRIPT, { task, group }));
+  const { Job } = scriptJob(id, SCRIPT, { task, group }) as { Job: object };
+  await server.call("/v1/jobs", { Job: { ...Job, ...more } });
   return join(folder, "client/alloc", (await until("the job is placed", () => allocationOf(id))).ID, "main");
 }
 
@@ -132,6 +133,11 @@ test("a task gets tokens that the published keys verify", async () => {
   expect(claims.exp).toBeUndefined();
   const { iat = 0, exp } = await verify(read(web, "local/db/token"), "db");
   expect(exp).toBe(iat + 10);
+});
+
+test("a job cannot get the identity of another by naming it as its parent", async () => {
+  const task = await run("web/x", { Identity: { Env: true } }, { ParentID: "web" });
+  expect(await verify(await tokenOfStart(task, 1))).toMatchObject({ nomad_job_id: "web/x" });
 });
 
 test("a token cannot be written outside the folder of its task", async () => {
