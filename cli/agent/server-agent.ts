@@ -8,6 +8,7 @@ import { leaveOptions, openClient } from "./client-part.ts";
 import { type DataDirectory, serverIdentity } from "./data-directory.ts";
 import { type DnsPart, openDns } from "./dns-part.ts";
 import { httpPorts } from "./http-part.ts";
+import { firstKeyWritten } from "./keyring-part.ts";
 import { LocalServices } from "./local-services.ts";
 import type { AgentOptions } from "./options.ts";
 import { openRpc, type RpcPart } from "./rpc-part.ts";
@@ -95,8 +96,8 @@ async function startClient(
   const client = await openClient(options, directory, link, readApi, machine);
   if (!client.ok) return client;
   parts.client = client.value;
-  // The first root key is written while the client examines the machine. The node must not appear without it.
-  if (parts.server.consensus.leadership.isEstablished) await parts.server.keyring.keys.active();
+  // The first root key is written while the client examines the machine. The node should not appear without it.
+  if (parts.server.consensus.leadership.isEstablished) await firstKeyWritten(parts.server.keyring, machine.timers);
   client.value.start();
   return ok(undefined);
 }

@@ -88,5 +88,9 @@ function lost(path: string, problem: string): Result<never> {
 
 async function sync(path: string): Promise<void> {
   const file = await open(path, "r");
-  await file.sync().finally(() => file.close());
+  try {
+    await file.sync();
+  } finally {
+    await file.close();
+  }
 }
