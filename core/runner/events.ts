@@ -1,7 +1,7 @@
 import type { TaskEvent, TaskEventType } from "#core/model";
 import { TaskEvent as TaskEventNoun } from "#core/model";
 import { empty } from "#core/schema";
-import { goDuration } from "./go-duration.ts";
+import { formatDuration } from "#core/values";
 
 /** The number of events that a task keeps. The oldest ones are dropped. */
 export const TASK_EVENTS_MAX = 10;
@@ -72,7 +72,7 @@ export const events = {
   started: () => draft("Started", "Task started by client"),
   terminated,
   restarting: (reason: string, delayNs: number) =>
-    draft("Restarting", `Task restarting in ${goDuration(delayNs)}`, {
+    draft("Restarting", `Task restarting in ${formatDuration(delayNs)}`, {
       restartReason: reason,
       startDelay: delayNs,
       details: { restart_reason: reason, start_delay: String(delayNs) },
@@ -86,9 +86,9 @@ export const events = {
   restartSignaled: (reason: string) =>
     draft("Restart Signaled", reason, { restartReason: reason, details: { restart_reason: reason } }),
   killing: (killTimeoutNs: number) =>
-    draft("Killing", `Sent interrupt. Waiting ${goDuration(killTimeoutNs)} before force killing`, {
+    draft("Killing", `Sent interrupt. Waiting ${formatDuration(killTimeoutNs)} before force killing`, {
       killTimeoutNs,
-      details: { kill_timeout: goDuration(killTimeoutNs) },
+      details: { kill_timeout: formatDuration(killTimeoutNs) },
     }),
   killed: () => draft("Killed", "Task successfully killed"),
   killFailed: (killError: string) => draft("Killed", killError, { killError, details: { kill_error: killError } }),
@@ -100,7 +100,7 @@ export const events = {
   leaderDead: () => draft("Leader Task Dead", "Leader Task in Group dead"),
   mainDead: () => draft("Main Tasks Dead", "Main tasks in the group died"),
   shutdownDelay: (delayNs: number) => {
-    const message = `Waiting for shutdown_delay of ${goDuration(delayNs)} before killing the task.`;
+    const message = `Waiting for shutdown_delay of ${formatDuration(delayNs)} before killing the task.`;
     return draft("Waiting for shutdown delay", message, { message, details: { message } });
   },
   unhealthy: (message: string) => draft("Alloc Unhealthy", message, { message, details: { message } }),

@@ -1,7 +1,7 @@
 import { events } from "./events.ts";
 import type { EventDraft } from "./events.ts";
 import type { TaskMachine } from "./task-machine.ts";
-import { goDuration } from "./go-duration.ts";
+import { formatDuration } from "#core/values";
 
 /**
  * The conditions under which a new allocation counts as healthy, from the `update` block of a job. Durations are in
@@ -57,7 +57,7 @@ export function judgeHealth(
 }
 
 function lateMessage(rules: HealthRules, { trouble, passingMs }: ChecksHealth): string {
-  const [wanted, deadline] = [goDuration(rules.minHealthyTimeNs), goDuration(rules.healthyDeadlineNs)];
+  const [wanted, deadline] = [formatDuration(rules.minHealthyTimeNs), formatDuration(rules.healthyDeadlineNs)];
   if (trouble !== undefined) return `Not healthy by healthy_deadline of ${deadline}: ${trouble}`;
   if (passingMs * 1e6 < rules.minHealthyTimeNs)
     return `Checks not passing for min_healthy_time of ${wanted} by healthy_deadline of ${deadline}`;

@@ -5,7 +5,6 @@
 export { AllocMachine } from "./alloc-machine.ts";
 export type { AllocEffect, AllocRules, AllocSnapshot } from "./alloc-machine.ts";
 export { type EventDraft, events, type Exit } from "./events.ts";
-export { goDuration } from "./go-duration.ts";
 export { type ChecksHealth, judgeHealth } from "./health.ts";
 export { type TaskSpec, taskSpec } from "./spec.ts";
 export type { DescribedStatus } from "./status.ts";

@@ -1,5 +1,5 @@
 import type { Random } from "#core/base";
-import { goDuration } from "./go-duration.ts";
+import { formatDuration } from "#core/values";
 
 /** Rules for restarting a task, from the `restart` block of a job. */
 export interface RestartRules {
@@ -64,7 +64,7 @@ export class RestartTracker {
 
   #exceeded(rules: RestartRules, nowMs: number, random: Random): RestartDecision {
     if (rules.mode === "fail") {
-      const interval = goDuration(rules.intervalNs);
+      const interval = formatDuration(rules.intervalNs);
       const reason = `Exceeded allowed attempts ${rules.attempts} in interval ${interval} and mode is "fail"`;
       return { kind: "give-up", reason };
     }

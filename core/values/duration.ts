@@ -48,7 +48,7 @@ function fractionOf(digits: string, scale: bigint): bigint {
 export function formatDuration(valueNs: number): string {
   if (valueNs === 0) return "0s";
   const sign = valueNs < 0 ? "-" : "";
-  const total = BigInt(Math.abs(valueNs));
+  const total = BigInt(Math.round(Math.abs(valueNs)));
   if (total < 1_000n) return `${sign}${total}ns`;
   if (total < 1_000_000n) return `${sign}${decimal(total, 1_000n)}µs`;
   if (total < 1_000_000_000n) return `${sign}${decimal(total, 1_000_000n)}ms`;

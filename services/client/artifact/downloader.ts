@@ -1,6 +1,6 @@
 import { fork } from "node:child_process";
 import { err, ok, type Result, type Timers } from "#core/base";
-import { goDuration } from "#core/runner";
+import { formatDuration } from "#core/values";
 import type { ArtifactSettings, Download, Notice } from "./protocol.ts";
 
 /** Each download runs in its own process. Downloads beyond this number wait. */
@@ -70,7 +70,7 @@ export class Downloader {
     };
     const stop = (): void => void end(STOPPED);
     const limitMs = Math.min(settings.timeoutsMs[download.source.kind] || Infinity, TIMER_MS_MAX);
-    const tooSlow = `it took more than ${goDuration(limitMs * 1e6)}, which is the limit in the client's artifact block`;
+    const tooSlow = `it took more than ${formatDuration(limitMs * 1e6)}, which is the limit in the client's artifact block`;
     const timer = this.#timers.after(limitMs, () => end(err("timeout", tooSlow)));
     signal.addEventListener("abort", stop);
     child.on("error", (error) => end(err("io", `the download cannot be started: ${error.message}`)));

@@ -1,5 +1,6 @@
 import { err, failureOf, ok, type Result } from "#core/base";
-import { events, goDuration } from "#core/runner";
+import { events } from "#core/runner";
+import { formatDuration } from "#core/values";
 import type { ChangeCommand } from "#core/template";
 import { interpolate } from "#client/task";
 import type { TaskContext } from "./contract.ts";
@@ -80,7 +81,7 @@ export class TemplateChanges {
     signal.addEventListener("abort", () => abort.abort(), { signal: abort.signal });
     try {
       const ran = await this.#runCommand(runId, [script.command, ...script.args], abort.signal);
-      return abort.signal.aborted ? err("timeout", `it took more than ${goDuration(timeoutMs * 1e6)}`) : ran;
+      return abort.signal.aborted ? err("timeout", `it took more than ${formatDuration(timeoutMs * 1e6)}`) : ran;
     } finally {
       timer.cancel();
       abort.abort();
