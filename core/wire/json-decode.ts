@@ -1,4 +1,4 @@
-import { ExactNumber, failure, type Failure, fromHex, ok, type Result, Secret } from "#core/base";
+import { ExactNumber, failure, type Failure, fromBase64, ok, type Result, Secret } from "#core/base";
 import { type Field, type FieldType, type Struct, zeroOf } from "#core/schema";
 import { keyedObject } from "./keyed-object.ts";
 import { fieldNameOf, fieldsOf, type Form } from "./names.ts";
@@ -208,18 +208,3 @@ function readBytes(value: unknown, path: string): Uint8Array {
   const at = illegal < 0 ? value.length : illegal;
   throw new DecodeError(failure("bad_request", `illegal base64 data at input byte ${at}`, { field: path }));
 }
-
-/** Decodes base64 (RFC 4648, section 4). The result is undefined if the text is not base64. */
-function fromBase64(text: string): Uint8Array | undefined {
-  if (text.length % 4 !== 0 || !/^[A-Za-z0-9+/]*={0,2}$/.test(text)) return undefined;
-  const digits = Array.from(text.replaceAll("=", ""))
-    .map((digit) => BASE64.indexOf(digit).toString(2).padStart(6, "0"))
-    .join("");
-  const bits = digits.slice(0, digits.length - (digits.length % 8));
-  const hex = (bits.match(/.{8}/g) ?? [])
-    .map((byte) => Number.parseInt(byte, 2).toString(16).padStart(2, "0"))
-    .join("");
-  return fromHex(hex);
-}
-
-const BASE64 = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";

@@ -1,9 +1,10 @@
+import { toBase64 } from "#core/base";
 import { escapeRegex } from "#core/values";
 import { FunctionFault, type FunctionTable, type HclFunction } from "../scope.ts";
 import { stringType } from "../type.ts";
 import { boolValue, setValue, stringValue } from "../value.ts";
 import { aString, define, nullable, textOf } from "./define.ts";
-import { strictUtf8, toBase64 } from "./encoding.ts";
+import { strictUtf8 } from "./encoding.ts";
 import { made } from "./strings.ts";
 
 /** Gives the file functions access to the machine. Paths are passed as the author wrote them. */

@@ -1,10 +1,10 @@
 import { md5, sha1 } from "@noble/hashes/legacy.js";
 import { sha256, sha512 } from "@noble/hashes/sha2.js";
-import { concatBytes, fromHex, toHex, utf8Encode } from "#core/base";
+import { concatBytes, fromBase64, fromHex, toHex, utf8Encode } from "#core/base";
 import { FunctionFault, type HclFunction } from "../scope.ts";
 import { stringValue } from "../value.ts";
 import { aString, define, textOf } from "./define.ts";
-import { fromBase64, strictUtf8 } from "./encoding.ts";
+import { strictUtf8 } from "./encoding.ts";
 import { decryptPkcs1, readRsaKey } from "./rsa.ts";
 
 function hash(digest: (bytes: Uint8Array) => Uint8Array): HclFunction {

@@ -1,5 +1,4 @@
-import { fromHex, toHex } from "#core/base";
-import { fromBase64 } from "./encoding.ts";
+import { fromBase64, fromHex, toHex } from "#core/base";
 
 /** The numbers of a private key that decryption needs (RFC 8017). */
 export interface RsaKey {
