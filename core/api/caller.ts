@@ -15,7 +15,7 @@ export interface CallerHeaders {
   readonly isHiddenWrite?: boolean;
 }
 
-/** Picks these parts from the headers of a request. */
+/** Extracts the `CallerHeaders` from the headers of a request. */
 export function callerHeaders(
   method: string,
   headers: Readonly<Record<string, string | readonly string[] | undefined>>,
@@ -32,7 +32,7 @@ export function callerHeaders(
   };
 }
 
-/** Browsers let every page open a WebSocket to any address, and compatible clients collect garbage with GET. */
+/** A GET can change state: any page may open a WebSocket, and Nomad's API starts garbage collection with GET. */
 function isWriteRoute(method: string, url: string): boolean {
   const route = routeOf(method, url.split("?", 1)[0] ?? "");
   return route.kind === "endpoint" && ["write", "websocket"].includes(endpoints[route.name].kind);

@@ -36,7 +36,7 @@ export function firstOf(...checks: readonly (readonly [boolean, string])[]): Pro
 }
 
 /** Returns for each name the position where it first occurs. It takes a single pass, because lists may be very long. */
-export function firstPlaces(names: readonly string[]): readonly number[] {
+export function firstIndexes(names: readonly string[]): readonly number[] {
   const places = new Map<string, number>();
   return names.map((name, index) => {
     const first = places.get(name) ?? index;
@@ -47,7 +47,7 @@ export function firstPlaces(names: readonly string[]): readonly number[] {
 
 /** Returns the names that occurred before, once for each repetition. */
 export function repeated(names: readonly string[]): string[] {
-  const firsts = firstPlaces(names);
+  const firsts = firstIndexes(names);
   return names.filter((_, index) => (firsts[index] as number) < index);
 }
 

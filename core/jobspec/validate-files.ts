@@ -1,6 +1,6 @@
 import type { TaskArtifact, Template } from "#core/model";
 import { formatDuration } from "#core/values";
-import { failed, firstOf, firstPlaces, type Problems, quoted, when } from "./problems.ts";
+import { failed, firstOf, firstIndexes, type Problems, quoted, when } from "./problems.ts";
 import { escapes } from "./validate-network.ts";
 
 export function artifactProblems(artifacts: readonly TaskArtifact[] | null): Problems {
@@ -48,7 +48,7 @@ function checksumFaults(artifact: TaskArtifact): Problems {
 
 /** Checks each template, and that no two templates write to the same file. */
 export function templateProblems(templates: readonly Template[] | null): Problems {
-  const firsts = firstPlaces((templates ?? []).map((template) => template.destPath));
+  const firsts = firstIndexes((templates ?? []).map((template) => template.destPath));
   return (templates ?? []).flatMap((template, index) => {
     const first = firsts[index] as number;
     return [

@@ -1,6 +1,6 @@
 import type { Job, TaskGroup } from "#core/model";
 import { isTimeZone, parseCron } from "#core/values";
-import { failed, firstPlaces, grouped, type Problems, quoted, when } from "./problems.ts";
+import { failed, firstIndexes, grouped, type Problems, quoted, when } from "./problems.ts";
 import { networkProblems, volumeProblems } from "./validate-network.ts";
 import { affinityProblems, constraintProblems, spreadProblems } from "./validate-placement.ts";
 import {
@@ -72,7 +72,7 @@ function headProblems(job: Job): Problems {
 }
 
 function groupListProblems({ taskGroups, type }: Job): Problems {
-  const firsts = firstPlaces((taskGroups ?? []).map((group) => group.name));
+  const firsts = firstIndexes((taskGroups ?? []).map((group) => group.name));
   return (taskGroups ?? []).flatMap((group, index) => {
     const first = firsts[index] as number;
     return when(
@@ -103,7 +103,7 @@ function groupProblems(group: TaskGroup, job: Job): Problems {
       [maxRun !== null && isBatch(job.type) && maxRun <= 0, "MaxRunDuration must be greater than zero"],
     ),
     ...constraintProblems(group.constraints),
-    ...placementOf(group, job),
+    ...preferenceProblems(group, job),
     ...restartProblems(group.restartPolicy, group.name),
     ...rescheduleProblems(group.reschedulePolicy, job),
     ...disconnectProblems(group.disconnect, job),
@@ -119,7 +119,7 @@ function groupProblems(group: TaskGroup, job: Job): Problems {
   ];
 }
 
-function placementOf(group: TaskGroup, job: Job): Problems {
+function preferenceProblems(group: TaskGroup, job: Job): Problems {
   if (job.type !== "system") return [...affinityProblems(group.affinities), ...spreadProblems(group.spreads)];
   return when(
     [(group.affinities ?? []).length > 0, "System jobs may not have an affinity block"],
@@ -129,7 +129,7 @@ function placementOf(group: TaskGroup, job: Job): Problems {
 
 function taskListProblems({ name: groupName, tasks }: TaskGroup): Problems {
   const all = tasks ?? [];
-  const firsts = firstPlaces(all.map((task) => task.name));
+  const firsts = firstIndexes(all.map((task) => task.name));
   const isMain = (hook: string | undefined): boolean => hook === undefined;
   return [
     ...all.flatMap((task, index) => {

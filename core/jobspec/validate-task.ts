@@ -12,7 +12,7 @@ import { formatDuration } from "#core/values";
 import {
   failed,
   firstOf,
-  firstPlaces,
+  firstIndexes,
   grouped,
   listed,
   type Problems,
@@ -255,7 +255,7 @@ function actionFaults({ actions }: Task): Problems {
 
 function secretFaults(task: Task): Problems {
   const secrets = task.secrets ?? [];
-  const firsts = firstPlaces(secrets.map((secret) => secret.name));
+  const firsts = firstIndexes(secrets.map((secret) => secret.name));
   return secrets.flatMap((secret, index) => [
     ...when(
       [(firsts[index] as number) < index, `Duplicate secret ${quoted(secret.name)} found`],

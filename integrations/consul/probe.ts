@@ -3,18 +3,17 @@ import { callJson } from "./call.ts";
 import { type Features, featuresOf } from "./features.ts";
 import type { Transport } from "./transport.ts";
 
-/** The version, place and settings of the agent that answers. */
+/** The version, datacenter and settings of a Consul agent. */
 export interface ConsulIdentity {
   readonly features: Features;
   readonly datacenter: string;
   readonly nodeName: string;
   /**
-   * Whether calls are allowed if no intention decides. If ACLs do not permit the query, the answer is assumed to be
-   * no.
+   * Whether calls that match no intention are allowed. It is false if the token may not read the agent's settings.
    */
   readonly defaultAllow: boolean;
   /**
-   * Whether the agent was allowed to answer. If not, the version, the node's name and the default policy are
+   * Whether the token could read the agent's settings. If not, the version, the node's name and the default policy are
    * assumptions.
    */
   readonly isCertain: boolean;

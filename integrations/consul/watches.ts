@@ -6,7 +6,7 @@ import type { ConsulAnswer, ConsulRequest, Transport } from "./transport.ts";
 /** An answer to a watched query. `text` is undefined for status 404. */
 export interface Answer {
   readonly text: string | undefined;
-  /** The default policy for calls that no intention decides, which Consul sends as a header. */
+  /** The default policy for calls that no intention matches, which Consul sends as a header. */
   readonly defaultPolicy: string | undefined;
 }
 

@@ -5,7 +5,8 @@ import type { ResourceKind } from "./resources/common.ts";
 import type { ResourceSet } from "./xds/stream.ts";
 
 /**
- * Encodes resources and sorts them by type and name. If one cannot be encoded, the whole set fails and nothing is sent.
+ * Encodes resources and indexes them by type and name. If one cannot be encoded, the whole set fails and nothing is
+ * sent.
  */
 export function encodeSet(resources: readonly Resource[], encoder: Encoder): Result<ResourceSet> {
   const set: Record<ResourceKind, Map<string, EncodedResource>> = {

@@ -33,7 +33,7 @@ export interface Inbound {
   readonly localAddress: string;
   readonly localPort: number;
   readonly intentions: readonly Intention[];
-  /** Whether calls are allowed if no intention decides. */
+  /** Whether calls are allowed if no intention matches. */
   readonly defaultAllow: boolean;
   readonly localConnectTimeoutMs: number;
   /** The time limit for requests to the service. Undefined keeps Envoy's default of 15 s; 0 means no limit. */

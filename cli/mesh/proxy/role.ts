@@ -8,7 +8,7 @@ export interface Place {
   /** The port of the proxy, or 0 if it has none of its own. */
   readonly port: number;
   readonly datacenter: string;
-  /** Whether calls are allowed if no intention decides. It applies if Consul's answers do not say so themselves. */
+  /** Whether calls are allowed if no intention matches. It applies if Consul's answers do not say so themselves. */
   readonly defaultAllow: boolean;
 }
 

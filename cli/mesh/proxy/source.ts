@@ -25,7 +25,7 @@ export interface ProxyFacts {
   readonly roots: CaRoots;
   readonly leaf: Leaf;
   readonly intentions: readonly Intention[];
-  /** The policy for calls that no intention decides, or undefined if Consul's answers do not contain it. */
+  /** The policy for calls that no intention matches, or undefined if Consul's answers do not contain it. */
   readonly defaultPolicy: string | undefined;
   readonly proxyDefaults: ConfigEntry | null;
   readonly serviceDefaults: ConfigEntry | null;

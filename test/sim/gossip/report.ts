@@ -52,8 +52,8 @@ function seconds(ms: number): string {
 }
 
 /**
- * Measures the time from a failure until all members know of it. The bound is the sum of both calculated times and one
- * probe interval.
+ * Measures the time from a failure until all members know of it. The bound is the sum of the theoretical detection and
+ * dissemination times, plus one probe interval.
  */
 function reportDetection(line: (text: string) => void, count: number, runs: number): boolean {
   const results = Array.from({ length: runs }, (_, seed) => measureDetection(seed + 1, count));
@@ -103,8 +103,8 @@ function reportPauses(line: (text: string) => void, count: number, kind: PauseKi
 }
 
 /**
- * Shows the same experiment with packets that wait for a stopped process. It has no bound, because no false failures
- * are expected with or without Lifeguard.
+ * Repeats the pause experiment, but packets for a stopped process are queued instead of lost. It has no bound, because
+ * no false failures are expected with or without Lifeguard.
  */
 function reportWaiting(line: (text: string) => void, forMs: number): boolean {
   const on = countDeathsUnderPauses(1, 200, lanProfile, "stopped-process", forMs);
