@@ -1,4 +1,4 @@
-/** Turns the canonical draft of a client into a stored job. */
+/** Turns a job as an API caller submitted it (a draft) into a stored job. */
 import {
   type ConsulConnect,
   type ConsulProxy,
@@ -46,7 +46,7 @@ export function storedJob(draft: JobDraft, options: StoreOptions): Job {
   };
 }
 
-/** Keeps only the pace of the job's own `update` block. The groups hold the rest. */
+/** Keeps only `stagger` and `max_parallel` of the job's own `update` block. The groups hold the rest. */
 function jobUpdate(update: Job["update"]): Job["update"] {
   if (update === null || update.maxParallel === 0) return empty(UpdateStrategy);
   return empty(UpdateStrategy, { staggerNs: update.staggerNs, maxParallel: update.maxParallel });

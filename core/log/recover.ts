@@ -48,7 +48,7 @@ export interface Recovery {
   readonly findings: readonly RecoveryFinding[];
   /** The offset of the last batch. If the previous process died, it may have written this batch without syncing it. */
   readonly lastBatchOffset: number;
-  /** The slot (0 or 1) to write next. It is never the slot with the newest state. */
+  /** The hard state slot (0 or 1) to write next. It is never the slot with the newest state. */
   readonly nextSlot: number;
 }
 
@@ -132,8 +132,8 @@ class LogRecovery {
   }
 
   /**
-   * Takes over the term of a hard state that was cut off. `mustReach` must not fall here: the cut-off state may have
-   * lowered it because later entries made up for an earlier loss, and those entries were cut off with it.
+   * Adopts a hard state from the discarded tail of a segment. `mustReach` must not decrease here: the cut-off state may
+   * have lowered it because later entries made up for an earlier loss, and those entries were cut off with it.
    */
   #noteCutHardState(state: StoredHardState): void {
     this.#noteHardState({ ...state, mustReach: Math.max(state.mustReach, this.#hardState.mustReach) });
@@ -179,7 +179,7 @@ class LogRecovery {
       next,
     };
     if (this.#isDamaged && header.previous.index <= this.#snapshotIndex && !this.#isExtentUnknown)
-      this.#beginBehindDamage(header.previous);
+      this.#beginAfterDamage(header.previous);
     this.#advanceEnd(sequence, SEGMENT_HEADER_BYTES);
     if (!this.#isDamaged) this.#lastBatchOffset = SEGMENT_HEADER_BYTES;
     for (let from: number | undefined = SEGMENT_HEADER_BYTES; from !== undefined; )
@@ -196,16 +196,16 @@ class LogRecovery {
     const offset = scanSegment(read, limit, seed, this.#recordVisitor(sequence), from);
     this.#advanceEnd(sequence, offset);
     if (next === undefined) this.#readTail(segment, offset);
-    else this.#checkSeam(segment, offset, next.previous);
+    else this.#checkBoundary(segment, offset, next.previous);
     if (wasDamaged || !this.#isDamaged) return undefined;
     const found = findEntries(read, offset + 8, limit, seed);
     if (found === undefined || found.index > this.#snapshotIndex + 1) return undefined;
-    this.#beginBehindDamage({ index: found.index - 1, term: 0 });
+    this.#beginAfterDamage({ index: found.index - 1, term: 0 });
     return found.offset;
   }
 
-  /** Lets the log begin after the damage, because a snapshot contains every entry that can have been there. */
-  #beginBehindDamage({ index, term }: { readonly index: number; readonly term: number }): void {
+  /** Starts the log after the damage, because a snapshot contains every entry that can have been there. */
+  #beginAfterDamage({ index, term }: { readonly index: number; readonly term: number }): void {
     this.#isDamaged = false;
     this.#findings.push({ ...(this.#findings.pop() as RecoveryFinding), type: "covered" });
     this.#begin(index, term);
@@ -215,7 +215,7 @@ class LogRecovery {
    * Compares the end of a segment with the end that the next segment states. That part must have been on disk, because
    * it was synced before the next segment got its name.
    */
-  #checkSeam(segment: Segment, offset: number, previous: Attested): void {
+  #checkBoundary(segment: Segment, offset: number, previous: Attested): void {
     this.#highestSeen = Math.max(this.#highestSeen, previous.index);
     if (offset < previous.offset || (!this.#isDamaged && this.#lastIndex !== previous.index))
       this.#lost(segment, offset, previous);
@@ -343,7 +343,8 @@ class LogRecovery {
 
 /**
  * Returns the slot to overwrite next, which is the older one. If both contain the same hard state, the slot with the
- * later place was written without a sync. It is overwritten, because only the other slot is certainly on the disk.
+ * later log position was written without a sync. It is overwritten, because only the other slot is certainly on the
+ * disk.
  */
 function nextSlotOf(first: Slot | undefined, second: Slot | undefined): 0 | 1 {
   if (first === undefined || second === undefined) return first === undefined ? 0 : 1;

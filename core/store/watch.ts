@@ -28,7 +28,9 @@ export interface WatchedTables {
 
 type Wake = () => void;
 
-/** A kind of key that a changed allocation has. Allocations with the same number share the key. */
+/**
+ * Derives one kind of watch key from an allocation. `numberOf` identifies the key cheaply, so it is built only once.
+ */
 interface AllocationKeys {
   readonly kind: string;
   readonly numberOf: (tables: WatchedTables, slot: number) => number;
@@ -67,7 +69,7 @@ const allocationKeys: readonly AllocationKeys[] = [
  */
 export class Watches {
   readonly #waiters = new Map<WatchKey, Set<Wake>>();
-  /** The number of keys with waiters, by what the keys begin with. */
+  /** The number of keys with waiters, for each kind of key (see `kindOf`). */
   readonly #kinds = new Map<string, number>();
   #size = 0;
 

@@ -45,7 +45,7 @@ export class GarbageCollector {
       if (reason === undefined || batch.length === 0) return removed;
       if (removed === 0) this.#options.logger.log("info", `collecting finished allocations: ${reason}`);
       const count = await this.#destroy(batch);
-      // These allocations are being removed already. Asking again at once would never let that finish.
+      // These allocations are being removed already. Retrying at once would starve the event loop that removes them.
       if (count === 0) return removed;
       removed += count;
     }

@@ -184,7 +184,7 @@ describe.skipIf(!isPresent)("with ACLs that deny by default", () => {
     "$what says that Consul does not know the token",
     async (row) => {
       const [mesh, verb, ...rest] = row.args.map((each) => each.replace("UPSTREAM", "1").replace(/^PORT$/, "1"));
-      const ran = await world.runBeside(
+      const ran = await world.runAsync(
         mesh ?? "",
         verb ?? "",
         "-token",

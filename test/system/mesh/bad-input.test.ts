@@ -70,7 +70,7 @@ describe.skipIf(!isPresent)("with bad input", () => {
         .replace("PID", String(process.pid))
         .replace("OLD", join(world.folder, "old"));
     const before = await everything();
-    const ran = await world.runBeside(...args.map(fill));
+    const ran = await world.runAsync(...args.map(fill));
     const [first = ""] = ran.err.split("\n");
     expect([ran.code, first, ran.out]).toEqual([1, expect.stringContaining(fill(message)), ""]);
     expect(await everything()).toEqual(before);
@@ -83,7 +83,7 @@ describe.skipIf(!isPresent)("with bad input", () => {
     ["check", "apii", "web"],
     ["canary", "apii", "-from", "v1", "-to", "v2"],
   ])("`mesh %s %s %s` says that there is no service `apii`, and names the nearest one", async (...args) => {
-    const ran = await world.runBeside("mesh", ...args);
+    const ran = await world.runAsync("mesh", ...args);
     const lines = [
       'there is no service "apii" in Consul\'s catalogue',
       'hint: did you mean "api"? -force accepts the name as it is',
@@ -93,23 +93,23 @@ describe.skipIf(!isPresent)("with bad input", () => {
   });
 
   test("`mesh check -force` answers for services that do not exist yet", async () => {
-    const ran = await world.runBeside("mesh", "check", "-force", "apii", "later");
+    const ran = await world.runAsync("mesh", "check", "-force", "apii", "later");
     expect(ran).toMatchObject({ code: 0, out: "apii => later: allowed by default: no intention names them\n" });
   });
 
   test("`mesh proxy` with the name of a service lists its instances", async () => {
-    expect((await world.runBeside("mesh", "proxy", "-sidecar-for", "web", "-envoy", envoy)).err).toContain(
+    expect((await world.runAsync("mesh", "proxy", "-sidecar-for", "web", "-envoy", envoy)).err).toContain(
       "hint: web is the name of a service; its instances are web-1",
     );
   });
 
   test("`mesh proxy` names the nearest instance, and warns about an upstream that does not exist", async () => {
-    expect((await world.runBeside("mesh", "proxy", "-sidecar-for", "wbe-1", "-envoy", envoy)).err).toContain(
+    expect((await world.runAsync("mesh", "proxy", "-sidecar-for", "wbe-1", "-envoy", envoy)).err).toContain(
       'hint: did you mean "web-1"?',
     );
     const [port] = (await freeTcpPorts(1)) as [number];
     const child = world.drover([...proxy, "-upstream", `apii:${port}`]);
-    await until("it is well", () => world.isWell("web-1", child));
+    await until("it is healthy", () => world.isHealthy("web-1", child));
     expect(child.output).toMatch(/the upstream apii is not in Consul's catalogue.*did you mean \\?"api/);
     await child.end("SIGINT");
   });
@@ -119,7 +119,7 @@ describe.skipIf(!isPresent)("with bad input", () => {
     await world.config({ Kind: "service-defaults", Name: "web", Protocol: "http" });
     const meddler = await startMeddler(world.consul.address, "service-splitter", () => world.config(theirs));
     const { port } = meddler.address() as { port: number };
-    const ran = await world.runBeside("mesh", "split", "-consul-addr", `http://127.0.0.1:${port}`, "api", "v1=100");
+    const ran = await world.runAsync("mesh", "split", "-consul-addr", `http://127.0.0.1:${port}`, "api", "v1=100");
     meddler.close();
     expect([ran.code, ran.err.split("\n")[0]]).toEqual([
       1,
@@ -139,7 +139,7 @@ describe.skipIf(!isPresent)("with bad input", () => {
       `[ "$1" = --version ] || { ${process.execPath} ${ports} $PPID >/dev/null 2>&1 & sleep 2; }\nexec ${envoy} "$@"`,
     );
     const child = world.drover(["mesh", "proxy", "-sidecar-for", "web-1", "-envoy", join(world.folder, "late")]);
-    await until("it is well", () => world.isWell("web-1", child), 30_000).catch((error: Error) => {
+    await until("it is healthy", () => world.isHealthy("web-1", child), 30_000).catch((error: Error) => {
       throw new Error(`${error.message}\n${child.output}`);
     });
     const moved = /another process took port (\d+), so the proxy now uses port (\d+)/.exec(child.output);

@@ -109,7 +109,7 @@ describe.skipIf(!isPresent)("a canary with optional parts", () => {
     // Half of the other requests are mirrored. They arrive, but no counter of the new version includes them.
     await until("mirrored requests arrive", async () => (await seenBy("api-2")).mirrored > 0, 10_000);
     const [seen, stable, counted] = [await seenBy("api-2"), await seenBy("api-1"), await counters("v2.api")];
-    const explained = world.runBeside("mesh", "canary", "api", "-explain", "-from", "v1", "-to", "v2");
+    const explained = world.runAsync("mesh", "canary", "api", "-explain", "-from", "v1", "-to", "v2");
     await until("many more do", async () => (await seenBy("api-2")).mirrored > seen.mirrored + 100, 20_000);
     const [later, stableLater] = [await seenBy("api-2"), await seenBy("api-1")];
     const share = (later.mirrored - seen.mirrored) / (stableLater.count - stable.count);

@@ -101,7 +101,7 @@ describe.skipIf(!isPresent)("canaries in every phase", () => {
     await rollouts.warming.reaches("warming");
     world.sidecarOf("held-1").process.kill("SIGSTOP");
     expect(await rollouts.paused.command("pause")).toBe("paused: pause\n");
-    const split = await world.runBeside("mesh", "split", "paused", "v1=50", "v2=50");
+    const split = await world.runAsync("mesh", "split", "paused", "v1=50", "v2=50");
     expect([split.code, split.err.split("\n")]).toEqual([
       1,
       [

@@ -57,7 +57,7 @@ describe.skipIf(!isPresent)("a canary", () => {
     ...args: readonly string[]
   ): Promise<{ code: number | null; events: Event[] }> {
     load = new Load(port, perSecond);
-    const ran = await world.runBeside("mesh", "canary", "api", ...versions, ...quick, "-json", ...args);
+    const ran = await world.runAsync("mesh", "canary", "api", ...versions, ...quick, "-json", ...args);
     expect(ran.err).toBe("");
     return { code: ran.code, events: eventsIn(ran.out) };
   }
@@ -123,7 +123,7 @@ describe.skipIf(!isPresent)("a canary", () => {
     expect(events.at(-1)?.Text).toMatch(
       /^rolled-back: still inconclusive after 20 s: 0 of \d+ failed: 1 % not excluded/,
     );
-    const explained = await world.runBeside(
+    const explained = await world.runAsync(
       "mesh",
       "canary",
       "api",
@@ -164,7 +164,7 @@ describe.skipIf(!isPresent)("a canary", () => {
   test("is not disturbed by a split while it starts, because the split is refused", async () => {
     let split: Ran | undefined;
     const meddler = await startMeddler(world.consul.address, "service-splitter", async () => {
-      split ??= await world.runBeside("mesh", "split", "api", "v1=50", "v2=50");
+      split ??= await world.runAsync("mesh", "split", "api", "v1=50", "v2=50");
     });
     const { port: consulPort } = meddler.address() as { port: number };
     const consul = ["-consul-addr", `http://127.0.0.1:${consulPort}`];
@@ -199,10 +199,10 @@ describe.skipIf(!isPresent)("a canary", () => {
     expect(running.output).toBe(before);
     await world.consul.run();
     await until("it goes on", () => running.output.includes("Consul answers again"), 20_000);
-    await until("the sidecars are well", async () => world.isWell("web-1", world.sidecarOf("web-1")), 30_000);
-    expect(await world.runBeside("mesh", "canary", "skip", "api")).toMatchObject({ err: "", code: 0 });
+    await until("the sidecars are healthy", async () => world.isHealthy("web-1", world.sidecarOf("web-1")), 30_000);
+    expect(await world.runAsync("mesh", "canary", "skip", "api")).toMatchObject({ err: "", code: 0 });
     await until("the next step is in force", () => /v1=75 v2=25[^]*applied/.test(running.output), 20_000);
-    expect(await world.runBeside("mesh", "canary", "abort", "api")).toMatchObject({ err: "", code: 0 });
+    expect(await world.runAsync("mesh", "canary", "abort", "api")).toMatchObject({ err: "", code: 0 });
     expect(await exitOf(running)).toBe(3);
     await load.stop();
     expect(load.failures).toBe(0);
@@ -238,7 +238,7 @@ describe.skipIf(!isPresent)("a canary", () => {
   test("is refused if the new version has no healthy instance, although its share is 0 % at first", async () => {
     expect(world.run("mesh", "split", "api", "v1=100", "v2=0").code).toBe(0);
     load = new Load(port, 100);
-    const refused = await world.runBeside("mesh", "canary", "api", ...versions, ...patient);
+    const refused = await world.runAsync("mesh", "canary", "api", ...versions, ...patient);
     expect([refused.code, refused.err.split("\n")[0]]).toEqual([
       1,
       "v2 has no healthy instance: every request to it would fail",
@@ -268,7 +268,7 @@ describe.skipIf(!isPresent)("a canary", () => {
     load = new Load(port, 100);
     const running = world.drover(["mesh", "canary", "api", ...versions, ...patient]);
     await until("it measures", () => running.output.includes("measuring"), 20_000);
-    expect(await world.runBeside("mesh", "split", "-force", "api", "v1=100", "v2=0")).toMatchObject({
+    expect(await world.runAsync("mesh", "split", "-force", "api", "v1=100", "v2=0")).toMatchObject({
       err: "",
       code: 0,
     });
@@ -277,7 +277,7 @@ describe.skipIf(!isPresent)("a canary", () => {
       expect.stringContaining("aborted: its shares were overwritten by `mesh split -force`"),
     ]);
     expect(await shares()).toEqual({ v1: 100, v2: 0 });
-    expect((await world.runBeside("mesh", "canary", "api")).err).toContain("no canary of api is under way");
+    expect((await world.runAsync("mesh", "canary", "api")).err).toContain("no canary of api is under way");
   });
 
   test("is rolled back at once when a caller excludes every endpoint of the new version because of errors", async () => {

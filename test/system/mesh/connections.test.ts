@@ -35,7 +35,7 @@ describe.skipIf(!isPresent)("with a Consul agent that accepts few connections", 
   /** Sends all traffic to one version, and waits until the named callers do so. */
   async function moveTo(version: "v1" | "v2", names: readonly string[]): Promise<void> {
     const shares = [`v1=${version === "v1" ? 100 : 0}`, `v2=${version === "v2" ? 100 : 0}`];
-    const done = await world.runBeside("mesh", "split", "api", ...shares);
+    const done = await world.runAsync("mesh", "split", "api", ...shares);
     expect([done.err, done.code]).toEqual(["", 0]);
     for (const name of names)
       await until(`${name} calls ${version}`, async () => {

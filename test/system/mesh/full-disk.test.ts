@@ -40,12 +40,12 @@ describe.skipIf(!isPresent || !isRoot)("with a full disk below the run folder", 
     await world.consul.call("/connect/intentions", intention, "POST");
     await until("web is refused", async () => (await fetch(`http://127.0.0.1:${port}/`)).status === 403);
     const args = ["mesh", "proxy", "-sidecar-for", "web-1", "-proxy-id", "second", "-envoy", component("envoy") ?? ""];
-    const refused = await world.runBeside(...args);
+    const refused = await world.runAsync(...args);
     expect([refused.code, refused.err]).toEqual([1, expect.stringMatching(/^[^\n]*ENOSPC[^\n]*\nhint: [^\n]*\n$/)]);
     disk.free();
     await until(
       "its files are up to date",
-      async () => (await world.runBeside("mesh", "config", "-diff", "web-1")).code === 0,
+      async () => (await world.runAsync("mesh", "config", "-diff", "web-1")).code === 0,
     );
     expect([caller.isAlive, world.sidecarOf("api-1").isAlive]).toEqual([true, true]);
   });

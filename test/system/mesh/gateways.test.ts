@@ -11,7 +11,7 @@ async function gateway(world: MeshWorld, kind: string, service: string, args: re
   const [port] = (await freeTcpPorts(1)) as [number];
   const own = kind === "ingress" || args.includes("-port") ? [] : ["-port", String(port)];
   const child = world.drover(["mesh", "gateway", "-kind", kind, "-service", service, "-envoy", envoy, ...own, ...args]);
-  await until(`${service} is well`, async () => {
+  await until(`${service} is healthy`, async () => {
     if (!child.isAlive) throw new Error(`it ended:\n${child.output}`);
     const checks = await world.consul.call<Record<string, { Status: string }>>("/agent/checks");
     return checks[`drover-mesh:${service}`]?.Status === "passing";

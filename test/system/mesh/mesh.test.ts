@@ -62,7 +62,7 @@ describe.skipIf(!isPresent)("two versions behind one caller", () => {
     };
     await change("tcp");
     for (const id of ["web-1", "api-1"])
-      expect(await world.runBeside("mesh", "config", "-diff", id)).toMatchObject({
+      expect(await world.runAsync("mesh", "config", "-diff", id)).toMatchObject({
         out: `${id}-sidecar-proxy has the configuration that was sent to it\n`,
         code: 0,
       });
@@ -126,7 +126,7 @@ describe.skipIf(!isPresent)("two versions behind one caller", () => {
       ["v1=100", "v2=0"],
       ["v1=0", "v2=100"],
     ]) {
-      const done = await world.runBeside("mesh", "split", "-wait", "api", ...shares);
+      const done = await world.runAsync("mesh", "split", "-wait", "api", ...shares);
       expect([done.err, done.code]).toEqual(["", 0]);
       requests.push(Number(/Confirmed by (\d+) requests/.exec(done.out)?.[1]));
     }
@@ -234,7 +234,7 @@ describe.skipIf(!isPresent)("two versions behind one caller", () => {
     const before = world.envoyOf("web-1").pid;
     await Promise.all(["web-1", "api-1"].map((id) => world.sidecarOf(id).end("SIGKILL")));
     await sleep(1_000);
-    expect((await world.runBeside("mesh", "status")).out).toContain(`end its Envoy with \`kill ${before}\``);
+    expect((await world.runAsync("mesh", "status")).out).toContain(`end its Envoy with \`kill ${before}\``);
     await Promise.all([world.sidecar("web-1", ["-upstream", `api:${port}`]), world.sidecar("api-1")]);
     expect(world.envoyOf("web-1").pid).toBe(before);
     await until("it says so", () => world.sidecarOf("web-1").output.includes("adopted the running Envoy"));
@@ -244,8 +244,8 @@ describe.skipIf(!isPresent)("two versions behind one caller", () => {
     );
     // Nothing has changed for this Envoy, so it is sent nothing; it must still count as healthy.
     await sleep(3_000);
-    expect(await world.isWell("api-1", world.sidecarOf("api-1"))).toBe(true);
-    const done = await world.runBeside("mesh", "split", "-wait", "api", "v1=20", "v2=80");
+    expect(await world.isHealthy("api-1", world.sidecarOf("api-1"))).toBe(true);
+    const done = await world.runAsync("mesh", "split", "-wait", "api", "v1=20", "v2=80");
     expect([done.err, done.code]).toEqual(["", 0]);
     const second = world.drover(["mesh", "proxy", "-sidecar-for", "web-1", "-envoy", component("envoy") ?? ""]);
     await until("a second one is refused", () => !second.isAlive);
@@ -271,7 +271,7 @@ describe.skipIf(!isPresent)("two versions behind one caller", () => {
 
   test("a proxy whose Envoy hangs is taken out of use until Envoy answers again", async () => {
     const { pid } = world.envoyOf("api-2");
-    const isHealthy = (): Promise<boolean> => world.isWell("api-2", world.sidecarOf("api-2"));
+    const isHealthy = (): Promise<boolean> => world.isHealthy("api-2", world.sidecarOf("api-2"));
     process.kill(pid, "SIGSTOP");
     await until("Consul knows it", async () => !(await isHealthy()), 60_000).finally(() =>
       process.kill(pid, "SIGCONT"),
@@ -286,8 +286,8 @@ describe.skipIf(!isPresent)("two versions behind one caller", () => {
     await world.consul.kill();
     await sleep(2_000);
     await world.consul.run();
-    await until("the sidecars are well", async () => world.isWell("web-1", world.sidecarOf("web-1")));
-    const done = await world.runBeside("mesh", "split", "-wait", "api", "v1=70", "v2=30");
+    await until("the sidecars are healthy", async () => world.isHealthy("web-1", world.sidecarOf("web-1")));
+    const done = await world.runAsync("mesh", "split", "-wait", "api", "v1=70", "v2=30");
     expect([done.err, done.code]).toEqual(["", 0]);
     await load.stop();
     expect(load.failures).toBe(0);
@@ -305,7 +305,7 @@ describe.skipIf(!isPresent)("two versions behind one caller", () => {
     });
     expect(Object.keys(await services())).not.toContain("web-1");
     for (const id of ids) await world.register(id);
-    for (const id of ids) await until(`${id} is well`, () => world.isWell(id, world.sidecarOf(id)));
+    for (const id of ids) await until(`${id} is healthy`, () => world.isHealthy(id, world.sidecarOf(id)));
     await world.goesThrough(port);
   });
 
@@ -340,14 +340,14 @@ describe.skipIf(!isPresent)("two versions behind one caller", () => {
     });
     await sleep(1_000);
     for (const process of reporting) process.kill("SIGCONT");
-    await until("the sidecars are well", async () => world.isWell("api-1", world.sidecarOf("api-1")));
+    await until("the sidecars are healthy", async () => world.isHealthy("api-1", world.sidecarOf("api-1")));
     const { sent } = await load.stop();
     expect([load.failures, sent > 1_000]).toEqual([0, true]);
   });
 
   test("`mesh split -clear` removes the entries without a lost request", async () => {
     const load = new Load(port, 200);
-    const cleared = await world.runBeside("mesh", "split", "-clear", "api");
+    const cleared = await world.runAsync("mesh", "split", "-clear", "api");
     expect([cleared.err, cleared.code, cleared.out]).toEqual([
       "",
       0,

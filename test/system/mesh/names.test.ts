@@ -59,7 +59,7 @@ describe.skipIf(!isPresent)("a service whose name has every character that Consu
 
   test("can be split between versions, and the requests of its callers are counted", async () => {
     const load = new Load(portToOdd, 100);
-    const split = await world.runBeside("mesh", "split", "-wait", everyCharacter, "v1=100");
+    const split = await world.runAsync("mesh", "split", "-wait", everyCharacter, "v1=100");
     await load.stop();
     expect([split.err, split.code]).toEqual(["", 0]);
     expect(split.out).toMatch(/Applied by api-1-sidecar-proxy\n.*\nConfirmed by \d+ requests/);

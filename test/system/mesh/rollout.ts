@@ -72,18 +72,18 @@ export class Rollout {
   }
 
   async command(name: "pause" | "resume" | "approve" | "abort"): Promise<string> {
-    const { out, err } = await this.#world.runBeside("mesh", "canary", name, this.#service);
+    const { out, err } = await this.#world.runAsync("mesh", "canary", name, this.#service);
     return `${err}${out}`;
   }
 
   /** Skips from another process, without waiting for the controller to obey. */
   skip(): void {
-    void this.#world.runBeside("mesh", "canary", "skip", this.#service);
+    void this.#world.runAsync("mesh", "canary", "skip", this.#service);
   }
 
   /** Skips steps until the phase is reached. */
   async skipTo(phase: CanaryState["phase"]): Promise<void> {
-    while ((await this.state()).phase !== phase) await this.#world.runBeside("mesh", "canary", "skip", this.#service);
+    while ((await this.state()).phase !== phase) await this.#world.runAsync("mesh", "canary", "skip", this.#service);
   }
 
   /** Waits for the current controller to end, and returns its exit code and the text of its `ended` event. */

@@ -110,7 +110,7 @@ export class MeshWorld {
     const envoy = component("envoy") ?? "";
     const child = this.drover(["mesh", "proxy", "-sidecar-for", id, "-envoy", envoy, ...own, ...args]);
     this.#sidecars.set(id, child);
-    await until(`the sidecar of ${id} is well`, () => this.isWell(id, child), 90_000).catch((error: Error) => {
+    await until(`the sidecar of ${id} is healthy`, () => this.isHealthy(id, child), 90_000).catch((error: Error) => {
       throw new Error(`${error.message}\n${child.output}`);
     });
     return child;
@@ -131,7 +131,7 @@ export class MeshWorld {
     await until("requests go through", areAnswered);
   }
 
-  async isWell(id: string, child: Child): Promise<boolean> {
+  async isHealthy(id: string, child: Child): Promise<boolean> {
     if (!child.isAlive) throw new Error(`it ended:\n${child.output}`);
     // If the agent accepts no more connections from this machine, this request fails as well.
     const checks = await this.consul.call<Record<string, { Status: string }>>("/agent/checks").catch(() => undefined);
@@ -173,7 +173,7 @@ export class MeshWorld {
   }
 
   /** The same as `run`, but without blocking this process, so that it can send requests in the meantime. */
-  async runBeside(...args: readonly string[]): Promise<Ran> {
+  async runAsync(...args: readonly string[]): Promise<Ran> {
     const child = spawn(process.execPath, [join(root, "bin/drover"), ...args], { env: this.#env() });
     let [out, err] = ["", ""];
     child.stdout.on("data", (chunk: Buffer) => (out += chunk.toString()));
