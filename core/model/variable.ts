@@ -1,4 +1,6 @@
-/** Declares a variable, which is a set of named texts at a path, in the forms of the API and of the state. */
+/**
+ * Declares a variable, which is a set of key-value pairs at a path. It has one form for the API and one for storage.
+ */
 import {
   any,
   bool,

@@ -9,7 +9,7 @@ export const command: Command = {
   path: ["alloc", "checks"],
   summary: "Outputs service health check status information",
   usage: "[options] <allocation>",
-  help: 'Shows the results of the checks of an allocation\'s services, as far as these have provider = "nomad".',
+  help: 'Shows the results of the checks of an allocation\'s services. Only services with provider = "nomad" are included.',
   usesApi: true,
   flags: answerFlags,
   run,

@@ -8,10 +8,10 @@ export const inputFlag: Flag = {
   name: "in",
   type: "text",
   value: "format",
-  help: "The format of the specification: hcl or json. By default, its content decides.",
+  help: "The format of the specification: hcl or json. By default, it is detected from the content.",
 };
 
-/** The arguments of a command that begin with a path, a specification, or both. */
+/** The arguments of a command. They begin with a path, a specification, or both. */
 export interface Arguments {
   readonly path: string | undefined;
   readonly specification: string | undefined;
@@ -36,7 +36,7 @@ export async function variableOf(context: Context, { path, specification }: Argu
   const target = { path: path ?? written.path, namespace: context.flags.text("namespace") ?? written.namespace };
   if (target.path === "")
     return err("invalid", "The variable has no path", { hint: "give the path as the first argument" });
-  // The index of a variable says nothing about a copy of it in another place.
+  // The modify index in the specification does not apply if the variable is written to another path or namespace.
   const isCopy = !["", target.path].includes(written.path) || !["", target.namespace].includes(written.namespace);
   return ok(empty(Variable, { ...target, items: written.items, modifyIndex: isCopy ? 0 : written.modifyIndex }));
 }

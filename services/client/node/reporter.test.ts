@@ -113,7 +113,7 @@ test("waiting reports are sent when the agent stops", async () => {
   expect(batches).toEqual([["a running"]]);
 });
 
-test("a confirmation follows when the servers have accepted all reports, and they are asked even if there is none", async () => {
+test("`confirm` calls back once the servers have accepted all reports, and sends an empty batch if there are none", async () => {
   const confirmed: string[] = [];
   reporter.confirm(() => confirmed.push("empty"));
   await time.pass(0);

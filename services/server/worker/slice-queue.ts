@@ -1,7 +1,8 @@
 /**
- * Runs one slice of background work in each turn of the event loop. Scheduling, applying, pushing and reporting each limit
- * their own slices, but a request would have to wait for all four if they shared a turn. Each of them queues only its next
- * slice, so the queue stays short.
+ * Runs one slice of background work in each turn of the event loop. Four kinds of work limit the length of their own
+ * slices (scheduling, applying log entries, pushing allocations to nodes, and processing the nodes' reports), but a
+ * request would have to wait for all four if they shared a turn. Each of them queues only its next slice, so the queue
+ * stays short.
  */
 export class SliceQueue {
   readonly #nextTurn: (run: () => void) => void;

@@ -23,8 +23,8 @@ const health: Handler = (request, ports) => {
   const isWanted = (role: string): boolean => wanted === "" || wanted === role;
   const parts = { ...(isWanted("client") && client && { client }), ...(isWanted("server") && server && { server }) };
   const body = JSON.stringify(parts);
-  const isWell = Object.values(parts).every((part: HealthPart) => part.ok);
-  return isWell ? json(body) : text(body, 500);
+  const isHealthy = Object.values(parts).every((part: HealthPart) => part.ok);
+  return isHealthy ? json(body) : text(body, 500);
 };
 
 const collectGarbage: Handler = async (_, ports) => {
