@@ -1,4 +1,4 @@
-/** Defines which parts of each noun the diff of two jobs shows, and in which order. */
+/** Defines which parts of each struct the diff of two jobs shows, and in which order. */
 import {
   Action,
   Affinity,

@@ -41,7 +41,7 @@ function isChosen(store: Store, slot: number): boolean {
   return store.controlAt(slot).desiredTransition?.migrate ?? false;
 }
 
-/** The live allocations of a group, as far as they matter for a drain. */
+/** The facts about a group's live allocations that a drain needs. */
 interface GroupState {
   /** The number of allocations that do their work and will stay for now. */
   working: number;

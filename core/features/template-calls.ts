@@ -19,7 +19,7 @@ function callsOneOf(list: string): (template: Partial<Template>) => boolean {
 
 /**
  * Splits the actions of a template into comments, strings, names and single characters. The name of a field or variable
- * includes its `.` or `$`. This spares servers and commands the time to load the whole template engine.
+ * includes its `.` or `$`. This small lexer exists so that servers and commands need not load the template engine.
  */
 function* wordsOfActions(source: string, left: string, right: string): Generator<string> {
   const word = /\/\*.*?(?:\*\/|$)|"(?:[^"\\]|\\.)*"?|'(?:[^'\\]|\\.)*'?|`[^`]*`?|[$.]?[\w\u0080-\uffff]+|./sy;

@@ -84,7 +84,10 @@ export class EarlierProperties {
     this.#counts = counts;
   }
 
-  /** A limit that was exceeded before the plan, for example because a node has changed, is no reason to stop what works. */
+  /**
+   * A limit that was exceeded before the plan, for example because a node has changed, is no reason to stop a running
+   * allocation.
+   */
   allows(version: GroupVersion, node: Node): boolean {
     let known = this.#versions.get(version);
     if (!known) {

@@ -2,7 +2,7 @@ import { type Evaluation, isEvaluationOver } from "#core/model";
 import type { AllocationTable } from "./allocation-table.ts";
 import { rowKey } from "./row-table.ts";
 
-/** Keeps the numbers of evaluations in the counts of their jobs up to date. */
+/** Counts the total, open and blocked evaluations of each job. */
 export class EvaluationCounts {
   /** The ids of the evaluations that are waiting or being processed. */
   readonly open = new Set<string>();

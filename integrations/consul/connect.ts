@@ -54,8 +54,8 @@ export function leafQuery(service: string): BlockingQuery {
 }
 
 /**
- * Asks for the intentions that apply to a destination, sorted by precedence. This endpoint returns intentions however
- * they were created.
+ * Asks for the intentions that apply to a destination, sorted by precedence. This endpoint returns both legacy
+ * intentions and those from `service-intentions` entries.
  */
 export function intentionsQuery(destination: string): BlockingQuery {
   return {

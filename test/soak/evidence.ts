@@ -26,7 +26,7 @@ export function recordEvidence(run: Run, { passed, skipped, failures }: Tally): 
 }
 
 /** Writes the counts to the file from which `npm test` reads them. */
-export function handOnCounts(path: string, { passed, skipped, failures }: Tally): void {
+export function writeCounts(path: string, { passed, skipped, failures }: Tally): void {
   const paragraphs = failures.map(({ text }) => ({ text: `FAILED ${text}` }));
   const counts: RunCounts = { passed, failed: failures.length, skipped, failures: paragraphs, failedFiles: [] };
   writeFileSync(path, JSON.stringify(counts));

@@ -4,7 +4,7 @@ import { unifiedCgroups } from "./cgroup-guest.ts";
 import { clockGoingBack } from "./clock-fault.ts";
 import { damagedIdentity, fullDisk } from "./disk-faults.ts";
 import { hostileArchives, swappedLinks } from "./escape-faults.ts";
-import { currentCommit, handOnCounts, recordEvidence, type Tally } from "./evidence.ts";
+import { currentCommit, writeCounts, recordEvidence, type Tally } from "./evidence.ts";
 import type { Fault } from "./fault.ts";
 import { keepProcessorsBusy } from "./load.ts";
 import { flippedByte, secondStart, truncatedLog } from "./log-faults.ts";
@@ -104,7 +104,7 @@ async function main(argv: readonly string[]): Promise<number> {
   const { passed, skipped, failures } = tally;
   if (run) recordEvidence(run, tally);
   const countsFile = process.env["DROVER_COUNTS_FILE"];
-  if (countsFile) handOnCounts(countsFile, tally);
+  if (countsFile) writeCounts(countsFile, tally);
   write(`\nsoak: ${passed} trials passed, ${failures.length} failed, ${skipped} skipped`);
   return failures.length === 0 ? 0 : 1;
 }

@@ -36,10 +36,10 @@ export class ByteStream extends Duplex {
   /** The size of the messages that nobody has read yet. */
   #unreadBytes = 0;
   #deadline: TimerHandle | undefined;
-  #isReadOn = true;
+  #isReading = true;
   #status = { code: OK, message: "" };
 
-  /** Returns undefined if the caller has no memory left for another stream. */
+  /** Returns undefined if another stream would exceed the caller's memory quota. */
   static accept(call: ServerHttp2Stream, options: ByteStreamOptions): ByteStream | undefined {
     return options.memory.take(STREAM_BYTES) ? new ByteStream(call, options) : undefined;
   }
@@ -91,13 +91,13 @@ export class ByteStream extends Duplex {
   }
 
   #stopReading(): void {
-    if (this.#isReadOn) this.push(null);
-    this.#isReadOn = false;
+    if (this.#isReading) this.push(null);
+    this.#isReading = false;
   }
 
   #received(piece: Buffer): void {
     // After a refusal, what the caller still sends is discarded.
-    if (!this.#isReadOn) return;
+    if (!this.#isReading) return;
     const read = this.#reader.read(piece);
     if (!read.ok) {
       this.#stopReading();
@@ -107,21 +107,21 @@ export class ByteStream extends Duplex {
       this.#unreadBytes += sizeOf(message);
       if (!this.push(message)) this.#call.pause();
     }
-    this.#limitTime(read.value.length > 0);
+    this.#updateDeadline(read.value.length > 0);
   }
 
   /** A caller that never completes a message must not keep its memory for ever. */
-  #limitTime(isNewMessage: boolean): void {
-    if (isNewMessage || !this.#reader.isWaiting) this.#stopTime();
+  #updateDeadline(isNewMessage: boolean): void {
+    if (isNewMessage || !this.#reader.isWaiting) this.#cancelDeadline();
     if (!this.#reader.isWaiting) return;
     this.#deadline ??= this.#timers.after(MESSAGE_MS, () => {
-      // While the reader is behind, the caller cannot send the rest. The reader may be a person with a pager.
-      if (this.#call.isPaused()) this.#limitTime(true);
+      // Backpressure keeps the caller from sending the rest, and it can last long if the output is piped into `less`.
+      if (this.#call.isPaused()) this.#updateDeadline(true);
       else this.#call.close(constants.NGHTTP2_CANCEL);
     });
   }
 
-  #stopTime(): void {
+  #cancelDeadline(): void {
     this.#deadline?.cancel();
     this.#deadline = undefined;
   }
@@ -139,7 +139,7 @@ export class ByteStream extends Duplex {
   }
 
   #closed(): void {
-    this.#stopTime();
+    this.#cancelDeadline();
     this.#reader.close();
     this.#releaseRead();
     this.memory.release(STREAM_BYTES);

@@ -30,7 +30,7 @@ const CAPABILITIES = `chown dac_override dac_read_search fowner fsetid kill setg
   sys_admin sys_boot sys_nice sys_resource sys_time sys_tty_config mknod lease audit_write audit_control setfcap
   mac_override mac_admin syslog wake_alarm block_suspend audit_read perfmon bpf checkpoint_restore`.split(/\s+/);
 
-/** A task that is not root has these without asking, as far as they are allowed. */
+/** A task that is not root gets these capabilities by default, if the node allows them. */
 const USUAL_FOR_USERS = ["net_bind_service"];
 
 /** Returns the privileges that a task asks for, or says which of them the node does not allow. */
