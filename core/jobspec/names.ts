@@ -6,7 +6,7 @@ export interface NameFault {
   readonly part: Pick<JobPart, "group" | "task">;
   readonly field: string;
   readonly text: string;
-  /** Whether the compatible checks refuse the name too, so that it need not be reported again. */
+  /** Whether the validation rules shared with Nomad refuse the name too, so that it need not be reported again. */
   readonly isKnown: boolean;
 }
 
@@ -18,7 +18,7 @@ const NAME_LENGTH_MAX = 200;
 const SHOWN_LENGTH_MAX = 300;
 
 /**
- * Finds names that could lead out of their folder or control the terminal that displays them. The id of a job may
+ * Finds names that could cause path traversal or control the terminal that displays them. The id of a job may
  * contain slashes, because the jobs that a periodic or parameterized job starts have such ids.
  */
 export function nameFaults(job: Job | JobDraft): NameFault[] {

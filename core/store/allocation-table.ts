@@ -79,7 +79,7 @@ export interface AllocationColumns {
 /**
  * The allocations, stored as columns of numbers. Code that makes decisions reads these columns by slot. A whole
  * `Allocation` object is created only to answer an API request (`readAllocation`). Only `Store` may write here, because
- * it also updates the sums of the nodes.
+ * it also updates each node's total resource usage.
  */
 export class AllocationTable {
   readonly columns: AllocationColumns = makeColumns();
@@ -116,8 +116,8 @@ export class AllocationTable {
   }
 
   /**
-   * Whether a row is still at its slot. Code that pauses must ask this, because rows may have been removed in the
-   * meantime.
+   * Whether a row is still at its slot. Code that yields to the event loop must check this, because rows may have been
+   * removed in the meantime.
    */
   isUsedAt(slot: number): boolean {
     return this.columns.createIndex.get(slot) !== 0;
@@ -261,7 +261,7 @@ export class AllocationTable {
     this.#slots.giveBack(slot);
   }
 
-  /** Changes when a row was created. Only a restored snapshot does this. */
+  /** Overwrites the create index of a row. This is needed only to restore a snapshot. */
   setCreateIndex(slot: number, index: number): void {
     this.created.remove(slot);
     this.columns.createIndex.set(slot, index);

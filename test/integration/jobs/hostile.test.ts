@@ -84,7 +84,7 @@ describe("a server", () => {
     expect(agent.isAlive).toBe(true);
   });
 
-  test("describes a mistake in the form of Nomad, in its own words, and as data", async () => {
+  test("reports a parse error in Nomad's format, in a hint header, and as JSON diagnostics", async () => {
     const text = 'job "x" {\n  group "g" {\n    count = var.cuont\n  }\n}\nvariable "count" {}\n';
     const answer = await parse(text);
     expect(answer.status).toBe(400);
