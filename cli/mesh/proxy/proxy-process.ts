@@ -32,7 +32,7 @@ import { REFUSED_FILE, refusedIn } from "./refused.ts";
 import { WANTED_FILE, wantedOf } from "./wanted.ts";
 import { EnvoyRunner } from "./envoy-runner.ts";
 import { checkFree, choosePort, releasePort } from "./ports.ts";
-import { Pulse } from "./pulse.ts";
+import { LivenessProbe } from "./liveness-probe.ts";
 import { Readiness } from "./readiness.ts";
 import { checkId } from "./registration.ts";
 import { ownProcess, RECORD_FILE, type RunFolder, type RunRecord } from "./run-folder.ts";
@@ -85,7 +85,7 @@ export class ProxyProcess {
   readonly #runner: EnvoyRunner;
   readonly #watches: Watches;
   readonly #readiness: Readiness;
-  readonly #pulse: Pulse;
+  readonly #liveness: LivenessProbe;
   #source: Disposable | undefined;
   #registered = "";
   #refused = "";
@@ -116,7 +116,7 @@ export class ProxyProcess {
       logger: logger.child("envoy"),
       changed: () => this.#record(),
     });
-    this.#pulse = new Pulse({
+    this.#liveness = new LivenessProbe({
       ask: () => this.#runner.admin.call("/server_info"),
       pid: () => this.#runner.envoy?.pid,
       logger: logger.child("envoy"),
@@ -249,7 +249,7 @@ export class ProxyProcess {
 
   #isReady(): boolean {
     const { kinds } = this.#ads.status(this.#parts.role.proxyId);
-    return !this.#pulse.isSilent && this.#readiness.isReady(kinds?.listener.isHeld, this.#runner.envoy);
+    return !this.#liveness.isSilent && this.#readiness.isReady(kinds?.listener.isHeld, this.#runner.envoy);
   }
 
   #look(): void {
@@ -319,9 +319,9 @@ export class ProxyProcess {
   async #check(): Promise<void> {
     if (this.#isLeaving) return;
     for (const [name, text] of Array.from(this.#unwritten)) this.#store(name, text);
-    void this.#pulse.take();
+    void this.#liveness.check();
     const isReady = this.#isReady();
-    const problem = this.#pulse.isSilent ? "Envoy does not answer" : "Envoy has not accepted its listener yet";
+    const problem = this.#liveness.isSilent ? "Envoy does not answer" : "Envoy has not accepted its listener yet";
     const said = await updateTtl(
       this.#parts.transport,
       checkId(this.#parts.role.proxyId),

@@ -3,7 +3,7 @@ import type { Logger, Result } from "#core/base";
 /** Envoy counts as hung after this many unanswered probes in a row. Each probe times out after five seconds. */
 const MISSES_MAX = 2;
 
-export interface PulseOptions {
+export interface LivenessProbeOptions {
   /** Sends a probe that Envoy's main thread must answer. */
   readonly ask: () => Promise<Result<unknown>>;
   readonly pid: () => number | undefined;
@@ -14,12 +14,12 @@ export interface PulseOptions {
  * Finds out whether Envoy hangs. An Envoy that was stopped or that waits for ever keeps its connections and its listener,
  * so neither the control plane nor a health check by TCP notices that its requests get no answer.
  */
-export class Pulse {
-  readonly #options: PulseOptions;
+export class LivenessProbe {
+  readonly #options: LivenessProbeOptions;
   #misses = 0;
   #isAsking = false;
 
-  constructor(options: PulseOptions) {
+  constructor(options: LivenessProbeOptions) {
     this.#options = options;
   }
 
@@ -28,7 +28,7 @@ export class Pulse {
   }
 
   /** Probes Envoy, unless the previous probe is still pending. */
-  async take(): Promise<void> {
+  async check(): Promise<void> {
     if (this.#isAsking) return;
     this.#isAsking = true;
     const answer = await this.#options.ask();
