@@ -114,7 +114,7 @@ function clientConfig(options: AgentOptions, directory: DataDirectory): ClientCo
   };
 }
 
-/** The compatible system has some drivers as separate programs, and names their blocks `nomad-driver-NAME`. */
+/** Nomad has some drivers as separate programs, and names their blocks `nomad-driver-NAME`. */
 function pluginsOf({ settings, isDev }: AgentOptions): ClientConfig["plugins"] {
   const blocks = Object.entries(settings.plugin ?? {});
   const plugins = Object.fromEntries(

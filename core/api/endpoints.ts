@@ -422,7 +422,7 @@ export function bodyBytesMax(name: EndpointName): number {
   return endpoint.bodyBytesMax ?? BODY_BYTES_MAX;
 }
 
-/** Drover refuses these routes, like the community edition of the compatible product. */
+/** Drover refuses these routes, like the community edition of Nomad. */
 export const enterpriseRoutes: readonly string[] = [
   "/v1/quotas",
   "/v1/quota-usages",

@@ -1,7 +1,7 @@
 import { type Method, READ, WRITE } from "./endpoint.ts";
 
 /**
- * These routes of the compatible API are not built yet. They are listed so that Drover can say so.
+ * These routes of Nomad's API are not built yet. They are listed so that Drover can say so.
  * An entry has no effect once its route is built.
  */
 export const notBuiltRoutes: readonly (readonly [path: string, methods: readonly Method[]])[] = [

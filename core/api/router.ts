@@ -73,7 +73,7 @@ function compile(): readonly Pattern[] {
   const others = [
     ...enterpriseRoutes.map((path) => patternOf(path, none, "enterprise")),
     ...aclRoutes.map((path) => patternOf(path, none, "acl")),
-    // The compatible API answers unknown routes of the keyring as if the method was wrong.
+    // Nomad's API answers unknown routes of the keyring as if the method was wrong.
     patternOf("/v1/operator/keyring/:rest+", none, "endpoint"),
     ...notBuiltRoutes
       .filter(([path]) => !byPath.has(path))
@@ -86,7 +86,7 @@ function patternOf(path: string, byMethod: ReadonlyMap<string, EndpointName>, ki
   const names: string[] = [];
   const source = path.replace(/:([a-z]+)(\+?)/g, (_, name: string, plus: string) => {
     names.push(name);
-    // An id may be empty, because the compatible API accepts that and answers that nothing was found.
+    // An id may be empty, because Nomad's API accepts that and answers that nothing was found.
     return plus === "+" ? "(.*)" : "([^/]*)";
   });
   const weight = path.replace(/:[a-z]+\+?/g, "").length + (names.length === 0 ? 1000 : 0);

@@ -31,7 +31,7 @@ export interface Place {
   readonly column: number;
 }
 
-/** An operating error, returned as a value instead of thrown. `message` is the text that the compatible API shows. */
+/** An operating error, returned as a value instead of thrown. `message` is the text that Nomad's API shows. */
 export interface Failure {
   readonly code: FailureCode;
   readonly message: string;

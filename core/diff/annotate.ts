@@ -6,7 +6,7 @@ const FORCES_DESTROY = "forces destroy";
 const FORCES_IN_PLACE = "forces in-place update";
 const FORCES_DESTRUCTIVE = "forces create/destroy update";
 
-/** Gives each count of the scheduler the name that the compatible API uses. */
+/** Gives each count of the scheduler the name that Nomad's API uses. */
 const updateNames: readonly (readonly [keyof DesiredUpdates, string])[] = [
   ["ignore", "ignore"],
   ["place", "create"],

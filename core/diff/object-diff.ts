@@ -17,7 +17,7 @@ export type Part =
       readonly as: "one";
       readonly field: string;
       readonly view: () => View;
-      /** The field is shown even if neither side has it, as in the compatible API. */
+      /** The field is shown even if neither side has it, as in Nomad's API. */
       readonly isAlwaysNamed?: boolean;
     }
   /** The items have no name, so a changed item is shown as one deleted and one added. */

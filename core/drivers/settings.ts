@@ -157,8 +157,8 @@ export const setting = {
   block,
   blocks,
   required,
-  /** A key of the compatible system that is refused unless it is empty. */
+  /** A key of Nomad that is refused unless it is empty. */
   unsupported,
-  /** A key of the compatible system that is safe to ignore. */
+  /** A key of Nomad that is safe to ignore. */
   ignored,
 };

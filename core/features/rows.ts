@@ -34,7 +34,7 @@ const consulServices = {
     'does not register services with Consul yet. With provider = "nomad" in the service block, it keeps the service itself',
 } as const;
 
-/** An old setting that the compatible system silently ignores. */
+/** An old setting that Nomad silently ignores. */
 const replacedBy = (block: string, name: string) =>
   ({
     block,

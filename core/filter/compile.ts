@@ -75,14 +75,14 @@ class FieldFault extends Error {
   }
 }
 
-/** The beginnings of the messages that the compatible API has for lists. */
+/** The beginnings of the messages that Nomad's API has for lists. */
 const LIST_TITLES = {
   syntax: "failed to create result paginator: failed to read filter expression: ",
   field: "failed to read result page: ",
 };
 
 /**
- * Compiles an expression about a noun. Failures have the texts of the compatible API. They begin with one of the
+ * Compiles an expression about a noun. Failures have the texts of Nomad's API. They begin with one of the
  * `titles`, which are different where the expression does not select the rows of a list.
  */
 export function compileFilter<T>(noun: Struct<T>, text: string, titles = LIST_TITLES): Result<Filter<T>> {

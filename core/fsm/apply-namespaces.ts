@@ -13,7 +13,7 @@ export function checkNamespace(namespace: Namespace): Result<void> {
   const problems = [
     ...(NAME.test(name) ? [] : [`invalid name ${JSON.stringify(name)}. Must match regex ${NAME.source}`]),
     ...(description.length > DESCRIPTION_MAX ? [`description longer than ${DESCRIPTION_MAX}`] : []),
-    // The compatible product says the same unless it has a licence. Storing these rules without obeying them would be
+    // Nomad says the same unless it has a licence. Storing these rules without obeying them would be
     // worse.
     ...(nodePoolConfiguration ? ["invalid node pool configuration: Node Pools Governance is unlicensed."] : []),
     ...(vaultConfiguration

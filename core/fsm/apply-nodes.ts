@@ -13,7 +13,7 @@ export function applyNodeRegister(applying: Applying, { node, evaluations }: Nod
   const { store, index, timeMs } = applying;
   if (!isUuid(node.id)) return err("bad_request", `node id ${JSON.stringify(node.id)} is not a UUID`, { field: "ID" });
   const known = store.nodes.get(node.id);
-  // The compatible API gives the first event of a node no index.
+  // Nomad's API gives the first event of a node no index.
   const registered = known ? event("Node re-registered", timeMs, index) : event("Node registered", timeMs, 0);
   store.putNode({
     ...node,

@@ -17,7 +17,7 @@ export interface Diagnostic {
   readonly expected?: readonly string[];
   /** Holds the known name that is nearest to the written one. */
   readonly suggestion?: string;
-  /** Holds the wording of the compatible system if it differs from Drover's, because scripts may search for it. */
+  /** Holds the wording of Nomad if it differs from Drover's, because scripts may search for it. */
   readonly compatible?: CompatibleText;
 }
 

@@ -16,7 +16,7 @@ export interface ParseRequest {
 export interface ParseAnswer {
   /** The job is undefined if the text is refused. */
   readonly job: JobDraft | undefined;
-  /** Says in the words of the compatible API why the text is refused. It is empty if the text is accepted. */
+  /** Says in the words of Nomad's API why the text is refused. It is empty if the text is accepted. */
   readonly message: string;
   /** Lists all errors and warnings in Drover's own words. */
   readonly diagnostics: readonly Diagnostic[];

@@ -1,6 +1,6 @@
 /**
  * A list of problems. Problems of the same part of a job can be combined into one text, which counts and lists them
- * under a title. The compatible API nests them in this way. The order is that of the checks.
+ * under a title. Nomad's API nests them in this way. The order is that of the checks.
  */
 export type Problems = readonly string[];
 

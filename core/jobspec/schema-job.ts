@@ -53,7 +53,7 @@ function inheritGroup(draft: Draft, extras: Extras): Draft {
     tasks: tasks.map((item) => ({
       ...withEnv(item, env),
       vault: item.vault ?? shared ?? null,
-      // If the task has secrets of its own, they are listed twice. The compatible parser does the same, and validation
+      // If the task has secrets of its own, they are listed twice. Nomad's parser does the same, and validation
       // then refuses the job.
       secrets:
         secrets === undefined ? item.secrets : item.secrets === null ? secrets : [...item.secrets, ...item.secrets],

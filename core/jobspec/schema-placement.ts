@@ -52,7 +52,7 @@ function finishAffinity(draft: Draft, extras: Extras): Draft {
 
 const text = "text" as const;
 
-/** The last four shorthands are accepted but have no effect, as in the compatible parser. */
+/** The last four shorthands are accepted but have no effect, as in Nomad's parser. */
 export const constraint = block(Constraint, "attribute=lTarget operator=operand value=rTarget", {
   extras: {
     version: text,

@@ -18,7 +18,7 @@ export interface ValidateOptions extends StoreOptions {
   /** Lists the Vault and Consul clusters that the agents know, apart from "default". */
   readonly vaultClusters?: readonly string[];
   readonly consulClusters?: readonly string[];
-  /** Allows multi-region jobs, which the compatible API refuses. The default is false. */
+  /** Allows multi-region jobs, which Nomad's API refuses. The default is false. */
   readonly allowsMultiregion?: boolean;
   readonly allowsOversubscription?: (nodePool: string) => boolean;
   /** The default is 100. */
@@ -30,7 +30,7 @@ export interface ValidateOptions extends StoreOptions {
 export interface JobValidation {
   /** Holds the job as it would be stored. */
   readonly job: Job;
-  /** Lists the problems as texts, nested as in the compatible API. */
+  /** Lists the problems as texts, nested as in Nomad's API. */
   readonly errors: Problems;
   readonly warnings: Problems;
   /** Combines all errors into one text, which is empty if there are none. */

@@ -110,7 +110,7 @@ function shutdownDelayWarnings(group: TaskGroup): Problems {
 }
 
 /**
- * Combines warnings into a text such as `2 warnings:`, followed by a bullet for each. The compatible API does the same.
+ * Combines warnings into a text such as `2 warnings:`, followed by a bullet for each. Nomad's API does the same.
  * Without warnings, the text is empty.
  */
 export function warningText(warnings: Problems): string {

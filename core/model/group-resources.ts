@@ -28,7 +28,7 @@ export function allocatedResources(
         ),
       ]),
     ),
-    // The compatible API includes every task here. A task without a lifecycle block is null.
+    // Nomad's API includes every task here. A task without a lifecycle block is null.
     taskLifecycles: Object.fromEntries(tasks.map((task) => [task.name, task.lifecycle])),
     shared: { networks, diskMb: group.ephemeralDisk?.sizeMb ?? 0, ports },
   };
@@ -50,7 +50,7 @@ function ofTask(
   };
 }
 
-/** Returns the same resources in three older forms, which some clients of the compatible API still read. */
+/** Returns the same resources in three older forms, which some clients of Nomad's API still read. */
 export function legacyResources(group: TaskGroup): {
   readonly resources: Resources;
   readonly sharedResources: Resources;

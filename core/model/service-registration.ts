@@ -14,7 +14,7 @@ const serviceRegistrationFields = {
   port: int(10),
   createIndex: int(11),
   modifyIndex: int(12),
-  /** Set while one of the service's checks does not pass. The compatible API does not have this field. */
+  /** Set while one of the service's checks does not pass. Nomad's API does not have this field. */
   notReady: bool(13, { omitEmpty: true }),
 };
 /** An instance of a service: where an allocation offers it. */

@@ -119,7 +119,7 @@ export class SystemPlacer {
     builder.available(node?.datacenter ?? "");
     if (refusal) builder.refused(refusal, node?.nodeClass ?? "");
     const metric = builder.finish(fit.ask);
-    // The compatible API leaves out the pool for a node that does not suit a system job.
+    // Nomad's API leaves out the pool for a node that does not suit a system job.
     return refusal?.kind === "filtered" ? { ...metric, nodePool: "", nodesInPool: 0, nodesAvailable: null } : metric;
   }
 }

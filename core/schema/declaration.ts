@@ -2,7 +2,7 @@
  * The type of a field. Some types differ between memory and the wire:
  * - `int` is a whole number, exact up to 2^53.
  * - `duration` is a number of nanoseconds, exact up to 2^53 (104 days).
- * - `instant` is milliseconds since 1970 in memory. On the wire it is nanoseconds, as in the compatible API.
+ * - `instant` is milliseconds since 1970 in memory. On the wire it is nanoseconds, as in Nomad's API.
  * - `time` is milliseconds since 1970 in memory and RFC 3339 on the wire. The value 0 means "not set", which is the
  *   year 1 on the wire.
  * - `any` is JSON that Drover does not interpret. Numbers that a double cannot hold keep their literal form.
@@ -23,14 +23,14 @@ export interface FieldOptions {
   readonly borrowed?: boolean;
   /**
    * In a draft (a job as its author wrote it), a field that was left out is normally null. With this option it has its
-   * zero value instead, because the compatible client's own type cannot express null there.
+   * zero value instead, because Nomad's client's own type cannot express null there.
    */
   readonly draftZero?: boolean;
   /** The field exists only in drafts. The stored form expresses the same thing in another way. */
   readonly draftOnly?: boolean;
   /** The field exists only in the stored form. */
   readonly storedOnly?: boolean;
-  /** The field has this name in the JSON of a draft, if the compatible client spells it differently. */
+  /** The field has this name in the JSON of a draft, if Nomad's client spells it differently. */
   readonly draftName?: string;
   /** The JSON of a draft leaves the field out if it is null. */
   readonly draftOmitEmpty?: boolean;
@@ -52,7 +52,7 @@ export interface Field<T = unknown, D = unknown> extends FieldOptions {
 
 /**
  * A declared noun. `T` is its type in memory. `D` is its type in a draft, where fields that the author left out are
- * null. The fields keep the order in which the compatible API writes them.
+ * null. The fields keep the order in which Nomad's API writes them.
  */
 export interface Struct<out T = unknown, out D = unknown> {
   readonly name: string;

@@ -53,7 +53,7 @@ export const any = scalar<unknown>("any");
  */
 type Element<T, D> = (number: number) => Field<T, D>;
 
-/** Declares a list. Null and the empty list are different values, as in the compatible API. */
+/** Declares a list. Null and the empty list are different values, as in Nomad's API. */
 export function list<T, D, const O extends FieldOptions>(
   number: number,
   of: Element<T, D>,

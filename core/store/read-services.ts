@@ -15,7 +15,7 @@ export function readServices({ allocations, nodes }: Store, slot: number): Servi
   // Nobody should use an instance whose node cannot be reached.
   const isUnknown = allocations.clientAt(slot) === "unknown";
   return services.map(({ key, name: serviceName, tags, notReady, ...rest }) => ({
-    // The compatible API has ids of this form, also for the services of groups.
+    // Nomad's API has ids of this form, also for the services of groups.
     id: `${ID_PREFIX}${allocId}-${key}`,
     serviceName,
     namespace,

@@ -35,7 +35,7 @@ export function checkVariable({ namespace, path, items }: Variable): Result<void
   return ok(undefined);
 }
 
-/** The compatible API puts this prefix before the reason. */
+/** Nomad's API puts this prefix before the reason. */
 export function refused(reason: string, hint: string): Result<never> {
   return err("bad_request", `RPC Error:: 400,${reason}`, { hint });
 }

@@ -5,7 +5,7 @@ const DAY_MS = 86_400_000;
 /** Times must lie in the years 1 to 9999, because the API cannot express others. */
 export const TIME_MIN_MS = -62_135_596_800_000;
 export const TIME_MAX_MS = 253_402_300_799_999;
-/** The compatible API writes instants as nanoseconds in 64 bits. */
+/** Nomad's API writes instants as nanoseconds in 64 bits. */
 export const INSTANT_MAX_MS = 9_223_372_036_854;
 const RFC3339 = /^(\d{4})-(\d\d)-(\d\d)[Tt](\d\d):(\d\d):(\d\d)(?:\.(\d{1,9}))?(?:[Zz]|([+-])(\d\d):(\d\d))$/;
 

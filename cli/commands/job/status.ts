@@ -72,7 +72,7 @@ interface JobAddress {
 
 /**
  * `-json` and `-t` show the allocations, evaluations, deployment and summary of a job, but not the job itself, as in
- * the compatible command.
+ * Nomad's command.
  */
 async function showParts(context: Context, { params, query }: JobAddress): Promise<number> {
   const all = context.flags.bool("all-allocs") || undefined;

@@ -44,7 +44,7 @@ async function run(context: Context): Promise<number> {
 
 function table(instances: readonly ServiceRegistration[]): string {
   const show = idShower(false);
-  // The compatible command does not have the last column. It appears only if some instance is not ready.
+  // Nomad's command does not have the last column. It appears only if some instance is not ready.
   const isMixed = instances.some(({ notReady }) => notReady);
   const rows = instances.map((row) => [
     row.jobId,

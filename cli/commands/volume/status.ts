@@ -34,7 +34,7 @@ async function run(context: Context): Promise<number> {
   if (!type.ok) return fail(context, "", type.failure);
   if (type.value === "csi") return showNoCsi(context, wanted);
   const code = await (wanted === undefined ? list(context) : show(context, wanted));
-  // Scripts for the compatible command expect a part about CSI volumes too.
+  // Scripts for Nomad's command expect a part about CSI volumes too.
   if (type.value === "host" || program !== product.compatibleName || wantsAnswer(context)) return code;
   if (wanted !== undefined) return code === 0 ? 0 : showNoCsi(context, wanted);
   io.out("\n");

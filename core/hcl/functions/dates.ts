@@ -74,7 +74,7 @@ function formatDate(format: string, time: Rfc3339Time): string {
   });
 }
 
-/** Adds a duration to a time. The result has whole seconds, because the compatible function cuts off fractions. */
+/** Adds a duration to a time. The result has whole seconds, because Nomad's function cuts off fractions. */
 function addDuration(time: Rfc3339Time, duration: string): string {
   const added = parseDuration(duration);
   if (typeof added === "string") throw new FunctionFault(added, 1);

@@ -74,7 +74,7 @@ const discovery: Handler = (_, { identities: { issuer } }) => {
     JSON.stringify({
       issuer,
       jwks_uri: `${issuer.replace(/\/$/, "")}/.well-known/jwks.json`,
-      // This is the list of the compatible API. Drover's own keys all use RS256.
+      // This is the list of Nomad's API. Drover's own keys all use RS256.
       id_token_signing_alg_values_supported: ["RS256", "EdDSA"],
       response_types_supported: ["code"],
       subject_types_supported: ["public"],

@@ -69,7 +69,7 @@ async function renewOrRelease(lockId: string, target: Target, ports: HttpPorts):
   return renewed.ok ? json(metadataJson(renewed.value)) : failed(renewed.failure);
 }
 
-/** As in the compatible API, the answer to a conflict is a variable in JSON whose content type says that it is plain text. */
+/** As in Nomad's API, the answer to a conflict is a variable in JSON whose content type says that it is plain text. */
 async function replyTo(written: Result<VariableWrite>, target: Target, ports: HttpPorts): Promise<Reply> {
   if (!written.ok) {
     const reply = failed(written.failure);

@@ -13,7 +13,7 @@ import { decryptedJson, deleteVariable, pathOf, putVariable } from "./variable-w
 /** With index 0, a caller could not wait for the first variable. */
 const variablesIndex = (store: Store): number => Math.max(1, store.tableIndex("variables"));
 
-/** The compatible API refuses a filter on `Path`, so the fields of a variable lie below `VariableMetadata`. */
+/** Nomad's API refuses a filter on `Path`, so the fields of a variable lie below `VariableMetadata`. */
 const Filtered = struct("FilteredVariable", { variableMetadata: ref(1, () => Variable) });
 const compileFilter = filterOn(Filtered, (row: StoredVariable) => ({ variableMetadata: shownVariable(row) }));
 
