@@ -11,7 +11,10 @@ export interface PlaceBatch {
   readonly places: readonly Place[];
 }
 
-/** Sorts the new allocations of a group by what they run. Usually all of them run the version being scheduled. */
+/**
+ * Partitions a group's new allocations by job version, with canaries apart. Usually all of them run the version being
+ * scheduled.
+ */
 export function batchesOf({ allocations }: Store, { group, place, canaries, destructive }: GroupPlan): PlaceBatch[] {
   const replacing = destructive.map((slot) => ({ nameIndex: allocations.columns.nameIndex.get(slot), previous: slot }));
   const current = [...place.filter(({ job }) => job === undefined), ...replacing];

@@ -4,7 +4,7 @@ import { Column } from "./column.ts";
 import { CreationOrder } from "./creation-order.ts";
 import { UuidIndex, uuidWordsAt } from "./uuid-index.ts";
 
-/** Rows that several log entries have created, in any order, next to a sorted list of the same rows. */
+/** Adds random rows to a `CreationOrder`, and keeps a sorted array of them as the expected result. */
 class Rows {
   readonly #createIndex = Column.int32();
   readonly #ids = new UuidIndex();

@@ -17,7 +17,7 @@ export type FileValue = string | number | boolean | readonly string[] | Readonly
 const wanted: Readonly<Record<Kind, string>> = {
   text: 'a text, such as "30s"',
   texts: 'a list of texts, such as ["a", "b"]',
-  map: 'texts by name, such as { name = "value" }',
+  map: 'a map of texts, such as { name = "value" }',
   number: "a number",
   percent: "a percentage, such as 10",
   percents: "a list of numbers, such as [5, 25, 50, 100]",
@@ -41,7 +41,7 @@ export interface ReadBlock {
 
 /**
  * Reads the arguments of a block and checks their kinds. Mistakes are added to the context's diagnostics, with their
- * places.
+ * source positions.
  */
 export function readBlock(block: Block, { kinds, required = [], blocks }: BlockShape, context: BodyContext): ReadBlock {
   const schema = { attributes: new Set(Object.keys(kinds)), blocks: blocks ?? new Map<string, readonly string[]>() };

@@ -11,8 +11,8 @@ import {
 } from "#integrations/consul";
 
 /**
- * While Consul is unreachable, proxies try to report five times a second. On a busy machine, it may still take some
- * seconds until every proxy has reported.
+ * The grace period in which proxies can report their health after a Consul outage. They try five times a second, but on
+ * a busy machine it may take some seconds until all have succeeded.
  */
 const REPORT_MS = 10_000;
 /** The time that programs have to register their services again after a Consul agent has lost its data. */
@@ -35,11 +35,11 @@ export class WatchSet implements Disposable {
   readonly #open = new Map<string, Disposable>();
   readonly #degraded = new Set<string>();
   /** The queries in the grace period after a Consul outage or restart, with the timers that end this period. */
-  readonly #returned = new Map<string, TimerHandle>();
-  readonly #settled = new Map<string, () => void>();
+  readonly #graceTimers = new Map<string, TimerHandle>();
+  readonly #onGraceEnd = new Map<string, () => void>();
   /** The queries that have just recovered from an outage, until their first answer has been passed on. */
-  readonly #justReturned = new Set<string>();
-  #isTelling = false;
+  readonly #justRecovered = new Set<string>();
+  #isNotifyQueued = false;
   #isDisposed = false;
 
   /** `changed` is called once for all answers that arrive in one turn of the event loop. */
@@ -68,7 +68,7 @@ export class WatchSet implements Disposable {
       changed: (answer) => {
         if (this.#isDisposed) return;
         take(answer.text, answer);
-        this.#tellSoon();
+        this.#notifySoon();
       },
       degraded: (reason) => {
         if (isOptional) return;
@@ -76,9 +76,9 @@ export class WatchSet implements Disposable {
         if (this.#degraded.size === 1) this.#observer.degraded(reason);
       },
       recovered: () => {
-        this.#justReturned.add(name);
-        queueMicrotask(() => this.#justReturned.delete(name));
-        this.#settleLater(name);
+        this.#justRecovered.add(name);
+        queueMicrotask(() => this.#justRecovered.delete(name));
+        this.#startGrace(name);
         this.#recovered(name);
       },
     });
@@ -95,11 +95,11 @@ export class WatchSet implements Disposable {
     let latest: readonly HealthRow[] = [];
     this.watch(name, blockingQuery, (text) => {
       latest = text === undefined ? [] : parseHealth(text);
-      if (!this.#returned.has(name) && isAgentRestarted(known, latest)) this.#settleLater(name);
-      known = this.#returned.has(name) ? untilReported(known, latest) : latest;
+      if (!this.#graceTimers.has(name) && isAgentRestarted(known, latest)) this.#startGrace(name);
+      known = this.#graceTimers.has(name) ? untilReported(known, latest) : latest;
       take(known);
     });
-    this.#settled.set(name, () => {
+    this.#onGraceEnd.set(name, () => {
       known = latest;
       take(known);
     });
@@ -111,14 +111,14 @@ export class WatchSet implements Disposable {
    */
   watchService(name: string, blockingQuery: BlockingQuery, take: (text: string | undefined) => void): void {
     this.watch(name, blockingQuery, (text) => {
-      this.#returned.get(name)?.cancel();
-      this.#returned.delete(name);
-      if (text !== undefined || !this.#justReturned.has(name)) return take(text);
+      this.#graceTimers.get(name)?.cancel();
+      this.#graceTimers.delete(name);
+      if (text !== undefined || !this.#justRecovered.has(name)) return take(text);
       const timer = this.#watches.timers.after(REGISTER_MS, () => {
         take(undefined);
-        this.#tellSoon();
+        this.#notifySoon();
       });
-      this.#returned.set(name, timer);
+      this.#graceTimers.set(name, timer);
     });
   }
 
@@ -136,9 +136,9 @@ export class WatchSet implements Disposable {
     for (const name of gone) {
       this.#open.get(name)?.[Symbol.dispose]();
       this.#open.delete(name);
-      this.#returned.get(name)?.cancel();
-      this.#returned.delete(name);
-      this.#settled.delete(name);
+      this.#graceTimers.get(name)?.cancel();
+      this.#graceTimers.delete(name);
+      this.#onGraceEnd.delete(name);
       this.#recovered(name);
     }
     return gone;
@@ -148,30 +148,30 @@ export class WatchSet implements Disposable {
     this.#isDisposed = true;
     for (const watch of this.#open.values()) watch[Symbol.dispose]();
     this.#open.clear();
-    for (const timer of this.#returned.values()) timer.cancel();
+    for (const timer of this.#graceTimers.values()) timer.cancel();
   }
 
-  #settleLater(name: string): void {
-    const settled = this.#settled.get(name);
-    if (!settled) return;
-    this.#returned.get(name)?.cancel();
+  #startGrace(name: string): void {
+    const onGraceEnd = this.#onGraceEnd.get(name);
+    if (!onGraceEnd) return;
+    this.#graceTimers.get(name)?.cancel();
     const timer = this.#watches.timers.after(REPORT_MS, () => {
-      this.#returned.delete(name);
-      settled();
-      this.#tellSoon();
+      this.#graceTimers.delete(name);
+      onGraceEnd();
+      this.#notifySoon();
     });
-    this.#returned.set(name, timer);
+    this.#graceTimers.set(name, timer);
   }
 
   #recovered(name: string): void {
     if (this.#degraded.delete(name) && this.#degraded.size === 0 && !this.#isDisposed) this.#observer.recovered();
   }
 
-  #tellSoon(): void {
-    if (this.#isTelling) return;
-    this.#isTelling = true;
+  #notifySoon(): void {
+    if (this.#isNotifyQueued) return;
+    this.#isNotifyQueued = true;
     queueMicrotask(() => {
-      this.#isTelling = false;
+      this.#isNotifyQueued = false;
       if (!this.#isDisposed) this.#changed();
     });
   }

@@ -1,7 +1,7 @@
 /**
- * The duties of an established leader: it hands evaluations to workers, wakes those that wait for room, watches the
- * heartbeats of nodes, and removes garbage. When a server becomes the leader, it starts from the state; when it loses
- * the leadership, it forgets everything.
+ * The duties of an established leader: it hands evaluations to workers, unblocks evaluations when capacity becomes
+ * free, watches the heartbeats of nodes, and removes garbage. When a server becomes the leader, it rebuilds its queues
+ * and timers from the store; when it loses the leadership, it discards them.
  */
 export { proposeWith } from "./evaluation-writes.ts";
 export { defaultGarbageRules, Leader, type LeaderOptions } from "./leader.ts";

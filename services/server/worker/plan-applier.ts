@@ -77,7 +77,7 @@ export class PlanApplier {
   }
 
   /**
-   * Must be called before all other listeners when an entry has been applied. From then on, the sums of the nodes
+   * Must be called before all other listeners when an entry has been applied. From then on, the nodes' usage totals
    * include the resources of that entry.
    */
   applied({ allocations }: ChangeSet): void {

@@ -13,7 +13,7 @@ export class TemplateChanges {
   readonly #context: TaskContext;
   /** The queued actions, keyed by what they do, so that several changes in a row cause only one action. */
   readonly #waiting = new Map<unknown, Promise<void>>();
-  /** The restarts and signals for changes that came after the task was last given its files and variables. */
+  /** The restarts and signals that are still needed. A task that starts reads the newest files, which clears them. */
   readonly #unseen = new Set<string>();
   #last: Promise<void> = Promise.resolve();
 
