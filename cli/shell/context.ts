@@ -43,7 +43,7 @@ export interface Context {
 
 /**
  * Prints a failure to the error stream and returns the exit code. A hint follows on a line of its own. If the program
- * runs under its compatible name, the hint is left out, because scripts compare the output.
+ * runs under the name `nomad`, the hint is left out, because scripts compare the output.
  */
 export function fail(context: Context, prefix: string, reason: Failure): number {
   context.io.err(`${prefix}${reason.message}\n`);
@@ -52,7 +52,7 @@ export function fail(context: Context, prefix: string, reason: Failure): number 
 }
 
 /**
- * Prints advice to the error stream. If the program runs under its compatible name, it prints nothing, because scripts compare
+ * Prints advice to the error stream. If the program runs under the name `nomad`, it prints nothing, because scripts compare
  * the output.
  */
 export function hint({ program, io }: Context, text: string): void {
@@ -69,7 +69,7 @@ export function failUsage(context: Context, message: string): number {
 
 /**
  * Names the page of the web UI on the error stream, unless hints are turned off. It does so only if the program runs
- * under its compatible name, because Drover's web UI has no such pages yet.
+ * under the name `nomad`, because Drover's web UI has no such pages yet.
  */
 export function uiHint(context: Context, what: string, path: string, end = ""): void {
   if (context.program !== product.compatibleName) return;

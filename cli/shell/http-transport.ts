@@ -135,7 +135,7 @@ export class HttpTransport implements ApiTransport {
     return ok({ start: isPlain ? httpRequest : (httpsRequest as typeof httpRequest), options });
   }
 
-  /** Describes the error in the words of Nomad's client, because scripts look for them. */
+  /** Describes the error in the words of Nomad's API client, because scripts look for them. */
   #unreachable(request: ApiRequest, error: Error): Result<never> {
     const method = request.method.charAt(0) + request.method.slice(1).toLowerCase();
     const host = URL.canParse(this.#address) ? new URL(this.#address).host : this.#address;

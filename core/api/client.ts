@@ -77,7 +77,7 @@ export class ApiClient {
   }
 }
 
-/** Describes an unsuccessful response with the words of Nomad's client. */
+/** Describes an unsuccessful response with the words of Nomad's API client. */
 export function failureOfResponse(response: ApiResponse): Failure {
   const hint = response.header("x-drover-hint");
   const message = `Unexpected response code: ${response.status} (${response.body.trim()})`;

@@ -7,8 +7,8 @@ import type { CallerTally, Tally } from "./window.ts";
 import { slower, tooManyErrors } from "./wording.ts";
 
 /**
- * A caller's own error rate with stable is the baseline once it has sent this many requests. Until then, the baseline
- * is the rate of all callers.
+ * A caller's own error rate against the stable version is the baseline once it has sent this many requests. Until then,
+ * the baseline is the rate of all callers.
  */
 const OWN_REQUESTS_MIN = 100;
 
@@ -20,9 +20,9 @@ export interface FailingCaller {
 
 /**
  * Finds the callers for which the new version fails, even if it works for all others. A small caller that gets only
- * errors would not show in the sum of many callers, so each caller is compared with the answers that stable gave to
- * that same caller. The more callers there are, the more evidence each test needs; otherwise a good version would be
- * rolled back more often, only because more tests are made.
+ * errors would not show in the sum of many callers, so each caller is compared with the answers that the stable version
+ * gave to that same caller. The more callers there are, the more evidence each test needs; otherwise a good version
+ * would be rolled back more often, only because more tests are made.
  */
 export function failingCallers(
   callers: readonly CallerTally[],

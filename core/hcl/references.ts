@@ -1,8 +1,8 @@
 import type { Expression, Traversal } from "./ast.ts";
 
 /**
- * Finds every reference to a name in an expression, including names that a `for` binds. It uses a stack of its own,
- * because a long sum is a deep tree.
+ * Finds every reference to a name in an expression, including names that a `for` binds. It avoids recursion, because a
+ * long chain such as `a + b + c` would overflow the call stack.
  */
 export function referencesIn(expression: Expression): Traversal[] {
   const found: Traversal[] = [];

@@ -32,7 +32,7 @@ export interface AttributeSpec {
   /** The field is undefined if `finish` handles the value as an extra. */
   readonly field: string | undefined;
   readonly type: FieldType;
-  /** Refuses null if this is true, because Nomad's client's own type cannot express it. */
+  /** Refuses null if this is true, because the type in Nomad's API client cannot express it. */
   readonly refusesNull: boolean;
   readonly range: readonly [number, number] | undefined;
   /** Cuts off a fraction if this is true. Otherwise a fraction is refused. */

@@ -18,7 +18,7 @@ import { canonicalService } from "./canonical-service.ts";
 import { canonicalTask } from "./canonical-task.ts";
 
 /**
- * Fills in the defaults that Nomad's client sets before it sends a job. The parse API does the same if
+ * Fills in the defaults that Nomad's API client sets before it sends a job. The parse API does the same if
  * `Canonicalize` is true. A second application changes nothing, because existing values are kept.
  */
 export function canonicalise(written: JobDraft): JobDraft {

@@ -68,7 +68,7 @@ const consulExposeConfigFields = {
     1,
     ref.of(() => ConsulExposePath),
   ),
-  /** This field is always null. It exists because Nomad's client writes it. */
+  /** This field is always null. It exists because Nomad's API client writes it. */
   path: list(
     101,
     ref.of(() => ConsulExposePath),
@@ -108,7 +108,7 @@ const consulProxyFields = {
   expose: ref(4, () => ConsulExposeConfig, { nullable: true }),
   transparentProxy: ref(5, () => ConsulTransparentProxy, { nullable: true }),
   config: map(6, any),
-  /** This field is always null. It exists because Nomad's client writes it. */
+  /** This field is always null. It exists because Nomad's API client writes it. */
   exposeConfig: ref(101, () => ConsulExposeConfig, { draftOnly: true }),
 };
 export interface ConsulProxy extends InferFields<typeof consulProxyFields> {}

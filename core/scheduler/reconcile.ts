@@ -43,7 +43,7 @@ export interface GroupPlan {
   readonly desiredCanaries: number;
 }
 
-/** The circumstances under which all groups of a job are compared with what runs. */
+/** The context that is shared by the reconciliation of all groups of a job. */
 export interface Circumstances extends Moment {
   readonly residence: Residence;
 }
@@ -206,7 +206,10 @@ function fillNames(
   return { place, replaceable };
 }
 
-/** Orders the names so that the allocations in `previous` are replaced under their own names, if these are missing. */
+/**
+ * Orders the names so that the allocations in `previous` are replaced under their own names, if these are among
+ * `names`.
+ */
 function ownNamesFirst(
   { allocations: { columns } }: Store,
   names: readonly number[],
@@ -334,8 +337,8 @@ export function kindFinder(job: Job, group: TaskGroup): (before: Job) => UpdateK
 }
 
 /**
- * Whether a batch allocation has finished its work. A new job version does not change such an allocation, because it is
- * a record.
+ * Whether a batch allocation has finished its work. A new job version does not change such an allocation, because it
+ * records a past run.
  */
 function isFinished({ allocations }: Store, job: Job, slot: number): boolean {
   return job.type === "batch" && allocations.clientAt(slot) === "complete";

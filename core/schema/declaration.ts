@@ -23,14 +23,14 @@ export interface FieldOptions {
   readonly borrowed?: boolean;
   /**
    * In a draft (a job as its author wrote it), a field that was left out is normally null. With this option it has its
-   * zero value instead, because Nomad's client's own type cannot express null there.
+   * zero value instead, because the type in Nomad's API client cannot express null there.
    */
   readonly draftZero?: boolean;
   /** The field exists only in drafts. The stored form expresses the same thing in another way. */
   readonly draftOnly?: boolean;
   /** The field exists only in the stored form. */
   readonly storedOnly?: boolean;
-  /** The field has this name in the JSON of a draft, if Nomad's client spells it differently. */
+  /** The field has this name in the JSON of a draft, if Nomad's API client spells it differently. */
   readonly draftName?: string;
   /** The JSON of a draft leaves the field out if it is null. */
   readonly draftOmitEmpty?: boolean;

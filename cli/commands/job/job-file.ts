@@ -76,7 +76,7 @@ function namespaces({ flags }: Context): Partial<JobDraft> {
   return { ...(consulNamespace && { consulNamespace }), ...(vaultNamespace && { vaultNamespace }) };
 }
 
-/** Shows each problem with its source line, or in a single line if the program runs under its compatible name. */
+/** Shows each problem with its source line, or in a single line if the program runs under the name `nomad`. */
 function parseRefusal({ program }: Context, path: string, diagnostics: readonly Diagnostic[]): Result<never> {
   const show = program === product.compatibleName ? compatibleLine : renderDiagnostic;
   const problems = diagnostics.map((diagnostic) => show(diagnostic)).join("\n");

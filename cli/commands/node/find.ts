@@ -14,7 +14,7 @@ export async function ownNodeId(context: Context): Promise<string> {
 }
 
 /**
- * Finds the only node that has this name, or whose id begins with the given text. Under Nomad name,
+ * Finds the only node that has this name, or whose id begins with the given text. When invoked as `nomad`,
  * only ids are matched, and `named` is the wording for the error message.
  */
 export async function findNodeStub(

@@ -22,7 +22,7 @@ import {
 import { Run, type RunTools, type RunWatcher } from "./run.ts";
 
 const RUNS_MAX = 10_000;
-/** The number of runs that start together. With hundreds of them, even the first answer would take many seconds. */
+/** The limit on concurrent starts. With hundreds at once, even the first answer would take many seconds. */
 const STARTS_MAX = 16;
 const CONNECTIONS_MAX = 16;
 /**

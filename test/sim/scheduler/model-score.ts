@@ -27,7 +27,10 @@ export class Scoring {
     this.#affinities = [...work.job.rules.affinities, ...work.group.rules.affinities];
   }
 
-  /** Returns those of the nodes that compete. A single even spread admits only the values with the fewest allocations. */
+  /**
+   * Returns the candidates for scoring. If an even spread is the only preference, these are the nodes whose value of
+   * its property has the fewest allocations.
+   */
   competitors(nodes: readonly ModelNode[]): readonly ModelNode[] {
     const [spread, ...others] = this.#spreads;
     if (!spread || spread.targets.length + others.length + this.#affinities.length > 0) return nodes;

@@ -34,7 +34,7 @@ describe.concurrent("a job on three nodes", () => {
     for (const id of ["scaled", "canary"]) await region.server.call(`/v1/job/${id}`, undefined, "DELETE");
   });
 
-  test("grows from one instance to three with a plan and its index", async () => {
+  test("grows from one instance to three with `job plan` and `-check-index`", async () => {
     const job = await running(new WebJob(region, "scaled"), { release: "a", count: 1 });
     const [first] = await region.instances(job.id);
     const file = job.file({ release: "a", count: 3 });

@@ -11,8 +11,8 @@ export function policyViolationOf({ name, options, config }: PolicyInput): strin
     `${setting} is not allowed on this node; see ${option} in the agent's plugin "${name}"`;
   const privilege = options.allow_privileged ? undefined : privilegeIn(config);
   if (privilege !== undefined) return refuse(privilege, "allow_privileged");
-  const allowed = spelled(options.allow_caps);
-  const capability = spelled(config.cap_add).find((each) => !covers(allowed, each));
+  const allowed = normalised(options.allow_caps);
+  const capability = normalised(config.cap_add).find((each) => !covers(allowed, each));
   if (capability !== undefined) return refuse(`the capability ${capability}`, "allow_caps");
   if (config.runtime !== "" && !options.allow_runtimes.includes(config.runtime))
     return refuse(`the runtime "${config.runtime}"`, "allow_runtimes");
@@ -39,13 +39,17 @@ function privilegeIn(config: ContainerConfig): string | undefined {
 
 /** Lists every capability of the container, so that the defaults of the daemon do not matter. */
 export function capabilitiesOf({ options, config }: PolicyInput): { CapAdd: string[]; CapDrop: string[] } {
-  const [allowed, added, dropped] = [spelled(options.allow_caps), spelled(config.cap_add), spelled(config.cap_drop)];
+  const [allowed, added, dropped] = [
+    normalised(options.allow_caps),
+    normalised(config.cap_add),
+    normalised(config.cap_drop),
+  ];
   if (added.includes("ALL") || config.privileged) return { CapAdd: added, CapDrop: dropped };
-  const kept = spelled(usualCapabilities).filter((each) => covers(allowed, each) && !covers(dropped, each));
+  const kept = normalised(usualCapabilities).filter((each) => covers(allowed, each) && !covers(dropped, each));
   return { CapAdd: [...new Set([...kept, ...added])], CapDrop: ["ALL"] };
 }
 
-function spelled(names: readonly string[]): string[] {
+function normalised(names: readonly string[]): string[] {
   return names.map((name) => name.toUpperCase().replace(/^CAP_/, ""));
 }
 

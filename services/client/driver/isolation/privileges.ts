@@ -68,9 +68,9 @@ function refuseIds({ driver, options }: Policy, user: User, groups: readonly num
 
 function grantCapabilities({ driver, options }: Policy, user: User, requested: RequestedPrivileges): Result<string[]> {
   const [allowed, added, dropped] = [
-    spelled(options.allow_caps),
-    spelled(requested.cap_add),
-    spelled(requested.cap_drop),
+    normalised(options.allow_caps),
+    normalised(requested.cap_add),
+    normalised(requested.cap_drop),
   ];
   const unknown = [...added, ...dropped].find((name) => !CAPABILITIES.includes(name));
   if (unknown !== undefined) return err("invalid", `there is no capability "${unknown}"; see capabilities(7)`);
@@ -85,7 +85,7 @@ function grantCapabilities({ driver, options }: Policy, user: User, requested: R
   return ok([...new Set([...kept, ...added])].map((name) => `CAP_${name.toUpperCase()}`));
 }
 
-function spelled(names: readonly string[] = []): string[] {
+function normalised(names: readonly string[] = []): string[] {
   const plain = names.map((name) => name.toLowerCase().replace(/^cap_/, ""));
   return plain.includes("all") ? CAPABILITIES : plain;
 }
