@@ -95,7 +95,7 @@ describe("the state of a check", () => {
     );
   }
 
-  test("is not decided by failures while the service starts", () => {
+  test("stays pending despite failures while the service starts", () => {
     const starting = play([100, "refused"], [1200, "refused"]);
     expect(starting).toMatchObject({ status: "pending", output: "refused", failures: 0 });
     expect(nextCheckMs(check, starting, 1200)).toBe(1000);

@@ -51,7 +51,7 @@ const KEPT_MAX = 20_000;
 /** Encodes resources and remembers the results, so that equal resources are encoded only once. */
 export class Encoder {
   readonly #kept = new Map<string, EncodedResource>();
-  readonly #registry = messagesInside();
+  readonly #registry = typedConfigRegistry();
   #encoded = 0;
 
   /** The number of resources that were actually encoded. */
@@ -92,7 +92,7 @@ export class Encoder {
 }
 
 /** Returns the types of all messages that Drover puts into a `typed_config`. */
-export function messagesInside(): Registry {
+export function typedConfigRegistry(): Registry {
   return createRegistry(
     file_envoy_extensions_clusters_aggregate_v3_cluster,
     file_envoy_extensions_filters_http_grpc_http1_bridge_v3_config,

@@ -14,7 +14,7 @@ const ROUNDS_PER_EXIT = 5;
 const ROUNDS_PER_CENSUS = 50;
 
 /** The facts that the first boot leaves for the second. */
-interface Memory {
+interface BootRecord {
   readonly daemons: readonly ContainerDaemon["home"][];
   readonly volumePath: string;
   readonly idle: Census;
@@ -23,7 +23,7 @@ interface Memory {
 
 const [folder = "", boot, kills, seed] = process.argv.slice(2);
 const random = new Prng(Number(seed ?? 1));
-const memoryFile = join(folder, "memory.json");
+const recordFile = join(folder, "memory.json");
 const lasting = DRIVERS.map(
   (driver): Counter => ({
     id: `lasting-${driver}`,
@@ -56,21 +56,21 @@ async function firstBoot(): Promise<void> {
   say("all drivers kept the exit codes of tasks that ended without an agent");
   await submit(node, lasting, volumePath);
   for (const counter of lasting) await node.expectOutput(counter);
-  const memory: Memory = {
+  const record: BootRecord = {
     daemons: node.daemons.map(({ home }) => home),
     volumePath,
     idle,
     busy: await node.steadyCensus(),
   };
   const pids = lasting.map((counter) => node.pidsOf(counter));
-  await killAgents(node, memory, pids);
-  await killDaemons(node, memory, pids);
-  await fillDisk(node, memory, pids);
-  writeFileSync(memoryFile, JSON.stringify(memory));
+  await killAgents(node, record, pids);
+  await killDaemons(node, record, pids);
+  await fillDisk(node, record, pids);
+  writeFileSync(recordFile, JSON.stringify(record));
 }
 
 async function secondBoot(): Promise<void> {
-  const { daemons, volumePath, idle, busy } = JSON.parse(readFileSync(memoryFile, "utf8")) as Memory;
+  const { daemons, volumePath, idle, busy } = JSON.parse(readFileSync(recordFile, "utf8")) as BootRecord;
   const node = await TakeoverNode.start(
     folder,
     await Promise.all(daemons.map((home) => ContainerDaemon.afterReboot(home))),
@@ -110,7 +110,11 @@ async function exitUnseen(node: TakeoverNode, counters: readonly Counter[], volu
   await node.remove(counters);
 }
 
-async function killAgents(node: TakeoverNode, { volumePath, busy }: Memory, pids: readonly number[][]): Promise<void> {
+async function killAgents(
+  node: TakeoverNode,
+  { volumePath, busy }: BootRecord,
+  pids: readonly number[][],
+): Promise<void> {
   const [startedMs, firstDriver] = [performance.now(), random.below(DRIVERS.length)];
   for (let round = 1; round <= Number(kills); round++) {
     const driver =
@@ -137,7 +141,7 @@ async function killSoon(node: TakeoverNode, withinMs: number): Promise<void> {
   await node.startAgent();
 }
 
-async function killDaemons(node: TakeoverNode, { busy }: Memory, pids: readonly number[][]): Promise<void> {
+async function killDaemons(node: TakeoverNode, { busy }: BootRecord, pids: readonly number[][]): Promise<void> {
   await Promise.all(node.daemons.map((daemon) => daemon.kill()));
   await sleep(random.below(1000));
   if (random.below(2) === 0) await killSoon(node, 1);
@@ -148,7 +152,7 @@ async function killDaemons(node: TakeoverNode, { busy }: Memory, pids: readonly 
 }
 
 /** Output may be lost while the disk is full, so the logs only have to continue afterwards. */
-async function fillDisk(node: TakeoverNode, { busy }: Memory, pids: readonly number[][]): Promise<void> {
+async function fillDisk(node: TakeoverNode, { busy }: BootRecord, pids: readonly number[][]): Promise<void> {
   const ballast = join(folder, "disk/ballast");
   const { blocks, bsize } = statfsSync(join(folder, "disk"));
   assert.throws(() => writeFileSync(ballast, Buffer.alloc(blocks * bsize)), /ENOSPC/);

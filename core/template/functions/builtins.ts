@@ -183,7 +183,7 @@ export const builtins: readonly TemplateFunction[] = [
     ([item, ...indexes]) => slice(item, indexes),
   ),
   // Templates have no function values here, so `call` always fails, with the errors that Go gives.
-  declare("call", "value; value...", "value", "calls a function value", ([target]) =>
+  declare("call", "value; value...", "value", "exists for compatibility and always fails", ([target]) =>
     target == null
       ? refuse("call of nil")
       : refuse(

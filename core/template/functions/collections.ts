@@ -225,7 +225,7 @@ export const collectionFunctions: readonly TemplateFunction[] = [
     "mergeMapWithOverride",
     `${MAP}; ${MAP}`,
     "map",
-    "adds all entries of the second map and replaces those of the first",
+    "like mergeMap, but values of the second map win unless they are empty",
     ([target, source]) => merged(mapOf(target), mapOf(source), true),
   ),
 ];

@@ -28,7 +28,10 @@ function varint(value: number): Uint8Array {
   return Uint8Array.from(bytes);
 }
 
-/** Reads the fields of a message in order and skips numbers. Throws a RangeError if the message is malformed. */
+/**
+ * Reads the length-delimited fields of a message in order, and skips numeric fields. Throws a RangeError if the message
+ * is malformed.
+ */
 export class FieldReader {
   readonly #bytes: Buffer;
   readonly #end: number;
@@ -76,8 +79,7 @@ export class FieldReader {
   }
 
   /**
-   * Returns the length of a value whose type determines its length. A variable-length number is skipped here, so 0
-   * remains.
+   * Returns how many bytes of a numeric field are left to skip. A varint is consumed here, so the result for it is 0.
    */
   #lengthOf(type: number): number {
     if (type === FIXED_64) return 8;

@@ -28,7 +28,7 @@ export class Downloader {
 
   /** Resolves when the process of the download has ended, so that nothing is written afterwards. */
   async get(download: Download, signal: AbortSignal, onProgress: (bytes: number) => void): Promise<Result<void>> {
-    while (this.#running >= DOWNLOADS_MAX && !signal.aborted) await this.#turn(signal);
+    while (this.#running >= DOWNLOADS_MAX && !signal.aborted) await this.#waitForSlot(signal);
     this.#running++;
     try {
       return signal.aborted ? STOPPED : await this.#run(download, signal, onProgress);
@@ -38,7 +38,7 @@ export class Downloader {
     }
   }
 
-  #turn(signal: AbortSignal): Promise<void> {
+  #waitForSlot(signal: AbortSignal): Promise<void> {
     return new Promise((resolve) => {
       const wake = (): void => {
         this.#waiting.delete(wake);

@@ -68,7 +68,9 @@ async function attempt(fetch: Fetch, deadlineMs: number): Promise<Result<Receive
     await mkdir(staging, 0o700);
     await mkdir(inner);
     await chmod(inner, 0o711);
-    const received = await new DiskWriter(inner, fetch.tasks, await bytesMax(fetch)).write(timely(fetch, deadlineMs));
+    const received = await new DiskWriter(inner, fetch.tasks, await bytesMax(fetch)).write(
+      framesWithTimeout(fetch, deadlineMs),
+    );
     // Otherwise, a power failure could keep the rename and lose the content.
     await syncTree(inner, fetch.signal);
     await rename(inner, fetch.root);
@@ -80,14 +82,16 @@ async function attempt(fetch: Fetch, deadlineMs: number): Promise<Result<Receive
   }
 }
 
-/** Tasks may write more than the size of their disk. They do not lose that data as long as the node can easily hold it. */
+/**
+ * Tasks can exceed their `ephemeral_disk` size, so a larger disk is accepted if it fits into half of the free space.
+ */
 async function bytesMax({ root, sizeMib }: Fetch): Promise<number> {
   const { bavail, bsize } = await statfs(dirname(root));
   return Math.max(sizeMib * 2 ** 20, (bavail * bsize) / 2);
 }
 
 /** Reads the frames, and hangs up if they stop coming, if the deadline passes, or if the allocation is stopped. */
-async function* timely(fetch: Fetch, deadlineMs: number): AsyncGenerator<AnswerFrame> {
+async function* framesWithTimeout(fetch: Fetch, deadlineMs: number): AsyncGenerator<AnswerFrame> {
   const { clock, timers, signal } = fetch;
   const call = new AbortController();
   const hangUp = (): void => call.abort();

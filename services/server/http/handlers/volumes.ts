@@ -15,7 +15,7 @@ const writeHeaders = ({ index }: { readonly index: number }): Headers => ({ "X-N
 /** The index is at least 1, because a blocking query with index 0 would not wait for the first volume. */
 const volumesIndex = (store: Store): number => Math.max(1, store.tableIndex("host_volumes"));
 
-/** Whether a row has the prefix and the values that the request asks for. `values` are named as in the query. */
+/** Whether a row has the prefix and the values that the request asks for. The keys of `values` are query parameters. */
 function isWanted(request: ApiRequest, id: string, values: Readonly<Record<string, string>>): boolean {
   return (
     id.startsWith(request.options.prefix) &&
