@@ -1,5 +1,5 @@
 /** Keeps the root keys of the region, which encrypt variables and sign the identities of tasks and nodes. */
-export type { Cipher, Encrypted, KeyUser } from "./cipher.ts";
+export type { Cipher, KeyUser } from "./cipher.ts";
 export { FileWrapper } from "./file-wrapper.ts";
 export { Keyring } from "./keyring.ts";
 export { Identities, type IdentityOptions } from "./identities.ts";
