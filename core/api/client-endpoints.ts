@@ -58,6 +58,21 @@ export const clientEndpoints = {
     access: inNamespace("alloc-lifecycle"),
     help: "sends a signal to tasks of an allocation",
   },
+  "allocation.pause.read": {
+    methods: READ,
+    path: "/v1/client/allocation/:id/pause",
+    kind: "read",
+    access: inNamespace("read-job"),
+    query: { task },
+    help: "reads whether a task with a schedule is paused",
+  },
+  "allocation.pause": {
+    methods: WRITE,
+    path: "/v1/client/allocation/:id/pause",
+    kind: "write",
+    access: inNamespace("submit-job", "pause-allocation"),
+    help: "overrides the schedule of a task",
+  },
   "allocation.stop": {
     methods: WRITE,
     path: "/v1/allocation/:id/stop",

@@ -5,7 +5,6 @@ import { type Method, READ, WRITE } from "./endpoint.ts";
  * An entry has no effect once its route is built.
  */
 export const notBuiltRoutes: readonly (readonly [path: string, methods: readonly Method[]])[] = [
-  ["/v1/client/allocation/:id/pause", [...READ, ...WRITE]],
   ["/v1/search", WRITE],
   ["/v1/search/fuzzy", WRITE],
   ["/v1/plugins", READ],

@@ -70,7 +70,7 @@ test("services of a task answer while it runs, and those of the group until the 
     tasks: [task, sampleTask({ name: "second" })],
     restartPolicy: { attempts: 3, intervalNs: 60e9, delayNs: 1e9, mode: "fail", renderTemplates: false },
   });
-  const limits = { maxKillTimeoutNs: 1e9, defaultKillSignal: "SIGINT" };
+  const limits = { maxKillTimeoutNs: 1e9, defaultKillSignal: "SIGINT", localTimeZone: () => "UTC" };
   const specs = (group.tasks ?? []).map((each) => taskSpec(sampleJob(), group, each, limits));
   const machine = new AllocMachine(specs, { shutdownDelayNs: 5e9, maxRunDurationNs: 0 }, new Prng(1), 0);
   const seen: string[] = [];

@@ -1,3 +1,4 @@
+import { isTaskPaused } from "#core/model";
 import type { AllocMachine } from "#core/runner";
 
 /** The parts of an allocation whose services answer at this moment. */
@@ -13,12 +14,12 @@ const NOTHING: Serving = { group: false, tasks: [] };
 /**
  * Decides which services answer. Those of a task answer while it runs. Those of the group answer from the time when all
  * main tasks have started, and also while one of them is restarted. All end as soon as the allocation is stopped, so
- * that callers have its shutdown delay to notice.
+ * that callers have its shutdown delay to notice. Paused tasks do not count.
  */
 export function servingNow(machine: Pick<AllocMachine, "isStopping" | "tasks">): Serving {
   const tasks = [...machine.tasks];
   if (machine.isStopping || tasks.some(({ state }) => state.failed)) return NOTHING;
-  const mains = tasks.filter(({ spec }) => spec.stage === "main");
+  const mains = tasks.filter(({ spec, state }) => spec.stage === "main" && !isTaskPaused(state));
   const haveStarted = mains.every(({ state }) => (state.startedAtMs ?? 0) > 0);
   return {
     group: haveStarted && mains.some((task) => !task.isDead && !task.isEnding),

@@ -86,7 +86,6 @@ export const rows: readonly Row[] = [
     explanation: 'reads secrets only from variables. Use provider = "nomad"',
   },
   { in: "task", block: "csi_plugin", path: "csiPluginConfig", effect: "fails" },
-  { in: "task", block: "schedule", path: "schedule", effect: "fails" },
   { in: "task", block: "resources.device", path: "resources.devices", effect: "fails" },
   { in: "task", block: "resources.secrets", path: "resources.secretsMb", effect: "fails" },
   { in: "task", block: "service.connect", path: "services.connect", effect: "fails" },

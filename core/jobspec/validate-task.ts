@@ -1,12 +1,13 @@
-import type {
-  Job,
-  LogConfig,
-  Resources,
-  Task,
-  TaskGroup,
-  TaskSecret,
-  VolumeMount,
-  WorkloadIdentity,
+import {
+  type Job,
+  type LogConfig,
+  type Resources,
+  runningHoursOf,
+  type Task,
+  type TaskGroup,
+  type TaskSecret,
+  type VolumeMount,
+  type WorkloadIdentity,
 } from "#core/model";
 import { formatDuration } from "#core/values";
 import {
@@ -54,7 +55,15 @@ function taskFaults(task: Task, group: TaskGroup, index: number, job: Job): Prob
     ...identityFaults(task),
     ...actionFaults(task),
     ...secretFaults(task),
+    ...scheduleFaults(task),
   ];
+}
+
+function scheduleFaults(task: Task): Problems {
+  if (task.schedule && task.lifecycle?.hook === "poststop")
+    return ["Invalid schedule: a paused poststop task would keep its allocation from ending"];
+  const hours = runningHoursOf(task);
+  return hours.ok ? [] : [`Invalid schedule: ${hours.failure.message}`];
 }
 
 function nameFaults(name: string): Problems {

@@ -131,7 +131,6 @@ function featureProblems(job: Job, options: ValidateOptions): Problems {
   return when(
     [job.multiregion !== null && options.allowsMultiregion !== true, "Multiregion jobs are unlicensed."],
     [asksNuma, "numa scheduling requires Nomad Enterprise"],
-    [tasks.some(({ task }) => task.schedule !== null), "task schedules requires Nomad Enterprise"],
   );
 }
 

@@ -63,3 +63,8 @@ const taskStateFields = {
 export interface TaskState extends InferFields<typeof taskStateFields> {}
 export interface TaskStateDraft extends DraftFields<typeof taskStateFields> {}
 export const TaskState: Struct<TaskState, TaskStateDraft> = struct("TaskState", taskStateFields);
+
+/** Whether the schedule of a task, or a user who overrides it, keeps the task from running. */
+export function isTaskPaused({ state, paused }: TaskState): boolean {
+  return state !== "dead" && (paused === "scheduled_pause" || paused === "force_pause");
+}

@@ -81,6 +81,8 @@ export type TaskEventType =
   | "Leader Task Dead"
   | "Main Tasks Dead"
   | "Waiting for shutdown delay"
+  | "Pausing"
+  | "Resuming"
   | "Alloc Unhealthy"
   | "Failed Restoring Task";
 

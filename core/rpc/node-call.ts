@@ -9,6 +9,7 @@ import {
   FileRequest,
   KeptLogsRequest,
   MetaRequest,
+  PauseRequest,
   SignalRequest,
   TaskRequest,
 } from "./node-requests.ts";
@@ -59,6 +60,7 @@ const openRequestFields = {
   logs: ref(3, () => LogsRequest, { nullable: true }),
   restart: ref(4, () => RestartRequest, { nullable: true }),
   checks: ref(5, () => ChecksRequest, { nullable: true }),
+  pause: ref(9, () => PauseRequest, { nullable: true }),
   /** Asks for the `operation` of this volume. The answer is the volume as JSON, with its path and capacity. */
   volume: ref(10, () => HostVolume, { nullable: true }),
   sendDisk: ref(15, () => SendDisk, { nullable: true }),

@@ -28,6 +28,14 @@ export const SignalRequest: Struct<SignalRequest, DraftFields<typeof signalReque
   signalRequestFields,
 );
 
+const pauseRequestFields = { allocId: text(1), task: text(2), state: text(3, { nullable: true }) };
+/** Overrides the schedule of a task with `pause`, `run` or `scheduled`. Without a state, it only asks for the present one. */
+export interface PauseRequest extends InferFields<typeof pauseRequestFields> {}
+export const PauseRequest: Struct<PauseRequest, DraftFields<typeof pauseRequestFields>> = struct(
+  "RpcPauseRequest",
+  pauseRequestFields,
+);
+
 const fileRequestFields = {
   allocId: text(1),
   path: text(2),

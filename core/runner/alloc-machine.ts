@@ -1,6 +1,7 @@
 import { assert, type Random } from "#core/base";
 import type { TaskState } from "#core/model";
 import { type EventDraft, events } from "./events.ts";
+import { type PauseState, pauseStateAt } from "./pause.ts";
 import type { TaskSpec } from "./spec.ts";
 import { type DescribedStatus, clientStatus } from "./status.ts";
 import { type TaskEffect, type TaskInput, TaskMachine, type TaskSnapshot } from "./task-machine.ts";
@@ -80,7 +81,10 @@ export class AllocMachine {
 
   status(): DescribedStatus {
     const states = [...this.#tasks.values()].map((task) => task.state);
-    const computed = clientStatus(states, this.#mains().some(hasBegun));
+    const computed = clientStatus(
+      states,
+      this.#mains().some(hasBegun) || [...this.tasks].some(({ phase }) => phase === "paused"),
+    );
     if (!this.#hasOutrun || computed.status !== "complete") return computed;
     return { status: "complete", description: MAX_RUN_EXCEEDED };
   }
@@ -139,6 +143,25 @@ export class AllocMachine {
     });
   }
 
+  /** Overrides the schedule of a task, or with the empty state, lets the task follow it again. */
+  overrideSchedule(name: string, override: PauseState, nowMs: number): readonly AllocEffect[] {
+    return this.step(
+      name,
+      { kind: "pause", state: pauseStateAt(this.#named(name).spec.hours, override, nowMs) },
+      nowMs,
+    );
+  }
+
+  /** Returns the tasks that their schedules pause or resume now. Any input makes the machine act on them. */
+  behindSchedule(nowMs: number): TaskMachine[] {
+    if (this.#isStopping) return [];
+    return this.#live().filter(({ spec, state }) => pauseStateAt(spec.hours, state.paused, nowMs) !== state.paused);
+  }
+
+  followSchedules(nowMs: number): readonly AllocEffect[] {
+    return this.#turn(nowMs, () => undefined);
+  }
+
   timer(timer: AllocTimer, nowMs: number): readonly AllocEffect[] {
     return this.#turn(nowMs, () => {
       if (timer === "group-shutdown-delay") this.#mayKill = true;
@@ -166,6 +189,8 @@ export class AllocMachine {
   #turn(nowMs: number, act: () => void): readonly AllocEffect[] {
     this.#effects = [];
     act();
+    for (const { spec, state } of this.behindSchedule(nowMs))
+      this.#feed(spec.name, { kind: "pause", state: pauseStateAt(spec.hours, state.paused, nowMs) }, nowMs);
     while (this.#advance(nowMs));
     if (this.isDone) this.#effects.push({ kind: "disarm", timer: "max-run" });
     return this.#effects;
@@ -207,7 +232,9 @@ export class AllocMachine {
    */
   #followMains(nowMs: number): boolean {
     if (!this.#mains().every((task) => task.isDead)) return false;
-    const leftOver = this.#live().filter((task) => task.spec.sidecar || task.phase === "waiting");
+    const leftOver = this.#live().filter(
+      (task) => task.spec.sidecar || task.phase === "waiting" || task.phase === "paused",
+    );
     return this.#killAll(leftOver, this.#isStopping ? undefined : events.mainDead(), nowMs);
   }
 

@@ -2,6 +2,7 @@ import type { TaskEvent, TaskEventType } from "#core/model";
 import { TaskEvent as TaskEventNoun } from "#core/model";
 import { empty } from "#core/schema";
 import { formatDuration } from "#core/values";
+import type { PauseState } from "./pause.ts";
 
 /** The number of events that a task keeps. The oldest ones are dropped. */
 export const TASK_EVENTS_MAX = 10;
@@ -71,6 +72,7 @@ export const events = {
     }),
   started: () => draft("Started", "Task started by client"),
   terminated,
+  pauseChanged,
   restarting: (reason: string, delayNs: number) =>
     draft("Restarting", `Task restarting in ${formatDuration(delayNs)}`, {
       restartReason: reason,
@@ -106,6 +108,15 @@ export const events = {
   unhealthy: (message: string) => draft("Alloc Unhealthy", message, { message, details: { message } }),
   failedRestoring: (message: string) => draft("Failed Restoring Task", message, { message, details: { message } }),
 } as const;
+
+function pauseChanged(state: PauseState): EventDraft {
+  const type = state === "scheduled_pause" || state === "force_pause" ? "Pausing" : "Resuming";
+  const isForced = state === "force_pause" || state === "force_run";
+  return draft(
+    type,
+    isForced ? `${type} because a user has overridden the schedule` : `${type} according to the schedule`,
+  );
+}
 
 function terminated(exit: Exit): EventDraft {
   if (exit.unknownCause !== undefined) return terminatedUnseen(exit.unknownCause);

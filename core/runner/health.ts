@@ -45,8 +45,11 @@ export function judgeHealth(
   const lasting = stages.filter((task) => task.spec.stage === "main" || task.spec.sidecar);
   const isLost = stages.some((task) => task.state.failed) || lasting.some((task) => task.isDead);
   if (isLost) return { kind: "unhealthy", event: undefined };
-  const isUp = lasting.every((task) => task.state.state === "running");
-  const upMs = Math.min(...lasting.map((task) => ageMs(task.state.startedAtMs ?? 0)));
+  // A rollout cannot wait for the hours of a paused task, nor for the tasks of later stages that wait for it.
+  const hasPause = stages.some(({ phase }) => phase === "paused");
+  const awaited = hasPause ? lasting.filter(({ phase }) => phase !== "paused" && phase !== "waiting") : lasting;
+  const isUp = awaited.every((task) => task.state.state === "running");
+  const upMs = Math.min(...awaited.map((task) => ageMs(task.state.startedAtMs ?? 0)));
   const isPassing = checks.trouble === undefined;
   const toHealthyMs = isUp && isPassing ? rules.minHealthyTimeNs / 1e6 - Math.min(upMs, checks.passingMs) : Infinity;
   if (toHealthyMs <= 0) return { kind: "healthy" };

@@ -1,4 +1,5 @@
-import type { Job, Task, TaskGroup } from "#core/model";
+import { type Job, runningHoursOf, type Task, type TaskGroup } from "#core/model";
+import type { RunningHours } from "#core/values";
 import type { RestartRules } from "./restart-tracker.ts";
 
 /**
@@ -18,6 +19,8 @@ export interface TaskSpec {
   readonly killTimeoutNs: number;
   readonly shutdownDelayNs: number;
   readonly restart: RestartRules;
+  /** The times at which the task may run, if it has a `schedule` block. */
+  readonly hours?: RunningHours | undefined;
 }
 
 export interface SpecLimits {
@@ -25,6 +28,7 @@ export interface SpecLimits {
   readonly maxKillTimeoutNs: number;
   /** The signal that the task's driver sends if the job names none. */
   readonly defaultKillSignal: string;
+  readonly localTimeZone: () => string;
 }
 
 const NO_RESTARTS = { attempts: 0, intervalNs: 0, delayNs: 0, mode: "fail" };
@@ -41,6 +45,7 @@ export function taskSpec(job: Job, group: TaskGroup, task: Task, limits: SpecLim
     killSignal: task.killSignal === "" ? limits.defaultKillSignal : task.killSignal,
     killTimeoutNs: Math.min(task.killTimeoutNs, limits.maxKillTimeoutNs),
     shutdownDelayNs: task.shutdownDelayNs,
+    hours: hoursOf(task, limits),
     restart: {
       attempts: policy.attempts,
       intervalNs: policy.intervalNs,
@@ -49,6 +54,12 @@ export function taskSpec(job: Job, group: TaskGroup, task: Task, limits: SpecLim
       onSuccess: restartsOnSuccess(job.type, stage, sidecar),
     },
   };
+}
+
+/** A schedule that this node cannot read, for example because it lacks the time zone, makes the task fail its validation. */
+function hoursOf(task: Task, { localTimeZone }: SpecLimits): RunningHours | undefined {
+  const hours = runningHoursOf(task, localTimeZone);
+  return hours.ok ? hours.value : undefined;
 }
 
 function stageOf(task: Task): Stage {

@@ -1,4 +1,4 @@
-import type { TaskState } from "#core/model";
+import { isTaskPaused, type TaskState } from "#core/model";
 
 export interface DescribedStatus {
   readonly status: "pending" | "running" | "complete" | "failed" | "lost";
@@ -6,9 +6,9 @@ export interface DescribedStatus {
 }
 
 /**
- * Derives the status of an allocation from the states of its tasks. `hasRun` says that its main tasks have started.
- * Before that, an allocation in which no task runs is pending; after that, it counts as running until all tasks are
- * dead.
+ * Derives the status of an allocation from the states of its tasks. `hasRun` says that its main tasks have started, or
+ * would have but for a pause. Before that, an allocation in which no task runs is pending; after that, it counts as running
+ * until all tasks are dead.
  */
 export function clientStatus(tasks: Iterable<TaskState>, hasRun: boolean): DescribedStatus {
   const states = [...tasks];
@@ -16,6 +16,7 @@ export function clientStatus(tasks: Iterable<TaskState>, hasRun: boolean): Descr
   if (states.some((task) => task.state === "running")) return running;
   if (states.every((task) => task.state === "dead"))
     return { status: "complete", description: "All tasks have completed" };
+  if (hasRun && states.some(isTaskPaused)) return { ...running, description: "Tasks are paused" };
   return hasRun ? running : { status: "pending", description: "No tasks have started" };
 }
 

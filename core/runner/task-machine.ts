@@ -1,8 +1,9 @@
 import { assert, type Random } from "#core/base";
 import type { TaskEvent, TaskState } from "#core/model";
-import { TaskState as TaskStateNoun } from "#core/model";
+import { isTaskPaused, TaskState as TaskStateNoun } from "#core/model";
 import { empty } from "#core/schema";
 import { appendEvent, type EventDraft, type Exit, events, isSuccess, stamped } from "./events.ts";
+import type { PauseState } from "./pause.ts";
 import { type EndCause, type RestartCount, type RestartDecision, RestartTracker } from "./restart-tracker.ts";
 import type { TaskSpec } from "./spec.ts";
 
@@ -15,9 +16,19 @@ import type { TaskSpec } from "./spec.ts";
  * - `delaying`: the process still runs, and `shutdown_delay` has to pass before it is killed.
  * - `killing`: the process was sent its kill signal.
  * - `backoff`: the task waits for its restart.
+ * - `paused`: the task is prepared, and waits until its schedule lets it run.
  * - `dead`: the task has ended and will not run again.
  */
-export type TaskPhase = "waiting" | "preparing" | "starting" | "running" | "delaying" | "killing" | "backoff" | "dead";
+export type TaskPhase =
+  | "waiting"
+  | "preparing"
+  | "starting"
+  | "running"
+  | "delaying"
+  | "killing"
+  | "backoff"
+  | "paused"
+  | "dead";
 
 export type TaskTimer = "restart" | "kill" | "shutdown-delay";
 
@@ -40,6 +51,7 @@ export type TaskInput =
   | { readonly kind: "kill"; readonly why?: EventDraft | undefined; readonly skipShutdownDelay?: boolean }
   /** If the task does not work, `isFailure` makes the restart count against the restart policy. */
   | { readonly kind: "restart"; readonly reason: string; readonly isFailure?: boolean }
+  | { readonly kind: "pause"; readonly state: PauseState }
   /** Adds an event to the task and changes nothing else. */
   | { readonly kind: "note"; readonly event: EventDraft };
 
@@ -188,7 +200,7 @@ export class TaskMachine {
     this.#effects = [];
     if (this.#phase === "starting") return this.step({ kind: "started", run: this.#run }, nowMs);
     if (!this.hasProcess) return this.#effects;
-    if (this.#isEnding) this.#sendKill();
+    if (this.#isEnding || this.#phase !== "running") this.#sendKill();
     else if (this.#isRestartAsked) this.#stopForRestart();
     return this.#effects;
   }
@@ -234,6 +246,8 @@ export class TaskMachine {
         return this.#timer(input.timer, nowMs);
       case "kill":
         return this.#kill(input.why, input.skipShutdownDelay ?? false, nowMs);
+      case "pause":
+        return this.#changePause(input.state, nowMs);
       case "restart":
         return this.#restart(input.reason, input.isFailure ?? false, nowMs);
     }
@@ -249,7 +263,28 @@ export class TaskMachine {
   #prepared(nowMs: number): void {
     if (this.#phase !== "preparing") return;
     if (this.#isEnding) return this.#die(false, nowMs);
-    this.#launch();
+    if (isTaskPaused(this.#state)) this.#phase = "paused";
+    else this.#launch();
+  }
+
+  /** In the other phases, the task notices the change when it has been prepared, has started, or has exited. */
+  #changePause(paused: PauseState, nowMs: number): void {
+    if (paused === this.#state.paused) return;
+    this.#state = { ...this.#state, paused };
+    if (this.#isEnding) return;
+    this.#emit(events.pauseChanged(paused), nowMs);
+    if (this.#phase === "running" && isTaskPaused(this.#state)) this.#beginKill(nowMs);
+    if (this.#phase === "paused" && !isTaskPaused(this.#state)) this.#launchAgain();
+  }
+
+  /** A pause does not count as a restart. It may be over by the time the process has exited. */
+  #stoppedForPause(): void {
+    this.#isRestartAsked = false;
+    this.#isFailing = false;
+    this.#state = { ...this.#state, state: "pending" };
+    if (this.#isRewound) this.#phase = "waiting";
+    else if (isTaskPaused(this.#state)) this.#phase = "paused";
+    else this.#launchAgain();
   }
 
   #prepareFailed(event: EventDraft, recoverable: boolean, nowMs: number): void {
@@ -284,7 +319,7 @@ export class TaskMachine {
     this.#isRewound = false;
     this.#state = { ...this.#state, state: "running", startedAtMs: nowMs };
     this.#emit(events.started(), nowMs);
-    if (this.#isEnding) this.#beginKill(nowMs);
+    if (this.#isEnding || isTaskPaused(this.#state)) this.#beginKill(nowMs);
   }
 
   #startFailed(message: string, recoverable: boolean, nowMs: number): void {
@@ -301,6 +336,7 @@ export class TaskMachine {
     this.#do({ kind: "release", run: this.#run });
     this.#emit(events.terminated(exit), nowMs);
     if (this.#isEnding) return this.#killedAndDead(nowMs);
+    if (this.#phase !== "running") return this.#stoppedForPause();
     if (this.#isRestartAsked) return this.#restartAsAsked(nowMs);
     if (exit.isReboot) return this.#ended("reboot", nowMs);
     this.#ended(isSuccess(exit) ? "success" : "failure", nowMs);
@@ -369,7 +405,7 @@ export class TaskMachine {
     if (this.#isEnding) return this.#hurry(nowMs);
     this.#isEnding = true;
     if (why) this.#emit(why, nowMs);
-    if (this.#phase === "waiting") return this.#die(false, nowMs);
+    if (this.#phase === "waiting" || this.#phase === "paused") return this.#die(false, nowMs);
     if (this.#phase === "running") return this.#beginKill(nowMs);
     if (this.#phase !== "backoff") return;
     this.#disarm("restart");

@@ -24,4 +24,5 @@ export {
   satisfies,
   type Version,
 } from "./version.ts";
+export { RunningHours } from "./running-hours.ts";
 export { parseBytes } from "./sizes.ts";

@@ -1,4 +1,4 @@
-import { type Allocation, type AllocatedTaskResources, Evaluation, type TaskState } from "#core/model";
+import { type AllocatedTaskResources, type Allocation, Evaluation, isTaskPaused, type TaskState } from "#core/model";
 import { ago, columns, idShower, keyValues, rescheduleState, sizeText, taskVolumeParts, timestamp } from "#cli/render";
 import { explainWaiting } from "#cli/commands/job";
 import { answerFlags, type Command, type Context, fail, failUsage, showAnswer, uiHint, wantsAnswer } from "#cli/shell";
@@ -171,7 +171,8 @@ function columnsWithBlanks(rows: readonly (readonly string[])[]): string {
 function taskPart(alloc: Allocation, name: string, usage: UsageByTask | undefined, isDetailed: boolean): string {
   const state = alloc.taskStates?.[name];
   const given = alloc.allocatedResources?.tasks?.[name];
-  const parts = [`Task ${JSON.stringify(name)} is ${JSON.stringify(state?.state ?? "")}`];
+  const pause = state && isTaskPaused(state) ? " (paused)" : "";
+  const parts = [`Task ${JSON.stringify(name)} is ${JSON.stringify(state?.state ?? "")}${pause}`];
   if (given) parts.push(`Task Resources:\n${resourceTable(alloc, given, name, usage)}`);
   const used = usage?.get(name);
   if (used && isDetailed) parts.push(`\n${usageDetails(used)}`);

@@ -1,5 +1,5 @@
 import { err, ok, type Result } from "#core/base";
-import type { Allocation, Job, Task, TaskGroup } from "#core/model";
+import { type Allocation, type Job, runningHoursOf, type Task, type TaskGroup } from "#core/model";
 import { isolatedDirectories, type LaunchRequest } from "#client/driver/contract";
 import { findUser, type User } from "#client/process";
 import {
@@ -25,6 +25,8 @@ export function validate({ job, group, task }: TaskInJob, environment: AllocEnvi
   if (!isTaskFolder(task.name))
     return `a task cannot be named ${JSON.stringify(task.name)}, because the name cannot be used for the folder of the task`;
   if (!environment.usableDrivers.has(task.driver)) return `driver "${task.driver}" is not available on this node`;
+  const hours = runningHoursOf(task);
+  if (!hours.ok) return `this node cannot follow the schedule: ${hours.failure.message}`;
   const refused = notActedOn(job, group, task);
   return refused.length === 0 ? undefined : refused.join("; ");
 }

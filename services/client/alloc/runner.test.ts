@@ -13,7 +13,7 @@ import { NodeVolumes } from "#client/volume";
 import { Disks } from "#client/migration";
 import { defaultNetwork, Networks } from "#client/network";
 import { ManualTime } from "#test/clients";
-import { sampleJob, sampleNode } from "#test/support";
+import { sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/support";
 
 let folder: string;
 beforeEach(() => (folder = mkdtempSync(join(tmpdir(), "drover-runner-"))));
@@ -22,7 +22,7 @@ afterEach(() => rmSync(folder, { recursive: true }));
 const quiet: Logger = { log: () => undefined, child: () => quiet };
 
 /** Runs an allocation, or continues the one that an earlier agent has left in the folder. */
-function runWith(driver: Partial<Driver>, time: ManualTime): AllocRunner {
+function runWith(driver: Partial<Driver>, time: ManualTime, job = sampleJob()): AllocRunner {
   const environment = {
     clock: time,
     timers: time,
@@ -56,7 +56,6 @@ function runWith(driver: Partial<Driver>, time: ManualTime): AllocRunner {
     hostEnv: {},
     node: () => sampleNode(1),
   };
-  const job = sampleJob();
   const known = { id: "11111111-0000-4000-8000-000000000000", name: "web.web[0]", taskGroup: "web", job };
   const allocation = empty(Allocation, { ...known, desiredStatus: "run", clientStatus: "pending" });
   const store = new AllocStore({ stateDirectory: folder, timers: time, logger: quiet });
@@ -113,4 +112,21 @@ test("an agent that stops while it takes over a task does not ask about the task
   runWith({ name: "raw_exec", defaultKillSignal: "SIGINT", recover }, time).detach();
   await time.pass(10_000);
   expect(asked).toBe(1);
+});
+
+test("the clock alone starts and stops a task with a schedule", async () => {
+  const time = new ManualTime();
+  await time.pass(3_600_000 - (time.nowMs() % 3_600_000));
+  const calls: string[] = [];
+  const note = (call: string): number => calls.push(`${call} at minute ${new Date(time.nowMs()).getUTCMinutes()}`);
+  const driver: Partial<Driver> = {
+    name: "raw_exec",
+    defaultKillSignal: "SIGINT",
+    start: () => Promise.resolve({ ok: true, pid: note("start") }),
+    signal: (_, signal) => Promise.resolve(ok(void note(signal))),
+  };
+  const tasks = [sampleTask({ schedule: { cron: { start: "2 * * * *", end: "4 *", timezone: "UTC" } } })];
+  runWith(driver, time, sampleJob({ taskGroups: [sampleGroup({ tasks })] }));
+  for (let minute = 0; minute < 5; minute++) await time.pass(60_000);
+  expect(calls.slice(0, 2)).toEqual(["start at minute 2", "SIGINT at minute 4"]);
 });

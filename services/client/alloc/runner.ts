@@ -9,10 +9,11 @@ import {
   type EventDraft,
   events,
   judgeHealth,
+  type PauseState,
   type TaskInput,
   type TaskMachine,
-  type TaskSpec,
   taskSpec,
+  type TaskSpec,
 } from "#core/runner";
 import type { Driver, TaskAddress } from "#client/driver/contract";
 import { allocPlaces } from "#client/task";
@@ -29,6 +30,8 @@ import { AllocServices } from "./services.ts";
 import { NamedTimers } from "./named-timers.ts";
 import type { AllocStore } from "./store.ts";
 import { type TaskHost, TaskRunner } from "./task-runner.ts";
+
+const MINUTE_MS = 60_000;
 
 type Transition = () => readonly AllocEffect[];
 
@@ -214,6 +217,34 @@ export class AllocRunner {
     return [...this.#machine.tasks].filter(isMeant);
   }
 
+  /** Overrides the schedule of a task if `override` is given. Returns the state of the schedule afterwards. */
+  pause(name: string, override: PauseState | undefined): Result<string> {
+    const [task, quoted] = [this.#machine.task(name), JSON.stringify(name)];
+    if (!task) return err("invalid", `the allocation has no task ${quoted}`);
+    if (!task.spec.hours)
+      return err("invalid", `task ${quoted} has no schedule`, {
+        hint: "only tasks with a `schedule` block can be paused",
+      });
+    if (override === undefined) return ok(task.state.paused);
+    if (task.isDead || this.isStopping) return err("invalid", `task ${quoted} has ended or is being stopped`);
+    if (this.#machine.beganAtMs === 0)
+      return err("invalid", "the allocation has not begun yet", { hint: "try again when its predecessor has ended" });
+    this.#transition(() => this.#machine.overrideSchedule(name, override, this.#nowMs));
+    return ok(task.state.paused);
+  }
+
+  /** Looks at the clock every minute instead of waiting for the next change, because somebody may set the clock. */
+  #watchSchedules(): void {
+    const machine = this.#machine;
+    if (machine.beganAtMs === 0) return;
+    const nowMs = this.#nowMs;
+    const isDue = machine.behindSchedule(nowMs).length > 0;
+    if (isDue) return this.#transition(() => machine.followSchedules(this.#nowMs));
+    if ([...machine.tasks].some(({ spec, isDead }) => spec.hours && !isDead))
+      this.#timers.arm("schedules", MINUTE_MS - (nowMs % MINUTE_MS), () => this.#watchSchedules());
+    else this.#timers.disarm("schedules");
+  }
+
   hasTask(task: string): boolean {
     return this.#machine.task(task) !== undefined;
   }
@@ -272,6 +303,7 @@ export class AllocRunner {
       taskSpec(this.#job, this.#group, task, {
         maxKillTimeoutNs: this.#environment.maxKillTimeoutNs(),
         defaultKillSignal: this.#environment.drivers.get(task.driver)?.defaultKillSignal ?? "SIGTERM",
+        localTimeZone: () => new Intl.DateTimeFormat().resolvedOptions().timeZone,
       }),
     );
   }
@@ -300,6 +332,7 @@ export class AllocRunner {
       const effects = next();
       this.#followServices();
       this.#judgeHealth();
+      this.#watchSchedules();
       this.#persist();
       this.#observer.changed(this.report);
       for (const task of this.#tasks.values()) task.follow();

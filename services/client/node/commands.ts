@@ -2,6 +2,7 @@ import { join } from "node:path";
 import { type Clock, err, ok, type Result, type Timers } from "#core/base";
 import { type AllocResourceUsage, CheckResult, type HostStats } from "#core/model";
 import type { CommandRequest, NodeAnswer } from "#core/rpc";
+import { pauseOverrides } from "#core/runner";
 import { encodeJson, jsonText } from "#core/wire";
 import type { AllocRunner } from "#client/alloc";
 import { AllocFiles } from "#client/files";
@@ -66,6 +67,15 @@ export class ClientCommands {
     if (!runner.value.liveTasks().some((live) => live.task === task)) return err("invalid", "Task not running");
     runner.value.restart(task);
     return ok(undefined);
+  }
+
+  /** Returns the state of a task's schedule, after overriding it unless `wanted` is null. */
+  pause(allocId: string, task: string, wanted: string | null): Result<string> {
+    const override = wanted === null ? undefined : pauseOverrides.get(wanted);
+    if (wanted !== null && override === undefined)
+      return err("bad_request", 'the state must be "pause", "run" or "scheduled"', { field: "ScheduleState" });
+    const runner = this.#runner(allocId);
+    return runner.ok ? runner.value.pause(task, override) : runner;
   }
 
   /** Sends a signal to one task, or to all running tasks if `task` is empty. */

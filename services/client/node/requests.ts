@@ -26,6 +26,10 @@ export async function answerRequest(
   if (open.keptLogs) return asText(ok(node.logs.listKept(open.keptLogs)), listEncoder(KeptAllocation));
   if (open.restart) return done(commands.restart(open.restart.allocId, open.restart.task, open.restart.allTasks));
   if (open.signal) return done(await commands.signal(open.signal.allocId, open.signal.task, open.signal.signal));
+  if (open.pause)
+    return asText(commands.pause(open.pause.allocId, open.pause.task, open.pause.state), (state) =>
+      JSON.stringify({ ScheduleState: state }),
+    );
   if (open.checks) return asText(commands.checks(open.checks.allocId), (json) => json);
   if (open.usage)
     return asText(await commands.usage(open.usage.allocId, open.usage.task), (used) =>

@@ -1,8 +1,20 @@
 /** Validation texts that differ from the recorded ones on purpose. `text` is what Drover must say instead. */
 export const validationDifferences: Readonly<Record<string, { readonly why: string; readonly text: RegExp }>> = {
+  "schedule-enterprise": {
+    why: "schedules need no licence here, but this one starts at hour 30",
+    text: /Invalid schedule: start: .*hour/,
+  },
   "reschedule-attempts-do-not-fit": {
     why: "the reference's sum of delays overflows: it asks for an interval of -1681342h51m39s",
     text: /Nomad can only make 5 attempts in 10m0s .*\n(.*\n)*.*Set the interval to at least 43h32m0s to accommodate 50 attempts/,
+  },
+};
+
+/** Jobs that Drover refuses for another reason than the recorded server did. */
+export const rejectionDifferences: Readonly<Record<string, { readonly why: string; readonly text: RegExp }>> = {
+  "task-schedule": {
+    why: "schedules need no licence here, but the start of this one has seven fields",
+    text: /Invalid schedule: start needs minute, hour/,
   },
 };
 

@@ -3,7 +3,7 @@ import { parseJobFile, type ValidateOptions, validateJob } from "#core/jobspec";
 import { Job } from "#core/model";
 import { jsonReader } from "#core/wire";
 import { exactJson, isPresent, namesEnding, read } from "./cases.ts";
-import { stricter, validationDifferences } from "./differences.ts";
+import { rejectionDifferences, stricter, validationDifferences } from "./differences.ts";
 
 interface Golden {
   readonly HTTPStatus?: number;
@@ -34,7 +34,9 @@ describe.skipIf(!isPresent)("job validation", () => {
       const draft = jsonReader(Job, "draft")((exactJson(read(`${name}.json`)) as { Job: unknown }).Job);
       if (!draft.ok) throw new Error(draft.failure.message);
       const recorded = read(`${name}.reject.txt`).replace(/^HTTP \d+\n/, "");
-      return sortedLines(validateJob(draft.value, options).errorText) !== sortedLines(recorded);
+      const { errorText } = validateJob(draft.value, options);
+      const own = rejectionDifferences[name];
+      return own ? !own.text.test(errorText) : sortedLines(errorText) !== sortedLines(recorded);
     });
     console.log(`reject: ${names.length - failures.length} of ${names.length}`);
     expect(failures).toEqual([]);

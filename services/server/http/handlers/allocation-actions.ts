@@ -8,6 +8,7 @@ import type { Handler, Handlers } from "./handler.ts";
 
 const RestartBody = struct("AllocationRestartRequest", { taskName: text(1), allTasks: bool(2) });
 const SignalBody = struct("AllocationSignalRequest", { task: text(1), signal: text(2) });
+const PauseBody = struct("AllocationPauseRequest", { task: text(1), scheduleState: text(2) });
 /** The actions of a node are not written to the log, so they have no index. */
 const DONE = json('{"Index":0}');
 
@@ -23,6 +24,18 @@ const signal: Handler = (request, ports) => {
   if (!body.ok) return failed({ ...body.failure, message: `Failed to decode body: ${body.failure.message}` });
   const signalRequest = { allocId: allocIdOf(request), task: body.value.task, signal: body.value.signal || "SIGKILL" };
   return relay(askAllocation({ signal: signalRequest }, request, ports), DONE);
+};
+
+const pause: Handler = (request, ports) => {
+  const body = decodeBody(PauseBody, request.body);
+  if (!body.ok) return failed(body.failure);
+  const wish = { allocId: allocIdOf(request), task: body.value.task, state: body.value.scheduleState };
+  return relay(askAllocation({ pause: wish }, request, ports), DONE);
+};
+
+const readPause: Handler = (request, ports) => {
+  const question = { allocId: allocIdOf(request), task: request.query("task") ?? "", state: null };
+  return relay(askAllocation({ pause: question }, request, ports));
 };
 
 const stop: Handler = async (request, ports) => {
@@ -49,6 +62,8 @@ const collect: Handler = (request, ports) =>
 export const allocationActions = {
   "allocation.restart": restart,
   "allocation.signal": signal,
+  "allocation.pause": pause,
+  "allocation.pause.read": readPause,
   "allocation.stop": stop,
   "allocation.checks": checks,
   "allocation.checks.short": checks,

@@ -1,6 +1,6 @@
 import { queryBool } from "#core/api";
 import { err, ok, type Result } from "#core/base";
-import { type Deployment, isDeploymentActive, isParent, Job, JobStatusesJob } from "#core/model";
+import { type Deployment, isDeploymentActive, isParent, isTaskPaused, Job, JobStatusesJob } from "#core/model";
 import { bool, list, ref, struct, text as textField } from "#core/schema";
 import { readAllocationStub, rowKey, type Store, watchKey } from "#core/store";
 import { fromToken, isInNamespace, wrongToken } from "../pages.ts";
@@ -93,7 +93,7 @@ function allocationOf(store: Store, slot: number): NonNullable<JobStatusesJob["a
   const alloc = readAllocationStub(store, slot, { resources: false, taskStates: true });
   const { id, taskGroup: group, clientStatus, nodeId, jobVersion, followupEvalId, deploymentStatus } = alloc;
   const { canary = false, healthy = null } = deploymentStatus ?? {};
-  const hasPausedTask = Object.values(alloc.taskStates ?? {}).some((state) => state !== null && state.paused !== "");
+  const hasPausedTask = Object.values(alloc.taskStates ?? {}).some((state) => state !== null && isTaskPaused(state));
   const shown = { canary, healthy };
   return { id, group, clientStatus, nodeId, jobVersion, followupEvalId, deploymentStatus: shown, hasPausedTask };
 }
