@@ -14,7 +14,7 @@ export function explanationText(
 ): string {
   const parts = [summary];
   for (const wait of waits ?? []) parts.push(waitText(wait, summary, nowMs));
-  for (const group of groups ?? []) parts.push("", isOneNode ? nodeText(group) : groupText(group));
+  for (const group of groups ?? []) parts.push("", isOneNode ? nodeText(group) : obstaclesText(group));
   if (omittedGroups > 0) parts.push("", `${omittedGroups} more task groups have no place. Name one to see why.`);
   return parts.join("\n");
 }
@@ -34,7 +34,8 @@ function nodeText({ group, nodes }: GroupExplanation): string {
   return [title, ...obstacles.map(({ message, remedy }) => `* ${message}\n  ${remedy}`)].join("\n");
 }
 
-function groupText({ group, unplaced, examined, nodes, obstacles }: GroupExplanation): string {
+/** Names the nodes that are the closest to taking an allocation of the group, and what keeps them from it. */
+export function obstaclesText({ group, unplaced, examined, nodes, obstacles }: GroupExplanation): string {
   const missing = unplaced === 0 ? "" : ` (${unplaced} without a place)`;
   const title = `Task Group ${JSON.stringify(group)}${missing}`;
   if (examined === 0) return `${title}\n* The region has no further nodes.`;

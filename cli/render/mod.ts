@@ -2,7 +2,7 @@
 export { allocationTable } from "./allocations.ts";
 export { columns, keyValues } from "./columns.ts";
 export { deploymentTable, deploymentText, latestDeploymentText } from "./deployments.ts";
-export { explanationText } from "./explanations.ts";
+export { explanationText, obstaclesText } from "./explanations.ts";
 export { failureText, lastFailure, lastTrouble } from "./failures.ts";
 export { canBeginId, idShower, searchablePrefix } from "./ids.ts";
 export { answerText } from "./json.ts";

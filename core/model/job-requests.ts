@@ -18,6 +18,7 @@ import { Deployment } from "./deployment.ts";
 import { Evaluation } from "./evaluation.ts";
 import { Job, Multiregion } from "./job.ts";
 import { JobDiff } from "./job-diff.ts";
+import { GroupExplanation } from "./job-explanation.ts";
 import { JobSubmission } from "./job-submission.ts";
 import { JobSummary } from "./job-summary.ts";
 import { AllocMetric } from "./metric.ts";
@@ -118,6 +119,12 @@ const jobPlanResponseFields = {
   nextPeriodicLaunchMs: timeMs(6, { nullable: true }),
   warnings: text(7),
   index: int(8),
+  /** The obstacles of the groups that would find no place. Only a request with `Explain` gets them. */
+  explanations: list(
+    9,
+    ref.of(() => GroupExplanation),
+    { omitEmpty: true },
+  ),
 };
 export interface JobPlanResponse extends InferFields<typeof jobPlanResponseFields> {}
 export interface JobPlanResponseDraft extends DraftFields<typeof jobPlanResponseFields> {}

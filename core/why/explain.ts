@@ -9,7 +9,7 @@ import {
   type TaskGroup,
 } from "#core/model";
 import { empty } from "#core/schema";
-import { Prospects, scheduleInSteps } from "#core/scheduler";
+import { type Decision, Prospects, scheduleInSteps } from "#core/scheduler";
 import type { Store } from "#core/store";
 import { explainNodes } from "./nodes.ts";
 import { allocationsText, type Situation, unplacedIn } from "./situation.ts";
@@ -49,8 +49,15 @@ export function* explainJob(store: Store, job: Job, scope: ExplainScope, nowMs: 
   return { ...known, summary: summaryOf(situation, waits), waits, groups, omittedGroups };
 }
 
+/** Explains the groups for which a dry run has found no place. The job need not be registered. */
+export function* explainPlan(store: Store, job: Job, decision: Decision): Steps<GroupExplanation[]> {
+  const groups = (job.taskGroups ?? []).filter(({ name }) => decision.failures.has(name)).slice(0, GROUPS_MAX);
+  if (groups.length === 0) return [];
+  return yield* explainGroups({ store, job, decision }, groups, { group: undefined, node: undefined });
+}
+
 function* explainGroups(
-  { store, job, decision }: Situation,
+  { store, job, decision }: Pick<Situation, "store" | "job" | "decision">,
   groups: readonly TaskGroup[],
   { node }: ExplainScope,
 ): Steps<GroupExplanation[]> {

@@ -12,7 +12,7 @@ import {
   searchablePrefix,
   timestamp,
 } from "#cli/render";
-import { hintAtWhy, monitorEvaluation } from "#cli/commands/job";
+import { showObstacles, monitorEvaluation } from "#cli/commands/job";
 import { answerFlags, type Command, type Context, fail, failUsage, showAnswer, uiHint, wantsAnswer } from "#cli/shell";
 
 export const command: Command = {
@@ -47,7 +47,7 @@ export async function runEvalStatus(context: Context): Promise<number> {
   const allocs = await context.api.list("evaluation.allocations", AllocListStub, { params: { id: evaluation.id } });
   io.out(`${describe(context, evaluation, allocs.ok ? allocs.value : [])}\n`);
   if (Object.keys(evaluation.failedTgAllocs ?? {}).length > 0)
-    hintAtWhy(context, { id: evaluation.jobId, namespace: evaluation.namespace });
+    await showObstacles(context, { id: evaluation.jobId, namespace: evaluation.namespace });
   uiHint(context, "View evaluation details", `evaluations?currentEval=${evaluation.id}`);
   return 0;
 }

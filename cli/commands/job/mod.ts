@@ -13,4 +13,4 @@ export { command as runJobPlan } from "./plan.ts";
 export { command as runJob } from "./run.ts";
 export { explainWaiting } from "./placement-failure.ts";
 export { runStatus } from "./status.ts";
-export { hintAtWhy } from "./why-hint.ts";
+export { showObstacles } from "./why-hint.ts";

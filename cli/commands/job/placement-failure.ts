@@ -2,7 +2,7 @@ import { product } from "#core/base";
 import { Evaluation } from "#core/model";
 import { failureLines } from "#cli/render";
 import type { Context } from "#cli/shell";
-import { hintAtWhy } from "./why-hint.ts";
+import { showObstacles } from "./why-hint.ts";
 
 /** Explains why some allocations could not be placed. The result is undefined if none is waiting. */
 export function placementFailure(evaluations: readonly Evaluation[]): string | undefined {
@@ -29,5 +29,5 @@ export async function explainWaiting(
   const reason = evaluations.ok ? placementFailure(evaluations.value) : undefined;
   if (reason === undefined) return;
   io.err(`\n${subject} waits for a place for the next instance.\n${reason}\n`);
-  hintAtWhy(context, { id: jobId, namespace });
+  await showObstacles(context, { id: jobId, namespace });
 }

@@ -1,9 +1,9 @@
-import type { Failure } from "#core/base";
+import { type Failure, product } from "#core/base";
 import { type Paint, renderJobDiff } from "#core/diff";
 import { Job, JobPlanResponse } from "#core/model";
 import { formatDuration } from "#core/values";
 import { encodeJson, encodeJsonDraft, encodeValue } from "#core/wire";
-import { answerText, failureLines, failureTitle, timestamp } from "#cli/render";
+import { answerText, failureLines, failureTitle, obstaclesText, timestamp } from "#cli/render";
 import { type Command, type Context, fail, failUsage } from "#cli/shell";
 import { jobFileFlags, type ReadJob, readJob, vaultNamespaceFlag } from "./job-file.ts";
 import { preemptionsText } from "./preemptions.ts";
@@ -68,7 +68,11 @@ function planRequest(
   readonly query: { readonly region: string | undefined; readonly namespace: string | undefined };
   readonly body: string;
 } {
-  const rest = { Diff: wantsDiff(context), PolicyOverride: context.flags.bool("policy-override") };
+  const rest = {
+    Diff: wantsDiff(context),
+    PolicyOverride: context.flags.bool("policy-override"),
+    Explain: context.program !== product.compatibleName,
+  };
   return {
     params: { id: job.id ?? "" },
     query: { region: job.region ?? undefined, namespace: job.namespace ?? undefined },
@@ -81,6 +85,7 @@ function show(context: Context, path: string, plan: JobPlanResponse, isSystem: b
   if (wantsDiff(context) && plan.diff !== null)
     io.out(`${renderJobDiff(plan.diff, { verbose: flags.bool("verbose"), paint: painter(context) }).trimEnd()}\n\n`);
   io.out(`Scheduler dry-run:\n${dryRun(context, plan, isSystem)}\n`);
+  for (const group of plan.explanations ?? []) io.out(`${obstaclesText(group)}\n\n`);
   if (plan.warnings !== "") io.out(`Job Warnings:\n${plan.warnings}\n\n`);
   io.out(advice(context, path, plan.jobModifyIndex));
 }

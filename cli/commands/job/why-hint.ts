@@ -1,3 +1,6 @@
+import { product } from "#core/base";
+import { JobExplanation } from "#core/model";
+import { obstaclesText } from "#cli/render";
 import { type Context, hint } from "#cli/shell";
 
 interface JobName {
@@ -8,6 +11,18 @@ interface JobName {
 /** Points to the command that explains why a job does not run completely. */
 export function hintAtWhy(context: Context, job: JobName): void {
   hint(context, `\`${whyCommand(job)}\` says what keeps each node from taking the missing allocations`);
+}
+
+/** Prints the obstacles that `job why` finds now. Under the compatible name it prints nothing, because scripts compare the output. */
+export async function showObstacles(context: Context, job: JobName): Promise<void> {
+  const { api, io, program } = context;
+  if (program === product.compatibleName) return;
+  const explained = await api.read("job.why", JobExplanation, {
+    params: { id: job.id },
+    query: { namespace: job.namespace },
+  });
+  if (!explained.ok) return hintAtWhy(context, job);
+  for (const group of explained.value.groups ?? []) io.err(`\n${obstaclesText(group)}\n`);
 }
 
 export function whyCommand({ id, namespace }: JobName): string {

@@ -192,13 +192,16 @@ export class Jobs {
   }
 
   /** Predicts the changes that registering the job would cause. */
-  async plan({ job, warnings }: Admission, wantsDiff: boolean): Promise<Result<Planned>> {
+  async plan(
+    { job, warnings }: Admission,
+    wants: Readonly<Record<"diff" | "explain", boolean>>,
+  ): Promise<Result<Planned>> {
     const { store, comparer } = this.#ports;
     const existing = store().job(job.namespace, job.id);
     const refusal = refuseKindChange(existing, job);
     if (refusal) return refusal;
-    const plan = await planJob(job, { ...this.#ports, store: store(), warnings });
-    if (!wantsDiff) return ok({ plan, diff: "null" });
+    const plan = await planJob(job, { ...this.#ports, store: store(), warnings, explain: wants.explain });
+    if (!wants.diff) return ok({ plan, diff: "null" });
     const diffs = await comparer.compare([[existing ?? null, job]], plan.annotations);
     return diffs.ok ? ok({ plan, diff: diffs.value.slice(1, -1) }) : diffs;
   }

@@ -4,6 +4,7 @@ import { warningText } from "#core/jobspec";
 import { type Evaluation, type Job, type JobPlanResponse, newEvaluation, nextPeriodicLaunchMs } from "#core/model";
 import { blockedEvaluation, scheduleInSteps } from "#core/scheduler";
 import type { Store } from "#core/store";
+import { explainPlan } from "#core/why";
 import { inTurns } from "#server/worker";
 
 export interface PlanInput {
@@ -13,25 +14,30 @@ export interface PlanInput {
   /** Resolves in the next turn of the event loop. */
   readonly nextTurn: () => Promise<void>;
   readonly warnings: readonly string[];
+  readonly explain: boolean;
 }
 
 /** Predicts the changes that registering the job now would cause, without the differences. Nothing is written. */
-export async function planJob(wanted: Job, input: PlanInput): Promise<JobPlanResponse> {
+export function planJob(wanted: Job, input: PlanInput): Promise<JobPlanResponse> {
+  // The slots must stay valid until all steps are done.
+  const held = input.store.hold();
+  return inTurns(planning(wanted, input), input).finally(() => held[Symbol.dispose]());
+}
+
+function* planning(wanted: Job, input: PlanInput): Generator<undefined, JobPlanResponse, undefined> {
   const { store, random, clock } = input;
   const nowMs = clock.nowMs();
   const existing = store.job(wanted.namespace, wanted.id);
   const job = asRegistered(wanted, existing);
   const evaluation = dryEvaluation(job, input, nowMs);
-  // The slots must stay valid until all steps are done.
-  const held = store.hold();
-  const steps = scheduleInSteps(evaluation, { store, random, nowMs, plannedJob: job });
-  const decision = await inTurns(steps, input).finally(() => held[Symbol.dispose]());
+  const decision = yield* scheduleInSteps(evaluation, { store, random, nowMs, plannedJob: job });
   const blocked = blockedEvaluation(evaluation, decision, { id: uuidFrom(random), snapshotIndex: 0, nowMs });
   return {
     annotations: decision.annotations,
     failedTgAllocs: blocked?.failedTgAllocs ?? null,
     jobModifyIndex: existing?.jobModifyIndex ?? 0,
     createdEvals: blocked ? [blocked] : null,
+    explanations: input.explain ? yield* explainPlan(store, job, decision) : null,
     diff: null,
     nextPeriodicLaunchMs: nextPeriodicLaunchMs(job.periodic, nowMs) ?? null,
     warnings: warningText(input.warnings),

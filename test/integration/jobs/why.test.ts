@@ -1,8 +1,8 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, test } from "vitest";
-import { AgentProcess, drover } from "#test/support";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { AgentProcess, drover, scriptJob, until } from "#test/support";
 
 /** Asks a real agent why jobs do not run. */
 const folder = mkdtempSync(join(tmpdir(), "drover-why-"));
@@ -70,6 +70,27 @@ test("`job why` names the allocation that has to end, all obstacles of a node, a
   expect(await cli("job", "eval", "web")).toMatchObject({ code: 0 });
   expect(await cli("job", "why", "web")).toMatchObject({ out: "The only allocation runs.\n" });
   expect(await cli("job", "why", "-t", "{{.JobID}}", "web")).toMatchObject({ out: "web\n" });
+});
+
+test("a plan, an evaluation, a deployment and a stopped allocation show the same reasons as `job why`", async () => {
+  const first = (path: string) =>
+    until(path, async () => (await agent.call<{ ID: string; NodeID: string }[]>(path))[0]);
+  await agent.call("/v1/jobs", scriptJob("stuck", "sleep 600", { group: { Update: { HealthCheck: "manual" } } }));
+  const [alloc, deployment] = [await first("/v1/job/stuck/allocations"), await first("/v1/job/stuck/deployments")];
+  const setEligibility = (Eligibility: string) =>
+    agent.call<void>(`/v1/node/${alloc.NodeID}/eligibility`, { Eligibility });
+  onTestFinished(() => setEligibility("eligible"));
+  await setEligibility("ineligible");
+  await agent.call(`/v1/allocation/${alloc.ID}/stop`, {});
+  const evaluation = await first("/v1/evaluations?job=stuck&status=blocked");
+  const answers = await Promise.all([
+    cli("job", "why", "stuck"),
+    cli("job", "plan", writeJob("unregistered", 10)),
+    cli("eval", "status", evaluation.ID),
+    cli("deployment", "status", deployment.ID),
+    cli("alloc", "status", alloc.ID),
+  ]);
+  for (const { out } of answers) expect(out).toContain("the node is not eligible\n  `drover node eligibility -enable");
 });
 
 test("`job why` says which command starts a stopped job, and refuses an unknown group", async () => {

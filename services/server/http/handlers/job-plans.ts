@@ -24,6 +24,7 @@ const PlanBody = struct("JobPlanRequest", {
   policyOverride: bool(3),
   region: textField(4),
   namespace: textField(5),
+  explain: bool(6),
 });
 
 const parse = withFlags(
@@ -59,7 +60,7 @@ const plan: Handler = async (request, ports) => {
   if (!body.ok) return failed(body.failure);
   const admitted = await admitSent(body.value, request, ports, request.params["id"], "Job ID does not match");
   if (!admitted.ok) return failed(admitted.failure);
-  const planned = await ports.jobs.plan(admitted.value, body.value.diff);
+  const planned = await ports.jobs.plan(admitted.value, body.value);
   if (!planned.ok) return failed(planned.failure);
   const { plan: found, diff } = planned.value;
   // The diff is already JSON. `"Diff":null` cannot match inside a string, because quotes are escaped there.
