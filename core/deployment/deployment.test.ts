@@ -385,3 +385,41 @@ describe("an unhealthy instance", () => {
     `);
   });
 });
+
+describe("a deployment does not get stuck", () => {
+  const latest = (world: RolloutWorld) => world.store.latestDeployment("default", "web");
+
+  test("if its canary cannot be placed", () => {
+    const world = running(2);
+    world.register({ ...web("two", 2, { canary: 1 }), datacenters: ["nowhere"] });
+    expect(world.pass(60).takeTranscript()).toMatch(/71 s {2}2\/2 v0, v1 Failed due to progress deadline\n$/);
+  });
+
+  test.each([1, 6])("if the count changes from 4 to %i halfway", (count) => {
+    const world = running(4);
+    world.register(web("two", 4));
+    world.pass(15).register(web("two", count));
+    expect(world.pass(60).takeTranscript()).toContain(`s  ${count}/${count} v2, v2 Deployment completed successfully`);
+  });
+
+  test.each([
+    [100, "successful"],
+    [130, "failed"],
+  ])("if a group with a longer deadline than the other needs %i s", (slowSeconds, status) => {
+    const world = new RolloutWorld(3);
+    const groupOf = (name: string, count: number, progressDeadlineNs: number) =>
+      sampleGroup({ ...web("one", count, { progressDeadlineNs }).taskGroups?.[0], name });
+    world.fate = (_, nameIndex) => ({ healthyAfter: nameIndex === 0 ? 5 : slowSeconds });
+    world.register(sampleJob({ taskGroups: [groupOf("quick", 1, 40e9), groupOf("slow", 2, 120e9)] }));
+    expect(latest(world.pass(99))?.status).toBe("running");
+    expect(latest(world.pass(26))?.status).toBe(status);
+  });
+
+  test.each([-1, 0, 1])("if it is promoted %i s from its deadline", (offsetSeconds) => {
+    const world = running(3);
+    world.register(web("two", 3, { canary: 1 }));
+    expect(promote(world.pass(10 + 60 + offsetSeconds)).ok).toBe(true);
+    world.evaluate("web");
+    expect(latest(world.pass(25))?.status).toBe("successful");
+  });
+});
