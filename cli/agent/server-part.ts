@@ -33,6 +33,7 @@ import { type DataDirectory, roomHint, type ServerIdentity } from "./data-direct
 import { DiskRoom } from "./disk-room.ts";
 import { openIdentities, openKeyring } from "./keyring-part.ts";
 import type { AgentOptions } from "./options.ts";
+import { schedulerDefaults } from "./scheduler-defaults.ts";
 import { createUserServices, type UserServices } from "./user-services.ts";
 import { openVariables } from "./variables-part.ts";
 
@@ -240,6 +241,7 @@ function leaderOptions({ settings: { server = {} } }: AgentOptions): LeaderOptio
     heartbeatGraceMs: server.heartbeat_grace ?? 10_000,
     heartbeatsPerSecondMax: server.max_heartbeats_per_second ?? 50,
     failoverHeartbeatTtlMs: server.failover_heartbeat_ttl ?? 300_000,
+    schedulerDefaults: schedulerDefaults(server),
     garbageIntervalMs: server.job_gc_interval ?? 300_000,
     trackedVersions: server.job_tracked_versions ?? 6,
     garbage: {

@@ -4,6 +4,7 @@
  */
 export type Key =
   | { readonly kind: "text" | "bool" | "int" | "float" | "duration" | "bytes" | "cores" | "list" | "map" | "any" }
+  | { readonly kind: "choice"; readonly choices: readonly string[] }
   | { readonly kind: "block" | "labelled"; readonly keys: Keys };
 
 export type Keys = { readonly [name: string]: Key };
@@ -12,7 +13,7 @@ type Value<K extends Key> = K extends { readonly kind: "block"; readonly keys: i
   ? Settings<N>
   : K extends { readonly kind: "labelled"; readonly keys: infer N extends Keys }
     ? Readonly<Record<string, Settings<N>>>
-    : K extends { readonly kind: "text" }
+    : K extends { readonly kind: "text" | "choice" }
       ? string
       : K extends { readonly kind: "bool" }
         ? boolean

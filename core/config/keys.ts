@@ -70,6 +70,22 @@ const clientIntroductionKeys = {
   max_identity_ttl: { kind: "duration" },
 } as const satisfies Keys;
 
+const preemptionKeys = {
+  system_scheduler_enabled: { kind: "bool" },
+  sysbatch_scheduler_enabled: { kind: "bool" },
+  batch_scheduler_enabled: { kind: "bool" },
+  service_scheduler_enabled: { kind: "bool" },
+} as const satisfies Keys;
+
+const schedulerKeys = {
+  scheduler_algorithm: { kind: "choice", choices: ["binpack", "spread"] },
+  memory_oversubscription_enabled: { kind: "bool" },
+  pause_eval_broker: { kind: "bool" },
+  reject_job_registration: { kind: "bool" },
+  node_limit_for_feasibility_checks: { kind: "int" },
+  preemption_config: { kind: "block", keys: preemptionKeys },
+} as const satisfies Keys;
+
 const planRejectionTrackerKeys = {
   enabled: { kind: "bool" },
   node_threshold: { kind: "int" },
@@ -381,7 +397,7 @@ const serverKeys = {
   upgrade_version: { kind: "text" },
   encrypt: { kind: "text" },
   server_join: { kind: "block", keys: serverJoinKeys },
-  default_scheduler_config: { kind: "any" },
+  default_scheduler_config: { kind: "block", keys: schedulerKeys },
   plan_rejection_tracker: { kind: "block", keys: planRejectionTrackerKeys },
   plan_apply_pipeline: { kind: "int" },
   enable_event_broker: { kind: "bool" },

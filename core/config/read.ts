@@ -119,6 +119,10 @@ class Reader {
         return typeof value === "string" || typeof value === "number"
           ? String(value)
           : this.#refuse(attribute, path, "a text");
+      case "choice":
+        return (
+          key.choices.find((choice) => choice === value) ?? this.#refuse(attribute, path, key.choices.join(" or "))
+        );
       case "bool":
         if (value === true || value === "true" || value === "1") return true;
         return value === false || value === "false" || value === "0"

@@ -12,7 +12,14 @@ import {
 import { DeploymentWatcher } from "#core/deployment";
 import { Drainer } from "#core/drain";
 import type { Command } from "#core/fsm";
-import { type Evaluation, isEvaluationOver, newEvaluation, type Node } from "#core/model";
+import {
+  defaultSchedulerConfiguration,
+  type Evaluation,
+  isEvaluationOver,
+  newEvaluation,
+  type Node,
+  type SchedulerConfiguration,
+} from "#core/model";
 import {
   BlockedEvaluations,
   Broker,
@@ -45,6 +52,8 @@ export interface LeaderOptions {
   readonly heartbeatsPerSecondMax: number;
   /** The time that every node has to send a heartbeat after a change of leader. */
   readonly failoverHeartbeatTtlMs: number;
+  /** The settings for a region that has none yet. */
+  readonly schedulerDefaults?: SchedulerConfiguration | undefined;
   readonly garbageIntervalMs: number;
   readonly garbage: GarbageRules;
   /** The setting `server.job_tracked_versions`. */
@@ -169,6 +178,11 @@ class Duties {
     const store = this.#ports.store();
     if (store.regionId === "")
       void this.#ports.propose({ name: "regionFound", payload: { regionId: uuidFrom(this.#ports.random) } });
+    const configuration = this.#options.schedulerDefaults;
+    if (configuration && !store.schedulerConfiguration) {
+      const payload = { configuration, enforceIndex: true, checkIndex: defaultSchedulerConfiguration().modifyIndex };
+      void this.#ports.propose({ name: "schedulerConfigure", payload });
+    }
     for (const evaluation of store.openEvaluations()) this.#take(evaluation);
     // The previous leader may have seen that a node gained room, and ended before it unblocked the evaluations.
     this.#retry(this.#blocked.unblock(roomGainOfAll(store), store));
