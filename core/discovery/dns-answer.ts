@@ -20,7 +20,7 @@ export interface DnsQuestion {
   readonly type: string;
 }
 
-/** The instance of a service, as far as DNS shows it. */
+/** The fields of a service instance that DNS answers need. */
 export type DnsInstance = Pick<ServiceRegistration, "address" | "port" | "tags" | "notReady">;
 
 /** The largest number of instances in an answer. */
@@ -92,7 +92,9 @@ function serviceRecords(name: string, domain: string, instances: readonly DnsIns
   return { status: "found", records, additional };
 }
 
-/** Returns the addresses of the wanted type. If there are only host names, the answer is a CNAME record for the first one. */
+/**
+ * Returns the addresses of the wanted type. If the only address is a host name, the answer is a CNAME record for it.
+ */
 function addressRecords(name: string, type: string, addresses: readonly string[]): DnsRecord[] {
   const isWanted = (kind: string): boolean => type === kind || type === "ANY";
   const records = addresses.flatMap((data): DnsRecord[] => {

@@ -13,7 +13,7 @@ export interface Ack {
 }
 
 /**
- * Tells the asker that the target did not answer the helper either. From this, the asker knows that its own connection
+ * Answers an `IndirectPing` whose target did not respond. From this, the requester knows that its own connection
  * works (Lifeguard).
  */
 export interface Nack {

@@ -16,7 +16,7 @@ interface RunFailure {
   readonly text: string;
 }
 
-/** The result of one run. It counts each failed file separately, so that the result of a repetition can replace it. */
+/** The result of one run. It counts each failed file separately, so that a retry of the file can replace its counts. */
 export interface RunCounts extends Counts {
   readonly failures: RunFailure[];
   readonly failedFiles: (Counts & { readonly file: string })[];
