@@ -29,7 +29,7 @@ function scansPerSecond(): number {
 
 /**
  * Returns the number of counting seeds per second of processor time, from the last line of the output. Throws if the
- * run finds anything.
+ * simulator finds a violation.
  */
 function countingPerSecond(from: number): number {
   const main = fileURLToPath(new URL("../test/sim/main.js", import.meta.url));

@@ -5,7 +5,7 @@ import { encodeValue, formatTime, wireName } from "#core/wire";
 import { type Expression, FilterFault, Parser, type Selector } from "./syntax.ts";
 
 const LENGTH_MAX = 8192;
-/** The most work for one row. An expression may have hundreds of patterns, and a row is tested without a pause. */
+/** The step limit for one row. An expression may have hundreds of patterns, and a row is tested synchronously. */
 const ROW_STEPS_MAX = 200_000;
 /** The largest size of all compiled patterns of an expression together. Compiling larger ones would take too long. */
 const PATTERNS_SIZE_MAX = 50_000;
@@ -65,7 +65,7 @@ interface Context {
   readonly work: Work;
 }
 
-/** Is thrown to abort compilation when the expression names a field that does not exist. */
+/** Reports a field that does not exist, does not suit its operator, or takes too long to test. */
 class FieldFault extends Error {
   readonly hint: string | undefined;
 
@@ -82,8 +82,8 @@ const LIST_TITLES = {
 };
 
 /**
- * Compiles an expression about a noun. Failures have the texts of Nomad's API. They begin with one of the
- * `titles`, which are different where the expression does not select the rows of a list.
+ * Compiles an expression about a noun. Failures have the texts of Nomad's API. They begin with one of the `titles`,
+ * whose defaults suit list endpoints.
  */
 export function compileFilter<T>(noun: Struct<T>, text: string, titles = LIST_TITLES): Result<Filter<T>> {
   if (text.length > LENGTH_MAX) return refused(`${titles.syntax}it has more than ${LENGTH_MAX} characters`);

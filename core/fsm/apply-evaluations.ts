@@ -31,7 +31,7 @@ export function putEvaluations(applying: Applying, evaluations: readonly Evaluat
 }
 
 /**
- * Cancels the evaluations of a job that waited for room before this one considered the whole job again. Otherwise, the
+ * Cancels a job's older blocked evaluations, which this completed one supersedes. Otherwise, the
  * job would be pending for ever.
  */
 function cancelBlocked({ store, index, timeMs }: Applying, { id, namespace, jobId, blockedEval }: Evaluation): void {

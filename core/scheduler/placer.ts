@@ -52,8 +52,9 @@ export class Placer {
   }
 
   /**
-   * Finds the next place. Returns undefined if no node can take another allocation. Nodes in `penalties` are chosen
-   * only if the others are worse or full. If all nodes have a penalty, only the first one in `penalties` keeps it.
+   * Chooses the node for the next allocation. Returns undefined if no node can take another allocation. Nodes in
+   * `penalties` are chosen only if the others are worse or full. If all nodes have a penalty, only the first one in
+   * `penalties` keeps it.
    */
   place(penalties = noPenalties): Found | undefined {
     if (penalties.size === 0) return this.#placeOnBest(penalties);
