@@ -59,7 +59,7 @@ function nextOf(expression: CronExpression, clock: ZoneClock, afterMs: number): 
   return nextMatch(expression, clock, { ...first, second: first.second - 1 }, repeatMs - 1);
 }
 
-/** Finds the first matching time after `shown` that the clocks really show after `afterMs`. */
+/** Finds the first match after the local time `shown` that exists in this time zone and is later than `afterMs`. */
 function nextMatch(expression: CronExpression, clock: ZoneClock, shown: CronTime, afterMs: number): number | undefined {
   for (let time = nextCron(expression, shown); time !== undefined; time = nextCron(expression, time)) {
     const moments = clock.momentsOf(time);

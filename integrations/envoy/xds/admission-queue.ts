@@ -2,11 +2,14 @@ import type { Socket } from "node:net";
 import type { TimerHandle, Timers } from "#core/base";
 
 /**
- * The number of connections that may be waiting for their first configuration. Node handles up to 48 × 1,024 ready
- * sockets before it does anything else; with this limit, there are never that many.
+ * The number of connections that may be waiting for their first configuration. Without a limit, Node would handle tens
+ * of thousands of ready sockets before it runs any timer.
  */
 const ADMISSIONS_MAX = 48;
-/** A connection that takes longer no longer counts towards the limit, so that it does not hold up others. */
+/**
+ * After this time, a connection that is still not configured stops counting towards the limit, so that it does not hold
+ * up others.
+ */
 const ADMISSION_MS = 1000;
 
 /** A connection that was admitted and has not been configured yet. */

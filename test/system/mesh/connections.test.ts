@@ -50,7 +50,7 @@ describe.skipIf(!isPresent)("with a Consul agent that accepts few connections", 
   });
 
   test("another proxy takes over when the one that relays to Consul is killed", async () => {
-    const asking = await until("one of them asks for all", () => world.relaying());
+    const asking = await until("one proxy relays the queries of all", () => world.relaying());
     await asking.child.end("SIGKILL");
     await moveTo(
       "v1",
