@@ -47,7 +47,7 @@ describe("the broker", () => {
     expect(queue.takeCancelled().map((each) => each.id)).toEqual(["second"]);
   });
 
-  test("cancels the surplus of a job even while no worker takes any", () => {
+  test("cancels the excess evaluations of a job even while no worker takes any", () => {
     const queue = broker();
     for (let at = 0; at < 100; at++) queue.enqueue(evaluation(String(at), { jobId: "web", modifyIndex: at }), 0);
     expect([queue.size, queue.takeCancelled().length]).toEqual([11, 89]);
@@ -310,7 +310,7 @@ describe("garbage", () => {
     expect(steps).toBeGreaterThanOrEqual(5);
   });
 
-  test.each(["service", "batch", "system"])("includes the surplus of a %s job whose node comes and goes", (type) => {
+  test.each(["service", "batch", "system"])("includes the excess evaluations of a %s job whose node comes and goes", (type) => {
     const book = regionBook([sampleNode(1)], [sampleJob({ type })]);
     const ids = Array.from({ length: 31 }, (_, at) => sampleNode(100 - at).id);
     for (const [at, id] of ids.entries()) {

@@ -93,8 +93,8 @@ export class TaskMachine {
   /** True if the task was told to end. No restart follows its exit. */
   #isEnding: boolean;
   /**
-   * True if somebody asked for a restart. The exit that follows does not count against the restart policy, unless the
-   * task fails.
+   * True if somebody asked for a restart. The exit that follows does not count against the restart policy, unless
+   * `#isFailing` is set.
    */
   #isRestartAsked: boolean;
   /** True if the restart was asked for because the task does not work. */
@@ -205,7 +205,9 @@ export class TaskMachine {
     return this.#effects;
   }
 
-  /** Sends a running or finished task back to the beginning of the lifecycle. Other tasks are about to start anyway. */
+  /**
+   * Sends a running or finished task back to the beginning of the lifecycle. A task in any other phase is left alone.
+   */
   rewind(reason: string, nowMs: number): readonly TaskEffect[] {
     this.#effects = [];
     if (this.#isEnding || (this.#phase !== "running" && !this.isDead)) return this.#effects;

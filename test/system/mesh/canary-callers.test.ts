@@ -1,6 +1,6 @@
 /**
- * In these tests, the services `api` and `shop` call each other, and `web` calls both. Each of the two therefore has
- * three callers. Both have a rollout at the same time.
+ * In these tests, the services `api` and `shop` call each other, and `web` calls both. Each of the two has two
+ * instances, and therefore three calling proxies. Both have a rollout at the same time.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
