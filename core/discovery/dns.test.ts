@@ -78,11 +78,11 @@ describe("an answer", () => {
     expect(ask("v3.web.service.drover", "A", instances)).toEqual(["unknown"]);
   });
 
-  test("leads to the host name of a service that has no address", () => {
+  test("is a CNAME record if the address of the service is a host name", () => {
     expect(ask("web.service.drover", "A", [instance("web.example.com")])).toEqual(["CNAME web.example.com"]);
   });
 
-  test("says whether a name does not exist or belongs to others", () => {
+  test("says whether a name does not exist or belongs to another domain", () => {
     expect(ask("web.service.drover", "A", [])).toEqual(["unknown"]);
     expect(ask("nothing.drover", "A", [])).toEqual(["unknown"]);
     expect(ask("12345.addr.drover", "A", [])).toEqual(["unknown"]);

@@ -217,7 +217,7 @@ const inner: readonly TemplateFunction[] = [
     "join",
     "string; string; any",
     "string",
-    "joins the elements of a list with a separator",
+    "joins one attribute of all addresses with a separator",
     ([name, separator, list]) =>
       itemsOf(list)
         .map((item) => attribute(text(name), interfaceOf(item)))

@@ -1,7 +1,7 @@
 import type { Clock } from "#core/base";
 import type { Entry } from "#core/raft";
 
-/** The time for which entries are applied in one turn of the event loop, no matter how often entries arrive in it. */
+/** The time budget for applying entries in one turn of the event loop. All batches of that turn share it. */
 const SLICE_MS = 3;
 
 interface Batch {
