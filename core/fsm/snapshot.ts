@@ -137,7 +137,8 @@ const sections: readonly Section[] = [
 ];
 
 /**
- * Sections with jobs have these numbers if their rows are written by `JobRowWriter`. Older snapshots contain full rows.
+ * Maps the number of each job section to the number that it has in the compact form of `JobRowWriter`. Older snapshots
+ * contain full rows.
  */
 const sharedNumbers: ReadonlyMap<number, number> = new Map([
   [2, 22],

@@ -15,7 +15,7 @@ import { explainNodes } from "./nodes.ts";
 import { allocationsText, type Situation, unplacedIn } from "./situation.ts";
 import { idleWaitOf, waitsOf } from "./waits.ts";
 
-/** If more groups have no place, the others are only counted. */
+/** An answer explains at most this many groups, and counts the others. */
 const GROUPS_MAX = 10;
 /** An answer describes at most this many nodes, and counts the others. */
 const NODES_MAX = 100;

@@ -13,7 +13,8 @@ const REVERT_MS = 15_000;
 
 /**
  * Follows a deployment until it ends, and prints every change. The exit code is 0 if it succeeds. When it is called as
- * `drover`, the command also ends with 0 if only a person can continue, because a pipeline must not wait for that.
+ * `drover`, the command also ends with 0 if the canaries await manual promotion, because a CI pipeline must not wait
+ * for that.
  */
 export async function followDeployment(context: Context, id: string, verbose: boolean): Promise<number> {
   const { io, api } = context;

@@ -133,9 +133,9 @@ export class CanaryController {
   async #nextCommand(): Promise<Result<CanaryCommand | undefined>> {
     const own = this.#options.inbox.shift();
     if (own !== undefined) return ok(own);
-    const asked = await this.#insist(() => this.#options.record.asked());
+    const asked = await this.#insist(() => this.#options.record.pendingCommand());
     if (!asked.ok || asked.value === undefined) return asked;
-    const forgotten = await this.#insist(() => this.#options.record.forget());
+    const forgotten = await this.#insist(() => this.#options.record.clearCommand());
     return forgotten.ok ? asked : forgotten;
   }
 

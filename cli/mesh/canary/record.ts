@@ -106,18 +106,18 @@ export class CanaryRecord {
     this.#session = undefined;
   }
 
-  ask(command: CanaryCommand): Promise<Result<boolean>> {
+  sendCommand(command: CanaryCommand): Promise<Result<boolean>> {
     return writeKey(this.#transport, this.#key("command"), utf8Encode(command), {});
   }
 
   /** Returns the command that was left for the controller and that it has not taken yet. */
-  async asked(): Promise<Result<CanaryCommand | undefined>> {
+  async pendingCommand(): Promise<Result<CanaryCommand | undefined>> {
     const pair = await readKey(this.#transport, this.#key("command"));
     if (!pair.ok) return pair;
     return ok(pair.value ? commandOf(utf8Decode(pair.value.value)) : undefined);
   }
 
-  forget(): Promise<Result<void>> {
+  clearCommand(): Promise<Result<void>> {
     return deleteKey(this.#transport, this.#key("command"));
   }
 

@@ -192,7 +192,7 @@ async function begin(
     return err("not_found", `no caller of ${service} runs on this machine: nothing could be measured`, {
       hint: "start one with `mesh proxy -upstream`, or set DROVER_MESH_RUN to where its run folder is",
     });
-  const forgotten = await record.forget();
+  const forgotten = await record.clearCommand();
   if (!forgotten.ok) return forgotten;
   const free = await sideRoutes.begin();
   return free.ok ? shares.begin() : free;
@@ -233,10 +233,10 @@ async function leaveCommand(
   const holder = await record.holder();
   if (!holder.ok) return holder;
   if (holder.value === undefined) return ok(false);
-  const left = await record.ask(command);
+  const left = await record.sendCommand(command);
   if (!left.ok) return left;
   for (let waitedMs = 0; waitedMs < TAKEN_MS; waitedMs += LOCK_RETRY_MS) {
-    const asked = await record.asked();
+    const asked = await record.pendingCommand();
     if (!asked.ok) return asked;
     if (asked.value === undefined) return ok(true);
     await new Promise<void>((resolve) => void timers.after(LOCK_RETRY_MS, resolve));

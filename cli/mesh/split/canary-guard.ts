@@ -49,7 +49,7 @@ export async function endCanary(transport: Transport, service: string): Promise<
     if (!ended.ok) return unlessDenied(ended);
     // The controller finds out that the canary has ended when it obeys a command.
     const holder = await record.holder();
-    if (holder.ok && holder.value !== undefined) await record.ask("abort");
+    if (holder.ok && holder.value !== undefined) await record.sendCommand("abort");
     return new SideRoutes(transport, state.value.plan, true).set({ testers: false, mirror: false });
   }
 }

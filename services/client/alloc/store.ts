@@ -39,8 +39,8 @@ export class AllocStore {
   readonly #options: AllocStoreOptions;
   readonly #jobs: JobFiles;
   /** The newest content of files that could not be written, by path. */
-  readonly #refused = new Map<string, unknown>();
-  /** The functions to call once a refused file has been written, by its path. */
+  readonly #unwritten = new Map<string, unknown>();
+  /** The functions to call once a deferred file has been written, by its path. */
   readonly #afterwards = new Map<string, (() => void)[]>();
   #retry: TimerHandle | undefined;
   #isClosed = false;
@@ -59,7 +59,7 @@ export class AllocStore {
     for (const suffix of [COPY_SUFFIX, ALLOCATION_SUFFIX]) {
       const path = this.#path(allocation.id, suffix);
       // Without its job, the next agent could not use the allocation. It can use the older file, if there is one.
-      if (kept?.isStored === false) this.#refuse(path, body);
+      if (kept?.isStored === false) this.#defer(path, body);
       else this.#write(path, body);
     }
   }
@@ -74,14 +74,14 @@ export class AllocStore {
    */
   isStored(allocId: string): boolean {
     const path = this.#path(allocId, ALLOCATION_SUFFIX);
-    const isKnown = !this.#refused.has(path) || existsSync(path);
-    return isKnown && !this.#refused.has(this.#path(allocId, PROGRESS_SUFFIX));
+    const isKnown = !this.#unwritten.has(path) || existsSync(path);
+    return isKnown && !this.#unwritten.has(this.#path(allocId, PROGRESS_SUFFIX));
   }
 
   /** Calls `act` as soon as the newest progress of an allocation is on disk, which is usually at once. */
   afterProgress(allocId: string, act: () => void): void {
     const path = this.#path(allocId, PROGRESS_SUFFIX);
-    if (!this.#refused.has(path)) return act();
+    if (!this.#unwritten.has(path)) return act();
     this.#afterwards.set(path, [...(this.#afterwards.get(path) ?? []), act]);
   }
 
@@ -161,7 +161,7 @@ export class AllocStore {
   #write(path: string, body: unknown): boolean {
     const written = writeChecked(path, VERSIONS.current, body);
     if (written.ok) this.#settle(path);
-    else this.#refuse(path, body);
+    else this.#defer(path, body);
     if (written.ok || this.#retry !== undefined || this.#isClosed) return written.ok;
     this.#options.logger.log("error", `the state of allocations cannot be written: ${written.failure.message}`, {
       hint: "free space on that disk; the tasks keep running, and the agent will try again",
@@ -171,14 +171,14 @@ export class AllocStore {
   }
 
   /** Remembers a file that must be written later. Files are written in this order, so a job comes before its allocations. */
-  #refuse(path: string, body: unknown): void {
-    this.#refused.delete(path);
-    this.#refused.set(path, body);
+  #defer(path: string, body: unknown): void {
+    this.#unwritten.delete(path);
+    this.#unwritten.set(path, body);
   }
 
-  /** Notes that a file no longer has to be written, and does what has waited for this. */
+  /** Notes that a file no longer has to be written, and runs the callbacks that waited for it. */
   #settle(path: string): void {
-    if (!this.#refused.delete(path)) return;
+    if (!this.#unwritten.delete(path)) return;
     const actions = this.#afterwards.get(path) ?? [];
     this.#afterwards.delete(path);
     for (const act of actions) act();
@@ -186,7 +186,7 @@ export class AllocStore {
 
   #retryLater(): void {
     this.#retry = this.#options.timers.after(RETRY_MS, () => {
-      for (const [path, body] of this.#refused) {
+      for (const [path, body] of this.#unwritten) {
         if (!writeChecked(path, VERSIONS.current, body).ok) return this.#retryLater();
         this.#settle(path);
       }

@@ -1,4 +1,4 @@
-/** These tests start jobs by schedule and by call, with a real agent that keeps its state on disk. */
+/** These tests run periodic, dispatched, scaled and restarted jobs with a real agent that keeps its state on disk. */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
