@@ -55,7 +55,7 @@ test("an allocation is unhealthy as soon as a task fails or ends", () => {
   expect(judge(machine, 1_000)).toEqual({ kind: "unhealthy", event: undefined });
 });
 
-test("hooks do not have to run for min_healthy_time, but sidecars do", () => {
+test("prestart and poststop tasks do not have to run for min_healthy_time, but sidecars do", () => {
   const hook = spec("before", { stage: "prestart", restart: { ...restart, onSuccess: false } });
   const machine = begun(
     spec("main"),

@@ -19,7 +19,10 @@ interface ClassTally {
 
 const BY_CLASS: Refusal = { kind: "filtered", reason: INELIGIBLE_CLASS };
 
-/** Checks the candidates for a group and counts the outcomes. Whatever the nodes of a class share is done only once. */
+/**
+ * Checks the candidates for a group and counts the outcomes. Feasibility is checked once for each class, where
+ * possible.
+ */
 export class NodeTally {
   readonly #store: Store;
   readonly #fit: Fit;

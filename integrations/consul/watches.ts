@@ -33,8 +33,8 @@ export interface WatchesOptions {
  */
 const WAIT_MS = 30_000;
 /**
- * The time to wait for an answer beyond the query's own. Consul extends a wait by up to a sixteenth; the rest allows
- * for a slow network.
+ * The time by which a request's timeout exceeds `WAIT_MS`. It allows for a slow network, and is added to Consul's own
+ * jitter of up to a sixteenth.
  */
 const MARGIN_MS = 10_000;
 const RETRY_FIRST_MS = 250;
@@ -61,7 +61,7 @@ const ROUND_MS = 1_000;
 export class Watches {
   readonly #options: WatchesOptions;
   readonly #watches = new Map<string, SharedWatch>();
-  readonly #inTurn = new Map<string, SharedWatch>();
+  readonly #polled = new Map<string, SharedWatch>();
   #isRound = false;
   #round: TimerHandle | undefined;
 
@@ -75,7 +75,7 @@ export class Watches {
    */
   watch(blockingQuery: BlockingQuery, observer: WatchObserver): Disposable {
     const key = keyOf(blockingQuery);
-    const watch = this.#watches.get(key) ?? this.#inTurn.get(key) ?? this.#begin(key, blockingQuery);
+    const watch = this.#watches.get(key) ?? this.#polled.get(key) ?? this.#begin(key, blockingQuery);
     watch.add(observer);
     return {
       [Symbol.dispose]: () => {
@@ -90,21 +90,21 @@ export class Watches {
   }
 
   get size(): number {
-    return this.#watches.size + this.#inTurn.size;
+    return this.#watches.size + this.#polled.size;
   }
 
   close(): void {
-    for (const watch of [...this.#watches.values(), ...this.#inTurn.values()]) watch.stop();
+    for (const watch of [...this.#watches.values(), ...this.#polled.values()]) watch.stop();
     this.#watches.clear();
-    this.#inTurn.clear();
+    this.#polled.clear();
     this.#round?.cancel();
   }
 
   #begin(key: string, blockingQuery: BlockingQuery): SharedWatch {
     const watch = new SharedWatch(blockingQuery, this.#options);
     if (this.#watches.size >= BLOCKING_MAX) {
-      this.#inTurn.set(key, watch);
-      void this.#askInTurn();
+      this.#polled.set(key, watch);
+      void this.#poll();
       return watch;
     }
     this.#watches.set(key, watch);
@@ -114,24 +114,24 @@ export class Watches {
 
   #end(key: string, watch: SharedWatch): void {
     watch.stop();
-    if (this.#inTurn.delete(key) || !this.#watches.delete(key)) return;
-    const [next] = this.#inTurn;
+    if (this.#polled.delete(key) || !this.#watches.delete(key)) return;
+    const [next] = this.#polled;
     if (next === undefined) return;
-    this.#inTurn.delete(next[0]);
+    this.#polled.delete(next[0]);
     this.#watches.set(next[0], next[1]);
     next[1].start();
   }
 
-  async #askInTurn(): Promise<void> {
+  async #poll(): Promise<void> {
     if (this.#isRound) return;
     this.#isRound = true;
     const beganMs = this.#options.clock.monotonicMs();
     // A query that joins during the round is asked in the same round.
-    for (const [key, watch] of this.#inTurn) if (this.#inTurn.has(key)) await watch.askOnce();
+    for (const [key, watch] of this.#polled) if (this.#polled.has(key)) await watch.askOnce();
     const restMs = ROUND_MS - (this.#options.clock.monotonicMs() - beganMs);
     this.#round = this.#options.timers.after(Math.max(0, restMs), () => {
       this.#isRound = false;
-      if (this.#inTurn.size > 0) void this.#askInTurn();
+      if (this.#polled.size > 0) void this.#poll();
     });
   }
 }
@@ -148,8 +148,8 @@ class SharedWatch {
   #index = 0;
   /**
    * Whether the next query must ask for a consistent answer. A newly elected leader may still be loading its state and
-   * answer with missing services or outdated shares; a consistent answer waits until everything is loaded. It is
-   * requested for the first query, and after every failure.
+   * answer with missing services or outdated traffic splits; a consistent answer waits until everything is loaded. It
+   * is requested for the first query, and after every failure.
    */
   #isUnsure = true;
   #failures = 0;
@@ -223,7 +223,7 @@ class SharedWatch {
 
   /** Stores an answer and its position. Returns true if the content is new. */
   #take({ status, headers, text }: ConsulAnswer): boolean {
-    if (!this.#believes(headers)) return false;
+    if (!this.#isCurrent(headers)) return false;
     this.#position = this.#nextPosition(headers);
     const answer = {
       text: status === 404 ? undefined : text,
@@ -238,9 +238,9 @@ class SharedWatch {
 
   /**
    * Decides whether an answer counts. If the index is lower than before, the answer may come from a server with an
-   * outdated state, so the query is repeated with a consistent query.
+   * outdated state, so the query is repeated in consistent mode.
    */
-  #believes(headers: ConsulAnswer["headers"]): boolean {
+  #isCurrent(headers: ConsulAnswer["headers"]): boolean {
     if (this.#blockingQuery.by === "hash") return true;
     const index = indexIn(headers);
     const isBehind = !this.#isUnsure && index < this.#index;
@@ -264,11 +264,11 @@ class SharedWatch {
   }
 
   #failed(reason: Failure): void {
-    const wasWell = this.#degraded === undefined;
+    const wasHealthy = this.#degraded === undefined;
     this.#degraded = reason;
     this.#position = "";
     this.#isUnsure = true;
-    if (wasWell) this.#tell((observer) => observer.degraded(reason));
+    if (wasHealthy) this.#tell((observer) => observer.degraded(reason));
   }
 
   #backoffMs(): number {

@@ -80,7 +80,10 @@ export class TemplateSet {
   readonly #hasChanged: ((id: string) => boolean) | undefined;
   #isReady = false;
 
-  /** `hasChanged` is given for a task that already runs. It says whether a first output differs from what the task knows. */
+  /**
+   * `hasChanged` is given for a task that already runs. It says whether the first rendering of a template differs from
+   * the file that the task already has.
+   */
   constructor(members: readonly SetMember[], hasChanged?: (id: string) => boolean) {
     this.#hasChanged = hasChanged;
     assert(

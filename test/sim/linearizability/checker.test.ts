@@ -62,10 +62,10 @@ describe("bad histories", () => {
   ])("%s", (_name, history) => expect(checkHistory(history)).toMatchObject({ type: "violation" }));
 });
 
-it("200 true random histories are accepted, and almost all are rejected after one read is changed", () => {
+it("200 linearizable random histories are accepted, and almost all are rejected after one read is changed", () => {
   let caught = 0;
   for (let seed = 1; seed <= 200; seed++) {
-    const history = trueHistory(new Prng(seed), 40);
+    const history = linearizableHistory(new Prng(seed), 40);
     expect(checkHistory(history)).toEqual({ type: "linearizable" });
     const at = history.findIndex((one) => one.action.type === "read" && one.action.value !== INITIAL_VALUE);
     const falsified = history.map((one, position) =>
@@ -80,7 +80,7 @@ it("200 true random histories are accepted, and almost all are rejected after on
  * Creates a history of overlapping operations that is linearizable, because each takes effect at one moment between its
  * call and its return.
  */
-function trueHistory(random: Prng, count: number): Operation[] {
+function linearizableHistory(random: Prng, count: number): Operation[] {
   let value = INITIAL_VALUE;
   return Array.from({ length: count }, (_, position) => {
     const atMs = position * 10;
@@ -91,6 +91,6 @@ function trueHistory(random: Prng, count: number): Operation[] {
 }
 
 it("histories can be written and read as JSON lines", () => {
-  const history = trueHistory(new Prng(1), 5);
+  const history = linearizableHistory(new Prng(1), 5);
   expect(fromJsonLines(toJsonLines(history))).toEqual(history);
 });
