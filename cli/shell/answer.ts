@@ -3,13 +3,13 @@ import { type Context, fail } from "./context.ts";
 import type { Flag } from "./flags.ts";
 
 /** Commands that show a response of the API have these options. */
-export const answerFlags: readonly Flag[] = [
+export const jsonAndTemplateFlags: readonly Flag[] = [
   { name: "json", type: "bool", help: "Prints the response of the API." },
   { name: "t", type: "text", value: "template", help: "Formats the response with a Go template." },
 ];
 
 /** Says whether `-json` or `-t` asks for the response itself. */
-export function wantsAnswer({ flags }: Context): boolean {
+export function wantsFormatted({ flags }: Context): boolean {
   return flags.bool("json") || flags.has("t");
 }
 
@@ -17,7 +17,7 @@ export function wantsAnswer({ flags }: Context): boolean {
  * Prints the body of a response as `-json` or `-t` asks, and returns the exit code. If that fails, `prefix` is printed
  * before the reason. If `typeName` is given, a template may only use fields that objects of this type have.
  */
-export async function showAnswer(context: Context, body: string, prefix = "", typeName?: string): Promise<number> {
+export async function showFormatted(context: Context, body: string, prefix = "", typeName?: string): Promise<number> {
   const { flags, io } = context;
   if (flags.bool("json") && flags.has("t")) {
     io.err("Both json and template formatting are not allowed\n");

@@ -1,5 +1,5 @@
 /** Provides what all commands need: options, help, input and output, the API client and exit codes. */
-export { answerFlags, showAnswer, wantsAnswer } from "./answer.ts";
+export { jsonAndTemplateFlags, showFormatted, wantsFormatted } from "./answer.ts";
 export { type Command } from "./command.ts";
 export { type Context, fail, failUsage, hint, uiHint } from "./context.ts";
 export { type Flag, Flags } from "./flags.ts";

@@ -1,12 +1,12 @@
 import type { ApiResponse } from "#core/api";
-import { answerFlags } from "./answer.ts";
+import { jsonAndTemplateFlags } from "./answer.ts";
 import type { Context } from "./context.ts";
 import type { Flag } from "./flags.ts";
 
 /** Commands that list something in pages have these options. */
 export const listFlags: readonly Flag[] = [
   { name: "filter", type: "text", value: "expression", help: "Lists only what matches the expression." },
-  ...answerFlags,
+  ...jsonAndTemplateFlags,
   {
     name: "page-token",
     type: "text",

@@ -2,7 +2,15 @@ import { ok, type Result } from "#core/base";
 import { type Allocation, CheckResult } from "#core/model";
 import { decodeJson, parseJson } from "#core/wire";
 import { columns, keyValues, timestamp } from "#cli/render";
-import { answerFlags, type Command, type Context, fail, failUsage, showAnswer, wantsAnswer } from "#cli/shell";
+import {
+  jsonAndTemplateFlags,
+  type Command,
+  type Context,
+  fail,
+  failUsage,
+  showFormatted,
+  wantsFormatted,
+} from "#cli/shell";
 import { findAllocation, isTooShort } from "./find.ts";
 
 export const command: Command = {
@@ -11,7 +19,7 @@ export const command: Command = {
   usage: "[options] <allocation>",
   help: 'Shows the results of the checks of an allocation\'s services. Only services with provider = "nomad" are included.',
   usesApi: true,
-  flags: answerFlags,
+  flags: jsonAndTemplateFlags,
   run,
 };
 
@@ -30,7 +38,7 @@ async function run(context: Context): Promise<number> {
   if (!found.ok) return fail(context, "", found.failure);
   const answer = await api.call("allocation.checks", { params: { id: found.value.id } });
   if (!answer.ok) return fail(context, PREFIX, answer.failure);
-  if (wantsAnswer(context)) return showAnswer(context, answer.value.body);
+  if (wantsFormatted(context)) return showFormatted(context, answer.value.body);
   const results = resultsIn(answer.value.body);
   if (!results.ok) return fail(context, PREFIX, results.failure);
   io.out(`Status of ${results.value.length} Nomad Service Checks\n\n${results.value.map(full).join("")}`);

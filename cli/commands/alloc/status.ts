@@ -1,7 +1,16 @@
 import { type AllocatedTaskResources, type Allocation, Evaluation, isTaskPaused, type TaskState } from "#core/model";
 import { ago, columns, idShower, keyValues, rescheduleState, sizeText, taskVolumeParts, timestamp } from "#cli/render";
 import { explainWaiting } from "#cli/commands/job";
-import { answerFlags, type Command, type Context, fail, failUsage, showAnswer, uiHint, wantsAnswer } from "#cli/shell";
+import {
+  jsonAndTemplateFlags,
+  type Command,
+  type Context,
+  fail,
+  failUsage,
+  showFormatted,
+  uiHint,
+  wantsFormatted,
+} from "#cli/shell";
 import { checkTable } from "./checks.ts";
 import { findAllocation, isTooShort } from "./find.ts";
 import { readUsage, type UsageByTask, usageDetails } from "./usage.ts";
@@ -14,7 +23,7 @@ export const command: Command = {
   help: "Shows an allocation, its tasks, and their events.",
   usesApi: true,
   flags: [
-    ...answerFlags,
+    ...jsonAndTemplateFlags,
     { name: "short", type: "bool", help: "Shows one line for each task." },
     { name: "stats", type: "bool", help: "Shows resource usage in detail." },
     { name: "verbose", type: "bool", help: "Shows ids and times in full, and how the node was chosen." },
@@ -28,7 +37,7 @@ const USAGE =
 export async function runAllocStatus(context: Context): Promise<number> {
   const { args, flags, io } = context;
   const wanted = args[0];
-  if (wanted === undefined && wantsAnswer(context)) return printAll(context);
+  if (wanted === undefined && wantsFormatted(context)) return printAll(context);
   if (wanted === undefined || args.length > 1) return failUsage(context, USAGE);
   if (isTooShort(wanted)) {
     io.err("Identifier must contain at least two characters.\n");
@@ -36,7 +45,7 @@ export async function runAllocStatus(context: Context): Promise<number> {
   }
   const found = await findAllocation(context, wanted);
   if (!found.ok) return fail(context, "", found.failure);
-  if (wantsAnswer(context)) return printOne(context, found.value);
+  if (wantsFormatted(context)) return printOne(context, found.value);
   const text = flags.bool("short") ? short(found.value, context.nowMs()) : await full(context, found.value);
   io.out(`${text}\n`);
   const isUnreplaced = found.value.desiredStatus !== "run" && found.value.nextAllocation === "";
@@ -55,13 +64,13 @@ async function followUpOf({ api }: Context, { followupEvalId: id }: Allocation):
 async function printAll(context: Context): Promise<number> {
   const answer = await context.api.call("allocations.list");
   const prefix = "Error querying allocations: ";
-  return answer.ok ? showAnswer(context, answer.value.body, prefix) : fail(context, prefix, answer.failure);
+  return answer.ok ? showFormatted(context, answer.value.body, prefix) : fail(context, prefix, answer.failure);
 }
 
 async function printOne(context: Context, { id, namespace }: Allocation): Promise<number> {
   const answer = await context.api.call("allocation.read", { params: { id }, query: { namespace } });
   const prefix = "Error querying allocation: ";
-  return answer.ok ? showAnswer(context, answer.value.body, prefix) : fail(context, prefix, answer.failure);
+  return answer.ok ? showFormatted(context, answer.value.body, prefix) : fail(context, prefix, answer.failure);
 }
 
 function short(alloc: Allocation, nowMs: number): string {

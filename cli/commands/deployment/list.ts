@@ -1,6 +1,14 @@
 import { Deployment } from "#core/model";
 import { deploymentTable } from "#cli/render";
-import { answerFlags, type Command, type Context, fail, failUsage, showAnswer, wantsAnswer } from "#cli/shell";
+import {
+  jsonAndTemplateFlags,
+  type Command,
+  type Context,
+  fail,
+  failUsage,
+  showFormatted,
+  wantsFormatted,
+} from "#cli/shell";
 
 export const command: Command = {
   path: ["deployment", "list"],
@@ -10,7 +18,7 @@ export const command: Command = {
   usesApi: true,
   flags: [
     { name: "filter", type: "text", value: "expression", help: "Lists only deployments that match the expression." },
-    ...answerFlags,
+    ...jsonAndTemplateFlags,
     { name: "verbose", type: "bool", help: "Shows ids in full." },
   ],
   run,
@@ -21,9 +29,9 @@ async function run(context: Context): Promise<number> {
   if (args.length > 0) return failUsage(context, "This command takes no arguments");
   const query = { filter: flags.text("filter") };
   const prefix = "Error retrieving deployments: ";
-  if (wantsAnswer(context)) {
+  if (wantsFormatted(context)) {
     const answer = await api.call("deployments.list", { query });
-    return answer.ok ? showAnswer(context, answer.value.body, prefix) : fail(context, prefix, answer.failure);
+    return answer.ok ? showFormatted(context, answer.value.body, prefix) : fail(context, prefix, answer.failure);
   }
   const deployments = await api.list("deployments.list", Deployment, { query });
   if (!deployments.ok) return fail(context, prefix, deployments.failure);

@@ -1,6 +1,15 @@
 import { deploymentText } from "#cli/render";
 import { explainWaiting, followDeployment } from "#cli/commands/job";
-import { answerFlags, type Command, type Context, fail, failUsage, showAnswer, uiHint, wantsAnswer } from "#cli/shell";
+import {
+  jsonAndTemplateFlags,
+  type Command,
+  type Context,
+  fail,
+  failUsage,
+  showFormatted,
+  uiHint,
+  wantsFormatted,
+} from "#cli/shell";
 import { findDeployment } from "./find.ts";
 
 export const command: Command = {
@@ -10,7 +19,7 @@ export const command: Command = {
   help: "Shows how far the rollout of a job version is.",
   usesApi: true,
   flags: [
-    ...answerFlags,
+    ...jsonAndTemplateFlags,
     { name: "monitor", type: "bool", help: "Follows the deployment until it ends. The exit code is 1 if it fails." },
     { name: "verbose", type: "bool", help: "Shows ids in full." },
   ],
@@ -25,10 +34,10 @@ async function run(context: Context): Promise<number> {
   const found = await findDeployment(context, wanted);
   if (!found.ok) return fail(context, "", found.failure);
   const { id, jobId, namespace } = found.value;
-  if (wantsAnswer(context)) {
+  if (wantsFormatted(context)) {
     const answer = await api.call("deployment.read", { params: { id } });
     const prefix = "Error retrieving deployment: ";
-    return answer.ok ? showAnswer(context, answer.value.body, prefix) : fail(context, prefix, answer.failure);
+    return answer.ok ? showFormatted(context, answer.value.body, prefix) : fail(context, prefix, answer.failure);
   }
   if (flags.bool("monitor")) return followDeployment(context, id, flags.bool("verbose"));
   io.out(`${deploymentText(found.value, flags.bool("verbose"))}\n`);

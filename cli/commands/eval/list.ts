@@ -1,6 +1,15 @@
 import { Evaluation } from "#core/model";
 import { columns, idShower } from "#cli/render";
-import { answerFlags, type Command, type Context, fail, failUsage, showAnswer, uiHint, wantsAnswer } from "#cli/shell";
+import {
+  jsonAndTemplateFlags,
+  type Command,
+  type Context,
+  fail,
+  failUsage,
+  showFormatted,
+  uiHint,
+  wantsFormatted,
+} from "#cli/shell";
 import { failuresText } from "./status.ts";
 
 export const command: Command = {
@@ -12,7 +21,7 @@ export const command: Command = {
   flags: [
     { name: "filter", type: "text", value: "expression", help: "Lists only evaluations that match the expression." },
     { name: "job", type: "text", value: "job", help: "Lists only evaluations of this job." },
-    ...answerFlags,
+    ...jsonAndTemplateFlags,
     {
       name: "page-token",
       type: "text",
@@ -39,7 +48,7 @@ async function run(context: Context): Promise<number> {
   };
   const answer = await api.call("evaluations.list", { query });
   if (!answer.ok) return fail(context, "Error querying evaluations: ", answer.failure);
-  if (wantsAnswer(context)) return showAnswer(context, answer.value.body, "");
+  if (wantsFormatted(context)) return showFormatted(context, answer.value.body, "");
   const evaluations = await api.list("evaluations.list", Evaluation, { query });
   if (!evaluations.ok) return fail(context, "Error querying evaluations: ", evaluations.failure);
   if (evaluations.value.length === 0) io.out("No evals found\n");

@@ -13,7 +13,16 @@ import {
   timestamp,
 } from "#cli/render";
 import { showObstacles, monitorEvaluation } from "#cli/commands/job";
-import { answerFlags, type Command, type Context, fail, failUsage, showAnswer, uiHint, wantsAnswer } from "#cli/shell";
+import {
+  jsonAndTemplateFlags,
+  type Command,
+  type Context,
+  fail,
+  failUsage,
+  showFormatted,
+  uiHint,
+  wantsFormatted,
+} from "#cli/shell";
 
 export const command: Command = {
   path: ["eval", "status"],
@@ -23,7 +32,7 @@ export const command: Command = {
   help: "Shows an evaluation: what caused it, what it decided, and which allocations it could not place.",
   usesApi: true,
   flags: [
-    ...answerFlags,
+    ...jsonAndTemplateFlags,
     { name: "monitor", type: "bool", help: "Follows the evaluation until it is complete." },
     { name: "verbose", type: "bool", help: "Shows ids and times in full." },
   ],
@@ -43,7 +52,7 @@ export async function runEvalStatus(context: Context): Promise<number> {
   if (!found.ok) return fail(context, "", found.failure);
   const evaluation = found.value;
   if (context.flags.bool("monitor")) return monitorEvaluation(context, evaluation.id, context.flags.bool("verbose"));
-  if (wantsAnswer(context)) return printJson(context, evaluation);
+  if (wantsFormatted(context)) return printJson(context, evaluation);
   const allocs = await context.api.list("evaluation.allocations", AllocListStub, { params: { id: evaluation.id } });
   io.out(`${describe(context, evaluation, allocs.ok ? allocs.value : [])}\n`);
   if (Object.keys(evaluation.failedTgAllocs ?? {}).length > 0)
@@ -55,7 +64,7 @@ export async function runEvalStatus(context: Context): Promise<number> {
 async function printJson(context: Context, { id }: Evaluation): Promise<number> {
   const answer = await context.api.call("evaluation.read", { params: { id } });
   const prefix = "Error querying evaluation: ";
-  return answer.ok ? showAnswer(context, answer.value.body, prefix) : fail(context, prefix, answer.failure);
+  return answer.ok ? showFormatted(context, answer.value.body, prefix) : fail(context, prefix, answer.failure);
 }
 
 export async function findEvaluation(context: Context, wanted: string): Promise<Result<Evaluation>> {

@@ -1,5 +1,13 @@
 import { AllocListStub } from "#core/model";
-import { answerFlags, type Command, type Context, fail, failUsage, showAnswer, wantsAnswer } from "#cli/shell";
+import {
+  jsonAndTemplateFlags,
+  type Command,
+  type Context,
+  fail,
+  failUsage,
+  showFormatted,
+  wantsFormatted,
+} from "#cli/shell";
 import { findJob } from "./find.ts";
 import { allocationsOf } from "./status.ts";
 
@@ -11,7 +19,7 @@ export const command: Command = {
   usesApi: true,
   flags: [
     { name: "all", type: "bool", help: "Includes allocations of earlier jobs with the same id." },
-    ...answerFlags,
+    ...jsonAndTemplateFlags,
     { name: "verbose", type: "bool", help: "Shows ids and times in full." },
   ],
   run,
@@ -26,9 +34,9 @@ async function run(context: Context): Promise<number> {
   const { id, namespace } = found.value;
   const options = { params: { id }, query: { namespace, all: flags.bool("all") || undefined } };
   const prefix = "Error retrieving allocations: ";
-  if (wantsAnswer(context)) {
+  if (wantsFormatted(context)) {
     const answer = await api.call("job.allocations", options);
-    return answer.ok ? showAnswer(context, answer.value.body, prefix) : fail(context, prefix, answer.failure);
+    return answer.ok ? showFormatted(context, answer.value.body, prefix) : fail(context, prefix, answer.failure);
   }
   const allocs = await api.list("job.allocations", AllocListStub, options);
   if (!allocs.ok) return fail(context, prefix, allocs.failure);

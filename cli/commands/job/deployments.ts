@@ -1,6 +1,14 @@
 import { Deployment } from "#core/model";
 import { deploymentTable, deploymentText } from "#cli/render";
-import { answerFlags, type Command, type Context, fail, failUsage, showAnswer, wantsAnswer } from "#cli/shell";
+import {
+  jsonAndTemplateFlags,
+  type Command,
+  type Context,
+  fail,
+  failUsage,
+  showFormatted,
+  wantsFormatted,
+} from "#cli/shell";
 import { findJob } from "./find.ts";
 import { latestDeployment } from "./latest-deployment.ts";
 
@@ -12,7 +20,7 @@ export const command: Command = {
   usesApi: true,
   flags: [
     { name: "all", type: "bool", help: "Includes deployments of earlier jobs with the same id." },
-    ...answerFlags,
+    ...jsonAndTemplateFlags,
     { name: "latest", type: "bool", help: "Shows only the newest deployment, in detail." },
     { name: "verbose", type: "bool", help: "Shows ids in full." },
   ],
@@ -28,9 +36,9 @@ async function run(context: Context): Promise<number> {
   const { id, namespace } = found.value;
   const options = { params: { id }, query: { namespace, all: flags.bool("all") || undefined } };
   const prefix = "Error retrieving deployments: ";
-  if (wantsAnswer(context)) {
+  if (wantsFormatted(context)) {
     const answer = await api.call(flags.bool("latest") ? "job.deployment" : "job.deployments", options);
-    return answer.ok ? showAnswer(context, answer.value.body, prefix) : fail(context, prefix, answer.failure);
+    return answer.ok ? showFormatted(context, answer.value.body, prefix) : fail(context, prefix, answer.failure);
   }
   if (flags.bool("latest")) {
     const latest = await latestDeployment(context, id, namespace);

@@ -2,7 +2,7 @@ import { renderJobDiff } from "#core/diff";
 import { Job } from "#core/model";
 import { encodeJson, encodeJsonList, indentJson } from "#core/wire";
 import { keyValues, timestamp } from "#cli/render";
-import { type Command, type Context, fail, failUsage, showAnswer } from "#cli/shell";
+import { type Command, type Context, fail, failUsage, showFormatted } from "#cli/shell";
 import { findJob } from "./find.ts";
 import { type Comparison, type JobVersion, readVersions } from "./versions.ts";
 
@@ -47,7 +47,7 @@ async function run(context: Context): Promise<number> {
   }
   if (flags.bool("json") || flags.has("t")) {
     const jobs = shown.map(({ job }) => job);
-    return showAnswer(context, encodeJsonList(Job, jobs), "");
+    return showFormatted(context, encodeJsonList(Job, jobs), "");
   }
   io.out(`${shown.map((each) => versionText(context, each)).join("\n\n")}\n`);
   return 0;

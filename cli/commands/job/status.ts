@@ -11,7 +11,7 @@ import {
   latestDeploymentText,
   timestamp,
 } from "#cli/render";
-import { type Command, type Context, fail, failUsage, showAnswer, uiHint } from "#cli/shell";
+import { type Command, type Context, fail, failUsage, showFormatted, uiHint } from "#cli/shell";
 import { nextLaunch, showChildren } from "./children.ts";
 import { findJob, jobPage, jobTable, statusText } from "./find.ts";
 import { latestDeployment } from "./latest-deployment.ts";
@@ -62,7 +62,7 @@ async function printJson(
   prefix: string,
 ): Promise<number> {
   if (!answer.ok) return fail(context, prefix, answer.failure);
-  return showAnswer(context, answer.value.body);
+  return showFormatted(context, answer.value.body);
 }
 
 interface JobAddress {
@@ -87,7 +87,7 @@ async function showParts(context: Context, { params, query }: JobAddress): Promi
     if (!answer.ok) return fail(context, "Error querying job: ", answer.failure);
     fields.push(`"${name}":${answer.value.body}`);
   }
-  return showAnswer(context, `[{${fields.join(",")}}]`, "", "command.JobJson");
+  return showFormatted(context, `[{${fields.join(",")}}]`, "", "command.JobJson");
 }
 
 async function show(context: Context, wanted: string): Promise<number> {

@@ -1,7 +1,15 @@
 import { err, ok, type Result } from "#core/base";
 import { Job, JobExplanation } from "#core/model";
 import { explanationText } from "#cli/render";
-import { answerFlags, type Command, type Context, fail, failUsage, showAnswer, wantsAnswer } from "#cli/shell";
+import {
+  jsonAndTemplateFlags,
+  type Command,
+  type Context,
+  fail,
+  failUsage,
+  showFormatted,
+  wantsFormatted,
+} from "#cli/shell";
 import { findNodeStub } from "#cli/commands/node";
 import { findJob } from "./find.ts";
 
@@ -11,7 +19,7 @@ export const command: Command = {
   usage: "[options] <job> [group] [node]",
   help: "Says what a job waits for. If some of its allocations have no place, names the nodes that are the closest to taking them,\nthe first obstacle on each, and the smallest change that removes it. If you name a node, lists all its obstacles.",
   usesApi: true,
-  flags: [...answerFlags],
+  flags: [...jsonAndTemplateFlags],
   run,
 };
 
@@ -27,9 +35,9 @@ async function run(context: Context): Promise<number> {
   if (!chosen.ok) return fail(context, "", chosen.failure);
   const options = { params: { id }, query: { namespace, ...chosen.value } };
   const prefix = "Error explaining job: ";
-  if (wantsAnswer(context)) {
+  if (wantsFormatted(context)) {
     const answer = await api.call("job.why", options);
-    return answer.ok ? showAnswer(context, answer.value.body, prefix) : fail(context, prefix, answer.failure);
+    return answer.ok ? showFormatted(context, answer.value.body, prefix) : fail(context, prefix, answer.failure);
   }
   const explained = await api.read("job.why", JobExplanation, options);
   if (!explained.ok) return fail(context, prefix, explained.failure);

@@ -1,6 +1,6 @@
 import { findRunRoot, type HeldResource, proxiesOf, type ProxyState } from "#cli/mesh";
 import { columns } from "#cli/render";
-import { answerFlags, type Command, type Context, fail, showAnswer, wantsAnswer } from "#cli/shell";
+import { jsonAndTemplateFlags, type Command, type Context, fail, showFormatted, wantsFormatted } from "#cli/shell";
 
 export const command: Command = {
   path: ["mesh", "status"],
@@ -8,7 +8,7 @@ export const command: Command = {
   usage: "[options]",
   help: "Lists the proxies on this machine, whether each is connected to its control plane, and what Envoy accepted and refused.",
   usesApi: false,
-  flags: [...answerFlags],
+  flags: [...jsonAndTemplateFlags],
   run,
 };
 
@@ -16,7 +16,7 @@ async function run(context: Context): Promise<number> {
   const root = findRunRoot(context.env);
   if (!root.ok) return fail(context, "", root.failure);
   const proxies = await proxiesOf(root.value);
-  if (wantsAnswer(context)) return showAnswer(context, JSON.stringify(proxies.map(answerOf)));
+  if (wantsFormatted(context)) return showFormatted(context, JSON.stringify(proxies.map(answerOf)));
   if (proxies.length === 0) {
     context.io.out(`No mesh proxy is recorded in ${root.value}\n`);
     return 0;

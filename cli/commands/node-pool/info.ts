@@ -1,7 +1,15 @@
 import type { NodePool } from "#core/model";
 import { formatDuration } from "#core/values";
 import { keyValues } from "#cli/render";
-import { answerFlags, type Command, type Context, fail, failUsage, showAnswer, wantsAnswer } from "#cli/shell";
+import {
+  jsonAndTemplateFlags,
+  type Command,
+  type Context,
+  fail,
+  failUsage,
+  showFormatted,
+  wantsFormatted,
+} from "#cli/shell";
 import { findPool } from "./find.ts";
 
 export const command: Command = {
@@ -10,7 +18,7 @@ export const command: Command = {
   usage: "[options] <node pool>",
   help: "Shows a node pool with its metadata.",
   usesApi: true,
-  flags: answerFlags,
+  flags: jsonAndTemplateFlags,
   run,
 };
 
@@ -25,7 +33,7 @@ async function run(context: Context): Promise<number> {
     io.out(`${jsonOf(pool)}\n`);
     return 0;
   }
-  if (wantsAnswer(context)) return showAnswer(context, jsonOf(pool));
+  if (wantsFormatted(context)) return showFormatted(context, jsonOf(pool));
   const facts = keyValues([
     ["Name", pool.name],
     ["Description", pool.description],

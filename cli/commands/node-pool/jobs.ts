@@ -8,8 +8,8 @@ import {
   listFlags,
   nextPageHint,
   pageQuery,
-  showAnswer,
-  wantsAnswer,
+  showFormatted,
+  wantsFormatted,
 } from "#cli/shell";
 import { findPool } from "./find.ts";
 
@@ -32,7 +32,7 @@ async function run(context: Context): Promise<number> {
   const request = { params: { name: pool.value.name }, query: pageQuery(context) };
   const answer = await api.call("pool.jobs", request);
   if (!answer.ok) return fail(context, "Error querying jobs: ", answer.failure);
-  if (wantsAnswer(context)) return showAnswer(context, answer.value.body);
+  if (wantsFormatted(context)) return showFormatted(context, answer.value.body);
   const jobs = await api.list("pool.jobs", JobListStub, request);
   if (!jobs.ok) return fail(context, "Error querying jobs: ", jobs.failure);
   io.out(jobs.value.length === 0 ? "No jobs\n" : `${jobTable(jobs.value, namespace === "*")}\n`);

@@ -8,8 +8,8 @@ import {
   listFlags,
   nextPageHint,
   pageQuery,
-  showAnswer,
-  wantsAnswer,
+  showFormatted,
+  wantsFormatted,
 } from "#cli/shell";
 
 export const command: Command = {
@@ -28,7 +28,7 @@ async function run(context: Context): Promise<number> {
   const query = pageQuery(context);
   const answer = await api.call("pools.list", { query });
   if (!answer.ok) return fail(context, "Error querying node pools: ", answer.failure);
-  if (wantsAnswer(context)) return showAnswer(context, answer.value.body);
+  if (wantsFormatted(context)) return showFormatted(context, answer.value.body);
   const pools = await api.list("pools.list", NodePool, { query });
   if (!pools.ok) return fail(context, "Error querying node pools: ", pools.failure);
   const rows = pools.value.map(({ name, description }) => [name, description]);

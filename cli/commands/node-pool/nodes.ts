@@ -8,8 +8,8 @@ import {
   listFlags,
   nextPageHint,
   pageQuery,
-  showAnswer,
-  wantsAnswer,
+  showFormatted,
+  wantsFormatted,
 } from "#cli/shell";
 import { findPool } from "./find.ts";
 
@@ -32,7 +32,7 @@ async function run(context: Context): Promise<number> {
   const request = { params: { name: pool.value.name }, query: pageQuery(context) };
   const answer = await api.call("pool.nodes", request);
   if (!answer.ok) return fail(context, "Error querying nodes: ", answer.failure);
-  if (wantsAnswer(context)) return showAnswer(context, answer.value.body);
+  if (wantsFormatted(context)) return showFormatted(context, answer.value.body);
   const nodes = await api.list("pool.nodes", NodeListStub, request);
   if (!nodes.ok) return fail(context, "Error querying nodes: ", nodes.failure);
   io.out(nodes.value.length === 0 ? "No nodes\n" : `${table(nodes.value, flags.bool("verbose"))}\n`);

@@ -1,5 +1,13 @@
 import { keyValues, timestamp } from "#cli/render";
-import { answerFlags, type Command, type Context, fail, failUsage, showAnswer, wantsAnswer } from "#cli/shell";
+import {
+  jsonAndTemplateFlags,
+  type Command,
+  type Context,
+  fail,
+  failUsage,
+  showFormatted,
+  wantsFormatted,
+} from "#cli/shell";
 import { findNodeStub } from "./find.ts";
 
 const TIME_CLAIMS = new Set(["iat", "nbf", "exp"]);
@@ -10,7 +18,7 @@ export const command: Command = {
   usage: "[options] <node_id>",
   help: "Shows the claims of the identity that the servers have signed for a node.",
   usesApi: true,
-  flags: answerFlags,
+  flags: jsonAndTemplateFlags,
   run,
 };
 
@@ -22,7 +30,7 @@ async function run(context: Context): Promise<number> {
   const answer = await context.api.call("client.identity.read", { query: { node_id: node.value.id } });
   if (!answer.ok) return fail(context, "Error requesting node identity: ", answer.failure);
   const { Claims: claims } = JSON.parse(answer.value.body) as { Claims: Record<string, string | number> };
-  if (wantsAnswer(context)) return showAnswer(context, JSON.stringify(claims));
+  if (wantsFormatted(context)) return showFormatted(context, JSON.stringify(claims));
   const pairs = Object.entries(claims).map(
     ([name, value]) => [name, TIME_CLAIMS.has(name) ? timestamp(Number(value) * 1000) : value] as const,
   );

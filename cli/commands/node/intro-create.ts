@@ -1,4 +1,12 @@
-import { answerFlags, type Command, type Context, fail, failUsage, showAnswer, wantsAnswer } from "#cli/shell";
+import {
+  jsonAndTemplateFlags,
+  type Command,
+  type Context,
+  fail,
+  failUsage,
+  showFormatted,
+  wantsFormatted,
+} from "#cli/shell";
 
 export const command: Command = {
   path: ["node", "intro", "create"],
@@ -20,7 +28,7 @@ export const command: Command = {
       value: "duration",
       help: "The lifetime of the token. The server has a default and an upper limit.",
     },
-    ...answerFlags,
+    ...jsonAndTemplateFlags,
   ],
   run,
 };
@@ -35,7 +43,7 @@ async function run(context: Context): Promise<number> {
   });
   const answer = await api.call("node.introduce", { body });
   if (!answer.ok) return fail(context, "Error generating introduction token: ", answer.failure);
-  if (wantsAnswer(context)) return showAnswer(context, answer.value.body);
+  if (wantsFormatted(context)) return showFormatted(context, answer.value.body);
   const { JWT: token } = JSON.parse(answer.value.body) as { JWT: string };
   io.out(`Successfully generated client introduction token:\n\n${token}\n`);
   return 0;

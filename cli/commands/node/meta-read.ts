@@ -1,5 +1,13 @@
 import { keyValues } from "#cli/render";
-import { answerFlags, type Command, type Context, fail, failUsage, showAnswer, wantsAnswer } from "#cli/shell";
+import {
+  jsonAndTemplateFlags,
+  type Command,
+  type Context,
+  fail,
+  failUsage,
+  showFormatted,
+  wantsFormatted,
+} from "#cli/shell";
 import { findNodeId, nodeIdFlag } from "./find.ts";
 
 export const command: Command = {
@@ -8,7 +16,7 @@ export const command: Command = {
   usage: "[options]",
   help: "Shows the metadata of a node. The static part comes from its configuration, and the dynamic part from `node meta apply`.",
   usesApi: true,
-  flags: [nodeIdFlag, ...answerFlags],
+  flags: [nodeIdFlag, ...jsonAndTemplateFlags],
   run,
 };
 
@@ -20,7 +28,7 @@ async function run(context: Context): Promise<number> {
   if (!nodeId.ok) return fail(context, "", nodeId.failure);
   const answer = await context.api.call("client.meta.read", { query: { node_id: nodeId.value } });
   if (!answer.ok) return fail(context, "Error reading dynamic node metadata: ", answer.failure);
-  if (wantsAnswer(context)) return showAnswer(context, answer.value.body);
+  if (wantsFormatted(context)) return showFormatted(context, answer.value.body);
   const read = JSON.parse(answer.value.body) as Record<"Meta" | "Dynamic" | "Static", Meta>;
   context.io.out(
     [section("All", read.Meta), section("Dynamic", read.Dynamic), section("Static", read.Static)].join("\n"),

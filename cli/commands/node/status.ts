@@ -1,7 +1,16 @@
 import { Allocation, Node, NodeListStub } from "#core/model";
 import { product, type Result } from "#core/base";
 import { allocationTable, columns, keyValues, nodeVolumeParts, timestamp } from "#cli/render";
-import { answerFlags, type Command, type Context, fail, failUsage, showAnswer, uiHint, wantsAnswer } from "#cli/shell";
+import {
+  jsonAndTemplateFlags,
+  type Command,
+  type Context,
+  fail,
+  failUsage,
+  showFormatted,
+  uiHint,
+  wantsFormatted,
+} from "#cli/shell";
 import { explained, findNodeStub, ownNodeId } from "./find.ts";
 import { hostUsage } from "./host-usage.ts";
 import { nodeTable } from "./table.ts";
@@ -16,7 +25,7 @@ export const command: Command = {
   flags: [
     { name: "allocs", type: "bool", help: "Counts the running allocations of each node." },
     { name: "filter", type: "text", value: "expression", help: "Lists only nodes that match the expression." },
-    ...answerFlags,
+    ...jsonAndTemplateFlags,
     { name: "os", type: "bool", help: "Shows the operating system." },
     {
       name: "page-token",
@@ -60,7 +69,7 @@ async function list(context: Context): Promise<number> {
   };
   const answer = await api.call("nodes.list", { query });
   if (!answer.ok) return fail(context, "Error querying node status: ", answer.failure);
-  if (wantsAnswer(context)) return showAnswer(context, answer.value.body, "");
+  if (wantsFormatted(context)) return showFormatted(context, answer.value.body, "");
   const nodes = await api.list("nodes.list", NodeListStub, { query });
   if (!nodes.ok) return fail(context, "Error querying node status: ", nodes.failure);
   if (nodes.value.length === 0) {
@@ -88,10 +97,10 @@ async function show(context: Context, wanted: string): Promise<number> {
   const found = await findNode(context, wanted);
   if (!found.ok) return fail(context, "", found.failure);
   const node = found.value;
-  if (wantsAnswer(context)) {
+  if (wantsFormatted(context)) {
     const answer = await context.api.call("node.read", { params: { id: node.id } });
     return answer.ok
-      ? showAnswer(context, answer.value.body, "")
+      ? showFormatted(context, answer.value.body, "")
       : fail(context, "Error querying node info: ", answer.failure);
   }
   const allocs = await context.api.list("node.allocations", Allocation, { params: { id: node.id } });

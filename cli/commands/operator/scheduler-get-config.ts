@@ -1,6 +1,6 @@
 import { SchedulerConfigurationResponse } from "#core/model";
 import { keyValues } from "#cli/render";
-import { answerFlags, type Command, type Context, fail, showAnswer, wantsAnswer } from "#cli/shell";
+import { jsonAndTemplateFlags, type Command, type Context, fail, showFormatted, wantsFormatted } from "#cli/shell";
 
 export const command: Command = {
   path: ["operator", "scheduler", "get-config"],
@@ -8,7 +8,7 @@ export const command: Command = {
   usage: "[options]",
   help: "Shows the settings of the schedulers, which apply to the whole region.",
   usesApi: true,
-  flags: answerFlags,
+  flags: jsonAndTemplateFlags,
   run,
 };
 
@@ -16,9 +16,9 @@ const PREFIX = "Error querying scheduler configuration: ";
 
 async function run(context: Context): Promise<number> {
   const { api, io } = context;
-  if (wantsAnswer(context)) {
+  if (wantsFormatted(context)) {
     const answer = await api.call("operator.scheduler.read", {});
-    return answer.ok ? showAnswer(context, answer.value.body) : fail(context, PREFIX, answer.failure);
+    return answer.ok ? showFormatted(context, answer.value.body) : fail(context, PREFIX, answer.failure);
   }
   const found = await api.read("operator.scheduler.read", SchedulerConfigurationResponse, {});
   if (!found.ok) return fail(context, PREFIX, found.failure);

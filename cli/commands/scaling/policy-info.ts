@@ -2,7 +2,15 @@ import { err, ok, type Result } from "#core/base";
 import { ScalingPolicy, ScalingPolicyListStub } from "#core/model";
 import { encodeValue, indentJson } from "#core/wire";
 import { columns, idShower, keyValues } from "#cli/render";
-import { answerFlags, type Command, type Context, fail, failUsage, showAnswer, wantsAnswer } from "#cli/shell";
+import {
+  jsonAndTemplateFlags,
+  type Command,
+  type Context,
+  fail,
+  failUsage,
+  showFormatted,
+  wantsFormatted,
+} from "#cli/shell";
 import { targetText } from "./target.ts";
 
 export const command: Command = {
@@ -11,7 +19,7 @@ export const command: Command = {
   usage: "[options] <policy_id>",
   help: "Shows a scaling policy. The beginning of its id is enough.",
   usesApi: true,
-  flags: [...answerFlags, { name: "verbose", type: "bool", help: "Shows ids in full." }],
+  flags: [...jsonAndTemplateFlags, { name: "verbose", type: "bool", help: "Shows ids in full." }],
   run,
 };
 
@@ -23,10 +31,10 @@ async function run(context: Context): Promise<number> {
   const found = await findPolicy(context, wanted);
   if (!found.ok) return fail(context, "Error querying scaling policy: ", found.failure);
   const params = { id: found.value };
-  if (wantsAnswer(context)) {
+  if (wantsFormatted(context)) {
     const answer = await api.call("scaling.policy", { params });
     if (!answer.ok) return fail(context, "Error querying scaling policy: ", answer.failure);
-    return showAnswer(context, answer.value.body);
+    return showFormatted(context, answer.value.body);
   }
   const policy = await api.read("scaling.policy", ScalingPolicy, { params });
   if (!policy.ok) return fail(context, "Error querying scaling policy: ", policy.failure);

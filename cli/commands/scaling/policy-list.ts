@@ -1,6 +1,14 @@
 import { ScalingPolicyListStub } from "#core/model";
 import { columns, idShower } from "#cli/render";
-import { answerFlags, type Command, type Context, fail, failUsage, showAnswer, wantsAnswer } from "#cli/shell";
+import {
+  jsonAndTemplateFlags,
+  type Command,
+  type Context,
+  fail,
+  failUsage,
+  showFormatted,
+  wantsFormatted,
+} from "#cli/shell";
 import { targetText } from "./target.ts";
 
 export const command: Command = {
@@ -11,7 +19,7 @@ export const command: Command = {
   usesApi: true,
   flags: [
     { name: "job", type: "text", value: "job", help: "Lists only policies of this job." },
-    ...answerFlags,
+    ...jsonAndTemplateFlags,
     { name: "type", type: "text", value: "type", help: "Lists only policies whose type begins with this text." },
     { name: "verbose", type: "bool", help: "Shows ids in full." },
   ],
@@ -22,9 +30,9 @@ async function run(context: Context): Promise<number> {
   const { args, flags, io, api } = context;
   if (args.length > 0) return failUsage(context, "This command takes no arguments");
   const query = { job: flags.text("job"), type: flags.text("type") };
-  if (wantsAnswer(context)) {
+  if (wantsFormatted(context)) {
     const answer = await api.call("scaling.policies", { query });
-    return answer.ok ? showAnswer(context, answer.value.body) : fail(context, PREFIX, answer.failure);
+    return answer.ok ? showFormatted(context, answer.value.body) : fail(context, PREFIX, answer.failure);
   }
   const policies = await api.list("scaling.policies", ScalingPolicyListStub, { query });
   if (!policies.ok) return fail(context, PREFIX, policies.failure);

@@ -8,8 +8,8 @@ import {
   listFlags,
   nextPageHint,
   pageQuery,
-  showAnswer,
-  wantsAnswer,
+  showFormatted,
+  wantsFormatted,
 } from "#cli/shell";
 import { tagsText } from "./tags.ts";
 
@@ -33,7 +33,7 @@ async function run(context: Context): Promise<number> {
   const request = { params: { name }, query: pageQuery(context) };
   const answer = await api.call("service.read", request);
   if (!answer.ok) return fail(context, PREFIX, answer.failure);
-  if (wantsAnswer(context)) return showAnswer(context, answer.value.body);
+  if (wantsFormatted(context)) return showFormatted(context, answer.value.body);
   const instances = await api.list("service.read", ServiceRegistration, request);
   if (!instances.ok) return fail(context, PREFIX, instances.failure);
   if (instances.value.length === 0) io.out("No service registrations found\n");

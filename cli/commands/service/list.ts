@@ -1,6 +1,14 @@
 import { NamespaceServices } from "#core/model";
 import { columns } from "#cli/render";
-import { answerFlags, type Command, type Context, fail, failUsage, showAnswer, wantsAnswer } from "#cli/shell";
+import {
+  jsonAndTemplateFlags,
+  type Command,
+  type Context,
+  fail,
+  failUsage,
+  showFormatted,
+  wantsFormatted,
+} from "#cli/shell";
 import { tagsText } from "./tags.ts";
 
 export const command: Command = {
@@ -9,7 +17,7 @@ export const command: Command = {
   usage: "[options]",
   help: 'Lists the services that jobs offer with provider = "nomad", with the tags of their instances.',
   usesApi: true,
-  flags: answerFlags,
+  flags: jsonAndTemplateFlags,
   run,
 };
 
@@ -18,9 +26,9 @@ const PREFIX = "Error listing service registrations: ";
 async function run(context: Context): Promise<number> {
   const { args, io, api, namespace: wanted } = context;
   if (args.length > 0) return failUsage(context, "This command takes no arguments");
-  if (wantsAnswer(context)) {
+  if (wantsFormatted(context)) {
     const answer = await api.call("services.list");
-    return answer.ok ? showAnswer(context, answer.value.body) : fail(context, PREFIX, answer.failure);
+    return answer.ok ? showFormatted(context, answer.value.body) : fail(context, PREFIX, answer.failure);
   }
   const listed = await api.list("services.list", NamespaceServices);
   if (!listed.ok) return fail(context, PREFIX, listed.failure);

@@ -1,5 +1,5 @@
 import type { Command, Context } from "#cli/shell";
-import { answerFlags, fail, failUsage } from "#cli/shell";
+import { jsonAndTemplateFlags, fail, failUsage } from "#cli/shell";
 
 import { AllocListStub, Evaluation, JobListStub, NodeListStub } from "#core/model";
 import { runAllocStatus } from "#cli/commands/alloc";
@@ -14,7 +14,7 @@ export const command: Command = {
   usage: "[options] <identifier>",
   help: "Shows the status of the job, allocation, node or evaluation whose id begins with the argument.\nWithout an argument, lists all jobs.",
   usesApi: true,
-  flags: [{ name: "verbose", type: "bool", help: "Shows ids and times in full." }, ...answerFlags],
+  flags: [{ name: "verbose", type: "bool", help: "Shows ids and times in full." }, ...jsonAndTemplateFlags],
   run,
 };
 

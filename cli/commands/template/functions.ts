@@ -1,5 +1,5 @@
 import { type TemplateFunction, templateFunctions } from "#core/template";
-import { answerFlags, type Command, type Context, fail, showAnswer, wantsAnswer } from "#cli/shell";
+import { jsonAndTemplateFlags, type Command, type Context, fail, showFormatted, wantsFormatted } from "#cli/shell";
 
 export const command: Command = {
   path: ["template", "functions"],
@@ -7,7 +7,7 @@ export const command: Command = {
   usage: "[options] [<name>]",
   help: "Lists the functions that templates can call. With <name>, lists only those whose names contain this text. Editors can\nuse the output of -json for completion.",
   usesApi: false,
-  flags: answerFlags,
+  flags: jsonAndTemplateFlags,
   run,
 };
 
@@ -15,7 +15,7 @@ async function run(context: Context): Promise<number> {
   const { args, io } = context;
   const wanted = args[0] ?? "";
   const found = templateFunctions.filter(({ name }) => name.toLowerCase().includes(wanted.toLowerCase()));
-  if (wantsAnswer(context)) return showAnswer(context, JSON.stringify(found.map(entry)));
+  if (wantsFormatted(context)) return showFormatted(context, JSON.stringify(found.map(entry)));
   if (found.length === 0) return fail(context, "", { code: "not_found", message: `no function is called ${wanted}` });
   const width = Math.min(40, Math.max(...found.map((one) => usage(one).length)));
   io.out(found.map((one) => `${usage(one).padEnd(width)}  ${one.summary}\n`).join(""));

@@ -2,7 +2,16 @@ import { ok, type Result } from "#core/base";
 import { Variable } from "#core/model";
 import { jsonReaderOfType, parseJson } from "#core/wire";
 import { answerText, columns, timestamp } from "#cli/render";
-import { answerFlags, type Command, type Context, fail, failUsage, listFlags, pageQuery, uiHint } from "#cli/shell";
+import {
+  jsonAndTemplateFlags,
+  type Command,
+  type Context,
+  fail,
+  failUsage,
+  listFlags,
+  pageQuery,
+  uiHint,
+} from "#cli/shell";
 import { formatFlags, formatOf } from "./output.ts";
 
 const formats = { all: ["go-template", "json", "table", "terse"], onTerminal: "table" };
@@ -17,7 +26,7 @@ export const command: Command = {
   usage: "[options] [<prefix>]",
   help: "Lists the variables whose paths begin with the prefix, without their items.",
   usesApi: true,
-  flags: [...listFlags.filter((flag) => !answerFlags.includes(flag)), ...formatFlags(formats)],
+  flags: [...listFlags.filter((flag) => !jsonAndTemplateFlags.includes(flag)), ...formatFlags(formats)],
   run,
 };
 

@@ -1,6 +1,14 @@
 import { HostVolumeClaim } from "#core/model";
 import { columns, idShower } from "#cli/render";
-import { answerFlags, type Command, type Context, fail, failUsage, showAnswer, wantsAnswer } from "#cli/shell";
+import {
+  jsonAndTemplateFlags,
+  type Command,
+  type Context,
+  fail,
+  failUsage,
+  showFormatted,
+  wantsFormatted,
+} from "#cli/shell";
 
 export const command: Command = {
   path: ["volume", "claim", "list"],
@@ -11,7 +19,7 @@ export const command: Command = {
   flags: [
     { name: "group", type: "text", value: "name", help: "Lists only the claims of groups with this name." },
     { name: "job", type: "text", value: "id", help: "Lists only the claims of this job." },
-    ...answerFlags,
+    ...jsonAndTemplateFlags,
     { name: "verbose", type: "bool", help: "Shows ids in full." },
     { name: "volume-name", type: "text", value: "name", help: "Lists only the claims on volumes with this name." },
   ],
@@ -24,9 +32,9 @@ async function run(context: Context): Promise<number> {
   const { args, api, flags, io } = context;
   if (args.length > 0) return failUsage(context, "This command takes no arguments");
   const query = { job_id: flags.text("job"), task_group: flags.text("group"), volume_name: flags.text("volume-name") };
-  if (wantsAnswer(context)) {
+  if (wantsFormatted(context)) {
     const answer = await api.call("claims.list", { query });
-    return answer.ok ? showAnswer(context, answer.value.body) : fail(context, FAILED, answer.failure);
+    return answer.ok ? showFormatted(context, answer.value.body) : fail(context, FAILED, answer.failure);
   }
   const claims = await api.list("claims.list", HostVolumeClaim, { query });
   if (!claims.ok) return fail(context, FAILED, claims.failure);

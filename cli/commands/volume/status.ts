@@ -2,7 +2,16 @@ import { failure, product } from "#core/base";
 import { HostVolume, HostVolumeStub } from "#core/model";
 import { encodeJson } from "#core/wire";
 import { allocationTable, columns, keyValues, sizeText } from "#cli/render";
-import { answerFlags, type Command, type Context, fail, failUsage, hint, showAnswer, wantsAnswer } from "#cli/shell";
+import {
+  jsonAndTemplateFlags,
+  type Command,
+  type Context,
+  fail,
+  failUsage,
+  hint,
+  showFormatted,
+  wantsFormatted,
+} from "#cli/shell";
 import { findVolume, noVolume, typeFlag, typeOf, volumeTable } from "./find.ts";
 
 export const command: Command = {
@@ -12,7 +21,7 @@ export const command: Command = {
   help: "Shows a dynamic host volume and the allocations that use it. Without an argument, lists all of them.\n`node status` also shows the volumes from the configuration of a node.",
   usesApi: true,
   flags: [
-    ...answerFlags,
+    ...jsonAndTemplateFlags,
     {
       name: "node",
       type: "text",
@@ -35,7 +44,7 @@ async function run(context: Context): Promise<number> {
   if (type.value === "csi") return showNoCsi(context, wanted);
   const code = await (wanted === undefined ? list(context) : show(context, wanted));
   // Scripts for Nomad's command expect a part about CSI volumes too.
-  if (type.value === "host" || program !== product.compatibleName || wantsAnswer(context)) return code;
+  if (type.value === "host" || program !== product.compatibleName || wantsFormatted(context)) return code;
   if (wanted !== undefined) return code === 0 ? 0 : showNoCsi(context, wanted);
   io.out("\n");
   return code === 0 ? showNoCsi(context, wanted) : code;
@@ -43,7 +52,7 @@ async function run(context: Context): Promise<number> {
 
 async function showNoCsi(context: Context, wanted: string | undefined): Promise<number> {
   if (wanted !== undefined) return fail(context, "Error listing CSI volumes: ", failure("not_found", noVolume(wanted)));
-  if (wantsAnswer(context)) return showAnswer(context, "[]");
+  if (wantsFormatted(context)) return showFormatted(context, "[]");
   context.io.out("Container Storage Interface\n");
   context.io.err("No CSI volumes\n");
   hint(context, "this version does not support CSI volumes yet");
@@ -55,10 +64,10 @@ async function list(context: Context): Promise<number> {
   const node = flags.text("node");
   const filter = node === undefined ? undefined : `NodeID matches ${JSON.stringify(`^${node}`)}`;
   const query = { type: "host", filter, node_pool: flags.text("node-pool") };
-  if (wantsAnswer(context)) {
+  if (wantsFormatted(context)) {
     const answer = await api.call("volumes.list", { query });
     return answer.ok
-      ? showAnswer(context, answer.value.body)
+      ? showFormatted(context, answer.value.body)
       : fail(context, "Error listing host volumes: ", answer.failure);
   }
   const volumes = await api.list("volumes.list", HostVolumeStub, { query });
@@ -76,7 +85,7 @@ async function show(context: Context, wanted: string): Promise<number> {
   const { id, namespace } = found.value;
   const volume = await api.read("volume.read", HostVolume, { params: { id }, query: { namespace } });
   if (!volume.ok) return fail(context, "Error querying volume: ", volume.failure);
-  if (wantsAnswer(context)) return showAnswer(context, encodeJson(HostVolume, volume.value));
+  if (wantsFormatted(context)) return showFormatted(context, encodeJson(HostVolume, volume.value));
   const parts = [basics(volume.value), ...(flags.bool("short") ? [] : details(context, volume.value))];
   io.out(`${parts.join("\n\n")}\n`);
   return 0;
