@@ -2,7 +2,7 @@ import { randomUUID } from "node:crypto";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Logger, Result } from "#core/base";
+import { type Logger, orThrow } from "#core/base";
 import type { Exit } from "#core/runner";
 import { systemClock, systemTimers } from "#cli/platform";
 import type { Driver, LaunchRequest, StartResult } from "#client/driver/contract";
@@ -12,11 +12,6 @@ import { allocPlaces, makeContainerAllocDirectory, makeContainerDirectory, taskP
 import { BUSYBOX_IMAGE, type ContainerDaemon, until } from "#test/support";
 
 const quiet: Logger = { log: () => undefined, child: () => quiet };
-
-export function must<T>(result: Result<T> | undefined): T {
-  if (!result?.ok) throw new Error(result?.failure.message);
-  return result.value;
-}
 
 /** A task whose folders exist. It collects what its driver reports. */
 export class RigTask {
@@ -78,7 +73,9 @@ export class DriverRig implements Disposable {
       ownUid: 0,
       closed: this.#closed.signal,
     };
-    this.driver = must({ docker, podman }[kind].create({ endpoint, infra_image: BUSYBOX_IMAGE, ...options }, context));
+    this.driver = orThrow(
+      { docker, podman }[kind].create({ endpoint, infra_image: BUSYBOX_IMAGE, ...options }, context),
+    );
   }
 
   /** Prepares a task that runs a script. By default it has no network, which saves time. */
@@ -86,8 +83,8 @@ export class DriverRig implements Disposable {
     const allocId = more.allocId ?? randomUUID();
     const alloc = allocPlaces(this.folder, allocId);
     const places = taskPlaces(alloc, "main");
-    must(makeContainerAllocDirectory(alloc, false));
-    must(makeContainerDirectory(places));
+    orThrow(makeContainerAllocDirectory(alloc, false));
+    orThrow(makeContainerDirectory(places));
     return new RigTask(this.driver, {
       runId: `${allocId}-1`,
       allocId,

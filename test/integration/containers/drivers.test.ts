@@ -1,10 +1,12 @@
+import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { readFileSync, readlinkSync, renameSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { orThrow } from "#core/base";
 import { BUSYBOX_IMAGE, ContainerDaemon, freeTcpPorts, until } from "#test/support";
-import { DriverRig, must } from "./driver-rig.ts";
+import { DriverRig } from "./driver-rig.ts";
 
 const kinds = ["docker", "podman"] as const;
 const daemons = new Map<string, ContainerDaemon>();
@@ -74,8 +76,8 @@ withBoth("%s publishes ports, measures a task and signals it", async (kind) => {
   const address = rig.driver.address?.(runId);
   for (const place of [`127.0.0.1:${hostPort}`, `${address?.ip}:${address?.ports["http"]}`])
     expect(await (await until(place, () => fetch(`http://${place}`).catch(() => undefined))).text()).toBe("hello\n");
-  expect(must(await rig.driver.usage(runId)).rssBytes).toBeGreaterThan(0);
-  must(await rig.driver.signal(runId, "SIGHUP"));
+  expect(orThrow(await rig.driver.usage(runId)).rssBytes).toBeGreaterThan(0);
+  orThrow(await rig.driver.signal(runId, "SIGHUP"));
   expect(await task.ended()).toMatchObject({ code: 7 });
 });
 
@@ -83,12 +85,12 @@ withBoth("%s runs commands by pipes and on a terminal, and kills an abandoned on
   using rig = new DriverRig(daemonOf(kind));
   const { request } = await rig.task("sleep 900").start();
   const exec = async (script: string, terminal?: { rows: number; columns: number }, abort = new AbortController()) =>
-    must(
-      await rig.driver.exec?.(
+    orThrow(
+      (await rig.driver.exec?.(
         request.runId,
         { command: ["sh", "-c", script], env: { A: "b" }, terminal },
         abort.signal,
-      ),
+      )) ?? assert.fail("the driver cannot run commands"),
     );
   const piped = await exec("wc -c; echo $A >&2; exit 4");
   piped.stdin.end(Buffer.alloc(300_000));
@@ -153,8 +155,9 @@ describe.skipIf(!isAvailable).concurrent("with dockerd", () => {
     using rig = new DriverRig(daemonOf("docker"));
     using other = new DriverRig(daemonOf("podman"));
     const allocId = randomUUID();
-    const create = async () =>
-      must(await rig.driver.groupNetwork?.create(allocId, "shop", new AbortController().signal));
+    const { groupNetwork } = rig.driver;
+    assert.ok(groupNetwork);
+    const create = async () => orThrow(await groupNetwork.create(allocId, "shop", new AbortController().signal));
     const { namespacePath } = await create();
     expect(await create()).toEqual({ namespacePath });
     const network = { namespacePath, hostname: "shop", hostsFile: undefined, resolvFile: undefined };
@@ -162,7 +165,7 @@ describe.skipIf(!isAvailable).concurrent("with dockerd", () => {
       const task = each.task("hostname; readlink /proc/self/ns/net", { network_mode: "" }, { allocId, network });
       expect((await task.run()).stdout).toBe(`shop\n${readlinkSync(namespacePath)}\n`);
     }
-    must(await rig.driver.groupNetwork?.remove(allocId));
+    orThrow(await groupNetwork.remove(allocId));
     expect(await daemonOf("docker").containers(allocId)).toEqual([]);
   });
 
