@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { type Logger, orThrow } from "#core/base";
 import type { Exit } from "#core/runner";
 import { systemClock, systemTimers } from "#cli/platform";
-import type { Driver, LaunchRequest, StartResult } from "#client/driver/contract";
+import type { Driver, LaunchRequest, RunWatcher, StartResult } from "#client/driver/contract";
 import { docker, podman } from "#client/driver/docker";
 import { SupervisorLink } from "#client/supervisor";
 import { allocPlaces, makeContainerAllocDirectory, makeContainerDirectory, taskPlaces } from "#client/task";
@@ -18,7 +18,7 @@ export class RigTask {
   readonly request: LaunchRequest;
   readonly notices: string[] = [];
   onNotice = (notice: string): void => void this.notices.push(notice);
-  readonly #driver: Driver;
+  #driver: Driver;
   #exit: Exit | undefined;
 
   constructor(driver: Driver, request: LaunchRequest) {
@@ -27,8 +27,16 @@ export class RigTask {
   }
 
   attempt(signal?: AbortSignal): Promise<StartResult> {
-    const watcher = { exited: (exit: Exit) => (this.#exit = exit), noticed: this.onNotice };
-    return this.#driver.start(this.request, watcher, signal);
+    return this.#driver.start(this.request, this.#watcher, signal);
+  }
+
+  async recoverWith(driver: Driver): Promise<void> {
+    this.#driver = driver;
+    orThrow(await driver.recover(this.request.runId, this.#watcher));
+  }
+
+  get #watcher(): RunWatcher {
+    return { exited: (exit) => (this.#exit = exit), noticed: this.onNotice };
   }
 
   async start(): Promise<this> {
@@ -55,12 +63,23 @@ export class RigTask {
 
 /** A real driver with a real daemon, but without an agent. */
 export class DriverRig implements Disposable {
-  readonly driver: Driver;
+  driver: Driver;
   readonly nodeId = randomUUID();
   readonly folder = mkdtempSync(join(tmpdir(), "drover-rig-"));
-  readonly #closed = new AbortController();
+  #closed = new AbortController();
 
-  constructor({ kind, endpoint }: ContainerDaemon, options: object = {}) {
+  constructor(daemon: ContainerDaemon, options: object = {}) {
+    this.driver = this.#createDriver(daemon, options);
+  }
+
+  /** Replaces the driver by that of a new agent. */
+  restart(daemon: ContainerDaemon): void {
+    this.#closed.abort();
+    this.#closed = new AbortController();
+    this.driver = this.#createDriver(daemon, {});
+  }
+
+  #createDriver({ kind, endpoint }: ContainerDaemon, options: object): Driver {
     const services = { clock: systemClock, timers: systemTimers, logger: quiet };
     const context = {
       ...services,
@@ -73,9 +92,7 @@ export class DriverRig implements Disposable {
       ownUid: 0,
       closed: this.#closed.signal,
     };
-    this.driver = orThrow(
-      { docker, podman }[kind].create({ endpoint, infra_image: BUSYBOX_IMAGE, ...options }, context),
-    );
+    return orThrow({ docker, podman }[kind].create({ endpoint, infra_image: BUSYBOX_IMAGE, ...options }, context));
   }
 
   /** Prepares a task that runs a script. By default it has no network, which saves time. */

@@ -7,6 +7,7 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { orThrow } from "#core/base";
 import { BUSYBOX_IMAGE, ContainerDaemon, freeTcpPorts, until } from "#test/support";
 import { DriverRig } from "./driver-rig.ts";
+import { FaultySocket } from "./faulty-socket.ts";
 
 const kinds = ["docker", "podman"] as const;
 const daemons = new Map<string, ContainerDaemon>();
@@ -148,6 +149,33 @@ withBoth("%s removes dangling containers of its own node only", async (kind) => 
   await rig.driver.release("unknown");
   await until("the container is gone", async () => (await daemon.containers(rig.nodeId)).length === 0);
   expect(await daemon.containers("foreign")).toHaveLength(1);
+});
+
+describe.skipIf(!isAvailable).concurrent.each(kinds)("%s runs a task exactly once", (kind) => {
+  const script = "echo ran >>/local/runs; cat /local/runs; exit 3";
+
+  test.each([
+    ["loses the answer", "/create"],
+    ["loses the request", "/start"],
+    ["loses the answer", "/start"],
+  ] as const)("if the connection %s of %s", async (fault, path) => {
+    using socket = new FaultySocket(daemonOf(kind), path, fault);
+    using rig = new DriverRig(daemonOf(kind), { endpoint: socket.endpoint });
+    expect(await rig.task(script).run()).toMatchObject({ code: 3, stdout: "ran\n" });
+    expect(socket.hasStruck).toBe(true);
+  });
+
+  test("if the agent is replaced while its start is under way", async () => {
+    using socket = new FaultySocket(daemonOf(kind), "/start", "holds the request");
+    using rig = new DriverRig(daemonOf(kind), { endpoint: socket.endpoint });
+    const [task, stopped] = [rig.task(script), new AbortController()];
+    void task.attempt(stopped.signal);
+    await until("the start is under way", () => socket.hasStruck);
+    stopped.abort();
+    rig.restart(daemonOf(kind));
+    await task.recoverWith(rig.driver);
+    expect(await task.ended()).toMatchObject({ code: 3, stdout: "ran\n" });
+  });
 });
 
 describe.skipIf(!isAvailable).concurrent("with dockerd", () => {

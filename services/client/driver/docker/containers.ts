@@ -22,6 +22,7 @@ import { ContainerRun, isAlive } from "./run.ts";
 import type { Launch, Setup } from "./setup.ts";
 import { containerName, ownerOf, pauseContainer, taskContainer } from "./specification.ts";
 import { Staging } from "./staging.ts";
+import { finishStart, isUnanswered, isUnstarted, startOnce } from "./start.ts";
 
 const TIDY_EVERY_MS = 2_000;
 const NAME_RETRY_MS = 200;
@@ -72,15 +73,16 @@ export class Containers {
     this.#inherited.delete(request.runId);
     this.#holders.add(request.runId);
     const record = await this.#createTask(launch, watcher, signal);
-    const started = record.ok ? await this.#startTask(request.runId, record.value, watcher) : record;
-    if (!started.ok) await this.release(request.runId);
+    const started = record.ok ? await this.#startTask(request.runId, record.value, watcher, signal) : record;
+    // An agent that is stopping leaves the container to the next one, because it may be running.
+    if (!started.ok && !this.#setup.context.closed.aborted) await this.release(request.runId);
     return started;
   }
 
   async recover(runId: string, watcher: RunWatcher): Promise<Started> {
     const record = this.#records.read("run", runId);
     if (record === undefined) return err("not_found", "the task has no container");
-    const seen = await this.#daemon.inspect(record.containerId);
+    const seen = await this.#findStarted(record);
     if (!seen.ok) {
       // The node must not wait for a stopped daemon if it can see for itself what has become of the task.
       const isKnown = record.boot !== bootId() || (record.process !== undefined && isSame(record.process));
@@ -89,12 +91,20 @@ export class Containers {
       return ok({ pid: record.process?.pid ?? 0 });
     }
     const { State: state, Image: image } = seen.value;
-    if (record.process === undefined && ["created", "configured", "initialized"].includes(state.Status))
+    if (record.process === undefined && isUnstarted(seen.value))
       return err("not_found", "the container was never started");
     this.#images.hold(runId, image);
     const ended = this.#watch(runId, record, watcher, seen.value);
     if (!isAlive(seen.value)) await ended;
     return ok({ pid: state.Pid });
+  }
+
+  /** The daemon may still be carrying out the last agent's start. A new container would then run the task twice. */
+  async #findStarted({ containerId, boot, process }: RunRecord): Promise<Result<Docker.ContainerInspectInfo>> {
+    const seen = await this.#daemon.inspect(containerId);
+    if (!seen.ok || process !== undefined || boot !== bootId() || !isUnstarted(seen.value)) return seen;
+    const started = await finishStart(this.#daemon, containerId, this.#setup.context.closed);
+    return started.ok ? started : this.#daemon.inspect(containerId);
   }
 
   withRun<T>(runId: string, act: (run: ContainerRun) => Promise<Result<T>>): Promise<Result<T>> {
@@ -163,7 +173,7 @@ export class Containers {
     if (!image.ok) return image;
     const body = { ...pauseContainer(this.#setup, allocId, hostname), Image: image.value };
     const id = await this.#create(pauseName(allocId), body, PAUSE_ATTEMPTS, signal);
-    return id.ok ? this.#daemon.start(id.value) : id;
+    return id.ok ? startOnce(this.#daemon, id.value, signal) : id;
   }
 
   async #createTask(launch: Launch, watcher: RunWatcher, signal: AbortSignal): Promise<Result<RunRecord>> {
@@ -189,9 +199,9 @@ export class Containers {
     return id.ok ? ok(recordOf(launch, id.value, ports.value)) : id;
   }
 
-  async #startTask(runId: string, record: RunRecord, watcher: RunWatcher): Promise<Started> {
+  async #startTask(runId: string, record: RunRecord, watcher: RunWatcher, signal: AbortSignal): Promise<Started> {
     const recorded = this.#records.write("run", runId, record);
-    const seen = recorded.ok ? await this.#daemon.start(record.containerId) : recorded;
+    const seen = recorded.ok ? await startOnce(this.#daemon, record.containerId, signal) : recorded;
     if (!seen.ok) return FINAL.test(seen.failure.message) ? err("invalid", seen.failure.message) : seen;
     void this.#watch(runId, record, watcher, seen.value);
     return ok({ pid: seen.value.State.Pid });
@@ -206,6 +216,7 @@ export class Containers {
   ): Promise<Result<string>> {
     for (let attempt = 0; !signal.aborted; attempt++) {
       const created = await this.#daemon.create(name, body);
+      if (attempt < retries && isUnanswered(created) && (await this.#daemon.comesBack(signal))) continue;
       if (created.ok || attempt === retries || !created.failure.message.includes("already in use")) return created;
       await this.#daemon.remove(name);
       await this.#daemon.pause(attempt * NAME_RETRY_MS, signal);

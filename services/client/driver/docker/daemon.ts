@@ -6,7 +6,10 @@ import { connectionTo, type Endpoint } from "./endpoint.ts";
 
 /** A daemon under load can need minutes to create a container from a large image. */
 const ANSWER_MS = 300_000;
+const PING_EVERY_MS = 1_000;
+const PINGS_MAX = 300;
 const MESSAGE_MAX = 1_000;
+const ALREADY_STARTED = 304;
 const CODES = new Map<number | undefined, FailureCode>([
   [undefined, "unavailable"],
   [400, "invalid"],
@@ -55,7 +58,12 @@ export class Daemon {
 
   async start(id: string): Promise<Result<Docker.ContainerInspectInfo>> {
     const started = await this.call("start the container", (api, abortSignal) =>
-      api.getContainer(id).start({ abortSignal }),
+      api
+        .getContainer(id)
+        .start({ abortSignal })
+        .catch((error: Error & { statusCode?: number }) => {
+          if (error.statusCode !== ALREADY_STARTED) throw error;
+        }),
     );
     return started.ok ? this.inspect(id) : started;
   }
@@ -82,6 +90,19 @@ export class Daemon {
     return new Promise((resolve, reject) => {
       this.api.modem.dial(request, (error, answer) => (error ? reject(error) : resolve(answer as Readable)));
     });
+  }
+
+  /**
+   * Waits until the daemon answers again after a connection has broken, and returns false if it stays away. The first pause
+   * gives a request that is still under way the time to take effect.
+   */
+  async comesBack(signal: AbortSignal): Promise<boolean> {
+    for (let pings = 0; pings < PINGS_MAX; pings++) {
+      await this.pause(PING_EVERY_MS, signal);
+      if (signal.aborted) return false;
+      if ((await this.call("reach the daemon", (api) => api.ping())).ok) return true;
+    }
+    return false;
   }
 
   /** Waits before the next attempt, but no longer than until `signal` aborts. */
