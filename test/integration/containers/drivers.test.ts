@@ -60,8 +60,8 @@ withBoth("%s enforces the memory limit, and reports a missing program", async (k
     )
     .start();
   writeFileSync(join(task.request.taskDirectory, "local/go"), "");
-  // Podman 4.3 does not say that a container was killed for its memory.
-  expect(await task.ended()).toMatchObject({ code: 137, ...(kind === "docker" && { oomKilled: true }) });
+  expect(await task.ended()).toMatchObject({ code: 137, oomKilled: true });
+  expect(await rig.task("exit 137").run()).toMatchObject({ code: 137, oomKilled: false });
   const missing = rig.task("", { command: "nothing" });
   expect(await missing.attempt()).toMatchObject({ failure: { recoverable: false } });
   expect(await daemonOf(kind).containers(missing.request.allocId)).toEqual([]);

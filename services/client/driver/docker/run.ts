@@ -7,12 +7,14 @@ import { bootId, identify, signalNumber } from "#client/process";
 import { type Daemon, daemonFailure } from "./daemon.ts";
 import { execIn } from "./exec.ts";
 import { framedMessages, terminalMessages } from "./frames.ts";
+import { hasLoggedOomKill } from "./kernel-log.ts";
 import { LogCopy } from "./log-copy.ts";
 import type { RunRecord } from "./records.ts";
 
 const RETRY_MS = 1_000;
 const HEALTH_EVERY_MS = 5_000;
 const HEALTH_OUTPUT_MAX = 200;
+const EXIT_KILLED = 137;
 
 type Stream = "stdout" | "stderr";
 type Inspected = Docker.ContainerInspectInfo;
@@ -100,7 +102,7 @@ export class ContainerRun {
       await waiting.then((answer) => answer.toArray()).catch(() => undefined);
       if (signal.aborted) break;
       const seen = await daemon.inspect(containerId);
-      if (seen.ok && !isAlive(seen.value)) return exitOf(seen.value);
+      if (seen.ok && !isAlive(seen.value)) return exitOf(seen.value, this.#owesKill);
       if (!seen.ok && seen.failure.code === "not_found") return unknownExit("somebody has removed the container");
       await daemon.pause(RETRY_MS, signal);
     }
@@ -161,8 +163,10 @@ export function isAlive({ State: state }: Inspected): boolean {
   return state.Running || state.Paused;
 }
 
-function exitOf({ State: state }: Inspected): Exit {
-  return { code: state.ExitCode, signal: 0, oomKilled: state.OOMKilled && state.ExitCode !== 0 };
+async function exitOf({ Id: id, State: state }: Inspected, wasKilledByAgent: boolean): Promise<Exit> {
+  const code = state.ExitCode;
+  if (state.OOMKilled) return { code, signal: 0, oomKilled: code !== 0 };
+  return { code, signal: 0, oomKilled: code === EXIT_KILLED && !wasKilledByAgent && (await hasLoggedOomKill(id)) };
 }
 
 function unknownExit(unknownCause: string): Exit {
