@@ -134,6 +134,7 @@ export const containerPlugin = {
   auth: block({ config: text(), helper: text() }),
   allow_privileged: bool(),
   allow_caps: texts(usualCapabilities),
+  allow_logging_types: texts(["json-file", "k8s-file", "local", "nomad", "none"]),
   allow_runtimes: texts(["runc", "nvidia"]),
   volumes: block({ enabled: bool(), selinuxlabel: oneOf("", "z", "Z") }),
   pids_limit: integer(0),

@@ -34,12 +34,20 @@ test.each<[object, object]>([
   [{ cap_add: ["CAP_NET_RAW"] }, { allow_caps: ["net_raw"] }],
   [{ cap_add: ["all"] }, { allow_caps: ["ALL"] }],
   [{ runtime: "other" }, { allow_runtimes: ["other"] }],
+  [{ logging: { type: "syslog" } }, { allow_logging_types: ["syslog"] }],
   [{ pids_limit: 11 }, { pids_limit: 11 }],
   [{ mounts: [{ target: "/a" }] }, { volumes: { enabled: true } }],
   [{ volume_driver: "nfs" }, { volumes: { enabled: true } }],
 ])("%j needs %j", (config, options) => {
   expect(policyViolationOf(policyInput(config))).toContain(`see ${Object.keys(options)[0]}`);
   expect(policyViolationOf(policyInput(config, options))).toBeUndefined();
+});
+
+test("a task may use the node's logging, but not redirect it", () => {
+  const ofNode = { logging: { type: "syslog" } };
+  const redirected = { logging: { config: { "syslog-address": "unix:///run/docker.sock" } } };
+  expect(policyViolationOf(policyInput({}, ofNode))).toBeUndefined();
+  expect(policyViolationOf(policyInput(redirected, ofNode))).toContain("see allow_logging_types");
 });
 
 test("a task gets the usual capabilities only as far as they are allowed", () => {

@@ -16,12 +16,23 @@ export function policyViolationOf({ name, options, config }: PolicyInput): strin
   if (capability !== undefined) return refuse(`the capability ${capability}`, "allow_caps");
   if (config.runtime !== "" && !options.allow_runtimes.includes(config.runtime))
     return refuse(`the runtime "${config.runtime}"`, "allow_runtimes");
+  const logging = chosenLogging({ options, config });
+  if (logging !== "" && !options.allow_logging_types.includes(logging))
+    return refuse(`configuring the logging type "${logging}"`, "allow_logging_types");
   if (options.pids_limit > 0 && config.pids_limit > options.pids_limit)
     return refuse(`pids_limit = ${config.pids_limit}`, "pids_limit");
   // The options of a volume can name any folder of the node.
   const hasVolume =
     config.volume_driver !== "" || [...config.mount, ...config.mounts].some(({ type }) => type === "volume");
   return hasVolume && !options.volumes.enabled ? refuse("a named volume", "volumes.enabled") : undefined;
+}
+
+/**
+ * Returns the logging type that a task selects or configures, or "" if it accepts the node's. The daemon logs as root, with the
+ * node's credentials, and to any socket that the options name.
+ */
+function chosenLogging({ options, config: { logging } }: Omit<PolicyInput, "name">): string {
+  return logging.type || (Object.keys(logging.config).length > 0 ? options.logging.type : "");
 }
 
 /** Names a setting with which a task could take over the node or another task. */
