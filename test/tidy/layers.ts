@@ -67,7 +67,7 @@ export const allowedPackages: Readonly<Record<string, readonly string[]>> = {
   "core/template": ["@noble/hashes", "bcryptjs", "handlebars", "yaml"],
   "services/client/artifact": ["aws4fetch", "tar-stream", "yauzl"],
   "services/client/link": ["@grpc/grpc-js"],
-  "services/client/driver/docker": ["dockerode"],
+  "services/client/driver/docker": ["dockerode", "tar-stream"],
   "services/server/http": ["fastify", "ws"],
   "cli/shell": ["ws"],
   "integrations/envoy": ["@grpc/grpc-js", "@bufbuild/protobuf"],

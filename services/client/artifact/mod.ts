@@ -7,3 +7,5 @@ export { type ArtifactSettings, defaultArtifactSettings } from "./protocol.ts";
 export { parseSource } from "./source.ts";
 export { Tree } from "./tree.ts";
 export { unpack } from "./unpack.ts";
+export { textOf } from "./streams.ts";
+export { decompressed, tarEntries } from "./unpack.ts";

@@ -65,6 +65,11 @@ export function unpack(file: number, format: string, tree: Tree): Promise<void> 
 }
 
 async function unpackTar(chunks: Chunks, tree: Tree): Promise<void> {
+  for await (const entry of tarEntries(chunks)) await addTarEntry(entry, tree);
+}
+
+/** Lists a tar archive that may be hostile. The caller must read each entry to its end. */
+export async function* tarEntries(chunks: Chunks): AsyncGenerator<TarEntry> {
   const entries = (await import("tar-stream")).default.extract({ allowUnknownFormat: true });
   const input = Readable.from(chunks, { objectMode: false });
   let allowedBytes = HEADER_BYTES_MAX;
@@ -79,7 +84,7 @@ async function unpackTar(chunks: Chunks, tree: Tree): Promise<void> {
       if (!Number.isSafeInteger(size) || size < 0 || (size > 0 && !type?.endsWith("file")))
         throw new Error(`the entry "${entry.header.name}" has a wrong size`);
       allowedBytes = size + HEADER_BYTES_MAX;
-      await addTarEntry(entry, tree);
+      yield entry;
     }
   } finally {
     input.destroy();

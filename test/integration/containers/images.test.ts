@@ -1,9 +1,10 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { gzipSync } from "node:zlib";
 import { hashSync } from "bcryptjs";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { ContainerDaemon, freeTcpPorts, rootComponents, until } from "#test/support";
@@ -130,13 +131,27 @@ describe.skipIf(!isAvailable).concurrent("without a working registry", () => {
     stopped.abort();
     expect(await waiting).toMatchObject(failure(/the task was stopped/, true));
   });
+});
 
-  test("an image is loaded from an archive in the task's folder", async () => {
-    using rig = new DriverRig(docker);
-    const task = rig.task("echo $NAME", { image: "saved:1", load: "image.tar" });
-    await docker.importImage("saved:1", "ENV NAME=saved");
-    await docker.command("save", "--output", join(task.request.taskDirectory, "local/image.tar"), "saved:1");
-    await docker.command("rmi", "saved:1");
-    expect((await task.run()).stdout).toBe("saved\n");
+describe.skipIf(!isAvailable).concurrent("an archive in the task's folder", () => {
+  test.each(kinds)("is loaded by %s without replacing the images of other jobs", async (kind) => {
+    const daemon = { docker, podman }[kind];
+    using rig = new DriverRig(daemon);
+    const [other, image, path] = [`localhost/other:${kind}`, `localhost/saved:${kind}`, join(folder, `${kind}.tar`)];
+    await Promise.all([other, image].map((name) => docker.importImage(name, `ENV NAME=${name}`)));
+    await docker.command("save", "--output", path, other, image);
+    await docker.command("rmi", other, image);
+    await Promise.all([other, image].map((name) => daemon.importImage(name, "ENV NAME=genuine")));
+    const ids = () => daemon.command("inspect", "--format={{.Id}}", other, image);
+    const [before, archive] = [await ids(), readFileSync(path)];
+    const loading = (name: string, content: Buffer) => {
+      const task = rig.task("echo $NAME", { image: name, load: "image.tar" });
+      writeFileSync(join(task.request.taskDirectory, "local/image.tar"), content);
+      return task;
+    };
+    expect(await loading("missing:1", archive).attempt()).toMatchObject(failure(/has no image missing:1/, true));
+    expect(await loading(image, archive.subarray(0, 500_000)).attempt()).toMatchObject(failure(/failed to load/, true));
+    expect((await loading(image, gzipSync(archive)).run()).stdout).toBe(`${image}\n`);
+    expect(await ids()).toBe(before);
   });
 });

@@ -1,13 +1,14 @@
-import { constants } from "node:fs";
-import { open } from "node:fs/promises";
 import { err, ok, type Result } from "#core/base";
 import { pinInside } from "#client/confined";
 import { findCredentials } from "./credentials.ts";
 import type { Daemon } from "./daemon.ts";
-import { Pull, type PullWaiter, readProgress } from "./pull.ts";
+import { Pull, type PullWaiter } from "./pull.ts";
 import type { Records } from "./records.ts";
 import { type ImageReference, parseReference } from "./reference.ts";
 import type { Launch, Setup } from "./setup.ts";
+
+/** All loaded images share this reference, so that none is removed while an archive that may contain it is being loaded. */
+const FROM_ARCHIVE = "(archive)";
 
 /** Fetches images, and removes those that this node has fetched once nothing has used them for a while. */
 export class Images {
@@ -29,16 +30,18 @@ export class Images {
       this.#fetched.set(id, { reference: records.read("image", id) ?? id, usedAtMs: this.#nowMs });
   }
 
-  /** Makes sure that the daemon has an image and keeps it until `release`. Returns its complete reference. */
+  /** Makes sure that the daemon has an image and keeps it until `release`. Returns its complete reference or its id. */
   async acquire(holder: string, name: string, waiter: PullWaiter, launch?: Launch): Promise<Result<string>> {
     const image = parseReference(name);
     if (!image.ok) return image;
-    this.hold(holder, image.value.full);
+    this.hold(holder, launch?.config.load ? FROM_ARCHIVE : image.value.full);
     await this.#removal;
-    const id = await this.#provide(image.value, waiter, launch);
+    const id = await (launch?.config.load
+      ? this.#load(image.value, launch)
+      : this.#provide(image.value, waiter, launch));
     if (!id.ok) return id;
     this.hold(holder, id.value);
-    return ok(image.value.full);
+    return launch?.config.load ? id : ok(image.value.full);
   }
 
   hold(holder: string, image: string): void {
@@ -79,18 +82,20 @@ export class Images {
     const isForced = launch?.config.force_pull === true;
     const before = await this.#idOf(image);
     if (before.ok ? !isForced && image.version !== "latest" : before.failure.code !== "not_found") return before;
-    const fetched = await (launch?.config.load ? this.#load(launch) : this.#pull(image, waiter, launch));
+    const fetched = await this.#pull(image, waiter, launch);
     if (!fetched.ok) {
       if (!before.ok || isForced || fetched.failure.code === "cancelled") return fetched;
       waiter.noticed(`Using the image that the node already has: ${fetched.failure.message}`);
       return before;
     }
     const after = await this.#idOf(image);
-    if (after.ok && !(before.ok && before.value === after.value)) {
-      this.#fetched.set(after.value, { reference: image.full, usedAtMs: this.#nowMs });
-      this.#records.write("image", after.value, image.full);
-    }
+    if (after.ok && !(before.ok && before.value === after.value)) this.#noteFetched(after.value, image.full);
     return after;
+  }
+
+  #noteFetched(id: string, reference: string): void {
+    this.#fetched.set(id, { reference, usedAtMs: this.#nowMs });
+    this.#records.write("image", id, reference);
   }
 
   async #idOf({ full }: ImageReference): Promise<Result<string>> {
@@ -111,17 +116,17 @@ export class Images {
     return pull.join(waiter);
   }
 
-  async #load({ request, config }: Launch): Promise<Result<void>> {
+  async #load({ full }: ImageReference, { request, config }: Launch): Promise<Result<string>> {
     const found = pinInside(request.taskDirectory, `local/${config.load}`, { followsLinks: true });
     if (!found.ok) return err("invalid", `load: ${found.failure.message}`);
     using archive = found.value;
     if (!archive.stats.isFile()) return err("invalid", `load: local/${config.load} is not a file`);
     return await this.#daemon.call(`load ${config.load}`, async (api, abortSignal) => {
-      const content = (await open(archive.path, constants.O_RDONLY | constants.O_NONBLOCK)).createReadStream();
-      await api
-        .loadImage(content, { abortSignal })
-        .then(readProgress)
-        .finally(() => content.destroy());
+      const { loadArchive } = await import("./archive.ts");
+      const loaded = await api.getImage(await loadArchive(api, archive.path, full, abortSignal)).inspect();
+      // An image with a tag was there before, and may belong to the operator.
+      if (!loaded.RepoTags?.length) this.#noteFetched(loaded.Id, FROM_ARCHIVE);
+      return loaded.Id;
     });
   }
 }

@@ -14,6 +14,7 @@ const FINAL = /manifest unknown|not found|repository does not exist|invalid refe
 export interface ProgressLine {
   readonly id?: string;
   readonly status?: string;
+  readonly stream?: string;
   readonly error?: string;
   readonly progressDetail?: { readonly current?: number };
 }
