@@ -8,6 +8,7 @@ export function networkConfig(client: ClientSettings): NetworkConfig {
   return {
     cniPath: client.cni_path ?? defaultNetwork.cniPath,
     cniConfigDirectory: client.cni_config_dir ?? defaultNetwork.cniConfigDirectory,
+    allowsAddressArgs: client.cni_allow_address_args ?? defaultNetwork.allowsAddressArgs,
     bridgeName: client.bridge_network_name ?? defaultNetwork.bridgeName,
     bridgeSubnet: client.bridge_network_subnet ?? defaultNetwork.bridgeSubnet,
     bridgeSubnetIpv6: client.bridge_network_subnet_ipv6 ?? defaultNetwork.bridgeSubnetIpv6,

@@ -54,6 +54,7 @@ const actedOn = new Set([
   "client.network_speed",
   "client.preferred_address_family",
   "client.cni_path",
+  "client.cni_allow_address_args",
   "client.cni_config_dir",
   "client.bridge_network_name",
   "client.bridge_network_subnet",

@@ -341,6 +341,7 @@ const clientKeys = {
   server_join: { kind: "block", keys: serverJoinKeys },
   host_volume: { kind: "labelled", keys: hostVolumeKeys },
   cni_path: { kind: "text" },
+  cni_allow_address_args: { kind: "bool" },
   cni_config_dir: { kind: "text" },
   bridge_network_name: { kind: "text" },
   bridge_network_subnet: { kind: "text" },

@@ -107,3 +107,8 @@ export function formatArgs(ofJob: Args, identity: Args): Result<string> {
     ? ok(text)
     : err("invalid", `the cni arguments exceed ${ARGS_LENGTH_MAX} characters`);
 }
+
+/** Finds an argument in CNI_ARGS with which a job could take the address of another allocation or machine. */
+export function addressArgIn(args: string): string | undefined {
+  return /(?:^|;)\s*(IPS?|MAC|GATEWAY)\s*=/i.exec(args)?.[1];
+}

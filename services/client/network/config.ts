@@ -6,6 +6,8 @@ export interface NetworkConfig {
   /** The folders that contain CNI plugins, separated by colons. */
   readonly cniPath: string;
   readonly cniConfigDirectory: string;
+  /** Whether jobs may choose their IP and MAC addresses. */
+  readonly allowsAddressArgs: boolean;
   readonly bridgeName: string;
   readonly bridgeSubnet: string;
   /** It is empty if the bridge has no IPv6. */
@@ -19,6 +21,7 @@ export const defaultNetwork: NetworkConfig = {
   // The first folder is that of the official releases. Debian uses the second one, and Fedora the third.
   cniPath: "/opt/cni/bin:/usr/lib/cni:/usr/libexec/cni",
   cniConfigDirectory: "/opt/cni/config",
+  allowsAddressArgs: false,
   bridgeName: "nomad",
   bridgeSubnet: "172.26.64.0/20",
   bridgeSubnetIpv6: "",

@@ -2,11 +2,12 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { ok } from "#core/base";
+import { type Logger, ok } from "#core/base";
 import { readCatalog, versionIn } from "./catalog.ts";
 import { formatArgs, statusOf } from "./cni.ts";
 import { checkedConfig, defaultNetwork } from "./config.ts";
 import { checkHostname, resolvText } from "./name-files.ts";
+import { Networks } from "./networks.ts";
 
 test("a plugin without a version gets that of its newest protocol", () => {
   const protocols = "\nCNI protocol versions supported: 0.1.0, 0.4.0, 1.0.0\n";
@@ -20,6 +21,20 @@ test("a job cannot give plugins a false identity", () => {
     ok("NOMAD_NAMESPACE=guest;IgnoreUnknown=true"),
   );
   expect(formatArgs({ A: "b;NOMAD_NAMESPACE=admin" }, identity).ok).toBe(false);
+});
+
+test.each(["IP=10.0.0.2", "A=b;MAC=02:00:00:00:00:01"])("the arguments %s need the consent of the operator", (args) => {
+  const logger: Logger = { log: () => undefined, child: () => logger };
+  const options = {
+    stateDirectory: "unused",
+    drivers: new Map(),
+    timers: { after: () => expect.unreachable() },
+    logger,
+  };
+  const request = { allocId: "a", mode: "bridge", hostname: "", driver: "", args, ports: [] };
+  const planned = (config = defaultNetwork) => JSON.stringify(new Networks({ ...options, config }).plan(request));
+  expect(planned()).toContain("see cni_allow_address_args");
+  expect(planned({ ...defaultNetwork, allowsAddressArgs: true })).not.toContain("cni_allow_address_args");
 });
 
 test("the status has the address inside the namespace, even if that is only IPv6", () => {

@@ -8,7 +8,7 @@ import { Queues } from "#client/waiting";
 import { Attachment, type NetworkPlan } from "./attachment.ts";
 import { bridgeRules } from "./bridge.ts";
 import { namesIn, readCatalog } from "./catalog.ts";
-import type { PortMapping } from "./cni.ts";
+import { addressArgIn, type PortMapping } from "./cni.ts";
 import { checkedConfig, type NetworkConfig } from "./config.ts";
 import { NetworkFingerprint, withModes } from "./fingerprint.ts";
 import { isLoopback } from "./name-files.ts";
@@ -80,6 +80,12 @@ export class Networks {
 
   plan({ mode, ports, ...request }: NetworkRequest): Result<NetworkPlan> {
     const { config } = this.#options;
+    const refused = config.allowsAddressArgs ? undefined : addressArgIn(request.args);
+    if (refused !== undefined)
+      return err(
+        "invalid",
+        `the cni argument ${refused} is not allowed on this node; see cni_allow_address_args in the agent's client block`,
+      );
     const network = readCatalog(config).modes.get(mode);
     if (network === undefined) return err("unavailable", `no file in ${config.cniConfigDirectory} describes it`);
     if (!network.ok) return network;

@@ -6,6 +6,7 @@ const CLIENT = `bridge_network_name = "apps"
 bridge_network_subnet = "10.50.0.0/24"
 bridge_network_subnet_ipv6 = "fd50::/64"
 bridge_network_hairpin_mode = true
+cni_allow_address_args = true
 meta { side = "private" }
 host_network "private" {
   cidr = "10.2.0.0/24"
