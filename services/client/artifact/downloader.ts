@@ -2,9 +2,8 @@ import { fork } from "node:child_process";
 import { err, ok, type Result, type Timers } from "#core/base";
 import { formatDuration } from "#core/values";
 import type { ArtifactSettings, Download, Notice } from "./protocol.ts";
+import { Slots } from "./slots.ts";
 
-/** Each download runs in its own process. Downloads beyond this number wait. */
-const DOWNLOADS_MAX = 8;
 const HEAP_MIB_MAX = 256;
 const TIMER_MS_MAX = 2 ** 31 - 1;
 const STOPPED = err("cancelled", "the download was stopped");
@@ -18,8 +17,7 @@ const ENTRY = new URL(
 export class Downloader {
   readonly #settings: ArtifactSettings;
   readonly #timers: Timers;
-  readonly #waiting = new Set<() => void>();
-  #running = 0;
+  readonly #slots = new Slots();
 
   constructor(settings: ArtifactSettings, timers: Timers) {
     this.#settings = settings;
@@ -27,27 +25,18 @@ export class Downloader {
   }
 
   /** Resolves when the process of the download has ended, so that nothing is written afterwards. */
-  async get(download: Download, signal: AbortSignal, onProgress: (bytes: number) => void): Promise<Result<void>> {
-    while (this.#running >= DOWNLOADS_MAX && !signal.aborted) await this.#waitForSlot(signal);
-    this.#running++;
+  async get(
+    job: string,
+    download: Download,
+    signal: AbortSignal,
+    onProgress: (bytes: number) => void,
+  ): Promise<Result<void>> {
+    if (!(await this.#slots.take(job, signal))) return STOPPED;
     try {
       return signal.aborted ? STOPPED : await this.#run(download, signal, onProgress);
     } finally {
-      const [next] = this.#waiting;
-      if (--this.#running < DOWNLOADS_MAX) next?.();
+      this.#slots.release(job);
     }
-  }
-
-  #waitForSlot(signal: AbortSignal): Promise<void> {
-    return new Promise((resolve) => {
-      const wake = (): void => {
-        this.#waiting.delete(wake);
-        signal.removeEventListener("abort", wake);
-        resolve();
-      };
-      this.#waiting.add(wake);
-      signal.addEventListener("abort", wake);
-    });
   }
 
   async #run(download: Download, signal: AbortSignal, onProgress: (bytes: number) => void): Promise<Result<void>> {

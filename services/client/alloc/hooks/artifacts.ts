@@ -35,7 +35,7 @@ export const artifacts: TaskHook<{ readonly scratch: string }> = {
 };
 
 async function download(block: TaskArtifact, scratch: string, context: TaskContext): Promise<HookResult> {
-  const { places, taskPlaces, environment, signal } = context;
+  const { job, places, taskPlaces, environment, signal } = context;
   const source = parseSource(block.getterSource, block.getterOptions ?? {});
   if (!source.ok)
     return failed(`the artifact for "${block.relativeDest}" is invalid: ${source.failure.message}`, false);
@@ -54,7 +54,7 @@ async function download(block: TaskArtifact, scratch: string, context: TaskConte
     owner: block.chown ? context.owner() : undefined,
     scratch,
   };
-  const done = await environment.downloader.get(wanted, signal, (bytes) =>
+  const done = await environment.downloader.get(`${job.namespace}/${job.parentId || job.id}`, wanted, signal, (bytes) =>
     context.emit(events.downloading(`Received ${(bytes / MIB).toFixed(1)} MiB of ${shown}`)),
   );
   return done.ok ? ok({}) : failed(`failed to download artifact "${shown}": ${done.failure.message}`, true);

@@ -1,0 +1,36 @@
+/** Each download runs in its own process. Downloads beyond this number wait. */
+const DOWNLOADS_MAX = 8;
+/** A job without a running download may exceed the usual limit, so that the slow downloads of others do not block it. */
+const WITH_FIRST_DOWNLOADS_MAX = 32;
+
+/** Decides when the downloads of a node begin. */
+export class Slots {
+  /** The job of each running download. */
+  readonly #running: string[] = [];
+  readonly #waiting = new Map<(isGranted: boolean) => void, string>();
+
+  /** Waits for a slot, which the caller must release. Returns false if `signal` aborts first. */
+  take(job: string, signal: AbortSignal): Promise<boolean> {
+    return new Promise((resolve) => {
+      const giveUp = (): void => answer(false);
+      const answer = (isGranted: boolean): void => {
+        this.#waiting.delete(answer);
+        signal.removeEventListener("abort", giveUp);
+        if (isGranted) this.#running.push(job);
+        resolve(isGranted);
+      };
+      if (signal.aborted || this.#hasRoomFor(job)) return answer(!signal.aborted);
+      this.#waiting.set(answer, job);
+      signal.addEventListener("abort", giveUp);
+    });
+  }
+
+  release(job: string): void {
+    this.#running.splice(this.#running.indexOf(job), 1);
+    for (const [answer, next] of this.#waiting) if (this.#hasRoomFor(next)) answer(true);
+  }
+
+  #hasRoomFor(job: string): boolean {
+    return this.#running.length < (this.#running.includes(job) ? DOWNLOADS_MAX : WITH_FIRST_DOWNLOADS_MAX);
+  }
+}
