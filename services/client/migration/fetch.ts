@@ -1,8 +1,18 @@
 import { chmod, mkdir, rename, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { type Clock, err, type Failure, type FailureCode, failureOf, ok, type Result, type Timers } from "#core/base";
+import {
+  type Clock,
+  err,
+  type Failure,
+  type FailureCode,
+  failure,
+  failureOf,
+  ok,
+  type Result,
+  type Timers,
+} from "#core/base";
 import { type AnswerFrame, DISK_TRANSFER_MS } from "#core/rpc";
-import { removeTree, syncTree } from "#client/task";
+import { isDiskFull, removeTree, syncTree } from "#client/task";
 import { sleep } from "#client/waiting";
 import { DiskWriter, type Received } from "./receive.ts";
 
@@ -11,6 +21,12 @@ const RETRY_FIRST_MS = 250;
 const RETRY_MAX_MS = 5_000;
 /** The number of attempts that may fail for other reasons than a node or server that is not ready. */
 const FAULTS_MAX = 5;
+
+const ROOM_CHECK_MS = 1_000;
+/** Quotas and inodes do not show in the free space, so a full disk is tried again after this time in any case. */
+const ROOM_WAIT_MS = 300_000;
+const MIB = 2 ** 20;
+const NO_ROOM = failure("io", "the disk of this node is full; free space on it, or stop the allocation");
 
 const FINAL: ReadonlySet<FailureCode> = new Set(["not_found", "denied", "too_large", "corrupt", "not_built"]);
 const NOT_READY: ReadonlySet<FailureCode> = new Set([
@@ -43,10 +59,20 @@ export function stagingOf(root: string): string {
 /** Creates the folder of an allocation with all data of its predecessor, or does not create it at all. */
 export async function fetchDisk(fetch: Fetch): Promise<Result<Received>> {
   const { clock, signal } = fetch;
-  const deadlineMs = clock.monotonicMs() + DISK_TRANSFER_MS;
+  let deadlineMs = clock.monotonicMs() + DISK_TRANSFER_MS;
   const told = new Set<FailureCode>();
+  let wasFull = false;
   for (let faults = 0, delayMs = RETRY_FIRST_MS; !signal.aborted; delayMs = Math.min(2 * delayMs, RETRY_MAX_MS)) {
+    const roomBytes = await freeBytes(fetch);
     const fetched = await attempt(fetch, deadlineMs);
+    if (!fetched.ok && isDiskFull(fetched.failure)) {
+      // The data still exists, so the tasks must not start without it. The wait ends when the other node discards it.
+      if (!wasFull) fetch.delayed(NO_ROOM);
+      wasFull = true;
+      await awaitRoom(fetch, roomBytes);
+      deadlineMs = clock.monotonicMs() + DISK_TRANSFER_MS;
+      continue;
+    }
     if (fetched.ok || signal.aborted || FINAL.has(fetched.failure.code)) return fetched;
     const { code, message } = fetched.failure;
     if (clock.monotonicMs() >= deadlineMs)
@@ -82,12 +108,22 @@ async function attempt(fetch: Fetch, deadlineMs: number): Promise<Result<Receive
   }
 }
 
-/**
- * Tasks can exceed their `ephemeral_disk` size, so a larger disk is accepted if it fits into half of the free space.
- */
-async function bytesMax({ root, sizeMib }: Fetch): Promise<number> {
+/** Tasks can exceed their `ephemeral_disk` size, so a larger disk is accepted if it fits into half of the free space. */
+async function bytesMax(fetch: Fetch): Promise<number> {
+  return Math.max(fetch.sizeMib * MIB, (await freeBytes(fetch)) / 2);
+}
+
+async function freeBytes({ root }: Fetch): Promise<number> {
   const { bavail, bsize } = await statfs(dirname(root));
-  return Math.max(sizeMib * 2 ** 20, (bavail * bsize) / 2);
+  return bavail * bsize;
+}
+
+/** Waits for more room than the last attempt had, because each attempt fills the disk for the other tasks of the node. */
+async function awaitRoom(fetch: Fetch, insufficientBytes: number): Promise<void> {
+  for (let waitedMs = 0; waitedMs < ROOM_WAIT_MS && !fetch.signal.aborted; waitedMs += ROOM_CHECK_MS) {
+    await sleep(fetch.timers, ROOM_CHECK_MS, fetch.signal);
+    if ((await freeBytes(fetch)) > insufficientBytes + MIB) return;
+  }
 }
 
 /** Reads the frames, and hangs up if they stop coming, if the deadline passes, or if the allocation is stopped. */

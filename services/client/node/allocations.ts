@@ -3,7 +3,7 @@ import { err, type Logger, ok, type Result } from "#core/base";
 import { type Allocation, hasEnded, type TaskGroup } from "#core/model";
 import type { NodeAnswer, SendDisk } from "#core/rpc";
 import { type AllocEnvironment, type AllocReport, AllocRunner, type AllocStore, undoAbandoned } from "#client/alloc";
-import { allocPlaces, handOnData, removeTree } from "#client/task";
+import { allocPlaces, handOnData, isDiskFull, removeTree } from "#client/task";
 import type { AllocationBatch } from "#client/link";
 import { sleep } from "#client/waiting";
 import type { RegionMemory } from "./region-memory.ts";
@@ -12,7 +12,6 @@ import type { RegionMemory } from "./region-memory.ts";
 const MOVE_RETRY_MS = 1_000;
 /** The time that one turn of the event loop may spend on accepting allocations. */
 const SLICE_MS = 20;
-const FULL_DISK: ReadonlySet<string> = new Set(["ENOSPC", "EDQUOT"]);
 
 export interface AllocationsOptions {
   readonly environment: AllocEnvironment;
@@ -285,7 +284,7 @@ export class Allocations {
   #replace(previous: AllocRunner, next: AllocRunner, isRepeated: boolean): void {
     const moved = this.#moveData(previous, next);
     if (moved.ok) return next.begin();
-    const isFull = FULL_DISK.has((moved.failure.cause as NodeJS.ErrnoException | undefined)?.code ?? "");
+    const isFull = isDiskFull(moved.failure);
     if (!isRepeated)
       this.#logger.log("error", moved.failure.message, isFull ? { hint: "free space on that disk" } : {});
     if (!isFull) return next.begin();

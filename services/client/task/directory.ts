@@ -13,7 +13,7 @@ import {
   rmSync,
 } from "node:fs";
 import { dirname, join } from "node:path";
-import { err, ok, type Result } from "#core/base";
+import { err, type Failure, ok, type Result } from "#core/base";
 import { makeNew, type Owner } from "#client/confined";
 
 /** The folders of an allocation. All its tasks share `alloc/data`, `alloc/logs` and `alloc/tmp`. */
@@ -162,6 +162,10 @@ function make(folder: string, mode: number, owner: Owner = ownUser()): void {
   } finally {
     closeSync(descriptor);
   }
+}
+
+export function isDiskFull({ cause }: Failure): boolean {
+  return ["ENOSPC", "EDQUOT"].includes((cause as NodeJS.ErrnoException | undefined)?.code ?? "");
 }
 
 function ownUser(): Owner {

@@ -6,6 +6,7 @@ export {
   type AllocPlaces,
   allocPlaces,
   handOnData,
+  isDiskFull,
   isTaskFolder,
   makeAllocDirectory,
   makeContainerAllocDirectory,
