@@ -15,6 +15,7 @@ import {
 import { dirname, join } from "node:path";
 import { err, type Failure, ok, type Result } from "#core/base";
 import { makeNew, type Owner } from "#client/confined";
+import { disarmTree } from "./disarm-tree.ts";
 
 /** The folders of an allocation. All its tasks share `alloc/data`, `alloc/logs` and `alloc/tmp`. */
 export interface AllocPlaces {
@@ -127,7 +128,8 @@ export function makeTaskDirectory(places: TaskPlaces, owner?: Owner): Result<voi
 
 /**
  * Moves the data of an ended allocation to its replacement (`ephemeral_disk.sticky`): the folder `alloc/data`, and the
- * folder `local` of each task. If a folder is missing, it has been moved before.
+ * folder `local` of each task. If a folder is missing, it has been moved before. Other users cannot reach the data until
+ * `admitData` has run.
  */
 export function handOnData(from: AllocPlaces, to: AllocPlaces, tasks: readonly string[]): Result<void> {
   const data = (places: AllocPlaces): string => join(places.shared, "data");
@@ -138,12 +140,29 @@ export function handOnData(from: AllocPlaces, to: AllocPlaces, tasks: readonly s
   if (pairs.length === 0) return ok(undefined);
   return attempt(`the data of ${to.root}`, () => {
     makeRoot(to);
+    chmodSync(to.root, SECRET_MODE);
     for (const [old, target] of pairs) {
       mkdirSync(dirname(target), { recursive: true });
       rmSync(target, { recursive: true, force: true });
       renameSync(old, target);
     }
   });
+}
+
+/**
+ * Opens the data that `handOnData` has moved. Root in a container may have left setuid programs or devices in it, with which a
+ * user of the node could become root.
+ */
+export async function admitData({ root }: AllocPlaces): Promise<Result<void>> {
+  try {
+    const found = lstatSync(root, { throwIfNoEntry: false });
+    if (found === undefined || (found.mode & 0o777) !== SECRET_MODE) return ok(undefined);
+    if (process.platform === "linux" && ownUser().uid === 0) await disarmTree(root);
+    chmodSync(root, ROOT_MODE);
+    return ok(undefined);
+  } catch (cause) {
+    return err("io", `cannot check the data in ${root} for setuid files: ${(cause as Error).message}`);
+  }
 }
 
 /**

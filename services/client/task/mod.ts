@@ -5,6 +5,7 @@
 export {
   type AllocPlaces,
   allocPlaces,
+  admitData,
   handOnData,
   isDiskFull,
   isTaskFolder,

@@ -8,7 +8,7 @@ import { platform } from "node:os";
 const PASSES_MAX = 1000;
 const FOLDER_FLAGS = constants.O_RDONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW;
 /** The flag O_PATH, which Node has no name for. It opens a folder that its owner may not read. */
-const PATH_ONLY = 0o10000000;
+export const PATH_ONLY = 0o10000000;
 const OWNER_MODE = 0o700;
 
 /**
@@ -43,7 +43,7 @@ async function removeLevel(top: string, pass: number): Promise<void> {
 }
 
 /** A name that is not UTF-8 would not be found again if it became a string. */
-function pathIn(folder: string, name: Buffer): Buffer {
+export function pathIn(folder: string, name: Buffer): Buffer {
   return Buffer.concat([Buffer.from(`${folder}/`), name]);
 }
 

@@ -8,6 +8,7 @@ import {
   rmSync,
   statSync,
   symlinkSync,
+  writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -17,6 +18,7 @@ import { empty } from "#core/schema";
 import {
   allocPlaces,
   droppedByShell,
+  admitData,
   handOnData,
   interpolate,
   interpolateDeep,
@@ -254,13 +256,28 @@ test("a symbolic link in the place of a task's folder is neither followed nor ch
 });
 
 describe("the data of a replaced allocation", () => {
-  test("moves into a folder that other users cannot list", () => {
+  test("moves into a folder that other users cannot list", async () => {
     const folder = mkdtempSync(join(tmpdir(), "drover-task-"));
     const [from, to] = [allocPlaces(folder, "old"), allocPlaces(folder, "new")];
     mkdirSync(join(from.shared, "data"), { recursive: true });
     expect(handOnData(from, to, [])).toMatchObject({ ok: true });
     expect(readdirSync(to.shared)).toEqual(["data"]);
+    expect(statSync(to.root).mode & 0o777).toBe(0o700);
+    await admitData(to);
     expect(statSync(to.root).mode & 0o777).toBe(0o711);
+    rmSync(folder, { recursive: true });
+  });
+
+  test.runIf(process.getuid?.() === 0)("loses its setuid bits, but the targets of its links do not", async () => {
+    const folder = mkdtempSync(join(tmpdir(), "drover-task-"));
+    const [from, to] = [allocPlaces(folder, "old"), allocPlaces(folder, "new")];
+    const shell = (root: string) => Buffer.from(join(root, "web/local/deep/\xff"), "latin1");
+    mkdirSync(join(from.root, "web/local/deep"), { recursive: true });
+    for (const path of [shell(from.root), join(folder, "sudo")]) writeFileSync(path, "", { mode: 0o6700 });
+    symlinkSync(join(folder, "sudo"), join(from.root, "web/local/link"));
+    handOnData(from, to, ["web"]);
+    expect(await admitData(to)).toMatchObject({ ok: true });
+    expect([shell(to.root), join(folder, "sudo")].map((path) => statSync(path).mode & 0o7777)).toEqual([0o700, 0o6700]);
     rmSync(folder, { recursive: true });
   });
 

@@ -1,5 +1,6 @@
 import { ok, type Result } from "#core/base";
 import {
+  admitData,
   makeAllocDirectory,
   makeContainerAllocDirectory,
   makeContainerDirectory,
@@ -8,6 +9,14 @@ import {
 } from "#client/task";
 import { ownerOf, ownersOf, runsImage } from "../launch.ts";
 import type { AllocHook, HookResult, TaskHook } from "./contract.ts";
+
+export const stickyData: AllocHook = {
+  name: "sticky-data",
+  repeats: "never",
+  isNeeded: ({ allocation, group: { ephemeralDisk } }) =>
+    allocation.previousAllocation !== "" && (ephemeralDisk?.sticky === true || ephemeralDisk?.migrate === true),
+  run: async ({ places }) => resultOf(await admitData(places)),
+};
 
 /** The folders are checked before every start, because the last run may have damaged them. */
 export const allocFolders: AllocHook = {

@@ -1,6 +1,6 @@
 import { artifacts } from "./artifacts.ts";
 import type { HookList } from "./contract.ts";
-import { allocFolders, dispatchPayload, taskFolders } from "./folders.ts";
+import { allocFolders, dispatchPayload, stickyData, taskFolders } from "./folders.ts";
 import { identities } from "./identities.ts";
 import { secrets } from "./secrets.ts";
 import { templates } from "./templates.ts";
@@ -16,6 +16,7 @@ export const hookList: HookList = {
   alloc: [
     // The migrated data becomes the folder of the allocation, so that folder must not exist yet.
     diskMigration,
+    stickyData,
     // All later hooks may write into these folders.
     allocFolders,
     holdVolumes,
