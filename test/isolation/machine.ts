@@ -67,5 +67,5 @@ export function machineTask(folder: string): object {
     // On a busy machine, the kernel's check of the timer fails.
     args: [...boot, "-append", "console=ttyS0 loglevel=1 no_timer_check cryptomgr.notests", "-snapshot"],
   };
-  return { Driver: "qemu", Config, Resources: { CPU: 500, MemoryMB: 160 }, KillTimeout: 30_000_000_000 };
+  return { Driver: "qemu", Config, Resources: { CPU: 500, MemoryMB: 292 }, KillTimeout: 30_000_000_000 };
 }

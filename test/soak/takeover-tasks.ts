@@ -81,7 +81,7 @@ export function prepareJob(counter: Counter, volumePath: string): object {
     Config: configOf(driver, driver === "raw_exec" ? path : `/control/${controlFile(counter)}`),
     VolumeMounts:
       driver === "raw_exec" ? [] : [{ Volume: "control", Destination: "/control", ReadOnly: driver !== "qemu" }],
-    Resources: { CPU: 1000, MemoryMB: 128 },
+    Resources: { CPU: 1000, MemoryMB: 192 },
     LogConfig: { MaxFiles: 100, MaxFileSizeMB: 1 },
   };
   return scriptJob(id, "", { type, group, task });

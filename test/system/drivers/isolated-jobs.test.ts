@@ -179,7 +179,7 @@ suite("detection", () => {
 });
 
 function startMachine(config: object, options: Record<string, unknown> = {}): ReturnType<DriverHarness["start"]> {
-  const request = harness.request("", { resources: { cpuMhz: 500, memoryMb: 128, memoryMaxMb: 0 } });
+  const request = harness.request("", { resources: { cpuMhz: 500, memoryMb: 256, memoryMaxMb: 0 } });
   writeFileSync(join(request.taskDirectory, "local/a,b.img"), Buffer.alloc(65_536));
   symlinkSync("/etc/passwd", join(request.taskDirectory, "local/link.img"));
   return harness.start(
@@ -201,6 +201,15 @@ suite("qemu", () => {
   ])("%j is refused", (config, message) =>
     expect(startMachine(config, { args_allowlist: ["-smp"], image_paths: ["/usr"] })).rejects.toThrow(message),
   );
+
+  test("QEMU and a guest that uses all its memory fit into the memory of the task", async () => {
+    const task = await startMachine({ args: ["-nic", "none", "-mem-prealloc"] });
+    await task.printed("SeaBIOS");
+    const files = ["memory.max", "memory/memory.limit_in_bytes"].map(
+      (name) => `/proc/${task.pid}/root/sys/fs/cgroup/${name}`,
+    );
+    expect(files.filter(existsSync).map((file) => Number(readFileSync(file, "utf8")))).toEqual([256 * 2 ** 20]);
+  });
 
   test.for(["tcg", "kvm"])(
     "a machine with a downloaded image starts as nobody with %s",

@@ -27,8 +27,6 @@ export interface Program extends RequestedPrivileges {
   readonly readable?: readonly string[];
   readonly writable?: readonly string[];
   readonly devices?: readonly string[];
-  /** The memory that the program may use on top of the task's own. */
-  readonly overheadMb?: number;
 }
 
 /** A bundle contains the environment of its task, which may hold secrets. /run is in memory, and empty after a reboot. */
@@ -91,7 +89,7 @@ export abstract class IsolatingDriver<Options extends IsolationOptions = Isolati
 
   #planContainer(runc: string, request: LaunchRequest, program: Program): Result<RunPlan> {
     const { chrootEnv, clientOptions } = this.context.isolation;
-    const { readable = [], writable = [], devices = [], overheadMb = 0 } = program;
+    const { readable = [], writable = [], devices = [] } = program;
     const privileges = grantPrivileges(
       { driver: this.name, options: this.options, clientOptions },
       request.user,
@@ -117,7 +115,6 @@ export abstract class IsolatingDriver<Options extends IsolationOptions = Isolati
       devices,
       cgroup,
       pidsLimit: this.options.pids_limit,
-      overheadMb,
     });
     // runc runs as root outside the container, so it must never get variables of the job, such as LD_PRELOAD.
     const container = { bundle: join(BUNDLES, basename(cgroup)), spec };

@@ -19,7 +19,6 @@ interface Container {
   readonly devices: readonly string[];
   readonly cgroup: string;
   readonly pidsLimit: number;
-  readonly overheadMb: number;
 }
 
 const MIB = 1024 * 1024;
@@ -98,9 +97,9 @@ function namespacesOf({ request: { network }, privileges }: Container): object[]
   return network ? [...own, { type: "network", path: network.namespacePath }] : own;
 }
 
-function limitsOf({ request: { resources, cores }, pidsLimit, overheadMb }: Container): object {
+function limitsOf({ request: { resources, cores }, pidsLimit }: Container): object {
   const { cpuMhz, memoryMb, memoryMaxMb } = resources;
-  const limit = memoryMaxMb < 0 ? undefined : (Math.max(memoryMb, memoryMaxMb) + overheadMb) * MIB;
+  const limit = memoryMaxMb < 0 ? undefined : Math.max(memoryMb, memoryMaxMb) * MIB;
   // `swap` limits the sum of memory and swap space. Many kernels cannot count that under version 1.
   const noSwap = hierarchies().version === 2 ? { swap: limit } : { swappiness: 0 };
   return {

@@ -19,8 +19,11 @@ const GUEST_AGENT = [
   ["-device", "virtserialport,chardev=qga0,name=org.qemu.guest_agent.0"],
 ].flat();
 /** By default, the emulator keeps up to 1 GiB of translated code, which the task's memory limit does not allow for. */
-const EMULATION = ["-accel", "tcg,tb-size=64"];
-const MEMORY_MIN_MB = 128;
+const EMULATION = ["-accel", "tcg,tb-size=48"];
+/** The task's memory must also hold QEMU itself, and page tables that grow with the guest. */
+const OVERHEAD_MB = 128;
+const OVERHEAD_PER_MB = 1 / 128;
+const MEMORY_MIN_MB = 192;
 const PORT_MAX = 65_535;
 
 /** Says why the node does not run a machine with these settings, or returns undefined if it does. */
@@ -47,7 +50,7 @@ export function machineArguments(config: QemuConfig, granted: Granted): Result<s
     ["-machine", `type=${config.machine_type}`],
     config.accelerator === "tcg" ? EMULATION : ["-accel", config.accelerator, "-cpu", "host"],
     ["-name", `guest=${escaped(granted.taskName)}`],
-    ["-m", `${memoryMb}M`],
+    ["-m", `${memoryMb - OVERHEAD_MB - Math.ceil(memoryMb * OVERHEAD_PER_MB)}M`],
     granted.cores.length > 0 ? ["-smp", String(granted.cores.length)] : [],
     ["-drive", `file=${escaped(config.image_path)},if=${config.drive_interface},id=image0`],
     ["-nographic"],

@@ -13,9 +13,6 @@ import { pressPowerButton } from "./monitor.ts";
 export const qemu = driverPlugin("qemu", qemuPlugin, (options, context) => new QemuDriver(options, context));
 
 const KVM = "/dev/kvm";
-/** The guest gets all the memory of the task, so QEMU itself needs some more, and page tables that grow with the guest. */
-const OVERHEAD_MB = 256;
-const OVERHEAD_PER_MB = 1 / 128;
 
 class QemuDriver extends IsolatingDriver<QemuOptions> {
   readonly name = "qemu";
@@ -63,7 +60,6 @@ class QemuDriver extends IsolatingDriver<QemuOptions> {
       readable: [command.value, join(command.value, "../../share/qemu")],
       writable: image.value.folders,
       devices: accelerator === "kvm" ? [KVM] : [],
-      overheadMb: OVERHEAD_MB + Math.ceil(request.resources.memoryMb * OVERHEAD_PER_MB),
     });
   }
 
