@@ -129,6 +129,21 @@ suite("files", () => {
   });
 });
 
+suite("paths that a job chooses", () => {
+  test("work_dir applies to the task and its commands, but runc never enters it", async () => {
+    const task = await harness.start(harness.request("pwd; exec sleep 1000", { config: { work_dir: "/local/new" } }));
+    await task.printed("/local/new\n");
+    expect(await text((await session(task.runId, "readlink /proc/self/cwd /proc/1/cwd")).stdout)).toBe(
+      "/local/new\n/\n",
+    );
+  });
+
+  test.each([7, 8])("work_dir does not lead to descriptor %i of runc", async (descriptor) => {
+    const config = { work_dir: `/proc/self/fd/${descriptor}` };
+    expect(await outputOf("echo escaped", { config })).toMatch(/^drover: .*cd.*\n$/);
+  });
+});
+
 suite("running tasks", () => {
   test.each([
     ["SIGINT", 2],

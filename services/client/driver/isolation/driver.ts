@@ -1,4 +1,4 @@
-import { basename, join } from "node:path";
+import { basename, join, resolve } from "node:path";
 import { err, ok, type Result } from "#core/base";
 import {
   type DriverCapabilities,
@@ -12,7 +12,7 @@ import {
 } from "#client/driver/contract";
 import { launchFailure, makeExecutable, type RunPlan, SupervisedDriver } from "#client/driver/supervised";
 import type { User } from "#client/process";
-import { bindMount, chrootMounts, fileSystemOf, findInside, shellLibraries } from "./file-system.ts";
+import { bindMount, chrootMounts, fileSystemOf, findInside, makeInside, shellLibraries } from "./file-system.ts";
 import { findRuntime, SYSTEM_PATH } from "./machine.ts";
 import { DEFAULT_USER, grantPrivileges, type IsolationOptions, type RequestedPrivileges } from "./privileges.ts";
 import { execInContainer } from "./session.ts";
@@ -104,11 +104,13 @@ export abstract class IsolatingDriver<Options extends IsolationOptions = Isolati
     const binary = findInside(files.value, program.command, request.env["PATH"] ?? SYSTEM_PATH);
     if (!binary.ok) return launchFailure(binary.failure);
     makeExecutable(request.taskDirectory, join(".", binary.value));
+    const cwd = resolve("/", program.work_dir ?? "");
+    makeInside(files.value, cwd, privileges.value.user);
     const cgroup = this.cgroupOf(request.runId);
     const spec = containerSpec({
       request,
       words: [binary.value, ...program.args],
-      cwd: program.work_dir || "/",
+      cwd,
       env: this.#envInside(request.env, privileges.value.user),
       privileges: privileges.value,
       files: files.value,

@@ -2,7 +2,7 @@ import { execFileSync } from "node:child_process";
 import { existsSync, lstatSync, realpathSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import { err, ok, type Result } from "#core/base";
-import { isWithin, pinInside } from "#client/confined";
+import { isWithin, type Owner, pinInside } from "#client/confined";
 import { isolatedDirectories, type LaunchRequest, type TaskMount } from "#client/driver/contract";
 import { binaryCandidates } from "#client/driver/supervised";
 
@@ -87,7 +87,15 @@ function isLinked(files: FileSystem, mountPoint: string, trusted: readonly TaskM
 }
 
 function mountOf({ root, mounts }: FileSystem, path: string): TaskMount {
-  return mounts.findLast(({ taskPath }) => isWithin(taskPath, path)) ?? bindMount(root, "/");
+  return mounts.findLast(({ taskPath }) => isWithin(taskPath, path)) ?? bindMount(root, "/", false);
+}
+
+/** Creates a missing folder if it lies in a writable mount. Whoever enters the folder reports a failure. */
+export function makeInside(files: FileSystem, folder: string, owner?: Owner): void {
+  const { hostPath, taskPath, isReadOnly } = mountOf(files, dirname(folder));
+  if (isReadOnly || isReserved(folder)) return;
+  const made = pinInside(hostPath, relative(taskPath, folder), { createsFolders: true, owner });
+  if (made.ok) made.value[Symbol.dispose]();
 }
 
 /** Finds the program for a command, and returns its path as the task sees it. */

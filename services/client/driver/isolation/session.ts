@@ -5,7 +5,7 @@ import { err, failureOf, type Result } from "#core/base";
 import type { ExecRequest, ExecSession } from "#client/driver/contract";
 import { startSession } from "#client/process";
 import { bundlePlaces } from "#client/supervisor";
-import { envList } from "./spec.ts";
+import { envList, inFolder, WORK_DIR } from "./spec.ts";
 
 /** Runs a command in a container, with the user, the environment, the privileges and the limits of its task. */
 export async function execInContainer(
@@ -31,10 +31,14 @@ export async function execInContainer(
 }
 
 function processOf(specFile: string, { command, env = {}, terminal }: ExecRequest): object {
-  const { process: task } = JSON.parse(readFileSync(specFile, "utf8")) as { process: { env: string[] } };
+  const { process: task, annotations } = JSON.parse(readFileSync(specFile, "utf8")) as {
+    process: { env: string[]; cwd: string };
+    annotations?: Record<string, string>;
+  };
   return {
     ...task,
-    args: command,
+    args: inFolder(annotations?.[WORK_DIR] ?? task.cwd, command),
+    cwd: "/",
     env: [...(terminal ? ["TERM=xterm"] : []), ...task.env, ...envList(env)],
     terminal: terminal !== undefined,
     consoleSize: terminal && { height: terminal.rows, width: terminal.columns },

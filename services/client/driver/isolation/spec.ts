@@ -25,6 +25,8 @@ const MIB = 1024 * 1024;
 const SHARES = { min: 2, max: 262_144 };
 /** The name ends in `sh`, because busybox looks at its name to decide what it is. */
 const INIT_PATH = "/dev/init/sh";
+/** The annotation that tells later commands the working directory of the task. */
+export const WORK_DIR = "drover.work_dir";
 const INERT = ["nosuid", "noexec", "nodev"];
 
 const KERNEL_MOUNTS = [
@@ -52,6 +54,7 @@ export function containerSpec(container: Container): object {
     root: { path: files.root },
     hostname: request.network?.hostname,
     process: processOf(container),
+    annotations: { [WORK_DIR]: container.cwd },
     mounts: [...files.mounts.map(bindOf), ...KERNEL_MOUNTS, bindOf(bindMount("/bin/sh", INIT_PATH))],
     linux: {
       namespaces: namespacesOf(container),
@@ -70,8 +73,8 @@ function processOf({ words, cwd, env, privileges: { user, groups, capabilities }
   // Any user but root loses its capabilities in execve(2), unless they are ambient.
   const ambient = user.uid === 0 ? [] : capabilities;
   return {
-    args: [INIT_PATH, "-c", CONTAINER_INIT, "drover", ...words],
-    cwd,
+    args: [INIT_PATH, "-c", CONTAINER_INIT, "drover", ...(cwd === "/" ? words : inFolder(cwd, words))],
+    cwd: "/",
     env: envList(env),
     user: { uid: user.uid, gid: user.gid, additionalGids: groups },
     capabilities: {
@@ -85,6 +88,15 @@ function processOf({ words, cwd, env, privileges: { user, groups, capabilities }
     // Operators often exempt the agent from the OOM killer, and the task must not inherit that.
     oomScoreAdj: 0,
   };
+}
+
+/**
+ * Returns a command that enters a folder and runs `words` there. runc must never resolve a path that a job has chosen: before
+ * version 1.1.12, it has folders of the node open, which /proc/self/fd leads to (CVE-2024-21626). They are closed by the time
+ * this shell runs.
+ */
+export function inFolder(folder: string, words: readonly string[]): string[] {
+  return [INIT_PATH, "-c", 'cd -P -- "$1" && shift && exec "$@"', "drover", folder, ...words];
 }
 
 export function envList(env: Readonly<Record<string, string>>): string[] {
