@@ -1,6 +1,15 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { chmodSync, existsSync, mkdtempSync, readFileSync, readlinkSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  existsSync,
+  mkdtempSync,
+  readFileSync,
+  readlinkSync,
+  rmdirSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
@@ -136,6 +145,22 @@ suite("paths that a job chooses", () => {
     expect(await text((await session(task.runId, "readlink /proc/self/cwd /proc/1/cwd")).stdout)).toBe(
       "/local/new\n/\n",
     );
+  });
+
+  test("volumes can lie in /alloc and in each other", async () => {
+    const [outer, inner] = [volume("/alloc/data/outer"), volume("/alloc/data/outer/inner", true)];
+    expect(await outputOf("cd /alloc/data/outer; touch a inner/a", { mounts: [inner, outer] })).toMatch(
+      /^touch: .*inner.*Read-only file system\n$/,
+    );
+    expect(existsSync(join(outer.hostPath, "a"))).toBe(true);
+  });
+
+  test("another task cannot redirect a volume after its destination was checked", async () => {
+    const request = harness.request("true", { mounts: [volume("/alloc/data")] });
+    const starting = harness.start(request);
+    rmdirSync(join(request.allocDirectory, "data"));
+    symlinkSync("../local", join(request.allocDirectory, "data"));
+    await expect(starting).rejects.toThrow("/alloc/data");
   });
 
   test.each([7, 8])("work_dir does not lead to descriptor %i of runc", async (descriptor) => {

@@ -104,6 +104,7 @@ export abstract class IsolatingDriver<Options extends IsolationOptions = Isolati
     const binary = findInside(files.value, program.command, request.env["PATH"] ?? SYSTEM_PATH);
     if (!binary.ok) return launchFailure(binary.failure);
     makeExecutable(request.taskDirectory, join(".", binary.value));
+    for (const { taskPath } of files.value.nested) makeInside(files.value, taskPath);
     const cwd = resolve("/", program.work_dir ?? "");
     makeInside(files.value, cwd, privileges.value.user);
     const cgroup = this.cgroupOf(request.runId);

@@ -1,5 +1,5 @@
 import { execFileSync } from "node:child_process";
-import { existsSync, lstatSync, realpathSync } from "node:fs";
+import { existsSync, lstatSync, realpathSync, statSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import { err, ok, type Result } from "#core/base";
 import { isWithin, type Owner, pinInside } from "#client/confined";
@@ -14,6 +14,8 @@ const KERNEL_FOLDERS = ["/dev", "/proc", "/sys"];
 export interface FileSystem {
   readonly root: string;
   readonly mounts: readonly TaskMount[];
+  /** The mounts whose destinations lie in folders that other tasks can change at any time. */
+  readonly nested: readonly TaskMount[];
   /** The task sees these paths as empty. */
   readonly hidden: readonly string[];
 }
@@ -47,7 +49,22 @@ export function fileSystemOf(request: LaunchRequest, ofNode: readonly TaskMount[
   );
   const reserved = mounts.find(({ taskPath }) => isReserved(taskPath));
   if (reserved) return err("invalid", `nothing can be mounted at ${reserved.taskPath}; choose another destination`);
-  const files = { root: request.taskDirectory, mounts, hidden: ["/private", ...otherAllocations(request, ofNode)] };
+  const changeable = mounts.filter((mount) => !mount.isReadOnly || volumes.includes(mount));
+  const nested = mounts.filter(({ taskPath }) =>
+    changeable.some((outer) => isWithin(outer.taskPath, dirname(taskPath))),
+  );
+  const file = nested.find(({ hostPath }) => statSync(hostPath, { throwIfNoEntry: false })?.isDirectory() === false);
+  if (file)
+    return err(
+      "denied",
+      `cannot mount the single file ${file.taskPath} inside /alloc or a volume; choose another destination`,
+    );
+  const files = {
+    root: realpathSync(request.taskDirectory),
+    mounts,
+    nested,
+    hidden: ["/private", ...otherAllocations(request, ofNode)],
+  };
   // The node's own folders have links, such as /etc/resolv.conf. A job must not use them to redirect a volume.
   const linked =
     [...KERNEL_FOLDERS, ...mounts.map(({ taskPath }) => taskPath)].find((path) => isLinked(files, path, ofNode)) ??

@@ -5,6 +5,7 @@ import { hierarchies } from "#client/cgroup";
 import type { LaunchRequest, TaskMount } from "#client/driver/contract";
 import { CONTAINER_INIT } from "#client/supervisor";
 import { bindMount, type FileSystem } from "./file-system.ts";
+import { SYSTEM_PATH } from "./machine.ts";
 import type { Privileges } from "./privileges.ts";
 import { seccompFilter } from "./seccomp.ts";
 
@@ -28,6 +29,10 @@ const INIT_PATH = "/dev/init/sh";
 /** The annotation that tells later commands the working directory of the task. */
 export const WORK_DIR = "drover.work_dir";
 const INERT = ["nosuid", "noexec", "nodev"];
+
+/** Moves the mount $1 to the folder $2. Once the shell is in that folder, no link can redirect the mount. */
+const MOVE_MOUNT = `cd -P "$2" 2>/dev/null && [ "$PWD" = "$2" ] || { echo "bad destination <$0>" >&2; exit 1; }
+exec mount --no-mtab --no-canonicalize --move "$1" .`;
 
 const KERNEL_MOUNTS = [
   kernelMount("/proc", "proc", INERT),
@@ -55,7 +60,7 @@ export function containerSpec(container: Container): object {
     hostname: request.network?.hostname,
     process: processOf(container),
     annotations: { [WORK_DIR]: container.cwd },
-    mounts: [...files.mounts.map(bindOf), ...KERNEL_MOUNTS, bindOf(bindMount("/bin/sh", INIT_PATH))],
+    ...mountsOf(files),
     linux: {
       namespaces: namespacesOf(container),
       cgroupsPath: container.cgroup,
@@ -66,6 +71,28 @@ export function containerSpec(container: Container): object {
       maskedPaths: [...MASKED_PATHS, ...files.hidden],
       readonlyPaths: READ_ONLY_PATHS,
     },
+  };
+}
+
+/**
+ * runc follows links in the destination of a mount, and another task could put one there at the last moment. Nested mounts
+ * are therefore made in the container's own /dev, and moved to their places before the task starts.
+ */
+function mountsOf({ root, mounts, nested }: FileSystem): object {
+  const parked = (index: number): string => `/dev/init/mount-${index}`;
+  const moves = nested.map(({ taskPath }, index) => ({
+    path: "/bin/sh",
+    args: ["sh", "-c", MOVE_MOUNT, taskPath, root + parked(index), root + taskPath],
+    env: [`PATH=${SYSTEM_PATH}`],
+  }));
+  return {
+    mounts: [
+      ...mounts.filter((mount) => !nested.includes(mount)).map(bindOf),
+      ...KERNEL_MOUNTS,
+      bindOf(bindMount("/bin/sh", INIT_PATH)),
+      ...nested.map((mount, index) => bindOf({ ...mount, taskPath: parked(index) })),
+    ],
+    hooks: { createContainer: moves },
   };
 }
 
