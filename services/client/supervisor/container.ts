@@ -3,6 +3,7 @@ import { basename, join } from "node:path";
 import { cgroupMembers } from "#client/cgroup";
 import { processStat } from "#client/process";
 import { readNumber } from "./places.ts";
+import { explainRunc } from "./runc-errors.ts";
 
 /**
  * Starts a container, and ends with the exit status of its task. runc exits as soon as the container runs, because it
@@ -59,7 +60,7 @@ export function findContainedTask(bundle: string, cgroup: string): number | unde
 export function runcComplaint(bundle: string): string {
   try {
     const lastLine = readFileSync(bundlePlaces(bundle).log, "utf8").trim().split("\n").at(-1) ?? "";
-    return (JSON.parse(lastLine) as { msg: string }).msg;
+    return explainRunc((JSON.parse(lastLine) as { msg: string }).msg);
   } catch {
     return "runc ended without starting the task; the task's stderr may say why";
   }

@@ -160,7 +160,19 @@ suite("paths that a job chooses", () => {
     const starting = harness.start(request);
     rmdirSync(join(request.allocDirectory, "data"));
     symlinkSync("../local", join(request.allocDirectory, "data"));
-    await expect(starting).rejects.toThrow("/alloc/data");
+    await expect(starting).rejects.toThrow("cannot mount /alloc/data, because");
+  });
+
+  test("the errors of runc are explained", async () => {
+    const network = { namespacePath: "/missing", hostname: "", hostsFile: undefined, resolvFile: undefined };
+    const cases: [object, string][] = [
+      [{ mounts: [volume("/etc/drover-probe")] }, "would have to be created in a read-only folder"],
+      [{ mounts: [volume("/etc/passwd")] }, "cannot mount /etc/passwd, because a file and a folder"],
+      [{ mounts: [{ ...volume("/data"), hostPath: "/missing" }] }, "cannot mount /missing, because it does not exist"],
+      [{ cores: [1000] }, "the cores of the task are not available"],
+      [{ network }, "the network of the group no longer exists"],
+    ];
+    await Promise.all(cases.map(([more, message]) => expect(harness.run("true", more)).rejects.toThrow(message)));
   });
 
   test.each([7, 8])("work_dir does not lead to descriptor %i of runc", async (descriptor) => {
