@@ -10,6 +10,7 @@ const RELIST_MS = 1000;
 
 interface Instance extends Pick<KeptAllocation, "id" | "name" | "nodeId" | "taskGroup" | "tasks"> {
   readonly hasEnded: boolean;
+  readonly startedTasks: readonly string[];
 }
 
 /** The members of a listed allocation that matter here. */
@@ -19,7 +20,7 @@ interface ListedAllocation {
   readonly NodeID: string;
   readonly TaskGroup: string;
   readonly ClientStatus: ClientStatus;
-  readonly TaskStates: object | null;
+  readonly TaskStates: Readonly<Record<string, { readonly StartedAt: string | null }>> | null;
 }
 
 /** Knows which logs a job has, as far as the options of `job logs` select them. */
@@ -33,7 +34,7 @@ export class LogSources {
   private constructor(context: Context, job: LogSources["job"], kept: readonly KeptAllocation[]) {
     this.#context = context;
     this.job = job;
-    this.#kept = kept.map((allocation) => ({ ...allocation, hasEnded: true }));
+    this.#kept = kept.map((allocation) => ({ ...allocation, hasEnded: true, startedTasks: allocation.tasks ?? [] }));
   }
 
   static async find(context: Context, wanted: string): Promise<Result<LogSources>> {
@@ -62,6 +63,12 @@ export class LogSources {
       const selected = (tasks ?? []).filter((task) => this.#selects(taskGroup, task));
       return selected.flatMap((task) => types.map((type) => ({ allocId, allocName, nodeId, task, type, isFinal })));
     });
+  }
+
+  get hasStarted(): boolean {
+    return [...this.#listed, ...this.#kept].some(({ taskGroup, startedTasks }) =>
+      startedTasks.some((task) => this.#selects(taskGroup, task)),
+    );
   }
 
   /** Keeps `logs` up to date until the user interrupts the command, also while the agent is away. */
@@ -107,12 +114,14 @@ export class LogSources {
 
 function instanceOf(listed: ListedAllocation): Instance {
   const { ID: id, Name: name, NodeID: nodeId, TaskGroup: taskGroup } = listed;
+  const states = Object.entries(listed.TaskStates ?? {});
   return {
     id,
     name,
     nodeId,
     taskGroup,
-    tasks: Object.keys(listed.TaskStates ?? {}),
+    tasks: states.map(([task]) => task),
+    startedTasks: states.filter(([, { StartedAt }]) => Date.parse(StartedAt ?? "") > 0).map(([task]) => task),
     hasEnded: hasEnded(listed.ClientStatus),
   };
 }

@@ -5,6 +5,7 @@ import { type Command, type Context, fail, failUsage } from "#cli/shell";
 import { LogMerge, type MergePorts } from "./log-merge.ts";
 import { labelOf, LogPrinter } from "./log-printer.ts";
 import { LogSources } from "./log-sources.ts";
+import { whyCommand } from "./why-hint.ts";
 
 const FOLLOWED_LINES = 10;
 /** The pause between two rounds is as long as a round, within these limits, so that large jobs cause little load. */
@@ -45,8 +46,9 @@ async function run(context: Context): Promise<number> {
   if (args[0] === undefined || args.length > 1) return failUsage(context, "This command takes one argument: <job>");
   const found = await LogSources.find(context, args[0]);
   if (!found.ok) return fail(context, "", found.failure);
-  const { logs, job } = found.value;
-  if (logs.length === 0) io.err(`No task of job "${job.id}" has started yet.\n`);
+  const { logs, job, hasStarted } = found.value;
+  if (!hasStarted)
+    io.err(`No selected task of job "${job.id}" has started. To see why, run: ${whyCommand(job)}\n`);
   const printer = new LogPrinter(context);
   const failedNodes = new Set<string>();
   const merge = new LogMerge(mergePorts(context, job.namespace, printer, failedNodes));

@@ -74,3 +74,10 @@ test("following loses and repeats nothing when the agent is killed, and includes
   expect(await follower.session.exited).toBe(0);
   expect(numbers()).toEqual(numbers().map((_, index) => index));
 }, 120_000);
+
+test("a job whose tasks could not start is not shown as one without output", async () => {
+  const task = { Name: "main", Driver: "raw_exec", Config: { command: "/missing" } };
+  await agent.call("/v1/jobs", { Job: { ID: "broken", TaskGroups: [{ Name: "work", Tasks: [task] }] } });
+  await allocationsOf(agent, "broken", "failed", 1);
+  expect((await run("job", "logs", "broken")).out).toContain("has started. To see why, run: drover job why broken");
+}, 120_000);
