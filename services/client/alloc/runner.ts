@@ -389,7 +389,7 @@ export class AllocRunner {
   }
 
   #persist(): void {
-    this.#store.writeProgress(this.#allocation.id, this.#machine.snapshot());
+    this.#store.writeProgress(this.#allocation.id, this.#machine.snapshot(), this.#machine.isDone);
   }
 
   #carryOut(effect: AllocEffect): void {

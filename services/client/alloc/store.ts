@@ -3,13 +3,14 @@ import { join } from "node:path";
 import { type Logger, ok, type Result, type TimerHandle, type Timers } from "#core/base";
 import type { Allocation } from "#core/model";
 import type { AllocSnapshot } from "#core/runner";
-import { readOrSetAside, writeChecked } from "#client/state";
+import { appendChecked, readOrSetAside, writeChecked } from "#client/state";
 import { JobFiles, VERSIONS } from "./job-files.ts";
 
 const ALLOCATION_SUFFIX = ".alloc.json";
 const COPY_SUFFIX = ".copy.json";
 const PROGRESS_SUFFIX = ".progress.json";
 const RETRY_MS = 1_000;
+const APPENDS_MAX = 7;
 
 /** The job is in a file of its own, because many allocations share it. */
 interface AllocationFile {
@@ -42,6 +43,8 @@ export class AllocStore {
   readonly #unwritten = new Map<string, unknown>();
   /** The functions to call once a deferred file has been written, by its path. */
   readonly #afterwards = new Map<string, (() => void)[]>();
+  /** The number of changes that may still be appended to the progress file of each allocation. */
+  readonly #appendsLeft = new Map<string, number>();
   #retry: TimerHandle | undefined;
   #isClosed = false;
 
@@ -64,8 +67,12 @@ export class AllocStore {
     }
   }
 
-  writeProgress(allocId: string, progress: AllocSnapshot): void {
-    this.#write(this.#path(allocId, PROGRESS_SUFFIX), progress);
+  /** The final progress replaces the file, because that reaches the disk sooner and so more often survives a power failure. */
+  writeProgress(allocId: string, progress: AllocSnapshot, isFinal = false): void {
+    const path = this.#path(allocId, PROGRESS_SUFFIX);
+    const left = isFinal ? 0 : (this.#appendsLeft.get(allocId) ?? 0);
+    if (left > 0 && appendChecked(path, VERSIONS.current, progress)) this.#appendsLeft.set(allocId, left - 1);
+    else this.#appendsLeft.set(allocId, this.#write(path, progress) ? APPENDS_MAX : 0);
   }
 
   /**
@@ -93,6 +100,7 @@ export class AllocStore {
 
   /** Removes the allocation before its progress, because an allocation without progress would run again. */
   remove(allocId: string): void {
+    this.#appendsLeft.delete(allocId);
     for (const suffix of [ALLOCATION_SUFFIX, COPY_SUFFIX, PROGRESS_SUFFIX]) {
       const path = this.#path(allocId, suffix);
       rmSync(path, { force: true });

@@ -2,7 +2,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { readChecked, writeChecked } from "#client/state";
+import { appendChecked, readChecked, writeChecked } from "#client/state";
 
 let folder: string;
 let path: string;
@@ -49,4 +49,17 @@ test("every changed byte and every missing end is detected", () => {
     writeFileSync(path, whole.subarray(0, at));
     expect(readChecked(path, versions).ok, `cut at ${at}`).toBe(false);
   }
+});
+
+test("an appended body counts only when it is complete, and damage to it is detected", () => {
+  writeChecked(path, 3, "old");
+  const oldBytes = statSync(path).size;
+  appendChecked(path, 3, "new");
+  const whole = readFileSync(path, "utf8");
+  for (let at = oldBytes; at <= whole.length; at++) {
+    writeFileSync(path, whole.slice(0, at));
+    expect(readChecked(path, versions)).toMatchObject({ value: { body: at === whole.length ? "new" : "old" } });
+  }
+  writeFileSync(path, whole.replace("new", "now"));
+  expect(readChecked(path, versions)).toMatchObject({ failure: { code: "corrupt" } });
 });

@@ -1,4 +1,4 @@
-import { readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { appendFileSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { crc32c, err, type Logger, ok, type Result, utf8Encode } from "#core/base";
 
 /** The versions of a file that this program can read. It refuses newer and older ones. */
@@ -20,11 +20,10 @@ const SIZE_MAX = 64 * 1024 * 1024;
  * damage after a power failure.
  */
 export function writeChecked(path: string, version: number, body: unknown): Result<void> {
-  const text = JSON.stringify(body);
-  const head: Head = { version, crc32c: crc32c(utf8Encode(text)) };
+  const record = recordOf(version, body);
   const beside = `${path}.new`;
   try {
-    writeFileSync(beside, `${JSON.stringify(head)}\n${text}\n`, { mode: 0o600 });
+    writeFileSync(beside, record, { mode: 0o600 });
     renameSync(beside, path);
     return ok(undefined);
   } catch (cause) {
@@ -32,6 +31,25 @@ export function writeChecked(path: string, version: number, body: unknown): Resu
     rmSync(beside, { force: true });
     return err("io", `cannot write ${path}: ${(cause as Error).message}`, { cause: cause as Error });
   }
+}
+
+/**
+ * Adds a newer body to a file that `writeChecked` has just written. This is much faster than replacing the file, for which ext4
+ * starts a write to the disk and waits for the previous one. After a failure, the file must be replaced.
+ */
+export function appendChecked(path: string, version: number, body: unknown): boolean {
+  try {
+    appendFileSync(path, recordOf(version, body), { mode: 0o600 });
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+function recordOf(version: number, body: unknown): string {
+  const text = JSON.stringify(body);
+  const head: Head = { version, crc32c: crc32c(utf8Encode(text)) };
+  return `${JSON.stringify(head)}\n${text}\n`;
 }
 
 /**
@@ -67,12 +85,14 @@ export function readOrSetAside(path: string, versions: Versions, logger: Logger)
 }
 
 function parse(path: string, content: string, versions: Versions): Result<{ version: number; body: unknown }> {
-  const lineEnd = content.indexOf("\n");
-  const head = parseHead(content.slice(0, Math.max(0, lineEnd)));
+  const lines = content.split("\n").slice(0, -1);
+  const head = parseHead(lines[0] ?? "");
   if (head === undefined || content.length > SIZE_MAX) return err("corrupt", `${path} is not a state file`);
   if (head.version > versions.current || head.version < versions.oldest) return refuseVersion(path, head, versions);
-  const text = content.slice(lineEnd + 1, -1);
-  if (crc32c(utf8Encode(text)) !== head.crc32c) return err("corrupt", `${path} does not match its checksum`);
+  // A process that was killed while it appended a record has left only a part of its two lines.
+  const [lastHead = "", text = ""] = lines.slice(0, lines.length - (lines.length % 2)).slice(-2);
+  if (crc32c(utf8Encode(text)) !== parseHead(lastHead)?.crc32c)
+    return err("corrupt", `${path} does not match its checksum`);
   return ok({ version: head.version, body: JSON.parse(text) as unknown });
 }
 

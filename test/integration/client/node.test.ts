@@ -182,7 +182,7 @@ test("an update without changes for the node writes nothing to disk", async () =
   const allocation = place("service", [shellTask("main", "exec sleep 900")]);
   const update = await reached(allocation, "running");
   const stored = join(config.stateDirectory, "allocs", `${allocation.id}.alloc.json`);
-  const writes = () => [stored, stored.replace(".alloc.", ".progress.")].map((path) => statSync(path).ino);
+  const writes = () => [stored, stored.replace(".alloc.", ".progress.")].map((path) => statSync(path).ctimeMs);
   const before = writes();
   const { clientStatus, clientDescription, taskStates } = update;
   const reported = { clientStatus, clientDescription, taskStates, modifyIndex: 99, modifyTimeMs: 99 };
