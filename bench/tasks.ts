@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { supervisorPlaces } from "#client/supervisor";
 import { AgentProcess, BUSYBOX_IMAGE, ContainerDaemon, ContainerNode, scriptJob, until } from "#test/support";
 import { report } from "./ratio.ts";
 
@@ -96,15 +97,14 @@ function taskMemory(): Promise<boolean> {
   });
 }
 
-/**
- * Adds up the proportional memory of the agent, the supervisor and the shells around tasks, found by `folder` in their
- * command lines.
- */
+/** Adds up the proportional memory of the supervisor, and of the agent and the shells, whose command lines contain `folder`. */
 function ownMemoryMib(folder: string): number {
+  const supervisor = readFileSync(supervisorPlaces(join(folder, "state/supervisor")).self, "utf8");
+  const supervisorPid = /"pid":(\d+)/.exec(supervisor)?.[1];
   let sumKib = 0;
   for (const pid of readdirSync("/proc").filter((name) => /^\d+$/.test(name))) {
     try {
-      if (readFileSync(`/proc/${pid}/cmdline`, "latin1").includes(folder))
+      if (pid === supervisorPid || readFileSync(`/proc/${pid}/cmdline`, "latin1").includes(folder))
         sumKib += Number(/Pss:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/smaps_rollup`, "utf8"))?.[1]);
     } catch {
       // The process has ended in the meantime.
