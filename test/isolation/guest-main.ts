@@ -5,7 +5,10 @@ import { limitChecks } from "./limits.ts";
 
 const harness = new DriverHarness();
 for (const [name, check] of limitChecks) {
-  await check(harness);
-  process.stdout.write(`passed under version ${hierarchies().version}: ${name}\n`);
+  const outcome = await check(harness).then(
+    () => "passed",
+    (error: Error) => `${error.stack}\nfailed`,
+  );
+  process.stdout.write(`${outcome} under version ${hierarchies().version}: ${name}\n`);
 }
 await harness.close();

@@ -97,8 +97,9 @@ async function main(argv: readonly string[]): Promise<number> {
   write(`${faults.length} faults, each ${times} times, from seed ${seed}`);
   const what = only === takeover.name ? `${only} with ${kills} kills` : (only ?? "all faults");
   const run = isShort ? undefined : { started: new Date(), commit: currentCommit(), what, seed };
-  // Rollouts and takeovers start so many agents that they keep the processors busy by themselves.
-  const load = run && only !== killedInRollout.name && only !== takeover.name ? keepProcessorsBusy() : undefined;
+  // These faults start many agents or an emulator, and so keep the processors busy by themselves.
+  const isBusy = [killedInRollout, takeover, unifiedCgroups].some(({ name }) => name === only);
+  const load = run && !isBusy ? keepProcessorsBusy() : undefined;
   const tally = await runAll(faults, parsed.value);
   load?.[Symbol.dispose]();
   const { passed, skipped, failures } = tally;
