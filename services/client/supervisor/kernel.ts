@@ -1,5 +1,5 @@
 import { constants, endianness, platform } from "node:os";
-import { getSystemErrorName } from "node:util";
+import { shellStarter, type StartShell } from "./shells.ts";
 
 /** System calls of Linux that move bytes and that Node does not offer. A negative result is a negated error number. */
 export interface Kernel {
@@ -28,6 +28,7 @@ export interface Kernel {
    * inherit the limit. Returns a negated error number if that is not possible, and does not call `run` then.
    */
   readonly onCores: (cores: readonly number[], run: () => void) => number;
+  readonly startShell: StartShell;
 }
 
 /** The largest number of readable descriptors that one wait reports. */
@@ -45,11 +46,6 @@ const TOKEN_OFFSET = EVENT_BYTES - 8;
 
 /** The size of a set of cores, with one bit for each of 8192. */
 const CORE_SET_BYTES = 1024;
-
-export function systemError(call: string, negated: number): NodeJS.ErrnoException {
-  const code = getSystemErrorName(negated);
-  return Object.assign(new Error(`${call}: ${code}`), { code, errno: negated, syscall: call });
-}
 
 /**
  * Returns undefined if the calls are not available: on other systems, and for processors or C libraries without a
@@ -94,6 +90,7 @@ function bind(koffi: typeof import("koffi").default): Kernel {
       question[1] = EPOLLIN;
       return poll(question, 1, 0) === 1;
     },
+    startShell: shellStarter(libc),
     makePipe: (path) => checked(mkfifo(path, 0o600) as number),
     createEpoll: () => checked(create(EPOLL_CLOEXEC) as number),
     addToEpoll(epoll, descriptor, token) {

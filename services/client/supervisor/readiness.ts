@@ -1,4 +1,5 @@
-import { type Kernel, systemError } from "./kernel.ts";
+import type { Kernel } from "./kernel.ts";
+import { systemError } from "./system-error.ts";
 
 /** The longest time to wait at once. A thread that is still waiting delays the end of the process. */
 const WAIT_MS = 1000;

@@ -1,4 +1,4 @@
-import { type ChildProcess, execFile, spawn } from "node:child_process";
+import { execFile } from "node:child_process";
 import { existsSync, lstatSync, mkdirSync, rmSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -9,11 +9,12 @@ import { hasOomKills, removeCgroup, trackingCgroup } from "#client/cgroup";
 import { bootId, identify, isSame, type ProcessIdentity, sendSignal, sendToGroup } from "#client/process";
 import { readChecked, writeChecked } from "#client/state";
 import { findContainedTask, initPidOf, prepareContainer, runcComplaint } from "./container.ts";
-import { systemError } from "./kernel.ts";
 import { type Mover, Pipe } from "./pipe.ts";
 import { readNumber, type RunPlaces, runPlaces } from "./places.ts";
 import type { OutputRules, RunExit, RunRequest, RunStatus } from "./protocol.ts";
 import { shellLine, type ShellTools } from "./shell-line.ts";
+import { forkShell } from "./shells.ts";
+import { systemError } from "./system-error.ts";
 
 const RECORD_VERSIONS = { current: 1, oldest: 1 };
 const PID_WAIT_MS = 10_000;
@@ -64,9 +65,7 @@ export class Run {
   #pid = 0;
   #exit: RunExit | undefined;
   #shellStatus: number | undefined;
-  /**
-   * Whether Node has yet to report the shell's exit status. On a full disk, there is no other record of that status.
-   */
+  /** Whether the exit status of the shell has yet to arrive. On a full disk, there is no other record of it. */
   #awaitsShell = false;
   #lostBytes = 0;
   #quietUntilMs = 0;
@@ -188,25 +187,24 @@ export class Run {
     if (!saved.ok) return saved;
     const spawned = this.#spawn(request, tools);
     if (!spawned.ok) return spawned;
-    const child = spawned.value;
-    const failed = await spawnFailure(child);
-    if (failed) return err("io", explainSpawn(request.cwd, failed), { cause: failed });
+    const pid = await spawned.value.catch((cause: Error) => cause);
+    if (typeof pid !== "number") return err("io", explainSpawn(request.cwd, pid), { cause: pid });
     this.#awaitsShell = true;
-    child.on("exit", (status) => this.#shellEnded(status));
-    this.#record = { ...this.#record, shell: identify(child.pid as number) ?? null };
+    this.#record = { ...this.#record, shell: identify(pid) ?? null };
     this.#save();
-    const reported = await this.#awaitPid(child);
+    const reported = await this.#awaitPid();
     return reported.ok && request.container ? this.#awaitContainer(request.container.bundle) : reported;
   }
 
   /** Starts the shell, on the wanted processor cores only. Where the system does not offer this, it may use all cores. */
-  #spawn(request: RunRequest, tools: RunTools): Result<ChildProcess> {
-    const options = { cwd: request.cwd, env: { ...request.env }, detached: true, stdio: "ignore" } as const;
-    const start = (): ChildProcess => spawn("/bin/sh", this.#shellArguments(request, tools), options);
-    const { cores = [] } = request;
+  #spawn(request: RunRequest, tools: RunTools): Result<Promise<number>> {
+    const { cwd, env, cores = [] } = request;
+    const args = this.#shellArguments(request, tools);
+    const startShell = tools.mover?.kernel.startShell ?? forkShell;
+    const start = () => startShell({ args, cwd, env, ended: (status) => this.#shellEnded(status) });
     const kernel = cores.length === 0 ? undefined : tools.mover?.kernel;
     if (!kernel) return ok(start());
-    let child: ChildProcess | undefined;
+    let child: Promise<number> | undefined;
     const result = kernel.onCores(cores, () => (child = start()));
     if (child) return ok(child);
     const { message } = systemError("sched_setaffinity", result);
@@ -221,11 +219,12 @@ export class Run {
     return ["-c", shellLine(tools), this.#places.base, stdout, stderr, cgroupMembersFile(request), ...words];
   }
 
-  async #awaitPid(child: ChildProcess): Promise<Result<void>> {
+  async #awaitPid(): Promise<Result<void>> {
     for (let waitedMs = 0; waitedMs < PID_WAIT_MS; waitedMs += 2) {
       this.#findTask();
       if (this.#pid !== 0) return ok(undefined);
-      if (child.exitCode !== null) return err("io", "the shell of the task cannot write to the supervisor's folder");
+      if (this.#shellStatus !== undefined)
+        return err("io", "the shell of the task cannot write to the supervisor's folder");
       await sleep(2);
     }
     return err("timeout", "the shell of the task did not report its pid");
@@ -356,11 +355,4 @@ function cgroupMembersFile({ cgroup, container }: RunRequest): string {
   const { folder, membersFile } = trackingCgroup(cgroup);
   mkdirSync(folder, { recursive: true });
   return membersFile;
-}
-
-function spawnFailure(child: ChildProcess): Promise<Error | undefined> {
-  return new Promise((resolve) => {
-    child.once("spawn", () => resolve(undefined));
-    child.once("error", resolve);
-  });
 }

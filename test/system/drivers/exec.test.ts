@@ -194,6 +194,12 @@ suite("running tasks", () => {
     expect(task.output()).toBe("ready\n");
   });
 
+  test("a plain process inherits no signal settings, and its arguments are never cut short", async () => {
+    const driver = harness.driver(rawExec);
+    expect(await outputOf("exec cat /proc/self/status", {}, driver)).toMatch(/SigBlk:\t0+\nSigIgn:\t0+\n/);
+    await expect(harness.run("true\0; false", {}, driver)).rejects.toThrow(/null|NUL/);
+  });
+
   test("exec and raw_exec join the network of the group", async ({ onTestFinished }) => {
     const holder = spawn("unshare", ["--net", "sh", "-c", "echo; exec cat"]);
     onTestFinished(() => void holder.kill());
