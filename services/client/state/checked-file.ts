@@ -1,5 +1,5 @@
 import { appendFileSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
-import { crc32c, err, type Logger, ok, type Result, utf8Encode } from "#core/base";
+import { crc32c, err, type Logger, ok, type Result } from "#core/base";
 
 /** The versions of a file that this program can read. It refuses newer and older ones. */
 export interface Versions {
@@ -48,7 +48,7 @@ export function appendChecked(path: string, version: number, body: unknown): boo
 
 function recordOf(version: number, body: unknown): string {
   const text = JSON.stringify(body);
-  const head: Head = { version, crc32c: crc32c(utf8Encode(text)) };
+  const head: Head = { version, crc32c: crc32c(Buffer.from(text)) };
   return `${JSON.stringify(head)}\n${text}\n`;
 }
 
@@ -91,7 +91,7 @@ function parse(path: string, content: string, versions: Versions): Result<{ vers
   if (head.version > versions.current || head.version < versions.oldest) return refuseVersion(path, head, versions);
   // A process that was killed while it appended a record has left only a part of its two lines.
   const [lastHead = "", text = ""] = lines.slice(0, lines.length - (lines.length % 2)).slice(-2);
-  if (crc32c(utf8Encode(text)) !== parseHead(lastHead)?.crc32c)
+  if (crc32c(Buffer.from(text)) !== parseHead(lastHead)?.crc32c)
     return err("corrupt", `${path} does not match its checksum`);
   return ok({ version: head.version, body: JSON.parse(text) as unknown });
 }

@@ -7,7 +7,7 @@ import { err, failureOf, ok, type Result } from "#core/base";
 import { formatCoreList } from "#core/values";
 import { hasOomKills, removeCgroup, trackingCgroup } from "#client/cgroup";
 import { bootId, identify, isSame, type ProcessIdentity, sendSignal, sendToGroup } from "#client/process";
-import { readChecked, writeChecked } from "#client/state";
+import { appendChecked, readChecked, writeChecked } from "#client/state";
 import { findContainedTask, initPidOf, prepareContainer, runcComplaint } from "./container.ts";
 import { type Mover, Pipe } from "./pipe.ts";
 import { readNumber, type RunPlaces, runPlaces } from "./places.ts";
@@ -191,7 +191,7 @@ export class Run {
     if (typeof pid !== "number") return err("io", explainSpawn(request.cwd, pid), { cause: pid });
     this.#awaitsShell = true;
     this.#record = { ...this.#record, shell: identify(pid) ?? null };
-    this.#save();
+    appendChecked(this.#places.record, RECORD_VERSIONS.current, this.#record);
     const reported = await this.#awaitPid();
     return reported.ok && request.container ? this.#awaitContainer(request.container.bundle) : reported;
   }
