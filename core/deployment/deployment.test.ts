@@ -389,6 +389,17 @@ describe("an unhealthy instance", () => {
 describe("a deployment does not get stuck", () => {
   const latest = (world: RolloutWorld) => world.store.latestDeployment("default", "web");
 
+  test("if its only instance is lost with its node before it becomes healthy", () => {
+    const world = new RolloutWorld(1);
+    world.fate = () => ({});
+    world.register(web("one", 1));
+    world.pass(20).addNode(2);
+    world.loseNode(1);
+    world.pass(20).addNode(3);
+    world.loseNode(2);
+    expect(latest(world.pass(25))?.statusDescription).toBe("Failed due to progress deadline");
+  });
+
   test("if its canary cannot be placed", () => {
     const world = running(2);
     world.register({ ...web("two", 2, { canary: 1 }), datacenters: ["nowhere"] });

@@ -40,7 +40,7 @@ export class DeploymentCounts {
     for (const [id, groups] of this.#deployments) {
       const deployment = store.deployments.get(id);
       if (!deployment) continue;
-      const next = changedGroups(deployment, groups, timeMs);
+      const next = changedGroups(store, deployment, groups, timeMs);
       if (next.length === 0) continue;
       const taskGroups = withStates(deployment, next);
       store.putDeployment({ ...deployment, taskGroups, modifyIndex: index, modifyTimeMs: timeMs });
@@ -83,12 +83,25 @@ export function isSatisfied({ healthyAllocs, desiredCanaries, desiredTotal, prom
   return healthyAllocs >= (desiredCanaries > 0 && !promoted ? desiredCanaries : desiredTotal);
 }
 
+/** Returns the groups in which an allocation of this deployment has been stopped or replaced. */
+function groupsWithLosses({ allocations }: Store, { id, namespace, jobId }: Deployment): ReadonlySet<string> {
+  const { deployment, isReplaced } = allocations.columns;
+  const number = allocations.deployments.find(id);
+  const isLoss = (slot: number): boolean =>
+    deployment.get(slot) === number && (allocations.desiredAt(slot) !== "run" || isReplaced.get(slot) === 1);
+  const losses = allocations.ofJob(namespace, jobId).filter(isLoss);
+  return new Set(losses.map((slot) => allocations.groupAt(slot)));
+}
+
 function changedGroups(
+  store: Store,
   deployment: Deployment,
   groups: ReadonlyMap<string, GroupChange>,
   timeMs: number,
 ): (readonly [string, DeploymentState])[] {
   const isActive = isDeploymentActive(deployment);
+  let withLosses: ReadonlySet<string> | undefined;
+  const hasLosses = (group: string): boolean => (withLosses ??= groupsWithLosses(store, deployment)).has(group);
   return Object.entries(deployment.taskGroups ?? {}).flatMap(([name, state]) => {
     const change = groups.get(name);
     if (!change) return [];
@@ -98,10 +111,10 @@ function changedGroups(
     if (!isActive) return change.canaries.length > 0 ? [[name, { ...state, placedCanaries }] as const] : [];
     const { placed, healthy, unhealthy } = change;
     if (placed === 0 && healthy === 0 && unhealthy === 0 && change.canaries.length === 0) return [];
-    // The replacement of an unhealthy allocation does not count as progress. Otherwise, a group that always fails would
-    // never miss its deadline.
-    const isBeginning = state.placedAllocs === 0 && state.unhealthyAllocs === 0;
-    const hasProgress = healthy > 0 || (placed > 0 && isBeginning) || (healthy < 0 && isSatisfied(state));
+    // Only the first placement counts as progress. Otherwise, a group that always fails, or always takes its node down,
+    // would never miss its deadline.
+    const isFirst = placed > 0 && state.placedAllocs === 0 && state.unhealthyAllocs === 0 && !hasLosses(name);
+    const hasProgress = healthy > 0 || isFirst || (healthy < 0 && isSatisfied(state));
     const next: DeploymentState = {
       ...state,
       placedCanaries,
