@@ -10,7 +10,7 @@ export function canStay(slot: number, fit: Fit, { store, changes, collisions, jo
   if (distinct && (distinct === "job" ? jobNodes : collisions).has(node)) return false;
   if (row && !fit.earlierProperties.allows(version, row)) return false;
   const isTaken =
-    usage.ports.some((port) => changes.isPortTaken(node, port)) ||
+    usage.ports.some((port) => changes.isPortClaimed(node, port)) ||
     usage.cores?.some((core) => changes.isCoreTaken(node, core));
   return !isTaken && changes.lacks(node, usage) === undefined;
 }

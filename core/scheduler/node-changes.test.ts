@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { NetworkResource, NodeReservedResources, Port } from "#core/model";
 import { empty } from "#core/schema";
-import { regionBook, sampleGroup, sampleJob, sampleNode } from "#test/support";
+import { regionBook, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/support";
 
 test.each([0, 1])("an unhealthy driver on node %i does not decide for a node that is otherwise the same", (broken) => {
   const drivers = {
@@ -22,4 +22,17 @@ test("a port can be used once the node no longer reserves it", () => {
   expect(book.decide().queued.get("web")).toBe(1);
   book.addNodes(sampleNode(1));
   expect(book.decide().queued.get("web")).toBe(0);
+});
+
+test("an allocation keeps a port that its node reserves later, but does not pass it on in an update", () => {
+  const reservedResources = empty(NodeReservedResources, { networks: { reservedHostPorts: "80" } });
+  const networks = [empty(NetworkResource, { reservedPorts: [empty(Port, { label: "http", value: 80 })] })];
+  const jobOf = (command: string) =>
+    sampleJob({ taskGroups: [sampleGroup({ networks, tasks: [sampleTask({ config: { command } })] })] });
+  const book = regionBook([sampleNode(1)], [jobOf("one")]);
+  book.run();
+  book.addNodes(sampleNode(1, { reservedResources }));
+  book.register(jobOf("two"));
+  const { queued, stopped } = book.decide();
+  expect([queued.get("web"), stopped]).toEqual([1, []]);
 });

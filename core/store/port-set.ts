@@ -26,8 +26,12 @@ export class PortSet {
     for (const value of values) this.#reserved.add({ hostIp, value });
   }
 
+  isReserved(port: HostPort): boolean {
+    return this.#reserved?.has(port) ?? false;
+  }
+
   has({ hostIp, value }: HostPort): boolean {
-    if (this.#reserved?.has({ hostIp, value })) return true;
+    if (this.isReserved({ hostIp, value })) return true;
     return this.#isSet(hostIp, value) || (hostIp !== ANY_ADDRESS && this.#isSet(ANY_ADDRESS, value));
   }
 

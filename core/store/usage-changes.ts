@@ -95,8 +95,15 @@ export class UsageChanges {
   }
 
   isPortTaken(slot: number, port: HostPort): boolean {
-    if (this.#takes((claims) => claims.hasPort(slot, port))) return true;
-    return this.#nodes.isPortTaken(slot, port) && !this.#frees((claims) => claims.hasPort(slot, port));
+    if (this.isPortClaimed(slot, port)) return true;
+    if (!this.#nodes.isPortTaken(slot, port)) return false;
+    // The node may have reserved the port while an allocation was using it.
+    return !this.#frees((claims) => claims.hasPort(slot, port)) || this.#nodes.portsAt(slot).isReserved(port);
+  }
+
+  /** Whether a placement that is not written yet has got the port. */
+  isPortClaimed(slot: number, port: HostPort): boolean {
+    return this.#takes((claims) => claims.hasPort(slot, port));
   }
 
   isCoreTaken(slot: number, core: number): boolean {
