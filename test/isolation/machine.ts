@@ -19,11 +19,18 @@ const WEB_SERVER = `ip address add 10.0.2.15/24 dev eth0; ip link set eth0 up; i
 mkdir /www; head -n 1 /dev/vda >/www/index.html
 exec 3</dev/input/$(basename /sys/bus/acpi/devices/LNXPWRBN:00/input/input*/event*)
 httpd -h /www
+mkdir /tmp /dev/pts; mount -t devpts devpts /dev/pts
+PATH=/usr/bin:/bin /usr/sbin/qemu-ga --daemonize --path /dev/vport*p1 --statedir /tmp --pidfile /tmp/agent.pid
 echo booted
 (line=0; while sleep 0.5; do line=$((line + 1)); printf '%063d\\n' $line; done) &
 dd bs=24 count=1 <&3 >/dev/null 2>&1
 kill $!; echo "shutting down"; sleep 0.2; poweroff -f
 `;
+
+/** Adds programs of this machine with their libraries, and packs the current folder. */
+const PACK = `set -e
+for program; do cp --parents $program $(ldd $program | grep -o '/[^ ]*') .; done
+find . | busybox cpio -o -H newc >../initramfs`;
 
 export function canIsolate(...programs: readonly string[]): boolean {
   return rootComponents("/usr/sbin/runc", ...programs);
@@ -35,14 +42,14 @@ export function guestKernel(): string | undefined {
 }
 
 /** Writes `vmlinuz` and `initramfs` to a folder. The guest consists of busybox, and runs `script` as its first process. */
-export async function buildInitramfs(folder: string, script: string): Promise<void> {
+export async function buildInitramfs(folder: string, script: string, programs: readonly string[] = []): Promise<void> {
   const [kernel, root] = [guestKernel() as string, join(folder, "initial-root")];
   mkdirSync(join(root, "bin"), { recursive: true });
   copyFileSync(kernel, join(folder, "vmlinuz"));
   copyFileSync("/bin/busybox", join(root, "bin/busybox"));
   cpSync(`${kernel}-modules`, join(root, "modules"), { recursive: true });
   writeFileSync(join(root, "init"), BOOT + script, { mode: 0o755 });
-  await promisify(execFile)("/bin/sh", ["-c", "find . | busybox cpio -o -H newc >../initramfs"], { cwd: root });
+  await promisify(execFile)("/bin/sh", ["-c", PACK, "pack", ...programs], { cwd: root });
 }
 
 /**
@@ -50,7 +57,7 @@ export async function buildInitramfs(folder: string, script: string): Promise<vo
  * down when its power button is pressed. Returns the block that the agent's configuration needs.
  */
 export async function buildMachine(folder: string): Promise<string> {
-  await buildInitramfs(folder, WEB_SERVER);
+  await buildInitramfs(folder, WEB_SERVER, ["/usr/sbin/qemu-ga", "/usr/bin/script", "/usr/bin/env"]);
   writeFileSync(join(folder, "disk.img"), "hello from the disk\n".padEnd(65_536, "\0"));
   return `plugin "qemu" {\nconfig {\nimage_paths = ["${folder}"]\n}\n}\n`;
 }

@@ -30,7 +30,8 @@ import {
 } from "#test/support";
 
 const isPossible =
-  canIsolate("/usr/bin/javac", "/usr/bin/qemu-system-x86_64", "/bin/busybox") && guestKernel() !== undefined;
+  canIsolate("/usr/bin/javac", "/usr/bin/qemu-system-x86_64", "/usr/sbin/qemu-ga", "/bin/busybox") &&
+  guestKernel() !== undefined;
 const suite = describe.skipIf(!isPossible);
 const BOOT_MS = 240_000;
 const COUNTER = "line=0; until [ -e local/stop ]; do line=$((line + 1)); echo $line; sleep 0.05; done; exit 7";
@@ -118,6 +119,8 @@ suite("jobs", () => {
     await startAgent();
     expect(eventLines(await allocation("jar", "failed"))).toContain("Terminated: Exit Code: 7");
     expect(await page()).toBe("hello from the disk\n");
+    const inGuest = ["alloc", "exec", "-i=false", machine.ID, "cat", "/www/index.html"];
+    expect(await drover(inGuest, folder, agent.address)).toEqual({ code: 0, out: "hello from the disk\n" });
 
     for (const job of ["machine", "command"]) await agent.call(`/v1/job/${job}`, undefined, "DELETE");
     expect(eventLines(await allocation("command", "complete"))).toContain("Terminated: Exit Code: 130, Signal: 2");

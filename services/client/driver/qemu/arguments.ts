@@ -11,7 +11,7 @@ type Granted = Pick<LaunchRequest, "taskName" | "resources" | "cores" | "ports" 
  * The sockets are in the task's folder. Their paths are relative, because the path of a socket has at most 108 bytes.
  */
 export const MONITOR_SOCKET = "qm.sock";
-const GUEST_AGENT_SOCKET = "qa.sock";
+export const GUEST_AGENT_SOCKET = "qa.sock";
 const MONITOR = ["-monitor", `unix:${MONITOR_SOCKET},server=on,wait=off`];
 const GUEST_AGENT = [
   ["-chardev", `socket,path=${GUEST_AGENT_SOCKET},server=on,wait=off,id=qga0`],

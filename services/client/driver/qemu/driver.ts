@@ -3,12 +3,20 @@ import { machine } from "node:os";
 import { join } from "node:path";
 import { err, ok, type Result } from "#core/base";
 import { qemuPlugin, qemuTask } from "#core/drivers";
-import { driverPlugin, type ExecSession, type LaunchRequest, readTaskConfig } from "#client/driver/contract";
+import {
+  driverPlugin,
+  type ExecRequest,
+  type ExecSession,
+  type LaunchRequest,
+  readTaskConfig,
+} from "#client/driver/contract";
 import { IsolatingDriver, type Program, ToolProbe } from "#client/driver/isolation";
-import { findTool } from "#client/supervisor";
+import { findTool, type RunStatus } from "#client/supervisor";
 import { machineArguments, type QemuOptions, refuseMachine } from "./arguments.ts";
+import { GuestAgent } from "./guest-agent.ts";
 import { findImage } from "./image.ts";
 import { pressPowerButton } from "./monitor.ts";
+import { execInGuest } from "./session.ts";
 
 export const qemu = driverPlugin("qemu", qemuPlugin, (options, context) => new QemuDriver(options, context));
 
@@ -18,6 +26,7 @@ class QemuDriver extends IsolatingDriver<QemuOptions> {
   readonly name = "qemu";
   protected readonly worksUnisolated = true;
   readonly #probe = new ToolProbe();
+  readonly #guestAgents = new WeakMap<RunStatus, GuestAgent>();
   #hasKvm: boolean | undefined;
 
   protected override findRuntime(): Result<string> {
@@ -70,8 +79,12 @@ class QemuDriver extends IsolatingDriver<QemuOptions> {
     return super.signal(runId, signal);
   }
 
-  override exec(): Promise<Result<ExecSession>> {
-    return Promise.resolve(err("bad_request", "the qemu driver cannot run commands in a virtual machine; use SSH"));
+  override async exec(runId: string, request: ExecRequest, signal: AbortSignal): Promise<Result<ExecSession>> {
+    const run = this.runOf(runId);
+    if (run === undefined) return err("not_found", "the task is not running");
+    const agent = this.#guestAgents.get(run) ?? new GuestAgent(run.pid);
+    this.#guestAgents.set(run, agent);
+    return await execInGuest(agent, request, signal);
   }
 
   #findEmulator(architecture: string): Result<string> {
