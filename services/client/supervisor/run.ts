@@ -205,7 +205,7 @@ export class Run {
     const kernel = cores.length === 0 ? undefined : tools.mover?.kernel;
     if (!kernel) return ok(start());
     let child: Promise<number> | undefined;
-    const result = kernel.onCores(cores, () => (child = start()));
+    const result = kernel.onCores(cores, () => void (child = start()));
     if (child) return ok(child);
     const { message } = systemError("sched_setaffinity", result);
     return err("io", `the task cannot run on the cores ${formatCoreList(cores)} only: ${message}`);
