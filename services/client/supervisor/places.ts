@@ -106,6 +106,8 @@ export function findTool(name: string, path = process.env["PATH"] ?? "/usr/bin:/
 
 /** Reads a whole number from a file. Returns undefined until the text is `complete`, by default with the end of a line. */
 export function readNumber(path: string, complete = /^\d+\n$/): number | undefined {
+  // Callers poll for these files, and an error with its stack costs much more than this check.
+  if (!existsSync(path)) return undefined;
   try {
     const text = readFileSync(path, "utf8");
     return complete.test(text) ? Number(text) : undefined;
