@@ -1,10 +1,19 @@
+import { createHash } from "node:crypto";
 import { describe, expect, test } from "vitest";
 import { Prng } from "#core/base";
-import { AllocDeploymentStatus, Allocation, AllocatedResources, Service, type TaskGroup } from "#core/model";
+import {
+  AllocatedResources,
+  Allocation,
+  AllocDeploymentStatus,
+  Service,
+  ServiceRegistration,
+  type TaskGroup,
+} from "#core/model";
 import { AllocMachine, type TaskInput, taskSpec } from "#core/runner";
 import { empty } from "#core/schema";
+import { chooseInstances } from "#core/values";
 import { sampleGroup, sampleJob, sampleTask } from "#test/support";
-import { chooseInstances, offeredServices, parseChoice, type Serving, servingNow } from "./mod.ts";
+import { offeredServices, parseChoice, type Serving, servingNow } from "./mod.ts";
 
 const native = (known: Partial<Service>): Service => empty(Service, { provider: "nomad", portLabel: "http", ...known });
 const port = { label: "http", value: 20_000, to: 0, hostIp: "10.0.0.1", ignoreCollision: false };
@@ -101,8 +110,9 @@ test("services of a task answer while it runs, and those of the group until the 
 });
 
 describe("a choice among instances", () => {
-  const instances = Array.from({ length: 20 }, (_, at) => ({ id: `instance-${at}` }));
-  const idsFor = (key: string, from = instances) => chooseInstances(from, { count: 2, key }).map(({ id }) => id);
+  const instances = Array.from({ length: 20 }, (_, at) => empty(ServiceRegistration, { id: `instance-${at}` }));
+  const hash = (bytes: Uint8Array): string => createHash("sha256").update(bytes).digest("hex");
+  const idsFor = (key: string, from = instances) => chooseInstances(from, { count: 2, key }, hash).map(({ id }) => id);
 
   test("is the same for the same key, and differs between keys", () => {
     expect(idsFor("a")).toEqual(idsFor("a", instances.toReversed()));

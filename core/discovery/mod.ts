@@ -8,7 +8,7 @@ export {
   newCheckState,
   nextCheckMs,
 } from "./check-state.ts";
-export { type Choice, chooseInstances, parseChoice } from "./choose.ts";
+export { type Choice, parseChoice } from "./choose.ts";
 export {
   answerDns,
   DNS_INSTANCES_MAX,

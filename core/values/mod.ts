@@ -24,5 +24,6 @@ export {
   satisfies,
   type Version,
 } from "./version.ts";
+export { chooseInstances } from "./rendezvous.ts";
 export { RunningHours } from "./running-hours.ts";
 export { parseBytes } from "./sizes.ts";

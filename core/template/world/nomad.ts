@@ -1,10 +1,12 @@
+import { sha256 } from "@noble/hashes/sha2.js";
+import { toHex } from "#core/base";
+import { chooseInstances } from "#core/values";
 import type { Dependency, DependencyOf } from "../data/dependency.ts";
 import { nomadServiceSnippetType, nomadServiceType, variableMetaType, variableOf } from "../data/objects.ts";
 import type { Answer } from "../data/snapshot.ts";
 import { compareText } from "../values/bytes.ts";
 import { Int, int, Struct, strings } from "../values/value.ts";
 import { absent, found, listAnswer, unsupported } from "./answers.ts";
-import { choose, type Weighable } from "./rendezvous.ts";
 
 interface VariableData {
   readonly path: string;
@@ -16,7 +18,14 @@ interface VariableData {
   readonly modifyTimeMs?: number;
 }
 
-export interface RegistrationData extends Weighable {
+export interface RegistrationData {
+  readonly Port: number;
+  readonly AllocID: string;
+  readonly ID: string;
+  readonly Namespace?: string;
+  readonly Address: string;
+  readonly ServiceName: string;
+  readonly Tags: readonly string[] | null;
   readonly NodeID: string;
   readonly Datacenter: string;
   readonly JobID: string;
@@ -92,6 +101,20 @@ export function serviceAnswer(
   if (wanted?.key === "") return undefined;
   const kept = wanted === undefined ? instances : choose(instances, wanted.count, wanted.key);
   return listAnswer(kept.map(registrationValue), "*dependency.NomadService");
+}
+
+function choose(rows: readonly RegistrationData[], count: number, key: string): RegistrationData[] {
+  const instances = rows.map((row) => ({
+    row,
+    port: row.Port,
+    allocId: row.AllocID,
+    id: row.ID,
+    namespace: row.Namespace ?? "default",
+    address: row.Address,
+    serviceName: row.ServiceName,
+    tags: row.Tags,
+  }));
+  return chooseInstances(instances, { count, key }, (bytes) => toHex(sha256(bytes))).map(({ row }) => row);
 }
 
 export function serviceNamesAnswer(services: readonly Pick<RegistrationData, "ServiceName" | "Tags">[]): Answer {

@@ -1,8 +1,10 @@
+import { createHash } from "node:crypto";
 import { err, ok, type Result } from "#core/base";
-import { type Choice, chooseInstances, parseChoice } from "#core/discovery";
+import { type Choice, parseChoice } from "#core/discovery";
 import { compileFilter } from "#core/filter";
 import { NamespaceServices, ServiceRegistration, type ServiceStub } from "#core/model";
 import { partsOfServiceId, serviceInstances, type Store, type WatchKey, watchKey } from "#core/store";
+import { chooseInstances } from "#core/values";
 import { checkId, fromToken, wrongToken } from "../pages.ts";
 import type { HttpPorts } from "../ports.ts";
 import { indexHeaders } from "../read.ts";
@@ -107,7 +109,7 @@ function chosen(
   choice: Choice,
   expression: string,
 ): Result<Iterable<ServiceRegistration>> {
-  if (expression === "") return ok(chooseInstances(rows, choice));
+  if (expression === "") return ok(chooseInstances(rows, choice, sha256Hex));
   const filter = compileFilter(ServiceRegistration, expression);
   if (!filter.ok) return filter;
   const passing: ServiceRegistration[] = [];
@@ -116,7 +118,11 @@ function chosen(
     if (!passes.ok) return passes;
     if (passes.value) passing.push(row);
   }
-  return ok(chooseInstances(passing, choice));
+  return ok(chooseInstances(passing, choice, sha256Hex));
+}
+
+function sha256Hex(bytes: Uint8Array): string {
+  return createHash("sha256").update(bytes).digest("hex");
 }
 
 const deleteInstance: Handler = async (request, ports) => {
