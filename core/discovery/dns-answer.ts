@@ -101,8 +101,8 @@ function addressRecords(name: string, type: string, addresses: readonly string[]
     if (isIpv4(data)) return isWanted("A") ? [{ type: "A", name, data }] : [];
     return hexOfIpv6(data) !== undefined && isWanted("AAAA") ? [{ type: "AAAA", name, data }] : [];
   });
-  const host = addresses.find((address) => !isIpv4(address) && hexOfIpv6(address) === undefined);
-  const hasIps = addresses.some((address) => address !== host);
+  const host = addresses.find((address) => address !== "");
+  const hasIps = addresses.some((address) => isIpv4(address) || hexOfIpv6(address) !== undefined);
   const isAddress = isWanted("A") || isWanted("AAAA") || type === "CNAME";
-  return host === undefined || host === "" || hasIps || !isAddress ? records : [{ type: "CNAME", name, data: host }];
+  return host === undefined || hasIps || !isAddress ? records : [{ type: "CNAME", name, data: host }];
 }

@@ -80,6 +80,9 @@ describe("an answer", () => {
 
   test("is a CNAME record if the address of the service is a host name", () => {
     expect(ask("web.service.drover", "A", [instance("web.example.com")])).toEqual(["CNAME web.example.com"]);
+    const hosts = [instance("a.example.com"), instance("b.example.com")];
+    expect(ask("web.service.drover", "A", hosts)).toEqual([expect.stringMatching(/^CNAME [ab]\.example\.com$/)]);
+    expect(ask("web.service.drover", "A", [...hosts, instance("10.0.0.1")])).toEqual(["A 10.0.0.1"]);
   });
 
   test("says whether a name does not exist or belongs to another domain", () => {
