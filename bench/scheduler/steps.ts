@@ -1,11 +1,22 @@
-import { AllocMetric, defaultSchedulerConfiguration, type Job, newEvaluation } from "#core/model";
+import { AllocMetric, defaultSchedulerConfiguration, type Job, newEvaluation, UpdateStrategy } from "#core/model";
 import { BlockedEvaluations, checkPlanInSteps } from "#core/pipeline";
 import type { Decision } from "#core/scheduler";
 import { empty } from "#core/schema";
 import { type Store, UsageChanges } from "#core/store";
 import type { RegionBook } from "#test/support";
 import { report } from "../ratio.ts";
-import { entriesOf, fillerOf, jobOf, NODE_SIZE, regionOf, run, scheduling, spreadOver, verify } from "./region.ts";
+import {
+  decide,
+  entriesOf,
+  fillerOf,
+  jobOf,
+  NODE_SIZE,
+  regionOf,
+  run,
+  scheduling,
+  spreadOver,
+  verify,
+} from "./region.ts";
 import { threadMs } from "./thread-time.ts";
 
 const NODES = 10_000;
@@ -63,6 +74,12 @@ function* systemJobs(book: RegionBook): Generator<boolean> {
   const changed = jobOf(1, 60, system);
   yield measure(book, "a system job that is replaced at once", changed, NODES);
   yield measure(book, "a system job that is stopped", { ...changed, stop: true }, 0);
+  const update = empty(UpdateStrategy, { maxParallel: 1 });
+  const rolling = { ...changed, taskGroups: (changed.taskGroups ?? []).map((group) => ({ ...group, update })) };
+  yield measure(book, "a system job that replaces one node", rolling, 1);
+  // Every evaluation of a system job compares all its nodes, however few of them change.
+  const values = Array.from({ length: RUNS }, () => blockingMs(() => decide(book.store, rolling)));
+  report({ name: "a system job that replaces one node, all steps in ms", values });
 }
 
 /** Does what a worker and the plan applier do for an evaluation, and pauses where they do. */
