@@ -80,11 +80,15 @@ describe("a version that some nodes do not suit any more", () => {
     ).toEqual(["node-1"]);
   });
 
-  test("leaves the allocations where they are if no node suits it", () => {
+  const impossible = [{ constraints: [onlyOn("nowhere")] }, { datacenters: ["nowhere"] }];
+
+  test.each(impossible)("is a destructive update that fails to place if no node suits %j", (change) => {
     const book = running(web(2));
-    book.register(web(2, { constraints: [onlyOn("nowhere")] }));
+    book.register(web(2, change));
     const decision = book.run();
     expect([decision.stopped, decision.moved, decision.queued.get("web")]).toEqual([[], [], 2]);
+    expect(decision.annotations.desiredTgUpdates?.["web"]).toMatchObject({ destructiveUpdate: 2, inPlaceUpdate: 0 });
+    expect([...decision.failures.keys()]).toEqual(["web"]);
   });
 });
 
