@@ -68,12 +68,15 @@ export class ApiClient {
     options: { params?: Query; query?: Query } = {},
   ): Promise<Result<readonly T[]>> {
     const answer = await this.call(name, options);
-    if (!answer.ok) return answer;
-    const parsed = parseJson(answer.value.body);
+    return answer.ok ? this.rowsOf(answer.value, noun) : answer;
+  }
+
+  /** Decodes the list in a response, for callers that also need its headers or its text. */
+  rowsOf<T>({ body }: ApiResponse, noun: Struct<T>): Result<readonly T[]> {
+    const parsed = parseJson(body);
     if (!parsed.ok) return parsed;
-    return jsonReaderOfType<readonly T[]>(name, { kind: "list", of: { kind: "ref", struct: () => noun } })(
-      parsed.value ?? [],
-    );
+    const read = jsonReaderOfType<readonly T[]>("list", { kind: "list", of: { kind: "ref", struct: () => noun } });
+    return read(parsed.value ?? []);
   }
 }
 

@@ -49,7 +49,7 @@ async function run(context: Context): Promise<number> {
   const answer = await api.call("evaluations.list", { query });
   if (!answer.ok) return fail(context, "Error querying evaluations: ", answer.failure);
   if (wantsFormatted(context)) return showFormatted(context, answer.value.body, "");
-  const evaluations = await api.list("evaluations.list", Evaluation, { query });
+  const evaluations = api.rowsOf(answer.value, Evaluation);
   if (!evaluations.ok) return fail(context, "Error querying evaluations: ", evaluations.failure);
   if (evaluations.value.length === 0) io.out("No evals found\n");
   else io.out(`${table(evaluations.value, flags.bool("verbose"))}\n`);

@@ -33,7 +33,7 @@ async function run(context: Context): Promise<number> {
   const answer = await api.call("pool.jobs", request);
   if (!answer.ok) return fail(context, "Error querying jobs: ", answer.failure);
   if (wantsFormatted(context)) return showFormatted(context, answer.value.body);
-  const jobs = await api.list("pool.jobs", JobListStub, request);
+  const jobs = api.rowsOf(answer.value, JobListStub);
   if (!jobs.ok) return fail(context, "Error querying jobs: ", jobs.failure);
   io.out(jobs.value.length === 0 ? "No jobs\n" : `${jobTable(jobs.value, namespace === "*")}\n`);
   nextPageHint(context, answer.value, "node pool jobs", pool.value.name);

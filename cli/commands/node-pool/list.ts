@@ -29,7 +29,7 @@ async function run(context: Context): Promise<number> {
   const answer = await api.call("pools.list", { query });
   if (!answer.ok) return fail(context, "Error querying node pools: ", answer.failure);
   if (wantsFormatted(context)) return showFormatted(context, answer.value.body);
-  const pools = await api.list("pools.list", NodePool, { query });
+  const pools = api.rowsOf(answer.value, NodePool);
   if (!pools.ok) return fail(context, "Error querying node pools: ", pools.failure);
   const rows = pools.value.map(({ name, description }) => [name, description]);
   io.out(rows.length === 0 ? "No node pools\n" : `${columns([["Name", "Description"], ...rows])}\n`);

@@ -33,7 +33,7 @@ async function run(context: Context): Promise<number> {
   const answer = await api.call("pool.nodes", request);
   if (!answer.ok) return fail(context, "Error querying nodes: ", answer.failure);
   if (wantsFormatted(context)) return showFormatted(context, answer.value.body);
-  const nodes = await api.list("pool.nodes", NodeListStub, request);
+  const nodes = api.rowsOf(answer.value, NodeListStub);
   if (!nodes.ok) return fail(context, "Error querying nodes: ", nodes.failure);
   io.out(nodes.value.length === 0 ? "No nodes\n" : `${table(nodes.value, flags.bool("verbose"))}\n`);
   nextPageHint(context, answer.value, "node pool nodes", pool.value.name);

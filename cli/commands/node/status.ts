@@ -70,7 +70,7 @@ async function list(context: Context): Promise<number> {
   const answer = await api.call("nodes.list", { query });
   if (!answer.ok) return fail(context, "Error querying node status: ", answer.failure);
   if (wantsFormatted(context)) return showFormatted(context, answer.value.body, "");
-  const nodes = await api.list("nodes.list", NodeListStub, { query });
+  const nodes = api.rowsOf(answer.value, NodeListStub);
   if (!nodes.ok) return fail(context, "Error querying node status: ", nodes.failure);
   if (nodes.value.length === 0) {
     io.out("No nodes registered\n");

@@ -34,7 +34,7 @@ async function run(context: Context): Promise<number> {
   const answer = await api.call("service.read", request);
   if (!answer.ok) return fail(context, PREFIX, answer.failure);
   if (wantsFormatted(context)) return showFormatted(context, answer.value.body);
-  const instances = await api.list("service.read", ServiceRegistration, request);
+  const instances = api.rowsOf(answer.value, ServiceRegistration);
   if (!instances.ok) return fail(context, PREFIX, instances.failure);
   if (instances.value.length === 0) io.out("No service registrations found\n");
   else io.out(flags.bool("verbose") ? instances.value.map(full).join("") : table(instances.value));
