@@ -221,7 +221,7 @@ export class ByteLog implements NodeLog {
     for (let index = first; index <= Math.min(durable.lastIndex, this.#unsureAfter); index++) {
       const found = entries[index - (entries[0]?.index ?? 1)];
       if (found?.index === index && found.term === durable.termAt(index)) continue;
-      if (durable.termAt(index) === undefined || found?.index === index) continue;
+      if (durable.termAt(index) === undefined) continue;
       if (mustReach >= durable.lastIndex && this.#wasDamaged) return;
       throw new Violation(
         "log recovery",
