@@ -15,7 +15,7 @@ const table: ReadonlyMap<string, TemplateFunction> = new Map(builtins.map((one) 
 const names: ReadonlySet<string> = new Set(table.keys());
 
 const noRandom: Random = { below: () => 0, fraction: () => 0, bytes: (length) => new Uint8Array(length) };
-const noHost: Host = {
+export const noHost: Host = {
   nowMs: 0,
   random: noRandom,
   environment: new Map(),

@@ -65,10 +65,23 @@ function authorityOf(value: Value): Certificate {
 
 const names = (list: Value): readonly string[] => textsOf(list);
 
+const AES_KEY_BYTES = 32;
+
+/** Sprig uses the password itself as the key, cut off or padded with zeros. Texts from Sprig need the same key. */
+function aesKey(password: string): Uint8Array {
+  const key = new Uint8Array(AES_KEY_BYTES);
+  key.set(bytesOfText(password).subarray(0, AES_KEY_BYTES));
+  return key;
+}
+
+function encryptAes(password: string, plain: string, session: Session): string {
+  return base64OfBytes(platform(session, "encryptAES").encryptAes(aesKey(password), bytesOfText(plain)));
+}
+
 function decryptAes(password: string, sealed: string, session: Session): string {
   const bytes = decodeBytes(sealed, "base64");
   if (typeof bytes === "string") return refuse(bytes);
-  const plain = platform(session, "decryptAES").decryptAes(sha256(bytesOfText(password)), bytes);
+  const plain = platform(session, "decryptAES").decryptAes(aesKey(password), bytes);
   return plain === undefined ? refuse("the text cannot be decrypted with this password") : textOfBytes(plain);
 }
 
@@ -227,10 +240,7 @@ export const sprigCrypto: readonly TemplateFunction[] = [
     "string; string",
     "string",
     "encrypts a text with AES-256-CBC and a password; the result is base64",
-    ([password, plain], session) =>
-      base64OfBytes(
-        platform(session, "encryptAES").encryptAes(sha256(bytesOfText(text(password))), bytesOfText(text(plain))),
-      ),
+    ([password, plain], session) => encryptAes(text(password), text(plain), session),
   ),
   local(
     "decryptAES",
