@@ -13,6 +13,7 @@ export {
 export { type Cidr, cidrContains, formatCidr, formatIp, type IpAddress, parseCidr, parseIp } from "./cidr.ts";
 export { formatCoreList, parseCoreList } from "./core-list.ts";
 export { nextCron, parseCron } from "./cron.ts";
+export { type DecimalDigits, decimalExpansion, formatDecimal } from "./decimal.ts";
 export { formatDuration, parseDuration } from "./duration.ts";
 export { isTimeZone, nextLaunchMs } from "./next-launch.ts";
 export { compileRegex, escapeRegex, type Regex, type RegexMatch } from "./regex.ts";
