@@ -30,8 +30,6 @@ interface LaidLine {
   readonly tail: string;
   readonly comment: string;
   readonly end: string;
-  /** Whether the value continues on the next line. */
-  readonly isOpen: boolean;
 }
 
 const openers = new Set(["{", "[", "("]);
@@ -40,39 +38,29 @@ const INDENT = 2;
 
 /**
  * Computes the indentation of each line. A line that opens brackets indents the following lines by one level, however
- * many brackets it opens. A line that begins with closing brackets is itself moved back.
+ * many brackets it opens. A line that closes more brackets than it opens is itself moved back, as in `nomad fmt`.
  */
 function indented(lines: readonly FormatLine[]): LaidLine[] {
+  // Each level remembers how many brackets were open before it began.
   const levels: number[] = [];
+  let depth = 0;
   return lines.map((line) => {
-    let leading = 0;
-    while (closers.has(line.tokens[leading]?.kind ?? "")) leading += 1;
-    const before = levels.reduce((sum, level) => sum + level, 0);
-    const closedFirst = levels.slice(Math.max(0, levels.length - leading)).reduce((sum, level) => sum + level, 0);
-    const isOpen = applyBrackets(line.tokens, levels);
-    return layLine(line, before - closedFirst, isOpen);
+    const change = bracketBalance(line.tokens);
+    while ((levels.at(-1) ?? -Infinity) >= depth + change) levels.pop();
+    const laid = layLine(line, levels.length);
+    if (change > 0) levels.push(depth);
+    depth += change;
+    return laid;
   });
 }
 
-/** Updates the levels for the brackets of a line. Only the first bracket that stays open indents further lines. */
-function applyBrackets(tokens: readonly FormatToken[], levels: number[]): boolean {
-  let opened = 0;
-  for (const { kind } of tokens) {
-    if (openers.has(kind)) {
-      levels.push(0);
-      opened += 1;
-    } else if (closers.has(kind)) {
-      levels.pop();
-      opened = Math.max(0, opened - 1);
-    }
-  }
-  if (opened > 0) levels[levels.length - opened] = 1;
-  return opened > 0;
+function bracketBalance(tokens: readonly FormatToken[]): number {
+  return tokens.reduce((sum, { kind }) => sum + Number(openers.has(kind)) - Number(closers.has(kind)), 0);
 }
 
-function layLine({ tokens, end }: FormatLine, level: number, isOpen: boolean): LaidLine {
+function layLine({ tokens, end }: FormatLine, level: number): LaidLine {
   const last = tokens.at(-1);
-  const hasComment = last?.kind === "comment" && tokens.length > 1;
+  const hasComment = last?.kind === "comment" && !last.text.startsWith("/*") && tokens.length > 1;
   const code = hasComment ? tokens.slice(0, -1) : tokens;
   const at = equalsAt(code);
   const head = at === -1 ? code : code.slice(0, at);
@@ -82,21 +70,13 @@ function layLine({ tokens, end }: FormatLine, level: number, isOpen: boolean): L
     tail: at === -1 ? "" : spaced(code.slice(at)),
     comment: hasComment ? last.text : "",
     end,
-    isOpen,
   };
 }
 
-/** Finds the equals sign that belongs to the line itself, and not to an object inside it. */
+/** Finds the equals sign to align. There is none if the brackets after it do not match within the line. */
 function equalsAt(tokens: readonly FormatToken[]): number {
-  let depth = 0;
-  for (const [index, { kind }] of tokens.entries()) {
-    if (openers.has(kind)) depth += 1;
-    else if (closers.has(kind)) depth -= 1;
-    else if (kind === "=" && depth === 0) return index;
-    if (depth < 0) return -1;
-    if (kind === "{" && depth === 1) return -1;
-  }
-  return -1;
+  const at = tokens.findIndex(({ kind }) => kind === "=");
+  return at > 0 && bracketBalance(tokens.slice(at)) === 0 ? at : -1;
 }
 
 function spaced(tokens: readonly FormatToken[]): string {
@@ -132,7 +112,7 @@ function needsSpace(
   isUnary: boolean,
   after: FormatToken | undefined,
 ): boolean {
-  if (before.kind === "comment" || token.kind === "comment") return true;
+  if (before.kind === ",") return true;
   if (isUnary || before.kind === "." || before.kind === "(" || before.kind === "[") return false;
   switch (token.kind) {
     case ",":
@@ -156,17 +136,16 @@ function needsSpace(
   }
 }
 
-/** Aligns the equals signs of neighbouring lines. A value that spans several lines ends the group. */
+/** Aligns the equals signs of neighbouring lines. */
 function alignEquals(lines: readonly LaidLine[]): LaidLine[] {
   return inGroups(
     lines,
     (line) => line.tail !== "",
-    (previous, line) => !previous.isOpen && previous.indent === line.indent && !previous.tail.includes("\n"),
     (group) => {
-      const width = Math.max(...group.map((line) => countGraphemes(line.head)));
+      const width = Math.max(...group.map(widthOf));
       return group.map((line) => ({
         ...line,
-        head: `${line.head}${" ".repeat(width - countGraphemes(line.head))} ${line.tail}`,
+        head: `${line.head}${" ".repeat(width - widthOf(line))} ${line.tail}`,
         tail: "",
       }));
     },
@@ -175,11 +154,9 @@ function alignEquals(lines: readonly LaidLine[]): LaidLine[] {
 
 /** Aligns the trailing comments of neighbouring lines. */
 function alignComments(lines: readonly LaidLine[]): LaidLine[] {
-  const widthOf = (line: LaidLine): number => line.indent + countGraphemes(lastLine(line.head));
   return inGroups(
     lines,
     (line) => line.comment !== "",
-    () => true,
     (group) => {
       const width = Math.max(...group.map(widthOf));
       return group.map((line) => ({
@@ -191,15 +168,14 @@ function alignComments(lines: readonly LaidLine[]): LaidLine[] {
   );
 }
 
-function lastLine(text: string): string {
-  return text.slice(text.lastIndexOf("\n") + 1);
+function widthOf({ indent, head }: LaidLine): number {
+  return indent + countGraphemes(head.slice(head.lastIndexOf("\n") + 1));
 }
 
-/** Finds groups of neighbouring lines that qualify and belong together, and applies `lay` to each group. */
+/** Finds groups of neighbouring lines that qualify, and applies `lay` to each group. */
 function inGroups(
   lines: readonly LaidLine[],
   qualifies: (line: LaidLine) => boolean,
-  belongs: (previous: LaidLine, line: LaidLine) => boolean,
   lay: (group: readonly LaidLine[]) => readonly LaidLine[],
 ): LaidLine[] {
   const result: LaidLine[] = [];
@@ -209,8 +185,7 @@ function inGroups(
     group = [];
   };
   for (const line of lines) {
-    const previous = group.at(-1);
-    if (!qualifies(line) || (previous !== undefined && !belongs(previous, line))) flush();
+    if (!qualifies(line)) flush();
     if (qualifies(line)) group.push(line);
     else result.push(line);
   }
