@@ -1,3 +1,5 @@
+import { type DecimalDigits, decimalExpansion } from "#core/values";
+
 /**
  * A number that JavaScript cannot hold exactly. Its value is mantissa × 2^exponent, negated if `negative` is true.
  * Integers below 2^53, -0 and the infinities are plain numbers instead, which makes the common case fast.
@@ -275,6 +277,14 @@ export function formatNumber(value: HclNumber): string {
   }
   const [digits, point] = shortestDigits(value);
   return (value.negative ? "-" : "") + placePoint(digits, point);
+}
+
+/** Returns the digits of a finite number: either all of them, or the fewest that identify it. */
+export function digitsOf(value: HclNumber, form: "exact" | "shortest"): DecimalDigits {
+  const { negative, mantissa, exponent } = big(value);
+  if (form === "exact" || typeof value === "number") return decimalExpansion(negative, mantissa, exponent);
+  const [digits, point] = shortestDigits(value);
+  return { isNegative: negative, digits, point };
 }
 
 function placePoint(digits: string, point: number): string {

@@ -59,9 +59,10 @@ const sequences: ReadonlyMap<string, Sequence> = new Map<string, Sequence>([
 
 function formatDate(format: string, time: Rfc3339Time): string {
   const reading = readingOf(time);
-  return format.replace(/'((?:[^']|'')*)'?|([A-Za-z])\2*/g, (run, quoted?: string) => {
+  return format.replace(/''|'((?:[^']|'')*)(')?|([A-Za-z])\3*/g, (run, quoted?: string, closing?: string) => {
+    if (run === "''") return "'";
     if (quoted !== undefined) {
-      if (!run.endsWith("'") || run.length < 2) throw new FunctionFault("unterminated literal '", 0);
+      if (closing === undefined) throw new FunctionFault("unterminated literal '", 0);
       return quoted.replaceAll("''", "'");
     }
     const sequence = sequences.get(run);

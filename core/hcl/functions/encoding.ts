@@ -14,7 +14,7 @@ export function strictUtf8(bytes: Uint8Array): string | undefined {
   }
 }
 
-function decodeBase64(text: string): string {
+export function decodeBase64(text: string): string {
   const bytes = fromBase64(text);
   if (bytes === undefined) throw new FunctionFault("failed to decode base64 data", 0);
   const decoded = strictUtf8(bytes);

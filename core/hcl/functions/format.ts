@@ -1,6 +1,7 @@
+import { formatDecimal } from "#core/values";
 import type { Budget } from "../budget.ts";
 import { tryConvert } from "../convert.ts";
-import { formatNumber, type HclNumber, isInteger, toBigInt, toFloat64 } from "../number.ts";
+import { digitsOf, type HclNumber, isInteger, toBigInt } from "../number.ts";
 import { FunctionFault, type HclFunction } from "../scope.ts";
 import { boolType, numberType, stringType, type Type } from "../type.ts";
 import { countGraphemes, graphemes } from "../graphemes.ts";
@@ -43,6 +44,7 @@ export function formatText(template: string, values: readonly Value[], budget: B
       highest = Math.max(highest, next);
       const spec = { letter, flags: flags ?? "", width: Number(width ?? 0), precision: precisionOf(precision) };
       // The cost is counted before the text is created, because a format may repeat the same argument many times.
+      budget.walk(value);
       chargeTexts(value, budget);
       budget.text(spec.width + (spec.precision ?? 0));
       return apply(value, next, spec);
@@ -55,11 +57,10 @@ export function formatText(template: string, values: readonly Value[], budget: B
 
 function apply(value: Value, position: number, spec: Verb): string {
   const { letter } = spec;
-  if (letter === "v") return padded(spec.flags.includes("#") ? encodeJsonValue(value) : general(value), spec, false);
+  if (letter === "v") return padded(spec.flags.includes("#") ? encodeJsonValue(value) : general(value), spec);
   if (value.kind === "null")
     throw new FunctionFault(`unsupported value for "%${letter}": null value cannot be formatted`, position);
-  if (letter === "t")
-    return padded(String((needed(value, boolType, position) as { value: boolean }).value), spec, false);
+  if (letter === "t") return padded(String((needed(value, boolType, position) as { value: boolean }).value), spec);
   if (letter === "s" || letter === "q") return textVerb(textOf(needed(value, stringType, position)), spec);
   const number = needed(value, numberType, position);
   if (number.kind !== "number") throw new FunctionFault("a number is required", position);
@@ -74,85 +75,59 @@ function needed(value: Value, type: Type, position: number): Value {
 
 function general(value: Value): string {
   if (value.kind === "string") return value.value;
-  if (value.kind === "number") return formatNumber(value.value);
+  if (value.kind === "number") return floatText(value.value, "g", -1);
   return encodeJsonValue(value);
 }
 
 function textVerb(text: string, spec: Verb): string {
   const cut = spec.precision === undefined ? text : graphemes(text).slice(0, spec.precision).join("");
-  return padded(spec.letter === "q" ? JSON.stringify(cut) : cut, spec, false);
+  return padded(spec.letter === "q" ? JSON.stringify(cut) : cut, spec);
 }
+
+const integerVerbs: ReadonlyMap<string, { readonly base: number; readonly prefix: string }> = new Map([
+  ["b", { base: 2, prefix: "0b" }],
+  ["o", { base: 8, prefix: "0" }],
+  ["d", { base: 10, prefix: "" }],
+  ["x", { base: 16, prefix: "0x" }],
+  ["X", { base: 16, prefix: "0X" }],
+]);
 
 function numberVerb(value: HclNumber, spec: Verb, position: number): string {
-  const bases: Readonly<Record<string, number>> = { b: 2, o: 8, d: 10, x: 16, X: 16 };
-  const base = bases[spec.letter];
-  if (base === undefined) return padded(signed(floatText(value, spec, position), spec), spec, true);
+  const { letter, flags, precision } = spec;
+  const form = integerVerbs.get(letter);
+  if (form === undefined) return floatVerb(value, spec, position);
   if (!isInteger(value))
-    throw new FunctionFault(`unsupported value for "%${spec.letter}": an integer is required`, position);
-  const digits = toBigInt(value).toString(base);
-  return padded(signed(spec.letter === "X" ? digits.toUpperCase() : digits, spec), spec, true);
+    throw new FunctionFault(`unsupported value for "%${letter}": an integer is required`, position);
+  const whole = toBigInt(value);
+  if (whole === 0n && precision === 0) return "";
+  const digits = (whole < 0n ? -whole : whole).toString(form.base).padStart(precision ?? 0, "0");
+  const lead = signOf(whole < 0n, spec) + (flags.includes("#") ? form.prefix : "");
+  // As in C, the precision of an integer decides about its leading zeros alone.
+  const padding = precision === undefined ? spec : { ...spec, flags: flags.replaceAll("0", "") };
+  return padded(letter === "X" ? digits.toUpperCase() : digits, padding, lead);
 }
 
-function signed(text: string, spec: Verb): string {
-  if (text.startsWith("-")) return text;
-  return spec.flags.includes("+") ? `+${text}` : spec.flags.includes(" ") ? ` ${text}` : text;
+function floatVerb(value: HclNumber, spec: Verb, position: number): string {
+  const { letter, precision } = spec;
+  if (!"eEfgG".includes(letter)) throw new FunctionFault(`unsupported format verb "%${letter}"`, position);
+  const text = floatText(value, letter, precision ?? ("gG".includes(letter) ? -1 : 6));
+  return padded(text.replace(/^-/, ""), spec, signOf(text.startsWith("-"), spec));
 }
 
-function floatText(value: HclNumber, spec: Verb, position: number): string {
-  const float = toFloat64(value);
-  switch (spec.letter.toLowerCase()) {
-    case "e":
-      return cased(exponent(float.toExponential(Math.min(spec.precision ?? 6, 100))), spec);
-    case "f":
-      return fixed(value, spec.precision ?? 6);
-    case "g":
-      return cased(generalFloat(float, spec.precision), spec);
-    default:
-      throw new FunctionFault(`unsupported format verb "%${spec.letter}"`, position);
-  }
+function floatText(value: HclNumber, letter: string, precision: number): string {
+  return formatDecimal(digitsOf(value, precision < 0 ? "shortest" : "exact"), letter, precision);
 }
 
-function cased(text: string, spec: Verb): string {
-  return spec.letter === spec.letter.toUpperCase() ? text.toUpperCase() : text;
+function signOf(isNegative: boolean, { flags }: Verb): string {
+  if (isNegative) return "-";
+  return flags.includes("+") ? "+" : flags.includes(" ") ? " " : "";
 }
 
-/** Gives the exponent at least two digits. */
-function exponent(text: string): string {
-  return text.replace(/e([+-])(\d)$/, "e$10$2");
-}
-
-function generalFloat(value: number, precision: number | undefined): string {
-  const text =
-    precision === undefined
-      ? value.toExponential()
-      : value.toExponential(Math.min(100, Math.max(0, (precision || 1) - 1)));
-  const power = Number(/e([+-]\d+)$/.exec(text)?.[1] ?? 0);
-  const limit = precision === undefined ? 21 : precision || 1;
-  const shortLimit = precision === undefined ? Math.max(6, text.replace(/e.*|[.-]/g, "").length) : limit;
-  if (power < -4 || power >= (precision === undefined ? Math.min(shortLimit, 6) : limit))
-    return exponent(text.replace(/\.?0+e/, "e"));
-  return String(Number(text));
-}
-
-/** Rounds the exact decimal value. Halves are rounded away from zero. */
-function fixed(value: HclNumber, precision: number): string {
-  if (isInteger(value))
-    return precision === 0 ? formatNumber(value) : `${formatNumber(value)}.${"0".repeat(precision)}`;
-  const [whole = "", fraction = ""] = formatNumber(value).replace("-", "").split(".");
-  const digits =
-    BigInt(whole + fraction.slice(0, precision).padEnd(precision, "0")) + (fraction.charAt(precision) >= "5" ? 1n : 0n);
-  const text = digits.toString().padStart(precision + 1, "0");
-  const sign = toFloat64(value) < 0 ? "-" : "";
-  return precision === 0 ? sign + text : `${sign}${text.slice(0, -precision)}.${text.slice(-precision)}`;
-}
-
-function padded(text: string, spec: Verb, numeric: boolean): string {
-  const missing = spec.width - countGraphemes(text);
-  if (missing <= 0) return text;
-  if (spec.flags.includes("-")) return text + " ".repeat(missing);
-  if (!spec.flags.includes("0")) return " ".repeat(missing) + text;
-  const sign = numeric ? (/^[+\- ]/.exec(text)?.[0] ?? "") : "";
-  return sign + "0".repeat(missing) + text.slice(sign.length);
+/** Pads a text to the width of the verb. `lead` holds the sign and the prefix, which stay in front of any zeros. */
+function padded(text: string, { width, flags }: Verb, lead = ""): string {
+  const missing = Math.max(0, width - lead.length - countGraphemes(text));
+  if (flags.includes("-")) return lead + text + " ".repeat(missing);
+  return flags.includes("0") ? lead + "0".repeat(missing) + text : " ".repeat(missing) + lead + text;
 }
 
 function formatList(template: string, values: readonly Value[], budget: Budget): Value {

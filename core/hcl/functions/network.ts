@@ -19,8 +19,8 @@ function host({ base, prefixLength }: Cidr, number: number): string {
 }
 
 function netmask({ base, prefixLength }: Cidr): string {
-  if (base.bits !== 32) throw new FunctionFault("only IPv4 networks have a netmask", 0);
-  return formatIp({ bits: 32, value: ((1n << 32n) - 1n) ^ ((1n << BigInt(32 - prefixLength)) - 1n) });
+  const { bits } = base;
+  return formatIp({ bits, value: (1n << BigInt(bits)) - (1n << BigInt(bits - prefixLength)) });
 }
 
 function subnet({ base, prefixLength }: Cidr, newBits: number, number: number): string {

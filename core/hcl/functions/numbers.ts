@@ -22,8 +22,17 @@ function one(apply: (value: HclNumber) => HclNumber): HclFunction {
   return define([aNumber("num")], ([value]) => numberValue(apply(numberOf(value))));
 }
 
+/** Rounding gives an integer, and integers have no negative zero. */
+function rounding(round: (value: HclNumber) => HclNumber): HclFunction {
+  return one((value) => {
+    const whole = round(value);
+    return whole === 0 ? 0 : whole;
+  });
+}
+
 function float(result: number): Value {
   if (Number.isNaN(result)) throw new FunctionFault("the result is not a number");
+  if (!Number.isFinite(result)) throw new FunctionFault("the result is infinite or too large");
   return numberValue(fromFloat64(result));
 }
 
@@ -72,8 +81,8 @@ function range(values: readonly Value[]): Value {
 
 export const numberFunctions: ReadonlyMap<string, HclFunction> = new Map<string, HclFunction>([
   ["abs", one((value) => (isNegative(value) ? negate(value) : value))],
-  ["ceil", one(ceil)],
-  ["floor", one(floor)],
+  ["ceil", rounding(ceil)],
+  ["floor", rounding(floor)],
   [
     "signum",
     one((value) => {

@@ -5,6 +5,7 @@ import { FunctionFault, type HclFunction } from "../scope.ts";
 import { stringType } from "../type.ts";
 import { compareText, listValue, numberValue, stringValue, type Value } from "../value.ts";
 import { aListOf, aNumber, aString, define, itemsOf, textOf, wholeOf } from "./define.ts";
+import { simpleLower, simpleTitle, simpleUpper } from "./letter-case.ts";
 
 function one(apply: (text: string) => string): HclFunction {
   return define([aString("str")], ([text], budget) => made(apply(textOf(text)), budget));
@@ -37,14 +38,6 @@ export function inPieces(text: string, apply: (character: string) => string): st
   return pieces.join("");
 }
 
-/** Changes the case of each character. As in Go, a character whose other form has several characters stays as it is. */
-function mapCase(text: string, apply: (character: string) => string): string {
-  return inPieces(text, (character) => {
-    const mapped = apply(character);
-    return Array.from(mapped).length === 1 ? mapped : character;
-  });
-}
-
 /**
  * Removes the characters of a kind from both ends. The loops take linear time. A regular expression for the end would
  * try every such run in the text.
@@ -61,8 +54,8 @@ function trimmedEnd(text: string, kind: RegExp): string {
   return text.slice(0, end);
 }
 
-const upper = (text: string): string => mapCase(text, (character) => character.toUpperCase());
-const lower = (text: string): string => mapCase(text, (character) => character.toLowerCase());
+/** As in Go, only white space and ASCII characters other than letters, digits and `_` separate words. */
+const wordStart = /(?<=^|\p{White_Space}|[^\w\P{ASCII}])\p{Changes_When_Titlecased}/gu;
 
 function trimSet(text: string, cut: string): string {
   const unwanted = new Set(cut);
@@ -76,7 +69,9 @@ function trimSet(text: string, cut: string): string {
 function substring(text: string, offset: number, length: number): string {
   const characters = graphemes(text);
   const from = offset < 0 ? Math.max(0, characters.length + offset) : offset;
-  return characters.slice(from, length < 0 ? undefined : from + length).join("");
+  // Nomad reads a length of zero as "the rest" if the offset counts from the end.
+  const takesRest = length < 0 || (length === 0 && offset < 0);
+  return characters.slice(from, takesRest ? undefined : from + length).join("");
 }
 
 function replaceText(text: string, from: string, to: string, budget: Budget): Value {
@@ -118,9 +113,9 @@ function split(separator: string, text: string): Value {
 }
 
 export const stringFunctions: ReadonlyMap<string, HclFunction> = new Map<string, HclFunction>([
-  ["upper", one(upper)],
-  ["lower", one(lower)],
-  ["title", one((text) => text.replace(/(?<![\p{L}\p{N}_])\p{L}/gu, upper))],
+  ["upper", one((text) => inPieces(text, simpleUpper))],
+  ["lower", one((text) => inPieces(text, simpleLower))],
+  ["title", one((text) => text.replace(wordStart, simpleTitle))],
   ["trimspace", one((text) => trimmed(text, /\p{White_Space}/u))],
   ["chomp", one((text) => trimmedEnd(text, /[\r\n]/))],
   ["reverse", one((text) => graphemes(text).reverse().join(""))],
