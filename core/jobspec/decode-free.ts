@@ -22,11 +22,19 @@ export function decodeFree(body: Body, scope: Scope, evaluator: Evaluator): Read
     if (value.kind === "null" || value.kind === "unknown") continue;
     evaluator.budget.walk(value);
     const plain = plainValue(value);
+    if (hasInfinity(plain))
+      evaluator.fault(expression, "Number too large", "A number in a job must be between -1.79e308 and 1.79e308.");
     found.set(name, body.kind === "native" && expression.kind === "object" ? [plain] : plain);
   }
   if (body.kind === "native")
     for (const block of body.blocks) append(found, block.type, labelled(block, scope, evaluator));
   return Object.fromEntries(found);
+}
+
+/** The numbers of HCL have a wider range than the 64-bit floats that a job stores. */
+function hasInfinity(value: unknown): boolean {
+  if (typeof value === "number") return !Number.isFinite(value);
+  return typeof value === "object" && value !== null && Object.values(value).some(hasInfinity);
 }
 
 function attributesOnly(body: Extract<Body, { kind: "native" }>): ReadonlyMap<string, Attribute> {

@@ -40,7 +40,7 @@ export type DiagnosticPlace = Required<Pick<Diagnostic, "range" | "line">>;
 export interface Variable {
   readonly name: string;
   readonly block: Block | undefined;
-  /** The type is undefined if the variable has neither a type nor a default. */
+  /** The type is undefined if the variable has neither a type nor a default. A default of null allows any type. */
   readonly type: Type | undefined;
   readonly defaultValue: Value | undefined;
   readonly validations: readonly Validation[];
@@ -70,7 +70,7 @@ export function declareVariables(root: BodyContent, constants: Evaluator): Reado
     if (block.type === "variables")
       for (const attribute of allAttributes(block, constants)) {
         const defaultValue = constants.evaluate(attribute.expression, emptyScope);
-        const type = defaultValue.kind === "null" ? undefined : typeOf(defaultValue);
+        const type = typeOf(defaultValue);
         const variable = { name: attribute.name, block: undefined, type, defaultValue, validations: [] };
         addVariable(declared, variable, constants, attribute);
       }
@@ -118,8 +118,7 @@ function readVariable(block: Block, constants: Evaluator): Variable {
   const { attributes } = content;
   const defaultValue = readDefault(attributes.get("default"), type, constants);
   const validations = content.blocks.flatMap((inner) => readValidation(inner, name, constants));
-  const inferred =
-    type ?? (defaultValue === undefined || defaultValue.kind === "null" ? undefined : typeOf(defaultValue));
+  const inferred = type ?? (defaultValue === undefined ? undefined : typeOf(defaultValue));
   return { name, block, type: inferred, defaultValue, validations };
 }
 
@@ -281,7 +280,7 @@ function reportTypeMismatch({ name }: Variable, given: GivenValue, reason: strin
 /** Interprets a text. For primitive types, or without a type, it is the value itself. Otherwise it is an expression. */
 function textValue(variable: Variable, given: GivenValue, text: string, texts: TextValues): Value | undefined {
   const kind = variable.type?.kind ?? "string";
-  if (kind === "string" || kind === "number" || kind === "bool" || kind === "dynamic")
+  if (kind === "string" || kind === "number" || kind === "bool")
     return { kind: "string", value: text.normalize("NFC") };
   return texts.compute(text, variable.name, given.origin);
 }
