@@ -29,7 +29,7 @@ job "hello" {
 
       config {
         command = "node"
-        args    = ["-e", <<-SCRIPT
+        args = ["-e", <<-SCRIPT
           const { createServer } = require("node:http");
           const port = Number(process.env.NOMAD_PORT_http);
           createServer((request, answer) => {

@@ -65,7 +65,7 @@ job "example" {
 
       config {
         command = "NODE"
-        args    = [
+        args = [
           "-e",
           "require('http').createServer((_, answer) => answer.end('hello from ' + process.env.NOMAD_ALLOC_NAME + '\\\\n')).listen(process.env.NOMAD_PORT_http, () => console.log('listening on', process.env.NOMAD_PORT_http))",
         ]
