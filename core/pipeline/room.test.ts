@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { BlockedEvaluations, roomGainOf } from "#core/pipeline";
+import { BlockedEvaluations, roomGainOf, roomGainOfAll } from "#core/pipeline";
 import { AllocMetric, defaultSchedulerConfiguration, type Job, NetworkResource, Resources } from "#core/model";
 import { empty } from "#core/schema";
 import {
@@ -106,4 +106,16 @@ test("a change of the settings wakes the jobs that may now preempt others", () =
   const configuration = { ...known, preemptionConfig: { ...known.preemptionConfig, serviceSchedulerEnabled: true } };
   book.apply({ name: "schedulerConfigure", payload: { configuration, enforceIndex: false, checkIndex: 0 } });
   expect(wake(2001)).toBe(1);
+});
+
+test("room on many nodes wakes only those updated jobs that fit, however many wait", () => {
+  const ids = Array.from({ length: 40 }, (_, at) => `job-${at}`);
+  const book = region(40, ...ids.map((id) => job(id, 5000)));
+  const blocked = new BlockedEvaluations();
+  const failedTgAllocs = { web: empty(AllocMetric, { nodesExhausted: 40 }) };
+  for (const jobId of ids) {
+    book.register(job(jobId, jobId === "job-39" ? 6000 : 9000));
+    blocked.block(sampleEvaluation({ jobId, status: "blocked", failedTgAllocs, snapshotIndex: 1000 }), book.store);
+  }
+  expect(blocked.unblock(roomGainOfAll(book.store), book.store).map(({ jobId }) => jobId)).toEqual(["job-39"]);
 });

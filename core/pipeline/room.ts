@@ -60,6 +60,10 @@ interface Room {
   readonly diskMib: number;
 }
 
+type NodesOfClass = ReadonlyMap<string, readonly number[]>;
+/** The nodes of live allocations, by job and by the version that they run. */
+type Residents = Map<JobCounts, Map<Job, number[]>>;
+
 const NO_ROOM: Room = { cpuMhz: 0, memoryMib: 0, diskMib: 0 };
 
 /**
@@ -69,22 +73,19 @@ const NO_ROOM: Room = { cpuMhz: 0, memoryMib: 0, diskMib: 0 };
 export class NewRoom {
   readonly #store: Store;
   readonly #jobs: ReadonlySet<JobCounts>;
-  readonly #nodesOfClass = new Map<string, number[]>();
+  readonly #nodes: ReadonlySet<number>;
+  readonly #nodesOfClass: NodesOfClass;
   /** The results of `#mostFor`, by priority. */
   readonly #most = new Map<number, Room>();
   #classes: readonly string[] | undefined;
+  #residents: Residents | undefined;
   #checksLeft = CHECKS_MAX;
 
   constructor(store: Store, { nodes, jobs }: Pick<RoomGain, "nodes" | "jobs">) {
     this.#store = store;
     this.#jobs = jobs;
-    for (const slot of nodes) {
-      const computedClass = store.nodes.at(slot)?.computedClass;
-      if (computedClass === undefined) continue;
-      const known = this.#nodesOfClass.get(computedClass);
-      if (known) known.push(slot);
-      else this.#nodesOfClass.set(computedClass, [slot]);
-    }
+    this.#nodes = nodes;
+    this.#nodesOfClass = byClass(store, nodes);
   }
 
   mayHelp(evaluation: Evaluation): boolean {
@@ -98,17 +99,29 @@ export class NewRoom {
     const classes = (this.#classes ??= [...this.#nodesOfClass.keys()]);
     if (!job || waiting.length === 0) return classes.some((each) => mayUse(evaluation, each));
     const most = this.#mostFor(evictablePriority(this.#store, job));
-    // An updated job may free room by replacing its own allocations, which `most` does not include.
-    const possible = waiting.filter((group) => job.version > 0 || isEnough(most, groupUsage(group)));
-    if (possible.length === 0) return false;
-    return classes.some(
-      (each) => mayUse(evaluation, each) && possible.some((group) => this.#hasRoomFor(job, group, each)),
-    );
+    return waiting.some((group) => {
+      // An updated job may free room by replacing its own allocations, which `most` does not include.
+      const nodes = isEnough(most, groupUsage(group)) ? this.#nodesOfClass : this.#nodesToUpdate(job);
+      for (const [computedClass, slots] of nodes ?? [])
+        if (mayUse(evaluation, computedClass) && this.#hasRoomFor(job, group, slots)) return true;
+      return false;
+    });
   }
 
-  #hasRoomFor(job: Job, group: TaskGroup, computedClass: string): boolean {
-    const nodes = this.#nodesOfClass.get(computedClass) ?? [];
+  #hasRoomFor(job: Job, group: TaskGroup, nodes: readonly number[]): boolean {
     return nodes.some((node) => --this.#checksLeft < 0 || couldTake(this.#store, job, group, node));
+  }
+
+  /** Returns the nodes that may run an earlier version of the job. Checking the others would only use up `CHECKS_MAX`. */
+  #nodesToUpdate(job: Job): NodesOfClass | undefined {
+    const counts = job.version > 0 ? this.#store.allocations.countsOf(job.namespace, job.id) : undefined;
+    if (!counts || counts.liveAllocations === 0) return undefined;
+    if (this.#nodes.size > CHECKS_MAX) return this.#nodesOfClass;
+    this.#residents ??= residentsOf(this.#store, this.#nodes);
+    const earlier = [...(this.#residents.get(counts) ?? [])].filter(
+      ([{ version, createIndex }]) => version !== job.version || createIndex !== job.createIndex,
+    );
+    return byClass(this.#store, new Set(earlier.flatMap(([, nodes]) => nodes)));
   }
 
   /** Returns the most of each resource that any node has, if allocations up to this priority may be evicted. */
@@ -136,6 +149,35 @@ export class NewRoom {
       diskMib: columns.diskMib.get(node) - columns.usedDiskMib.get(node) + taken.diskMib,
     };
   }
+}
+
+function byClass(store: Store, nodes: Iterable<number>): NodesOfClass {
+  const classes = new Map<string, number[]>();
+  for (const slot of nodes) {
+    const node = store.nodes.at(slot);
+    if (node) append(classes, node.computedClass, slot);
+  }
+  return classes;
+}
+
+function residentsOf({ allocations }: Store, nodes: Iterable<number>): Residents {
+  const residents: Residents = new Map();
+  for (const node of nodes) {
+    for (const slot of allocations.ofNode(node)) {
+      if (!allocations.isLiveAt(slot)) continue;
+      const { job, jobCounts } = allocations.versionAt(slot);
+      const versions = residents.get(jobCounts) ?? new Map<Job, number[]>();
+      if (versions.size === 0) residents.set(jobCounts, versions);
+      append(versions, job, node);
+    }
+  }
+  return residents;
+}
+
+function append<Key>(lists: Map<Key, number[]>, key: Key, node: number): void {
+  const known = lists.get(key);
+  if (known) known.push(node);
+  else lists.set(key, [node]);
 }
 
 function isEnough(room: Room, usage: Room): boolean {
