@@ -36,7 +36,7 @@ export function putEvaluations(applying: Applying, evaluations: readonly Evaluat
  */
 function cancelBlocked({ store, index, timeMs }: Applying, { id, namespace, jobId, blockedEval }: Evaluation): void {
   if ((store.allocations.countsOf(namespace, jobId)?.blockedEvaluations ?? 0) === 0) return;
-  const blocked = store.evaluationsOf(namespace, jobId).filter(({ status }) => status === "blocked");
+  const blocked = store.openEvaluationsOf(namespace, jobId).filter(({ status }) => status === "blocked");
   const statusDescription = `evaluation ${JSON.stringify(id)} successful`;
   for (const each of blocked.filter((evaluation) => evaluation.id !== blockedEval))
     store.putEvaluation({ ...each, status: "canceled", statusDescription, modifyIndex: index, modifyTimeMs: timeMs });

@@ -33,7 +33,7 @@ export function staggerFollowUps(
   const { id, type, namespace, jobId, jobModifyIndex } = evaluation;
   if (type !== "system") return [];
   const hasOthers = (store.allocations.countsOf(namespace, jobId)?.openEvaluations ?? 0) > 1;
-  const waiting = (hasOthers ? store.evaluationsOf(namespace, jobId) : []).filter(
+  const waiting = (hasOthers ? store.openEvaluationsOf(namespace, jobId) : []).filter(
     (each) => each.triggeredBy === "rolling-update" && each.status === "pending" && each.id !== id,
   );
   const statusDescription = "no step of a rollout waits for this evaluation any more";

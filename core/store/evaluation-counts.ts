@@ -1,15 +1,20 @@
 import { type Evaluation, isEvaluationOver } from "#core/model";
 import type { AllocationTable } from "./allocation-table.ts";
-import { rowKey } from "./row-table.ts";
+import { rowKey, RowTable } from "./row-table.ts";
 
 /** Counts the total, open and blocked evaluations of each job. */
 export class EvaluationCounts {
   /** The ids of the evaluations that are waiting or being processed. */
   readonly open = new Set<string>();
+  readonly #openOfJob = new RowTable<Evaluation>();
   readonly #allocations: AllocationTable;
 
   constructor(allocations: AllocationTable) {
     this.#allocations = allocations;
+  }
+
+  openOf(namespace: string, jobId: string): Evaluation[] {
+    return [...this.#openOfJob.values(rowKey(namespace, jobId, ""))];
   }
 
   change(before: Evaluation | undefined, after: Evaluation | undefined): void {
@@ -18,8 +23,11 @@ export class EvaluationCounts {
     const known = before ?? after;
     const counts = known && allocations.countsOf(known.namespace, known.jobId);
     if (!counts) return;
-    if (after && !isEvaluationOver(after)) this.open.add(after.id);
-    else this.open.delete(known.id);
+    const key = rowKey(known.namespace, known.jobId, known.id);
+    if (after && !isEvaluationOver(after)) {
+      this.open.add(after.id);
+      this.#openOfJob.set(key, after);
+    } else if (this.open.delete(known.id)) this.#openOfJob.delete(key);
     counts.openEvaluations += Number(after !== undefined && !isEvaluationOver(after));
     counts.openEvaluations -= Number(before !== undefined && !isEvaluationOver(before));
     counts.blockedEvaluations += Number(after?.status === "blocked") - Number(before?.status === "blocked");

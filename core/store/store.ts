@@ -186,6 +186,11 @@ export class Store {
     return ids.map((id) => this.evaluations.get(id)).filter((evaluation) => evaluation !== undefined);
   }
 
+  /** Skips the finished evaluations, of which a system job has one for every recent change of a node. */
+  openEvaluationsOf(namespace: string, jobId: string): Evaluation[] {
+    return this.#evaluationCounts.openOf(namespace, jobId);
+  }
+
   /** Returns the evaluations that are waiting or being processed. */
   openEvaluations(): Evaluation[] {
     return [...this.#evaluationCounts.open]

@@ -63,7 +63,7 @@ function schedulerWaits(situation: Situation): JobWait[] {
   const isDue = placeable > 0 || slots.some((slot) => changing.has(slot));
   if (!isDue && unplacedIn(situation) === 0) return [];
   const waiting = store
-    .evaluationsOf(job.namespace, job.id)
+    .openEvaluationsOf(job.namespace, job.id)
     .filter(({ status, waitUntilMs }) => status === "pending" && waitUntilMs <= nowMs)
     .toSorted((left, right) => left.createIndex - right.createIndex);
   const [first] = waiting;
