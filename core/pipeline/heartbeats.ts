@@ -35,14 +35,14 @@ export class Heartbeats {
     for (const [nodeId, atMs] of this.#deadlines) this.renew(nodeId, atMs + byMs);
   }
 
-  /** Removes and returns the nodes that did not send a heartbeat in time. */
-  expire(nowMs: number): string[] {
+  /** Removes and returns up to `countMax` nodes that did not send a heartbeat in time. */
+  expire(nowMs: number, countMax = Infinity): string[] {
     const expired: string[] = [];
     for (let next = this.#heap.peek(); next !== undefined && next.atMs <= nowMs; next = this.#heap.peek()) {
       this.#heap.pop();
       if (this.#deadlines.get(next.nodeId) !== next.atMs) continue;
       this.#deadlines.delete(next.nodeId);
-      expired.push(next.nodeId);
+      if (expired.push(next.nodeId) === countMax) break;
     }
     return expired;
   }

@@ -43,6 +43,8 @@ const TICK_MS = 250;
 const PAUSE_MS = 1000;
 /** The pause before the leader tries again to mark a node as down, if that could not be written. */
 const LOSE_AGAIN_MS = 5000;
+/** The time that one tick may spend on silent nodes. Each of them needs an evaluation for each of its jobs. */
+const LOSE_SLICE_MS = 3;
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
 
@@ -296,7 +298,7 @@ class Duties {
     if (lateMs > PAUSE_MS) this.#excusePause(lateMs);
     this.#writeAgain();
     this.#failExhausted(this.broker.tick(nowMs).exhausted);
-    for (const nodeId of this.#heartbeats.expire(nowMs)) void this.#lose(nodeId);
+    const isDone = this.#loseSilent(nowMs);
     void this.#launchDue();
     this.#attempt("continuing rollouts", () => this.#continueDeployments());
     this.#attempt("continuing drains", () => this.#continueDrains());
@@ -310,7 +312,17 @@ class Duties {
       void this.#collectGarbage();
     }
     this.#ports.workReady();
-    this.#timer = this.#ports.timers.after(TICK_MS, () => this.#tick());
+    this.#timer = this.#ports.timers.after(isDone ? TICK_MS : 0, () => this.#tick());
+  }
+
+  /** Returns false if more nodes may be overdue. After a change of leader, all silent nodes have the same deadline. */
+  #loseSilent(nowMs: number): boolean {
+    do {
+      const [nodeId] = this.#heartbeats.expire(nowMs, 1);
+      if (nodeId === undefined) return true;
+      void this.#lose(nodeId);
+    } while (this.#ports.clock.monotonicMs() < nowMs + LOSE_SLICE_MS);
+    return false;
   }
 
   /** Launches the periodic jobs whose time has come. If that fails, the next tick tries again. */
