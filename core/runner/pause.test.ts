@@ -12,8 +12,8 @@ const at = (hour: number): number => Date.parse("2026-06-01T00:00:00+09:00") + h
 const kinds = (effects: readonly AllocEffect[]): string[] =>
   effects.flatMap((each) => (each.kind === "task" ? each.effect.kind : []));
 
-function machineOf(restored?: AllocSnapshot): AllocMachine {
-  const spec = taskSpec(sampleJob(), sampleGroup(), task, limits);
+function machineOf(restored?: AllocSnapshot, type: "service" | "batch" = "service", shutdownDelayNs = 0): AllocMachine {
+  const spec = taskSpec(sampleJob({ type }), sampleGroup(), { ...task, shutdownDelayNs }, limits);
   return new AllocMachine([spec], { shutdownDelayNs: 0, maxRunDurationNs: 0 }, new Prng(1), at(0), restored);
 }
 
@@ -74,3 +74,35 @@ test("the next agent finishes a pause, and keeps an override until it is taken b
   expect(kinds(machine.followSchedules(at(24 + 9)))).toEqual([]);
   expect(kinds(machine.overrideSchedule("main", "", at(24 + 10)))).toEqual(["prepare"]);
 });
+
+const succeeded = { kind: "exited", exit: { code: 0, signal: 0, oomKilled: false } } as const;
+
+test.each([
+  ["running", running],
+  ["starting", () => preparedAt(10)],
+])("a %s batch task that finishes while no agent runs is not repeated on the next day", (_, before) => {
+  const machine = machineOf(before().snapshot(), "batch");
+  machine.resume(at(17));
+  machine.step("main", succeeded, at(17));
+  expect(machine.status().status).toBe("complete");
+});
+
+test("a task whose hours end while no agent runs is stopped as soon as its process has been found", () => {
+  const machine = machineOf(running().snapshot());
+  expect(kinds(machine.resume(at(17)))).toEqual(["recover"]);
+  expect(kinds(machine.recovered("main", at(17)))).toEqual(["signal", "arm"]);
+});
+
+test.each([
+  ["batch", 5e9, "dead"],
+  ["batch", 0, "paused"],
+  ["service", 5e9, "paused"],
+] as const)(
+  "a %s task with a shutdown delay of %d ns that exits with 0 after its hours is %s",
+  (type, delayNs, phase) => {
+    const machine = machineOf(running().snapshot(), type, delayNs);
+    machine.followSchedules(at(16));
+    machine.step("main", succeeded, at(16));
+    expect(machine.task("main")?.phase).toBe(phase);
+  },
+);

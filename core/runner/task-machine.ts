@@ -102,6 +102,8 @@ export class TaskMachine {
   /** True from a restart of all tasks until this task has started again. It waits for its stage as it did at first. */
   #isRewound: boolean;
   #skipsShutdownDelay = false;
+  /** The run of an earlier agent that has not been found yet. A pause waits for that, because the run may have finished. */
+  #unconfirmedRun: number | undefined;
   #effects: TaskEffect[] = [];
 
   constructor(spec: TaskSpec, random: Random, nowMs: number, restored?: TaskSnapshot) {
@@ -181,6 +183,7 @@ export class TaskMachine {
   /** Returns the steps with which a restarted agent continues this task. */
   resume(nowMs: number): readonly TaskEffect[] {
     this.#effects = [];
+    this.#unconfirmedRun = this.liveRun;
     if (this.#phase === "preparing") this.#do({ kind: "prepare" });
     if (this.#phase === "starting" || this.hasProcess) this.#do({ kind: "recover", run: this.#run });
     if (this.#phase === "backoff") this.#arm("restart", this.#restDelayMs(nowMs));
@@ -198,9 +201,11 @@ export class TaskMachine {
   /** Called when the driver has found the process of this run again. Continues a kill that the last agent began. */
   recovered(nowMs: number): readonly TaskEffect[] {
     this.#effects = [];
+    this.#unconfirmedRun = undefined;
     if (this.#phase === "starting") return this.step({ kind: "started", run: this.#run }, nowMs);
     if (!this.hasProcess) return this.#effects;
     if (this.#isEnding || this.#phase !== "running") this.#sendKill();
+    else if (isTaskPaused(this.#state)) this.#beginKill(nowMs);
     else if (this.#isRestartAsked) this.#stopForRestart();
     return this.#effects;
   }
@@ -275,7 +280,8 @@ export class TaskMachine {
     this.#state = { ...this.#state, paused };
     if (this.#isEnding) return;
     this.#emit(events.pauseChanged(paused), nowMs);
-    if (this.#phase === "running" && isTaskPaused(this.#state)) this.#beginKill(nowMs);
+    const isRunning = this.#phase === "running" && this.#run !== this.#unconfirmedRun;
+    if (isRunning && isTaskPaused(this.#state)) this.#beginKill(nowMs);
     if (this.#phase === "paused" && !isTaskPaused(this.#state)) this.#launchAgain();
   }
 
@@ -331,6 +337,7 @@ export class TaskMachine {
   }
 
   #exited(exit: Exit, nowMs: number): void {
+    const wasSignaled = this.#phase === "killing" || this.#isRestartAsked;
     // The end of a short task can be reported before its start.
     if (this.#phase === "starting") this.#started(nowMs);
     if (!this.hasProcess) return;
@@ -338,7 +345,8 @@ export class TaskMachine {
     this.#do({ kind: "release", run: this.#run });
     this.#emit(events.terminated(exit), nowMs);
     if (this.#isEnding) return this.#killedAndDead(nowMs);
-    if (this.#phase !== "running") return this.#stoppedForPause();
+    const hasFinished = !wasSignaled && isSuccess(exit) && !this.#spec.restart.onSuccess;
+    if (this.#phase !== "running" && !hasFinished) return this.#stoppedForPause();
     if (this.#isRestartAsked) return this.#restartAsAsked(nowMs);
     if (exit.isReboot) return this.#ended("reboot", nowMs);
     this.#ended(isSuccess(exit) ? "success" : "failure", nowMs);
