@@ -39,9 +39,11 @@ function activateRootKey(applying: Applying, { keyId }: RootKeyName): Result<Out
   return change(applying, keyId, { state: "active", activeTimeMs: timeMs, signsFromIndex: previous ? index : 0 });
 }
 
+/** A variable that was encrypted before the rotation can reach the log after the leader has last looked for such variables. */
 function finishRekeying(applying: Applying, { keyId }: RootKeyName): Result<Outcome> {
-  const isRekeying = applying.store.rootKeys.get(keyId)?.state === "rekeying";
-  return isRekeying ? change(applying, keyId, { state: "inactive" }) : ok({});
+  const { rootKeys, variables } = applying.store;
+  const isFinished = rootKeys.get(keyId)?.state === "rekeying" && !variables.usesKey(keyId);
+  return isFinished ? change(applying, keyId, { state: "inactive" }) : ok({});
 }
 
 /** A signing key is never replaced, because the tokens that it has signed would become invalid. */

@@ -90,7 +90,10 @@ export class Upkeep {
       const done = await user.reencrypt(keyId);
       if (!done.ok) return done;
     }
-    return this.#hasData(keyId) ? ok(undefined) : this.#ports.propose({ name: "rootKeyRekeyed", payload: { keyId } });
+    if (this.#hasData(keyId)) return ok(undefined);
+    const written = await this.#ports.propose({ name: "rootKeyRekeyed", payload: { keyId } });
+    // Only writes that began before the rotation can still bring the old key, so the repetition ends.
+    return written.ok && this.#hasData(keyId) ? this.#rekey(keyId) : written;
   }
 
   #hasData(keyId: string): boolean {

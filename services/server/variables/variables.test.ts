@@ -4,11 +4,11 @@ import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import { err, type Logger, ok, orThrow, Prng, type Result } from "#core/base";
 import { type Command, persist, restore, stateHash } from "#core/fsm";
-import { Namespace, Variable } from "#core/model";
+import { Namespace, Variable, VariableChange } from "#core/model";
 import { empty } from "#core/schema";
 import { FileWrapper, Keyring } from "#server/keyring";
 import { ManualTime } from "#test/clients";
-import { logBook, regionBook, sampleJob, sampleNode } from "#test/support";
+import { logBook, regionBook, sampleJob, sampleNode, until } from "#test/support";
 import { checkNodeAccess, Variables } from "./mod.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "drover-variables-"));
@@ -177,6 +177,26 @@ describe("the encryption of variables", () => {
     orThrow(await server.keyring.remove(old, false));
     expect([await server.items("v0"), await server.items("v99")]).toEqual([{ key: "newer" }, { key: "value" }]);
     expect(server.stored("v99").modifyIndex).toBe(modifyIndex);
+  });
+
+  test("includes in a full rotation a write with the old key that reaches the log late", async () => {
+    const server = new Server();
+    server.keyring.addUser(server.variables);
+    await server.variables.put(sent(), null);
+    const payload = empty(VariableChange, {
+      operation: "put",
+      namespace: "default",
+      path: "a",
+      encrypted: server.stored().encrypted,
+    });
+    await server.variables.delete("default", "a", null);
+    const { keyId } = orThrow(await server.keyring.keys.active());
+    await server.keyring.keys.rotate({ isFull: true });
+    server.beforeNextEntry = () => server.propose({ name: "variableChange", payload });
+    server.keyring.lead(true);
+    await until("the old key is inactive", () => orThrow(server.keyring.keys.find(keyId)).state === "inactive");
+    orThrow(await server.keyring.remove(keyId, true));
+    expect(await server.items()).toEqual({ key: "value" });
   });
 
   test("refuses a write whose key is removed before it reaches the log", async () => {
