@@ -1,10 +1,11 @@
 import { err, ok, type Result } from "#core/base";
+import { readingOf } from "./calendar.ts";
 import { type CronExpression, parseCron } from "./cron.ts";
 import { isTimeZone, nextLaunchMs } from "./next-launch.ts";
 
 const MINUTE_MS = 60_000;
-/** There is an end on every day, unless a clock change skips it. Short spans come first, because ends may be frequent. */
-const LOOK_BACK_MINUTES = [1, 60, 24 * 60, 49 * 60];
+/** There is an end on every day, unless a clock change skips it. */
+const LOOK_BACK_MS = 49 * 60 * MINUTE_MS;
 
 /** Recurring periods, each of which lasts from a start until the next end. */
 export class RunningHours {
@@ -38,23 +39,34 @@ export class RunningHours {
   includes(timeMs: number): boolean {
     const minuteMs = timeMs - (timeMs % MINUTE_MS);
     if (this.#known?.minuteMs !== minuteMs) {
-      const startMs = this.#nextMs(this.#start, this.#latestEndMs(minuteMs) - 1);
+      const startMs = this.#nextMs(inYearsAround(this.#start, minuteMs), this.#latestEndMs(minuteMs) - 1);
       this.#known = { minuteMs, isIncluded: startMs <= minuteMs };
     }
     return this.#known.isIncluded;
   }
 
+  /** Uses bisection, because a day may have more than a thousand ends. */
   #latestEndMs(timeMs: number): number {
-    const after = (ms: number): number => this.#nextMs(this.#end, ms);
-    const earliest = LOOK_BACK_MINUTES.map((minutes) => after(timeMs - minutes * MINUTE_MS));
-    let latestMs = earliest.find((ms) => ms <= timeMs) ?? timeMs;
-    for (let nextMs = after(latestMs); nextMs <= timeMs; nextMs = after(nextMs)) latestMs = nextMs;
-    return latestMs;
+    let [lowMs, highMs] = [timeMs - LOOK_BACK_MS, timeMs];
+    while (lowMs < highMs) {
+      const middleMs = lowMs + Math.floor((highMs - lowMs) / 2 / MINUTE_MS) * MINUTE_MS;
+      const endMs = this.#nextMs(this.#end, middleMs);
+      if (endMs <= timeMs) lowMs = endMs;
+      else highMs = middleMs;
+    }
+    return lowMs;
   }
 
   #nextMs(expression: CronExpression, afterMs: number): number {
     return nextLaunchMs([expression], this.#timeZone, afterMs) ?? Infinity;
   }
+}
+
+/** Without this restriction, the node would search until 2099 every minute for a start that never comes. */
+function inYearsAround(expression: CronExpression, timeMs: number): CronExpression {
+  const { year } = readingOf({ seconds: timeMs / 1000, nanoseconds: 0, offsetMinutes: 0 });
+  const years = [year - 1, year, year + 1].filter((each) => expression.years?.has(each) ?? true);
+  return { ...expression, years: new Set(years) };
 }
 
 function countFields(text: string): number {
