@@ -10,4 +10,4 @@ export { encodeJson, encodeJsonDraft, encodeJsonList, encodeValue, jsonText } fr
 export { parseJson } from "./json-parse.ts";
 export { indentJson } from "./json-indent.ts";
 export { wireName } from "./names.ts";
-export { formatTime, parseTime } from "./time.ts";
+export { formatTime, INSTANT_MAX_MS, parseTime } from "./time.ts";

@@ -60,5 +60,6 @@ function readBody(body: string): Result<unknown> {
 
 export function decodeBody<T>(noun: Struct<T>, body: string): Result<T> {
   const parsed = readBody(body);
+  if (parsed.ok && parsed.value === null) return err("bad_request", "the body must be a JSON object, not null");
   return parsed.ok ? decodeJson(noun, parsed.value) : parsed;
 }

@@ -4,7 +4,7 @@ import { RootKeyMeta } from "#core/model";
 import { any, struct, text as textField } from "#core/schema";
 import { type Store, watchKey } from "#core/store";
 import { parseDuration } from "#core/values";
-import { encodeJson, encodeValue } from "#core/wire";
+import { encodeJson, encodeValue, INSTANT_MAX_MS } from "#core/wire";
 import { publicKeys } from "#server/keyring";
 import { answer, type Query } from "../read.ts";
 import { failed, json, text } from "../reply.ts";
@@ -38,11 +38,10 @@ const rotate: Handler = async ({ query }, ports) => {
   const isFull = isSwitchedOn(query, "full");
   if (!isFull.ok) return failed(isFull.failure);
   const publishTimeNs = query("publish_time") ?? "";
-  if (!/^\d{0,19}$/.test(publishTimeNs)) return text("publish_time must be a number of nanoseconds since 1970", 400);
-  const rotated = await ports.keyring.rotate({
-    isFull: isFull.value,
-    publishTimeMs: Math.round(Number(publishTimeNs) / 1e6),
-  });
+  const publishTimeMs = Math.round(Number(publishTimeNs) / 1e6);
+  if (!/^\d{0,19}$/.test(publishTimeNs) || publishTimeMs > INSTANT_MAX_MS)
+    return text("publish_time must be a number of nanoseconds since 1970", 400);
+  const rotated = await ports.keyring.rotate({ isFull: isFull.value, publishTimeMs });
   if (!rotated.ok) return failed(rotated.failure);
   const { key, index } = rotated.value;
   return json(`{"Key":${encodeJson(RootKeyMeta, key)},"Index":${index}}`, { "X-Nomad-Index": String(index) });
