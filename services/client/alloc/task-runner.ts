@@ -247,7 +247,7 @@ export class TaskRunner implements TaskControl {
         // If the task has ended meanwhile, its next start runs the remaining hooks.
         if (!repeated.ok || this.#machine.run !== run || this.#machine.phase !== "running") return;
       }
-      hook.resume?.(this.#hookContext(), hooks.memory({ hook: hook.name, task: this.name }));
+      hooks.resume(hook, this.#hookContext());
     }
   }
 

@@ -85,6 +85,8 @@ export interface Hook<Subject, Context, State> {
   run(context: Context, memory: HookMemory<State>): HookResult | Promise<HookResult>;
   /** Checks before each start that the work still exists. If it does not, the hook is undone and runs again. */
   isIntact?(state: State): boolean;
+  /** Returns from the saved state the additions of a hook that runs before every start, for a task that this agent has taken over. */
+  recall?(context: Context, state: State): Additions;
   /** Continues the work for a running task that this agent has taken over. Only task hooks are resumed. */
   resume?(context: Context, memory: HookMemory<State>): void;
   /**

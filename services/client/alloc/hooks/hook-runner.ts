@@ -7,6 +7,7 @@ import type {
   HookList,
   HookMemory,
   HookResult,
+  TaskContext,
   TaskHook,
   UndoContext,
 } from "./contract.ts";
@@ -64,6 +65,14 @@ export class HookRunner {
       if (!result.ok) return result;
     }
     return ok({});
+  }
+
+  /** Continues a hook for a task that this agent has taken over. */
+  resume(hook: TaskHook, context: TaskContext): void {
+    const key = { hook: hook.name, task: context.task.name };
+    const memory = this.memory(key);
+    if (hook.recall && memory.state !== undefined) this.#unstored.set(textOf(key), hook.recall(context, memory.state));
+    hook.resume?.(context, memory);
   }
 
   /** Whether something has to be undone when the tasks have ended. */

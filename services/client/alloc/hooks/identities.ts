@@ -2,7 +2,7 @@ import { setMaxListeners } from "node:events";
 import { err, ok } from "#core/base";
 import { shownIdentities } from "#core/model";
 import type { HookMemory, TaskContext, TaskHook } from "./contract.ts";
-import { type StoredToken, TaskIdentity } from "./task-identity.ts";
+import { type StoredToken, TaskIdentity, variableOf } from "./task-identity.ts";
 
 const IDENTITIES_PER_TASK_MAX = 32;
 
@@ -24,6 +24,14 @@ export const identities: TaskHook<readonly StoredToken[]> = {
     }
     for (const identity of all) identity.keepRenewing();
     return ok({ env });
+  },
+  recall({ task }, stored) {
+    const env: Record<string, string> = {};
+    for (const block of shownIdentities(task)) {
+      const token = stored.find(({ name }) => name === block.name)?.token;
+      if (block.env && token !== undefined) env[variableOf(block)] = token;
+    }
+    return { env };
   },
   resume(context, memory) {
     for (const identity of replaceIdentities(context, memory)) identity.keepRenewing();

@@ -169,6 +169,6 @@ export class TaskIdentity {
 const STOPPED = err("cancelled", "the task was stopped");
 
 /** Shells drop variables whose names contain a dash. */
-function variableOf({ name }: WorkloadIdentity): string {
+export function variableOf({ name }: WorkloadIdentity): string {
   return name === "default" ? "NOMAD_TOKEN" : `NOMAD_TOKEN_${name.replaceAll("-", "_")}`;
 }
