@@ -43,11 +43,13 @@ function resolve(name: string, scope: Scope): string | undefined {
   return secretItem(name, scope) ?? ownMember(scope.env, name);
 }
 
-/** Throws if a secret lacks the item, because the task would otherwise use the reference itself as its password. */
+/** Throws if a task with secrets lacks the block or the item, because the task would otherwise use the reference itself as its password. */
 function secretItem(name: string, { secrets }: Scope): string | undefined {
   const [, block = "", key = ""] = /^secret\.(\w+)\.(.+)$/.exec(name) ?? [];
-  const items = secrets?.get(block);
-  if (items === undefined) return undefined;
+  if (secrets === undefined || block === "") return undefined;
+  const items = secrets.get(block);
+  if (items === undefined)
+    throw new FailureError(failure("not_found", `the task has no secret block "${block}"; correct \${${name}}`));
   const value = ownMember(items, key);
   if (value !== undefined) return value;
   throw new FailureError(
