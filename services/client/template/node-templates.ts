@@ -29,8 +29,11 @@ export class NodeTemplates {
     this.#queries = new SharedQueries({ ...options, waitMs: options.settings.queryWaitMs });
   }
 
-  /** Waits until a variable exists. Resolves with undefined if the signal aborts first. */
-  variable(namespace: string, path: string, signal: AbortSignal): Promise<Variable | undefined> {
+  /**
+   * Waits until a variable exists, and calls `missing` whenever a server says that it does not.
+   * Resolves with undefined if the signal aborts first.
+   */
+  variable(namespace: string, path: string, signal: AbortSignal, missing: () => void): Promise<Variable | undefined> {
     if (signal.aborted) return Promise.resolve(undefined);
     return new Promise((resolve) => {
       const end = (variable: Variable | undefined): void => {
@@ -39,7 +42,7 @@ export class NodeTemplates {
         resolve(variable);
       };
       const abort = (): void => end(undefined);
-      const watch = watchVariable(this.#queries, namespace, path, (variable) => variable && end(variable));
+      const watch = watchVariable(this.#queries, namespace, path, (variable) => (variable ? end(variable) : missing()));
       signal.addEventListener("abort", abort);
     });
   }

@@ -126,6 +126,7 @@ describe.concurrent("variables", () => {
     ["foreign-template", template('{{ nomadVar "shared@team" }}'), "only the variables of its own namespace"],
     ["foreign-secret", secret("shared", { Config: { namespace: "team" } }), "only the variables of its own namespace"],
     ["missing-item", secret("missing-item"), 'secret "db" has no item "word"'],
+    ["misspelled", secret("misspelled", { Name: "bd" }), 'the task has no secret block "db"'],
   ])("fail the job %s with the reason", async (id, task, reason) => {
     await put(id, { other: "item" });
     const job = await run(id, "true", task);
@@ -143,6 +144,13 @@ describe.concurrent("variables", () => {
   test.each(["vars", "var/shared"])("are refused to an unknown node at /v1/%s", async (path) => {
     expect((await fetch(`${server.address}/v1/${path}`, { headers: { "X-Drover-Node": "a:b" } })).status).toBe(403);
   });
+
+  test.each(["var/empty", "operator/keyring/rotate?publish_time=9999999999999999999"])(
+    "cause no internal error with a bad request to /v1/%s",
+    async (path) => {
+      expect((await fetch(`${server.address}/v1/${path}`, { method: "PUT", body: "null" })).status).toBe(400);
+    },
+  );
 
   test("can be filtered", async () => {
     await Promise.all([put("filter/db", { a: "b" }), put("filter/web", { a: "b" })]);
@@ -200,12 +208,13 @@ describe.concurrent("variables", () => {
   });
 });
 
-test("the next agent of a node knows the secrets of a running task, although they are not on its disk", async () => {
+test("the next agent of a node knows the tokens of a running task, and its secrets although they are not on its disk", async () => {
   const word = "kept-only-in-memory";
   await put("takeover", { word, round: "1" });
-  const source = '{{ env "WORD" | toUpper }} {{ (nomadVar "takeover").round }}';
+  const source = '{{ env "WORD" | toUpper }} {{ (nomadVar "takeover").round }} {{ env "NOMAD_TOKEN" }}';
   const job = await run("takeover", "echo started; exec sleep 600", {
     ...secret("takeover"),
+    Identity: { Env: true, File: true },
     ...template(source, { ChangeMode: "noop" }),
   });
   await job.prints("started\n");
@@ -214,5 +223,24 @@ test("the next agent of a node knows the secrets of a running task, although the
   await put("takeover", { word, round: "2" });
   await startNode();
   await job.prints(`${word.toUpperCase()} 2`, "main/local/out");
+  expect(job.read("main/local/out").split(" ")[2]).toBe(job.read("main/secrets/nomad_token"));
   expect(job.read()).toBe("started\n");
+});
+
+// This test ends the server, so it must be the last one.
+test("a task restarts with its previous secret if no server answers, but not if the variable was deleted", async () => {
+  await put("outage", { word: "one" });
+  const script = "echo $WORD; until [ -e quit ]; do sleep 0.2; done; rm quit; exit 1";
+  const group = { RestartPolicy: { Attempts: 9, Interval: 600e9, Delay: 1e8, Mode: "fail" } };
+  const job = await WatchedJob.run(server, nodeData, "outage", script, { task: secret("outage"), group });
+  const crash = () => writeFileSync(join(job.folder, "main/quit"), "");
+  await job.prints("one\n");
+  await command("var", "purge", "outage");
+  crash();
+  await job.reports("Missing: variable outage@default");
+  await put("outage", { word: "two" });
+  await job.prints("one\ntwo\n");
+  await server.kill();
+  crash();
+  await until("the task restarts", () => job.read() === "one\ntwo\ntwo\n");
 });

@@ -7,7 +7,10 @@ import type { TaskContext, TaskHook } from "./contract.ts";
 import { ABORTED } from "./hook-runner.ts";
 
 const SECRETS_MAX = 64;
-const MISSING_EVENT_MS = 3_000;
+const SERVER_PATIENCE_MS = 5_000;
+
+/** The variables that a task has last read, by their paths. The key is the signal that aborts when the task ends for good. */
+const lastRead = new WeakMap<AbortSignal, Map<string, Variable>>();
 
 /** Reads the variables that the `secret` blocks of a task name. Their items are kept only in memory. */
 export const secrets: TaskHook = {
@@ -43,10 +46,32 @@ function pathOf({ path: written, config }: TaskSecret, context: TaskContext): Re
   return err("invalid", `${JSON.stringify(written)} is not the path of a variable; use letters, digits and - _ ~ /`);
 }
 
+/** A task must be able to restart while the servers are away, so it then gets the variable that it had before. */
 async function awaitVariable(name: string, path: string, context: TaskContext): Promise<Variable | undefined> {
   const { environment, allocation, signal } = context;
   const templates = await environment.templates();
-  const message = `Missing: variable ${path}@${allocation.namespace} for secret "${name}"`;
-  const timer = environment.timers.after(MISSING_EVENT_MS, () => context.emit(events.template(message)));
-  return templates.variable(allocation.namespace, path, signal).finally(() => timer.cancel());
+  const known = lastRead.get(signal) ?? new Map<string, Variable>();
+  lastRead.set(signal, known);
+  const subject = `variable ${path}@${allocation.namespace} for secret "${name}"`;
+  const givenUp = new AbortController();
+  const timer = environment.timers.after(SERVER_PATIENCE_MS, () => {
+    const outcome = known.has(path) ? "uses the previous value of" : "waits for";
+    context.emit(events.template(`No server has answered, so the task ${outcome} ${subject}`));
+    if (known.has(path)) givenUp.abort();
+  });
+  let isMissing = false;
+  const variable = await templates.variable(
+    allocation.namespace,
+    path,
+    AbortSignal.any([signal, givenUp.signal]),
+    () => {
+      timer.cancel();
+      known.delete(path);
+      if (!isMissing) context.emit(events.template(`Missing: ${subject}`));
+      isMissing = true;
+    },
+  );
+  timer.cancel();
+  if (variable) known.set(path, variable);
+  return signal.aborted ? undefined : known.get(path);
 }
