@@ -86,6 +86,13 @@ test("a service that accepts connections and does not answer fails after the tim
   expect(answer.output).toMatch(/^Get "http:\/\/127\.0\.0\.1:\d+\/": dial tcp 127\.0\.0\.1:\d+: i\/o timeout$/);
 });
 
+test("a service that switches protocols fails, and does not hold up other checks for ever", async () => {
+  const answer = await askServer((_, response) =>
+    response.writeHead(101, { Connection: "Upgrade", Upgrade: "websocket" }).end(),
+  );
+  expect(answer).toMatchObject({ isPassing: false, output: expect.stringContaining("switched to another protocol") });
+});
+
 test("a request that cannot be sent fails with its reason", async () => {
   const answer = await askServer((_, response) => response.end(), { headers: { "bad name": ["x"] } });
   expect(answer.output).toContain("Header name must be a valid HTTP token");
