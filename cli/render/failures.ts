@@ -1,5 +1,7 @@
 import type { TaskEvent, TaskState } from "#core/model";
 
+type TaskStates = Readonly<Record<string, TaskState>> | null;
+
 export interface TaskFailure {
   readonly task: string;
   readonly event: TaskEvent;
@@ -9,19 +11,28 @@ export interface TaskFailure {
  * Finds the latest event that explains why a task failed: its exit, or a step that did not succeed. Events that merely
  * follow from a failure, such as `Not Restarting`, do not count.
  */
-export function lastFailure(states: Readonly<Record<string, TaskState>> | null): TaskFailure | undefined {
-  const failures = Object.entries(states ?? {}).flatMap(([task, state]) =>
-    (state.events ?? []).filter(isFailure).map((event) => ({ task, event })),
-  );
-  return failures.toSorted((left, right) => left.event.timeMs - right.event.timeMs).at(-1);
+export function lastFailure(states: TaskStates): TaskFailure | undefined {
+  return latest(states, ownFailures) ?? latest(states, (events) => events.filter(isFailure));
 }
 
 /** Finds the event that explains why an allocation does not work. Its tasks may run well while a check does not pass. */
-export function lastTrouble(states: Readonly<Record<string, TaskState>> | null): TaskFailure | undefined {
-  const late = Object.entries(states ?? {}).flatMap(([task, state]) =>
-    (state.events ?? []).filter(({ type }) => type === "Alloc Unhealthy").map((event) => ({ task, event })),
+export function lastTrouble(states: TaskStates): TaskFailure | undefined {
+  const unhealthy = latest(states, (events) => events.filter(({ type }) => type === "Alloc Unhealthy"));
+  return latest(states, ownFailures) ?? unhealthy ?? lastFailure(states);
+}
+
+function latest(states: TaskStates, select: (events: readonly TaskEvent[]) => TaskEvent[]): TaskFailure | undefined {
+  const found = Object.entries(states ?? {}).flatMap(([task, { events }]) =>
+    select(events ?? []).map((event) => ({ task, event })),
   );
-  return lastFailure(states) ?? late.at(-1);
+  return found.toSorted((left, right) => left.event.timeMs - right.event.timeMs).at(-1);
+}
+
+/** Leaves out the exits that Drover caused by stopping the task, because they would hide the reason for the stop. */
+function ownFailures(events: readonly TaskEvent[]): TaskEvent[] {
+  const wasStopped = (at: number): boolean =>
+    events.slice(0, at).findLast(({ type }) => type === "Killing" || type === "Started")?.type === "Killing";
+  return events.filter((event, at) => isFailure(event) && !(event.type === "Terminated" && wasStopped(at)));
 }
 
 function isFailure(event: TaskEvent): boolean {
