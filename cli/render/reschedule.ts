@@ -12,7 +12,9 @@ export function futureReschedules(
 ): string | undefined {
   const pending = new Map(evaluations.filter(({ status }) => status === "pending").map((each) => [each.id, each]));
   const next = new Map<string, Evaluation>();
-  for (const { taskGroup, followupEvalId, nextAllocation } of allocs) {
+  for (const { taskGroup, followupEvalId, nextAllocation, desiredStatus, clientStatus } of allocs) {
+    // A failed rollout stops its canaries for good, although their evaluations may still wait.
+    if (desiredStatus === "stop" && clientStatus !== "lost") continue;
     const evaluation = nextAllocation === "" ? pending.get(followupEvalId) : undefined;
     if (evaluation && evaluation.waitUntilMs < (next.get(taskGroup)?.waitUntilMs ?? Infinity))
       next.set(taskGroup, evaluation);
