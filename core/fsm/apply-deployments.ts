@@ -4,6 +4,7 @@ import {
   type DeploymentState,
   type DeploymentStatus,
   isDeploymentActive,
+  isDeploymentOf,
   type Job,
 } from "#core/model";
 import type { Store } from "#core/store";
@@ -26,8 +27,7 @@ export function addDeployment(applying: Applying, deployment: Deployment): void 
   const { store, index, timeMs } = applying;
   if (store.deployments.get(deployment.id)) return;
   const job = store.job(deployment.namespace, deployment.jobId);
-  const isCurrent =
-    job?.version === deployment.jobVersion && job.createIndex === deployment.jobCreateIndex && !job.stop;
+  const isCurrent = job !== undefined && isDeploymentOf(deployment, job) && !job.stop;
   putDeployment(applying, {
     ...deployment,
     ...(!isCurrent && { status: "cancelled", statusDescription: SUPERSEDED }),

@@ -274,6 +274,7 @@ export {
   type DeploymentDraft,
   type DeploymentStateDraft,
 } from "./deployment.ts";
+export { isDeploymentOf, isSameVersion } from "./versions.ts";
 export {
   ClientHostNetworkConfig,
   ClientHostVolumeConfig,

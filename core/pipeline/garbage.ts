@@ -3,6 +3,7 @@ import {
   type Evaluation,
   hasEnded,
   isDeploymentActive,
+  isDeploymentOf,
   isEvaluationOver,
   isParent,
   type Job,
@@ -176,7 +177,7 @@ function isCollectableEvaluation(
 function isCollectableDeployment(store: Store, deployment: Deployment, rules: GarbageRules, nowMs: number): boolean {
   if (isDeploymentActive(deployment) || deployment.modifyTimeMs > nowMs - rules.deploymentAgeMs) return false;
   const job = store.job(deployment.namespace, deployment.jobId);
-  const isCurrent = job?.version === deployment.jobVersion && job.createIndex === deployment.jobCreateIndex;
+  const isCurrent = job !== undefined && isDeploymentOf(deployment, job);
   if (isCurrent && deployment.status === "failed") return false;
   return store.allocations.deployments.find(deployment.id) === undefined;
 }

@@ -1,4 +1,4 @@
-import { isSystemJob, type Job, type TaskGroup } from "#core/model";
+import { isSameVersion, isSystemJob, type Job, type TaskGroup } from "#core/model";
 import { type Store, UsageChanges } from "#core/store";
 import { askOf, shortageOn } from "./ask.ts";
 import { distinctHosts } from "./feasibility.ts";
@@ -22,7 +22,7 @@ export function couldTake(store: Store, job: Job, group: TaskGroup, node: number
     if (!allocations.isLiveAt(slot)) continue;
     const { job: other, group: itsGroup } = allocations.versionAt(slot);
     const isOurs = other.namespace === job.namespace && other.id === job.id;
-    if (isOurs && (other.version !== job.version || other.createIndex !== job.createIndex)) {
+    if (isOurs && !isSameVersion(other, job)) {
       changes.free(node, allocations.usageAt(slot));
       continue;
     }

@@ -1,4 +1,4 @@
-import type { Job, TaskGroup } from "#core/model";
+import { isSameVersion, type Job, type TaskGroup } from "#core/model";
 import type { Store } from "#core/store";
 import { type Reunion, reunite } from "./absence.ts";
 import { type UpdateKind, updateKind } from "./changes.ts";
@@ -329,8 +329,7 @@ function kindForState({ allocations }: Store, slot: number, kind: UpdateKind): U
 export function kindFinder(job: Job, group: TaskGroup): (before: Job) => UpdateKind {
   const kinds = new Map<Job, UpdateKind>();
   return (before) => {
-    const isSame = before.version === job.version && before.createIndex === job.createIndex;
-    const kind = kinds.get(before) ?? (isSame ? "none" : updateKind(before, job, group.name));
+    const kind = kinds.get(before) ?? (isSameVersion(before, job) ? "none" : updateKind(before, job, group.name));
     kinds.set(before, kind);
     return kind;
   };

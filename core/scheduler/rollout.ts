@@ -1,4 +1,12 @@
-import { Deployment, DeploymentState, hasReverted, isDeploymentActive, type Job, type TaskGroup } from "#core/model";
+import {
+  Deployment,
+  DeploymentState,
+  hasReverted,
+  isDeploymentActive,
+  isDeploymentOf,
+  type Job,
+  type TaskGroup,
+} from "#core/model";
 import { empty } from "#core/schema";
 import type { Store } from "#core/store";
 
@@ -18,8 +26,7 @@ export interface Rollout {
 export function rolloutOf(store: Store, job: Job, slots: readonly number[]): Rollout {
   const { allocations } = store;
   const latest = store.latestDeployment(job.namespace, job.id);
-  const isOfVersion = latest?.jobVersion === job.version && latest.jobCreateIndex === job.createIndex;
-  const deployment = isOfVersion ? latest : undefined;
+  const deployment = latest && isDeploymentOf(latest, job) ? latest : undefined;
   const numbers = new Set(slots.map((slot) => allocations.columns.deployment.get(slot)));
   const known = [...numbers].map((number) => store.deployments.get(allocations.deployments.at(number)));
   const states = known.flatMap((each) => Object.values(each?.taskGroups ?? {})).filter((state) => !state.promoted);

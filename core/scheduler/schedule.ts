@@ -6,6 +6,7 @@ import {
   type DesiredUpdates,
   type Evaluation,
   isDeploymentActive,
+  isSameVersion,
   isSystemJob,
   type Job,
   type PlanAnnotations,
@@ -266,10 +267,7 @@ class Scheduling {
     const controlled = targets.filter(({ desiredTotal }) => desiredTotal > 0);
     if (!this.#rollout || this.#rollout.deployment || controlled.length === 0) return null;
     const isChange = plans.some((plan) => plan.inPlace.length + plan.destructive.length + plan.desiredCanaries > 0);
-    const runsAlready = (slot: number): boolean => {
-      const { version, createIndex } = allocations.jobAt(slot);
-      return version === job.version && createIndex === job.createIndex;
-    };
+    const runsAlready = (slot: number): boolean => isSameVersion(allocations.jobAt(slot), job);
     if (!isChange && [...this.#slotsOfGroup.values()].some((slots) => slots.some(runsAlready))) return null;
     return newDeployment(job, uuidFrom(this.#input.random), this.#evaluation.priority, controlled);
   }
@@ -436,10 +434,9 @@ class Scheduling {
    * Returns the reschedule attempts that a replacement inherits. It inherits none if it runs another version of the
    * job, because that version may work.
    */
-  #trackerAfter(previous: number, { version, createIndex }: Job): RescheduleTracker | null {
+  #trackerAfter(previous: number, job: Job): RescheduleTracker | null {
     const before = this.#store.allocations.jobAt(previous);
-    const isSame = before.version === version && before.createIndex === createIndex;
-    return isSame ? trackerAfter(this.#store, previous, this.#input.nowMs) : null;
+    return isSameVersion(before, job) ? trackerAfter(this.#store, previous, this.#input.nowMs) : null;
   }
 
   /** Returns the nodes on which the predecessors of an allocation have failed, the latest first. */

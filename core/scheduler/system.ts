@@ -1,4 +1,4 @@
-import type { Job, TaskGroup } from "#core/model";
+import { isSameVersion, type Job, type TaskGroup } from "#core/model";
 import type { Store } from "#core/store";
 import { whereaboutsOf } from "./absence.ts";
 import { Departures } from "./departures.ts";
@@ -96,8 +96,7 @@ export function covers({ allocations }: Store, job: Job, slot: number): boolean 
   if (allocations.desiredAt(slot) !== "run") return false;
   const client = allocations.clientAt(slot);
   if (client !== "complete") return client !== "lost";
-  const { version, createIndex } = allocations.jobAt(slot);
-  return job.type === "sysbatch" && version === job.version && createIndex === job.createIndex;
+  return job.type === "sysbatch" && isSameVersion(allocations.jobAt(slot), job);
 }
 
 interface Residents {

@@ -1,5 +1,12 @@
 import { shortId } from "#core/base";
-import { type Deployment, type DeploymentState, JobWait, type TaskGroup } from "#core/model";
+import {
+  type Deployment,
+  type DeploymentState,
+  isDeploymentOf,
+  isSameVersion,
+  JobWait,
+  type TaskGroup,
+} from "#core/model";
 import { empty } from "#core/schema";
 import { isBroken } from "#core/store";
 import { allocationsText, jobCommand, type Situation } from "./situation.ts";
@@ -8,7 +15,7 @@ import { allocationsText, jobCommand, type Situation } from "./situation.ts";
 export function deploymentWaits(situation: Situation): JobWait[] {
   const { store, job } = situation;
   const latest = store.latestDeployment(job.namespace, job.id);
-  if (latest?.jobVersion !== job.version || latest.jobCreateIndex !== job.createIndex) return [];
+  if (!latest || !isDeploymentOf(latest, job)) return [];
   const id = shortId(latest.id);
   const wait = (message: string, remedy: string): JobWait[] => [
     empty(JobWait, { kind: "deployment", message: `Deployment ${id} ${message}`, remedy }),
@@ -42,8 +49,7 @@ function isIncomplete(situation: Situation): boolean {
 
 /** Whether an allocation runs an earlier version of the job, and stays as it is for now. */
 function isOutdated({ store: { allocations }, job, changing }: Situation, slot: number): boolean {
-  const { version, createIndex } = allocations.jobAt(slot);
-  const isCurrent = version === job.version && createIndex === job.createIndex;
+  const isCurrent = isSameVersion(allocations.jobAt(slot), job);
   return !isCurrent && allocations.isLiveAt(slot) && !changing.has(slot);
 }
 
