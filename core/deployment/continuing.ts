@@ -1,14 +1,15 @@
 import {
   type Deployment,
+  deploymentStateOf,
   type Evaluation,
   type EvaluationOrigin,
+  isCanarying,
   isDeploymentActive,
   type Job,
   newEvaluation,
   type NodeReport,
 } from "#core/model";
 import type { Store } from "#core/store";
-import { isCanarying } from "./next-step.ts";
 
 /** Creates the evaluation that continues the rollout of a job. */
 export function deploymentEvaluation(job: Job, deploymentId: string, origin: EvaluationOrigin): Evaluation {
@@ -48,7 +49,7 @@ function continuedBy({ allocations, deployments }: Store, allocId: string, isHea
 
 /** Whether a group gets more new allocations as soon as some of the existing ones are healthy. */
 function getsMore(allocations: Store["allocations"], deployment: Deployment, group: string): boolean {
-  const state = Object.entries(deployment.taskGroups ?? {}).find(([name]) => name === group)?.[1];
+  const state = deploymentStateOf(deployment, group);
   if (!state || isCanarying(state)) return false;
   // An allocation of a system job still counts as placed while its node is away, although the total leaves the node out.
   const counts = allocations.countsOf(deployment.namespace, deployment.jobId)?.groups.get(group);

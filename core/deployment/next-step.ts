@@ -1,5 +1,5 @@
 import { hasSameSpec, healthyCanaries } from "#core/fsm";
-import { type Deployment, type DeploymentState, isDeploymentActive } from "#core/model";
+import { type Deployment, type DeploymentState, isCanarying, isDeploymentActive } from "#core/model";
 import { isBroken, nextAttemptAt, type Store } from "#core/store";
 
 /** The next thing that should happen to a deployment. */
@@ -36,11 +36,6 @@ export function nextStep(store: Store, deployment: Deployment, nowMs: number, de
   if (deadlines.length === 0) return WAIT;
   const untilMs = Math.max(deadlinesFromMs, Math.min(...deadlines));
   return untilMs <= nowMs ? { kind: "fail", reason: "Failed due to progress deadline" } : { kind: "wait", untilMs };
-}
-
-/** Whether a group keeps its old allocations until somebody promotes the canaries. */
-export function isCanarying({ desiredCanaries, promoted }: DeploymentState): boolean {
-  return desiredCanaries > 0 && !promoted;
 }
 
 function progressOf(store: Store, { namespace, jobId }: Deployment, group: string, state: DeploymentState): Progress {

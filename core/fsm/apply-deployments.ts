@@ -3,6 +3,7 @@ import {
   type Deployment,
   type DeploymentState,
   type DeploymentStatus,
+  isCanarying,
   isDeploymentActive,
   isDeploymentOf,
   type Job,
@@ -145,7 +146,7 @@ export function applyDeploymentPromotion(applying: Applying, command: Deployment
     return [name, next] as const;
   });
   const taskGroups = withStates(deployment, promoted);
-  const isWaiting = Object.values(taskGroups).some((state) => state.desiredCanaries > 0 && !state.promoted);
+  const isWaiting = Object.values(taskGroups).some(isCanarying);
   const isRunning = deployment.status === "running" && !isWaiting;
   const statusDescription = isRunning ? "Deployment is running" : deployment.statusDescription;
   putDeployment(applying, { ...deployment, taskGroups, statusDescription });

@@ -1,4 +1,4 @@
-import { type Deployment, type DeploymentState, isDeploymentActive } from "#core/model";
+import { type Deployment, type DeploymentState, isCanarying, isDeploymentActive } from "#core/model";
 import type { Store } from "#core/store";
 
 interface GroupChange {
@@ -79,8 +79,8 @@ export function progressDeadlineMs({ progressDeadlineNs }: DeploymentState, time
  * Whether a group only waits for a promotion or for other groups. Its deadline may have passed long ago, so it gets a new one
  * when it needs another allocation.
  */
-export function isSatisfied({ healthyAllocs, desiredCanaries, desiredTotal, promoted }: DeploymentState): boolean {
-  return healthyAllocs >= (desiredCanaries > 0 && !promoted ? desiredCanaries : desiredTotal);
+export function isSatisfied(state: DeploymentState): boolean {
+  return state.healthyAllocs >= (isCanarying(state) ? state.desiredCanaries : state.desiredTotal);
 }
 
 /** Returns the groups in which an allocation of this deployment has been stopped or replaced. */

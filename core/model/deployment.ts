@@ -62,6 +62,16 @@ export interface Deployment extends InferFields<typeof deploymentFields> {}
 export interface DeploymentDraft extends DraftFields<typeof deploymentFields> {}
 export const Deployment: Struct<Deployment, DeploymentDraft> = struct("Deployment", deploymentFields);
 
+/** Whether a group keeps its old allocations until somebody promotes the canaries. */
+export function isCanarying({ desiredCanaries, promoted }: DeploymentState): boolean {
+  return desiredCanaries > 0 && !promoted;
+}
+
+/** Returns the progress of a group, which may have a name such as `constructor`. */
+export function deploymentStateOf({ taskGroups }: Deployment, group: string): DeploymentState | undefined {
+  return taskGroups && Object.hasOwn(taskGroups, group) ? taskGroups[group] : undefined;
+}
+
 const deploymentUpdateResponseFields = {
   evalId: text(1),
   evalCreateIndex: int(2),

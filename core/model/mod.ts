@@ -270,7 +270,9 @@ export { Evaluation, EvaluationStub, type EvaluationDraft, type EvaluationStubDr
 export {
   Deployment,
   DeploymentState,
+  deploymentStateOf,
   DeploymentUpdateResponse,
+  isCanarying,
   type DeploymentDraft,
   type DeploymentStateDraft,
 } from "./deployment.ts";

@@ -1,7 +1,9 @@
 import {
   Deployment,
   DeploymentState,
+  deploymentStateOf,
   hasReverted,
+  isCanarying,
   isDeploymentActive,
   isDeploymentOf,
   type Job,
@@ -87,14 +89,14 @@ export function paceOf(store: Store, job: Job, group: TaskGroup, rollout: Rollou
     if (canaries > 0) return { ...held, canaries, mayStartCanaries: true };
     return { ...unlimited, replaceable: Math.max(0, maxParallel - now.joining) };
   }
-  const state = stateOf(deployment, group.name);
-  const isCanarying = state !== undefined && state.desiredCanaries > 0 && !state.promoted;
+  const state = deploymentStateOf(deployment, group.name);
+  const isUnpromoted = state !== undefined && isCanarying(state);
   const isRunning = isDeploymentActive(deployment) && deployment.status !== "paused";
-  if (isCanarying && isDeploymentActive(deployment))
+  if (isUnpromoted && isDeploymentActive(deployment))
     return { ...held, canaries: state.desiredCanaries, mayStartCanaries: isRunning };
   if (deployment.status === "successful") return { ...unlimited, replaceable: maxParallel };
   // A failed deployment must not touch the old allocations. If there are none, more of the new ones do no harm.
-  if (!isRunning) return { ...held, mayGrow: deployment.status !== "paused" && now.outdated === 0 && !isCanarying };
+  if (!isRunning) return { ...held, mayGrow: deployment.status !== "paused" && now.outdated === 0 && !isUnpromoted };
   return { ...unlimited, replaceable: Math.max(0, maxParallel - undecided(store, rollout, now.here) - now.joining) };
 }
 
@@ -108,10 +110,6 @@ export function undecided({ allocations }: Store, { number }: Rollout, here: rea
     if (health === "undecided") count++;
   }
   return count;
-}
-
-export function stateOf({ taskGroups }: Deployment, group: string): DeploymentState | undefined {
-  return taskGroups && Object.hasOwn(taskGroups, group) ? taskGroups[group] : undefined;
 }
 
 /** The numbers of allocations and of canaries that a deployment needs in a group. */
@@ -128,7 +126,7 @@ export interface GroupTarget {
 export function changedTargets(deployment: Deployment | undefined, targets: readonly GroupTarget[]): GroupTarget[] {
   if (!deployment || !isDeploymentActive(deployment)) return [];
   return targets.flatMap(({ group, ...wanted }) => {
-    const state = stateOf(deployment, group);
+    const state = deploymentStateOf(deployment, group);
     if (!state) return [];
     const desiredTotal = Math.max(1, wanted.desiredTotal);
     const desiredCanaries = wanted.desiredCanaries || state.desiredCanaries;
@@ -168,7 +166,7 @@ function stateFor(update: TaskGroup["update"], { desiredTotal, desiredCanaries }
 
 /** Describes a deployment that is going on. It says whether canaries must be promoted first. */
 export function runningDescription(groups: Deployment["taskGroups"]): string {
-  const waiting = Object.values(groups ?? {}).filter((state) => state.desiredCanaries > 0 && !state.promoted);
+  const waiting = Object.values(groups ?? {}).filter(isCanarying);
   if (waiting.length === 0) return "Deployment is running";
   const isAutomatic = waiting.every((state) => state.autoPromote);
   return isAutomatic

@@ -1,7 +1,14 @@
-import { isDeploymentActive, type Job, type TaskGroup, type UpdateStrategy } from "#core/model";
+import {
+  type DeploymentState,
+  deploymentStateOf,
+  isDeploymentActive,
+  type Job,
+  type TaskGroup,
+  type UpdateStrategy,
+} from "#core/model";
 import type { Store } from "#core/store";
 import type { Moment } from "./reschedule.ts";
-import { hasRollout, type Rollout, stateOf, undecided } from "./rollout.ts";
+import { hasRollout, type Rollout, undecided } from "./rollout.ts";
 import { staggerEnds } from "./stagger.ts";
 
 /** The changes that the rollout of a system job allows in a group now. */
@@ -61,7 +68,7 @@ export function systemPaceOf({ store, job, group, candidates, moment, rollout }:
   // The version has proved itself, so nodes that have missed its rollout get it at once.
   if (deployment?.status === "successful") return unlimited;
   // The deployment does not track a group that had no node at first, so nothing would trigger the next batch.
-  if (deployment?.status === "running" && !stateOf(deployment, group.name)) return unlimited;
+  if (deployment?.status === "running" && !deploymentStateOf(deployment, group.name)) return unlimited;
   const isHealthy = (slot: number): boolean => allocations.healthAt(slot) === "healthy";
   // The rollout does not wait for a node that is away.
   const members = [...now.current, ...now.away.filter(isHealthy)].filter(
@@ -69,7 +76,7 @@ export function systemPaceOf({ store, job, group, candidates, moment, rollout }:
   );
   const placed = members.filter((slot) => rollout.canaries.has(slot));
   const canaries = deployment
-    ? remainingCanaries(stateOf(deployment, group.name), placed.length + now.due.length)
+    ? remainingCanaries(deploymentStateOf(deployment, group.name), placed.length + now.due.length)
     : firstCanaries(group.update, rollout.beginsRevert ? 0 : now.due.length);
   const isOver = deployment !== undefined && !isDeploymentActive(deployment);
   const isPaused = deployment?.status === "paused";
@@ -99,7 +106,7 @@ function firstCanaries({ canary, maxParallel }: UpdateStrategy, changing: number
 }
 
 /** A rollout needs fewer canaries if too few nodes are left for them, but it is never promoted without one. */
-function remainingCanaries(state: ReturnType<typeof stateOf>, nodes: number): number {
+function remainingCanaries(state: DeploymentState | undefined, nodes: number): number {
   return !state || state.promoted ? 0 : Math.min(state.desiredCanaries, Math.max(1, nodes));
 }
 

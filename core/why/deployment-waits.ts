@@ -2,6 +2,8 @@ import { shortId } from "#core/base";
 import {
   type Deployment,
   type DeploymentState,
+  deploymentStateOf,
+  isCanarying,
   isDeploymentOf,
   isSameVersion,
   JobWait,
@@ -55,19 +57,19 @@ function isOutdated({ store: { allocations }, job, changing }: Situation, slot: 
 
 function groupWait(
   situation: Situation,
-  { id, taskGroups }: Deployment,
+  deployment: Deployment,
   { name: group, update }: TaskGroup,
 ): JobWait | undefined {
-  const state = taskGroups && Object.hasOwn(taskGroups, group) ? taskGroups[group] : undefined;
+  const state = deploymentStateOf(deployment, group);
   if (!state) return undefined;
-  if (state.desiredCanaries > 0 && !state.promoted) return canaryWait(situation, state, group);
+  if (isCanarying(state)) return canaryWait(situation, state, group);
   const outdated = (situation.slotsOfGroup.get(group) ?? []).filter((slot) => isOutdated(situation, slot));
   if (outdated.length === 0) return undefined;
   const max = update?.maxParallel ?? 1;
   const wait = outdated.length === 1 ? "waits for its turn" : "wait for their turn";
   const message = `${allocationsText(outdated.length)} of group ${JSON.stringify(group)} ${wait}: max_parallel = ${max}.`;
   const stagger = situation.job.type === "system" ? " and `stagger` has passed" : "";
-  const remedy = `The next ones are replaced when the new allocations are healthy${stagger}. Follow that with \`drover deployment status ${shortId(id)}\`.`;
+  const remedy = `The next ones are replaced when the new allocations are healthy${stagger}. Follow that with \`drover deployment status ${shortId(deployment.id)}\`.`;
   return empty(JobWait, { kind: "max-parallel", group, message, remedy });
 }
 

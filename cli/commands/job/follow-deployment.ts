@@ -1,5 +1,5 @@
 import { product } from "#core/base";
-import { AllocListStub, Deployment, hasReverted, isDeploymentActive } from "#core/model";
+import { AllocListStub, Deployment, hasReverted, isCanarying, isDeploymentActive } from "#core/model";
 import { deploymentText, idShower, timestamp } from "#cli/render";
 import { type Context, fail, untilAnswered } from "#cli/shell";
 import { explainFailure } from "./failed-allocation.ts";
@@ -58,7 +58,7 @@ function interrupted(context: Context): number {
 
 /** Whether all canaries are healthy, and somebody has to promote at least one group by hand. */
 function awaitsPromotion({ taskGroups, status }: Deployment): boolean {
-  const waiting = Object.values(taskGroups ?? {}).filter((state) => state.desiredCanaries > 0 && !state.promoted);
+  const waiting = Object.values(taskGroups ?? {}).filter(isCanarying);
   const isReady = waiting.every((state) => state.healthyAllocs >= state.desiredCanaries);
   return status === "running" && waiting.some((state) => !state.autoPromote) && isReady;
 }
