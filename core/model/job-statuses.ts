@@ -10,7 +10,9 @@ import {
   struct,
   type Struct,
   text,
+  word,
 } from "#core/schema";
+import { clientStatuses, deploymentStatuses, jobStatuses } from "./words.ts";
 
 const jobStatusesDeploymentFields = { canary: bool(1), healthy: bool(2, { nullable: true }) };
 export interface JobStatusesDeployment extends InferFields<typeof jobStatusesDeploymentFields> {}
@@ -22,7 +24,7 @@ export const JobStatusesDeployment: Struct<
 const jobStatusesAllocFields = {
   id: text(1),
   group: text(2),
-  clientStatus: text(3),
+  clientStatus: word(3, clientStatuses),
   nodeId: text(4),
   deploymentStatus: ref(5, () => JobStatusesDeployment),
   jobVersion: int(6),
@@ -39,7 +41,7 @@ const jobStatusesLatestDeploymentFields = {
   id: text(1),
   isActive: bool(2),
   jobVersion: int(3),
-  status: text(4),
+  status: word(4, deploymentStatuses),
   statusDescription: text(5),
   allAutoPromote: bool(6),
   requiresPromotion: bool(7),
@@ -71,7 +73,7 @@ const jobStatusesJobFields = {
   latestDeployment: ref(15, () => JobStatusesLatestDeployment, { nullable: true }),
   stop: bool(16),
   isPack: bool(17),
-  status: text(18),
+  status: word(18, [...jobStatuses, ""]),
 };
 export interface JobStatusesJob extends InferFields<typeof jobStatusesJobFields> {}
 export const JobStatusesJob: Struct<JobStatusesJob, DraftFields<typeof jobStatusesJobFields>> = struct(

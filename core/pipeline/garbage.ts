@@ -1,6 +1,7 @@
 import {
   type Deployment,
   type Evaluation,
+  type EvaluationTrigger,
   hasEnded,
   isDeploymentActive,
   isDeploymentOf,
@@ -36,7 +37,7 @@ const ROWS_PER_STEP = 500;
 const NODE_EVALUATIONS_MAX = 10;
 /** Evaluations younger than this are always kept, because a command may be monitoring them. */
 const FOLLOWED_MS = 60_000;
-const nodeTriggers: ReadonlySet<string> = new Set([
+const nodeTriggers = new Set<EvaluationTrigger>([
   "node-update",
   "queued-allocs",
   "reconnect",

@@ -1,5 +1,5 @@
 import { ok, type Result } from "#core/base";
-import { AllocListStub, type AllocMetric, Evaluation } from "#core/model";
+import { AllocListStub, type AllocMetric, type ClientStatus, Evaluation, isEvaluationOver } from "#core/model";
 import { type Context, fail, hint, untilAnswered } from "#cli/shell";
 import { explainFailure } from "./failed-allocation.ts";
 import { followDeployment } from "./follow-deployment.ts";
@@ -18,11 +18,10 @@ const NO_NODE_HINT =
   "no ready and eligible node is in a datacenter and the node pool of the job; `drover node status` shows those of each node";
 const NO_DRIVER_HINT =
   '`drover node status -verbose NODE` says why a driver does not work there; raw_exec needs the block `plugin "raw_exec"` in the configuration of the agent';
-const ENDED = new Set(["complete", "failed", "canceled"]);
 
 /** The state of an allocation when the monitor last looked at it. */
 interface Seen {
-  readonly clientStatus: string;
+  readonly clientStatus: ClientStatus;
   readonly restarts: number;
   /** Holds the time at which the status or the number of restarts last changed. */
   readonly sinceMs: number;
@@ -64,7 +63,7 @@ class Monitor {
       );
       if (!evaluation.ok) return fail(this.#context, "Error reading evaluation: ", evaluation.failure);
       const allocs = await this.#update(evaluation.value);
-      if (!ENDED.has(evaluation.value.status)) continue;
+      if (!isEvaluationOver(evaluation.value)) continue;
       const code = this.#finish(evaluation.value);
       if (code !== 0) return code;
       // The deployment says more reliably whether the tasks work.
