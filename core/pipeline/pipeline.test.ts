@@ -310,21 +310,37 @@ describe("garbage", () => {
     expect(steps).toBeGreaterThanOrEqual(5);
   });
 
-  test.each(["service", "batch", "system"])("includes the excess evaluations of a %s job whose node comes and goes", (type) => {
-    const book = regionBook([sampleNode(1)], [sampleJob({ type })]);
-    const ids = Array.from({ length: 31 }, (_, at) => sampleNode(100 - at).id);
-    for (const [at, id] of ids.entries()) {
-      book.addNodes(sampleNode(1, { status: at % 2 === 0 ? "ready" : "down" }));
-      const evaluation = sampleEvaluation({ id, type, triggeredBy: "node-update", status: "complete" });
-      book.run(evaluation);
-      book.apply({ name: "evaluationUpdate", payload: { evaluations: [evaluation] } });
-    }
-    const patient = { ...rules, evaluationAgeMs: 3_600_000, batchEvaluationAgeMs: 3_600_000 };
-    expect(garbageAt(book.store, 30_000, patient).evaluationIds).toEqual([]);
-    book.apply({ name: "reap", payload: garbageAt(book.store, 300_000, patient) });
-    expect(ids.filter((id) => book.store.evaluations.get(id))).toEqual(ids.slice(-11));
-    expect(book.slots()).toHaveLength(6);
-    expect(book.decide().placed).toEqual([]);
+  test.each(["service", "batch", "system"])(
+    "includes the excess evaluations of a %s job whose node comes and goes",
+    (type) => {
+      const book = regionBook([sampleNode(1)], [sampleJob({ type })]);
+      const ids = Array.from({ length: 31 }, (_, at) => sampleNode(100 - at).id);
+      for (const [at, id] of ids.entries()) {
+        book.addNodes(sampleNode(1, { status: at % 2 === 0 ? "ready" : "down" }));
+        const evaluation = sampleEvaluation({ id, type, triggeredBy: "node-update", status: "complete" });
+        book.run(evaluation);
+        book.apply({ name: "evaluationUpdate", payload: { evaluations: [evaluation] } });
+      }
+      const patient = { ...rules, evaluationAgeMs: 3_600_000, batchEvaluationAgeMs: 3_600_000 };
+      expect(garbageAt(book.store, 30_000, patient).evaluationIds).toEqual([]);
+      book.apply({ name: "reap", payload: garbageAt(book.store, 300_000, patient) });
+      expect(ids.filter((id) => book.store.evaluations.get(id))).toEqual(ids.slice(-11));
+      expect(book.slots()).toHaveLength(6);
+      expect(book.decide().placed).toEqual([]);
+    },
+  );
+
+  test("leaves no ids of evaluations in the table of allocations", () => {
+    const book = regionBook([sampleNode(1)], [sampleJob()]);
+    const { evaluations } = book.store.allocations;
+    book.run();
+    book.register(sampleJob({ priority: 70 }));
+    expect(book.run({ id: sampleNode(99).id }).moved).toHaveLength(1);
+    expect(evaluations.size).toBe(1);
+    book.report("complete", book.slots());
+    const allocationIds = book.slots().map((slot) => book.store.allocations.idAt(slot));
+    book.apply({ name: "reap", payload: { ...garbageAt(book.store, Date.now()), allocationIds } });
+    expect([book.slots(), evaluations.size]).toEqual([[], 0]);
   });
 
   test("is kept if it came back to life before it was removed", () => {
