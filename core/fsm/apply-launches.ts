@@ -1,6 +1,6 @@
 import { err, ok, type Result } from "#core/base";
 import { isParameterized, isScheduled, type Job } from "#core/model";
-import type { Store } from "#core/store";
+import { type Store, wouldOverlap } from "#core/store";
 import { createChild } from "./children.ts";
 import type { DueLaunch, JobDispatch, PeriodicLaunches } from "./commands.ts";
 import type { Applying, Outcome } from "./outcome.ts";
@@ -37,7 +37,7 @@ function launchOnce(applying: Applying, due: DueLaunch): Result<Outcome> {
   const decidedUntilMs = Math.max(launchMs, timeMs);
   const createIndex = known?.createIndex ?? index;
   store.putPeriodicLaunch({ namespace, jobId, decidedUntilMs, createIndex, modifyIndex: index });
-  const mustWait = pendingChildren(store, job) >= PENDING_MAX || (forbidsOverlap(job) && hasLiveChildren(store, job));
+  const mustWait = pendingChildren(store, job) >= PENDING_MAX || wouldOverlap(store, job);
   return mustWait ? ok({}) : launch(applying, job, due);
 }
 
@@ -57,15 +57,8 @@ export function forceFault(job: Job | undefined): string | undefined {
     : `force launch for job ${name} failed: can't force run non-tracked job ${name} (${job.namespace})`;
 }
 
-const forbidsOverlap = ({ periodic }: Job): boolean => periodic?.prohibitOverlap === true;
-
 function pendingChildren(store: Store, { namespace, id }: Job): number {
   return store.summary(namespace, id)?.children?.pending ?? 0;
-}
-
-function hasLiveChildren(store: Store, job: Job): boolean {
-  const running = store.summary(job.namespace, job.id)?.children?.running ?? 0;
-  return pendingChildren(store, job) + running > 0;
 }
 
 function launch(applying: Applying, parent: Job, { launchMs, evaluationId }: DueLaunch): Result<Outcome> {

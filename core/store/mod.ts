@@ -18,6 +18,7 @@ export {
   type ScoreName,
   writePlacementRow,
 } from "./placement-batch.ts";
+export { wouldOverlap } from "./overlap.ts";
 export { type HostPort } from "./port-set.ts";
 export { jobOf, readAllocation, readAllocationStub } from "./read-allocation.ts";
 export { partsOfServiceId, serviceInstances } from "./read-services.ts";

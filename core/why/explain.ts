@@ -39,7 +39,7 @@ export interface ExplainScope {
  */
 export function* explainJob(store: Store, job: Job, scope: ExplainScope, nowMs: number): Steps<JobExplanation> {
   const known = { jobId: job.id, namespace: job.namespace };
-  const idle = idleWaitOf(job, nowMs);
+  const idle = idleWaitOf(store, job, nowMs);
   if (idle) return empty(JobExplanation, { ...known, summary: idle.message, waits: [idle], groups: [] });
   const situation = yield* situationOf(store, job, scope, nowMs);
   const waits = yield* waitsOf(situation);
@@ -106,6 +106,7 @@ function summaryOf(situation: Situation, waits: readonly JobWait[]): string {
   if (unplaced > 0) return `${unplaced} of ${allocationsText(wanted)} ${unplaced === 1 ? "has" : "have"} no place.`;
   if (wanted === 0) return isSystemJob(job) ? "No node may run the job now." : "The job asks for no allocations.";
   if (job.type !== "service" && complete > 0 && complete >= wanted) return "The job is complete.";
+  if (running >= wanted && waits.some(({ kind }) => kind === "task-paused")) return "The job has paused tasks.";
   if (wanted === 1) return running === 1 ? "The only allocation runs." : "The only allocation does not run.";
   if (running >= wanted)
     return `All ${allocationsText(wanted)} run${waits.length === 0 ? "" : ", but changes are still to come"}.`;

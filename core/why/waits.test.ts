@@ -7,8 +7,10 @@ import {
   ParameterizedJobConfig,
   PeriodicConfig,
   ReschedulePolicy,
+  TaskState,
   UpdateStrategy,
 } from "#core/model";
+import { packReport } from "#core/rpc";
 import { empty } from "#core/schema";
 import type { Store } from "#core/store";
 import { regionBook, RolloutWorld, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/support";
@@ -203,4 +205,40 @@ describe("a job whose allocation has failed", () => {
       expect.stringMatching(/^1 allocation of group "web" failed, and no attempt is left\./),
     ]);
   });
+});
+
+test.each([
+  [true, "overlap"],
+  [false, "periodic"],
+])("a periodic job with prohibit_overlap = %s and an unfinished launch waits as %j", (prohibitOverlap, kind) => {
+  const periodic = empty(PeriodicConfig, { enabled: true, spec: "0 0 * * *", specType: "cron", prohibitOverlap });
+  const book = regionBook([], [sampleJob({ type: "batch", periodic })]);
+  const launch = { namespace: "default", jobId: "web", launchMs: START_MS, afterMs: 0, isForced: true };
+  book.apply({ name: "periodicLaunches", payload: { launches: [{ ...launch, evaluationId: sampleNode(7).id }] } });
+  expect(explain(book.store, START_MS).waits).toMatchObject([{ kind }]);
+});
+
+test.each([
+  [
+    "scheduled_pause",
+    "is outside the hours of its schedule. Start it now with `drover alloc pause -state=run ID trade`.",
+  ],
+  [
+    "force_pause",
+    "was paused by hand. Let it follow its schedule with `drover alloc pause -state=scheduled ID trade`.",
+  ],
+] as const)("a task in the state %s is not said to run", (paused, text) => {
+  const schedule = { cron: { start: "30 9 * * * *", end: "0 16", timezone: "UTC" } };
+  const tasks = [sampleTask({ name: "trade", schedule })];
+  const book = regionBook([sampleNode(1)], [sampleJob({ taskGroups: [sampleGroup({ tasks })] })]);
+  book.run();
+  const taskStates = { trade: empty(TaskState, { state: "pending", paused }) };
+  const blank = { clientDescription: "", deploymentStatus: null, networkStatus: null, services: null };
+  const ids = book.slots().map((slot) => book.store.allocations.idAt(slot));
+  const reports = ids.map((id) => packReport({ ...blank, id, clientStatus: "running", taskStates }));
+  book.apply({ name: "nodeReports", payload: { nodes: [{ nodeId: sampleNode(1).id, reports }], evaluations: [] } });
+  expect(linesOf(explain(book.store, START_MS))).toEqual([
+    "The job has paused tasks.",
+    `Task "trade" of allocation ID ${text}`,
+  ]);
 });

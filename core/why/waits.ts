@@ -1,15 +1,16 @@
 import { shortId } from "#core/base";
 import { isParameterized, type Job, JobWait, nextPeriodicLaunchMs } from "#core/model";
 import { empty } from "#core/schema";
-import { isBroken, nextAttemptAt, type Store } from "#core/store";
+import { isBroken, nextAttemptAt, type Store, wouldOverlap } from "#core/store";
 import { deploymentWaits } from "./deployment-waits.ts";
+import { pausedTaskWaits } from "./paused-tasks.ts";
 import { allocationsText, jobCommand, placeableIn, type Situation, unplacedIn } from "./situation.ts";
 
 /** A job may have thousands of groups. An answer names the reasons for some of them. */
 const WAITS_MAX = 50;
 
 /** Explains a job that does not want to run now, whatever its nodes are like. Returns undefined for all others. */
-export function idleWaitOf(job: Job, nowMs: number): JobWait | undefined {
+export function idleWaitOf(store: Store, job: Job, nowMs: number): JobWait | undefined {
   if (job.stop) {
     const remedy = `Start it again with ${jobCommand("job start", job)}.`;
     return empty(JobWait, { kind: "stopped", message: "The job is stopped.", remedy });
@@ -28,6 +29,11 @@ export function idleWaitOf(job: Job, nowMs: number): JobWait | undefined {
     const remedy = "Set `enabled = true` in its `periodic` block.";
     return empty(JobWait, { kind: "periodic", message: "The schedule of the job is switched off.", remedy });
   }
+  if (untilMs !== null && wouldOverlap(store, job)) {
+    const message = "An earlier launch has not ended, so `prohibit_overlap` skips further launches.";
+    const remedy = `Find it with ${jobCommand("job status", job)}, and wait for it or stop it.`;
+    return empty(JobWait, { kind: "overlap", message, remedy });
+  }
   const message =
     untilMs === null ? "The schedule of the job has no further launch." : "The job waits for its schedule.";
   const remedy = `Launch it now with ${jobCommand("job periodic force", job)}.`;
@@ -39,7 +45,7 @@ export function idleWaitOf(job: Job, nowMs: number): JobWait | undefined {
  */
 export function* waitsOf(situation: Situation): Generator<undefined, JobWait[], undefined> {
   const waits: JobWait[] = [];
-  for (const find of [emptyGroups, schedulerWaits, brokenWaits, deploymentWaits, startingWaits]) {
+  for (const find of [emptyGroups, schedulerWaits, brokenWaits, deploymentWaits, startingWaits, pausedTaskWaits]) {
     yield;
     waits.push(...find(situation));
   }
