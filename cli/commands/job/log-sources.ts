@@ -47,6 +47,10 @@ export class LogSources {
     if (!kept.ok) return kept;
     const sources = new LogSources(context, job, kept.value);
     if (!found.ok) return kept.value.length > 0 ? ok(sources) : found;
+    if (found.value.periodic || found.value.parameterizedJob)
+      return err("invalid", `Job "${job.id}" has no logs, because each of its runs is a separate job`, {
+        hint: `\`drover job status ${job.id}\` lists these jobs; ask for the logs of one of them`,
+      });
     const checked = await sources.#checkNames();
     const listed = checked.ok ? await sources.#list() : checked;
     return listed.ok ? ok(sources) : listed;

@@ -75,6 +75,11 @@ test("a dispatched job reads its payload and its metadata", async () => {
   expect(status.out).toContain(`Dispatched Jobs\nID${" ".repeat(id.length)}Status\n${id}  dead`);
 });
 
+test("the logs of a parameterized job lead to its dispatched jobs", async () => {
+  const { code, out } = await drover(["job", "logs", "mail"], folder, agent.address);
+  expect([code, out]).toEqual([1, expect.stringContaining("`drover job status mail` lists these jobs")]);
+});
+
 test("garbage collection removes dispatched jobs that have ended, and keeps their parent", async () => {
   const children = () => agent.call<{ ID: string }[]>("/v1/jobs?prefix=mail/");
   expect(await children()).toHaveLength(1);
