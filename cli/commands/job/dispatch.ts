@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { buffer } from "node:stream/consumers";
 import { err, failureOf, ok, type Result } from "#core/base";
-import { JobDispatchResponse } from "#core/model";
+import { Job, JobDispatchResponse } from "#core/model";
 import { encodeValue } from "#core/wire";
 import { idShower, keyValues } from "#cli/render";
 import { type Command, type Context, fail, failUsage, uiHint } from "#cli/shell";
@@ -59,7 +59,10 @@ async function run(context: Context): Promise<number> {
       Priority: flags.int("priority") ?? 0,
     }),
   });
-  if (!answer.ok) return fail(context, "Failed to dispatch job: ", answer.failure);
+  if (!answer.ok) {
+    const hint = answer.failure.hint || (await usageOf(context, id, namespace));
+    return fail(context, "Failed to dispatch job: ", { ...answer.failure, hint });
+  }
   const { dispatchedJobId, evalId } = answer.value;
   const evaluation = evalId === "" ? [] : [["Evaluation ID", idShower(flags.bool("verbose"))(evalId)] as const];
   io.out(`${keyValues([["Dispatched Job ID", dispatchedJobId], ...evaluation])}\n`);
@@ -68,6 +71,21 @@ async function run(context: Context): Promise<number> {
   const code = await monitorEvaluation(context, evalId, flags.bool("verbose"));
   uiHint(context, "View this job", jobPage({ id: dispatchedJobId, namespace }), "\n");
   return code;
+}
+
+/** Describes the metadata and the payload that a job accepts. The text is empty if the job cannot be dispatched at all. */
+async function usageOf({ api }: Context, id: string, namespace: string): Promise<string> {
+  const job = await api.read("job.read", Job, { params: { id }, query: { namespace } });
+  if (!job.ok || job.value.stop || job.value.parameterizedJob === null) return "";
+  const { metaRequired, metaOptional, payload } = job.value.parameterizedJob;
+  const words = [
+    ...(namespace === "default" ? [] : ["-namespace", namespace]),
+    ...(metaRequired ?? []).map((key) => `-meta ${key}=VALUE`),
+    ...(metaOptional ?? []).map((key) => `[-meta ${key}=VALUE]`),
+    id,
+  ];
+  if (payload !== "forbidden") words.push(payload === "required" ? "FILE" : "[FILE]");
+  return `this job is dispatched with \`drover job dispatch ${words.join(" ")}\``;
 }
 
 async function readPayload(source: string): Promise<Result<Buffer>> {

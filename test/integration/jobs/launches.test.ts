@@ -80,6 +80,11 @@ test("the logs of a parameterized job lead to its dispatched jobs", async () => 
   expect([code, out]).toEqual([1, expect.stringContaining("`drover job status mail` lists these jobs")]);
 });
 
+test("a refused dispatch shows what the job accepts", async () => {
+  const { code, out } = await drover(["job", "dispatch", "-meta", "too=ada", "mail"], folder, agent.address);
+  expect([code, out]).toEqual([1, expect.stringContaining("-meta to=VALUE [-meta subject=VALUE] mail [FILE]")]);
+});
+
 test("garbage collection removes dispatched jobs that have ended, and keeps their parent", async () => {
   const children = () => agent.call<{ ID: string }[]>("/v1/jobs?prefix=mail/");
   expect(await children()).toHaveLength(1);
