@@ -9,6 +9,8 @@ const LOOK_AGAIN_MS = 5000;
 const RETRY_MS = 1000;
 /** The most allocations that are told to move with one log entry, because an entry is applied without a pause. */
 const MOVES_PER_ENTRY = 250;
+/** A tick stops after nodes with this many allocations, and again after jobs with as many. The others wait for the next. */
+const ALLOCATIONS_PER_TICK_MAX = 5000;
 
 type DrainCommand = Extract<Command, { name: "drainCompletion" | "drainDeadline" | "allocationMigration" }>;
 
@@ -66,10 +68,10 @@ export class Drainer {
       for (const node of draining) this.#nodes.add(store.nodes.idAt(node));
     }
     const leaving = new Set<number>();
-    const completed = [...this.#nodes].flatMap((id) => this.#lookAt(store, id, nowMs, leaving));
-    this.#nodes.clear();
-    for (const job of this.#jobs) for (const slot of movesOf(store, job, nowMs)) leaving.add(slot);
-    this.#jobs.clear();
+    const nodes = takeOldest(this.#nodes, (id) => allocationsToDrain(store, id));
+    const completed = nodes.flatMap((id) => this.#lookAt(store, id, nowMs, leaving));
+    for (const job of takeOldest(this.#jobs, ({ liveAllocations }) => liveAllocations))
+      for (const slot of movesOf(store, job, nowMs)) leaving.add(slot);
     const commands = [...completed, ...this.#moves(store, leaving, nowMs)];
     this.#isWriting = commands.length > 0;
     return commands;
@@ -123,4 +125,22 @@ export class Drainer {
     const known = { nodeId, jobModifyIndex: job.jobModifyIndex };
     return newEvaluation(job, "node-drain", { id: uuidFrom(this.#random), nowMs }, known);
   }
+}
+
+/** Removes and returns the work of one tick. A set keeps its order of insertion, so nothing waits for ever. */
+function takeOldest<T>(waiting: Set<T>, allocationsOf: (item: T) => number): T[] {
+  const taken: T[] = [];
+  let allocations = 0;
+  for (const item of waiting) {
+    if (allocations >= ALLOCATIONS_PER_TICK_MAX) break;
+    allocations += allocationsOf(item);
+    waiting.delete(item);
+    taken.push(item);
+  }
+  return taken;
+}
+
+function allocationsToDrain({ nodes }: Store, nodeId: string): number {
+  const slot = nodes.slotOf(nodeId);
+  return slot !== undefined && nodes.draining.has(slot) ? nodes.columns.allocations.get(slot) : 0;
 }
