@@ -1,5 +1,5 @@
 import { hasEnded, isSystemJob, type Node, type TaskGroup } from "#core/model";
-import { isDiskMoving, type JobCounts, type Store } from "#core/store";
+import { isDiskMoving, type JobCounts, type Store, isMigrating } from "#core/store";
 
 /** Says what must happen on a draining node now. */
 export type NodeStep =
@@ -25,7 +25,7 @@ export function nodeStep(store: Store, node: Node, nowMs: number): NodeStep {
     .ofNode(nodes.slotOf(node.id))
     .filter((slot) => isLeft(slot) && !(ignoresSystem && isSystemJob(allocations.jobAt(slot))));
   if (left.length === 0) return { kind: "complete" };
-  const staying = left.filter((slot) => allocations.isLiveAt(slot) && !isChosen(store, slot));
+  const staying = left.filter((slot) => allocations.isLiveAt(slot) && !isMigrating(store, slot));
   const isLast = left.every((slot) => isSystemJob(allocations.jobAt(slot)));
   return { kind: isLast || isOverdue(node, nowMs) ? "move" : "wait", slots: staying };
 }
@@ -34,11 +34,6 @@ function isOverdue({ drainStrategy }: Node, nowMs: number): boolean {
   if (drainStrategy === null) return false;
   const { deadlineNs, forceDeadlineMs } = drainStrategy;
   return deadlineNs < 0 || (forceDeadlineMs > 0 && forceDeadlineMs <= nowMs);
-}
-
-/** Whether an allocation was told to leave its node, and the scheduler has not stopped it yet. */
-function isChosen(store: Store, slot: number): boolean {
-  return store.controlAt(slot).desiredTransition?.migrate ?? false;
 }
 
 /** The facts about a group's live allocations that a drain needs. */
@@ -81,7 +76,7 @@ function count(store: Store, slot: number, state: GroupState, undecidedSinceMs: 
   const { allocations, nodes } = store;
   const { columns } = allocations;
   const isDraining = nodes.draining.has(columns.node.get(slot));
-  if (isDraining && isChosen(store, slot)) return;
+  if (isDraining && isMigrating(store, slot)) return;
   const health = allocations.healthAt(slot);
   // Nodes report no health for allocations that began under an earlier version of Drover, or whose health is set by
   // hand.

@@ -87,3 +87,11 @@ export const AllocationDetails: Struct<AllocationDetails, DraftFields<typeof all
   "AllocationDetails",
   allocationDetailsFields,
 );
+
+const allocationTransitionFields = { desiredTransition: allocationControlFields.desiredTransition };
+/** Decodes one field of an `AllocationControl`, and skips the others. */
+export interface AllocationTransition extends InferFields<typeof allocationTransitionFields> {}
+export const AllocationTransition: Struct<
+  AllocationTransition,
+  DraftFields<typeof allocationTransitionFields>
+> = struct("AllocationTransition", allocationTransitionFields);

@@ -375,7 +375,13 @@ export {
   type TaskResourceUsageDraft,
 } from "./alloc-usage.ts";
 export { AllocationReport, NodeReport } from "./allocation-report.ts";
-export { AllocationControl, AllocationDetails, AllocationPlacement, TaskCores } from "./allocation-parts.ts";
+export {
+  AllocationControl,
+  AllocationDetails,
+  AllocationPlacement,
+  TaskCores,
+  AllocationTransition,
+} from "./allocation-parts.ts";
 export { allocatedResources, legacyResources, type SharedNetworks } from "./group-resources.ts";
 export { allocationName, type AllocationParts, assembleAllocation } from "./assemble-allocation.ts";
 export {

@@ -1,14 +1,7 @@
-import type { Store } from "#core/store";
+import { isMigrating, type Store } from "#core/store";
 import { isReplacedWhileAbsent, whereaboutsOf } from "./absence.ts";
 import type { Broken } from "./reschedule.ts";
 import { isNodeLost, reasons, type Stop, stopOf } from "./stops.ts";
-
-/** Whether an allocation has to be replaced because its node is draining or because a user has stopped it. */
-function isMigrating(store: Store, slot: number): boolean {
-  // Most allocations have no control record, and checking the column is cheaper than decoding one.
-  if (store.allocations.columns.control.get(slot) === 0) return false;
-  return store.controlAt(slot).desiredTransition?.migrate ?? false;
-}
 
 /** Says which allocations of a job cannot go on where they are. */
 export class Departures {

@@ -1,6 +1,6 @@
 import { type Evaluation, newEvaluation, RescheduleEvent, rescheduleEventsAfter, RescheduleTracker } from "#core/model";
 import { empty } from "#core/schema";
-import { isBroken, nextAttemptAt, rescheduleEventsAt, type Store } from "#core/store";
+import { isBroken, nextAttemptAt, rescheduleEventsAt, type Store, transitionAt } from "#core/store";
 import type { Rollout } from "./rollout.ts";
 
 /** An allocation that is due within this time is replaced now, because another evaluation is not worth it. */
@@ -162,7 +162,7 @@ export function trackerAfter(store: Store, previous: number, nowMs: number): Res
   const { reschedulePolicy: policy } = allocations.versionAt(previous).group;
   const events = rescheduleEventsAt(store, previous);
   const hasFailed = allocations.clientAt(previous) === "failed" || allocations.healthAt(previous) === "unhealthy";
-  if (!policy || !(hasFailed || isRescheduleAsked(store, previous)))
+  if (!policy || !(hasFailed || transitionAt(store, previous)?.reschedule))
     return events.length === 0 ? null : empty(RescheduleTracker, { events, lastReschedule: "ok" });
   const event = empty(RescheduleEvent, {
     rescheduleTimeMs: nowMs,
@@ -171,9 +171,4 @@ export function trackerAfter(store: Store, previous: number, nowMs: number): Res
     delayNs: nextAttemptAt(store, previous)?.delayNs ?? policy.delayNs,
   });
   return empty(RescheduleTracker, { events: rescheduleEventsAfter(policy, events, event), lastReschedule: "ok" });
-}
-
-function isRescheduleAsked(store: Store, slot: number): boolean {
-  const hasControl = store.allocations.columns.control.get(slot) !== 0;
-  return hasControl && store.controlAt(slot).desiredTransition?.reschedule === true;
 }

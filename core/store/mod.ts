@@ -33,3 +33,4 @@ export { uuidWordsAt } from "./uuid-index.ts";
 export { volumeUsers } from "./volume-users.ts";
 export { type WatchKey, Watches, watchKey } from "./watch.ts";
 export { diskSources, isDiskAwaited, isDiskMoving } from "./disks.ts";
+export { isMigrating, transitionAt } from "./transition.ts";

@@ -46,7 +46,7 @@ export function formatText(template: string, values: readonly Value[], budget: B
       // The cost is counted before the text is created, because a format may repeat the same argument many times.
       budget.walk(value);
       // The time to find the digits of a number grows faster than their count.
-      if (value.kind === "number") budget.step(budget.weigh(value) ** 2 >> 7);
+      if (value.kind === "number") budget.step((budget.weigh(value) ** 2) >> 7);
       chargeTexts(value, budget);
       budget.text(spec.width + (spec.precision ?? 0));
       return apply(value, next, spec);
