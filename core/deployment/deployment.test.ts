@@ -400,6 +400,14 @@ describe("a deployment does not get stuck", () => {
     expect(latest(world.pass(25))?.statusDescription).toBe("Failed due to progress deadline");
   });
 
+  test("if it is promoted although it has no canaries", () => {
+    const world = running(2);
+    world.fate = () => ({});
+    world.register(web("two", 2));
+    expect(promote(world.pass(50)).ok).toBe(true);
+    expect(latest(world.pass(15))?.statusDescription).toBe("Failed due to progress deadline");
+  });
+
   test("if its canary cannot be placed", () => {
     const world = running(2);
     world.register({ ...web("two", 2, { canary: 1 }), datacenters: ["nowhere"] });

@@ -142,7 +142,8 @@ export function applyDeploymentPromotion(applying: Applying, command: Deployment
   }
   for (const [, state] of wanted) for (const slot of healthyCanaries(store, state)) endCanary(applying, slot);
   const promoted = wanted.map(([name, state]) => {
-    const next = { ...state, promoted: true, requireProgressByMs: progressDeadlineMs(state, timeMs) };
+    const requireProgressByMs = isCanarying(state) ? progressDeadlineMs(state, timeMs) : state.requireProgressByMs;
+    const next = { ...state, promoted: true, requireProgressByMs };
     return [name, next] as const;
   });
   const taskGroups = withStates(deployment, promoted);
