@@ -16,7 +16,14 @@ const bookkeeping = {
 
 /** Whether two jobs ask for the same thing. Fields that the servers maintain themselves are ignored. */
 export function hasSameSpec(left: Job, right: Job): boolean {
-  return bytesEqual(encodeBinary(Job, { ...left, ...bookkeeping }), encodeBinary(Job, { ...right, ...bookkeeping }));
+  return bytesEqual(specOf(left), specOf(right));
+}
+
+function specOf(job: Job): Uint8Array {
+  const taskGroups = job.taskGroups?.map((group) =>
+    group.scaling ? { ...group, scaling: { ...group.scaling, id: "" } } : group,
+  );
+  return encodeBinary(Job, { ...job, ...bookkeeping, taskGroups: taskGroups ?? null });
 }
 
 function bytesEqual(left: Uint8Array, right: Uint8Array): boolean {
