@@ -21,6 +21,8 @@ export function updateKind(before: Job, after: Job, groupName: string): UpdateKi
 /** Returns the parts of a job that a running allocation of the group depends on. */
 function visible(job: Job, group: TaskGroup): unknown {
   return {
+    // Nomad replaces the allocations of a renamed system job, and updates those of a renamed service in place.
+    name: job.type === "system" ? job.name : "",
     ephemeralDisk: group.ephemeralDisk,
     networks: group.networks,
     consul: group.consul,
