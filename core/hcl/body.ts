@@ -31,11 +31,19 @@ export function contentOf(body: Body, schema: BodySchema, context: BodyContext):
   return body.kind === "native" ? nativeContent(body, schema, context) : jsonContent(body, schema, context);
 }
 
-/** Returns all arguments of a body that may contain only arguments, such as `env`. Blocks in it are reported. */
-export function attributesOf(body: Body, context: BodyContext): ReadonlyMap<string, Attribute> {
+/**
+ * Returns all arguments of a body that may contain only arguments, such as `env`. Blocks in it are reported. In the JSON
+ * syntax, a member named `//` is a comment, unless `allowsComments` is false.
+ */
+export function attributesOf(
+  body: Body,
+  context: BodyContext,
+  { allowsComments = true } = {},
+): ReadonlyMap<string, Attribute> {
   const found = new Map<string, Attribute>();
   if (body.kind === "json") {
-    for (const member of membersOf(body)) found.set(member.name, jsonAttribute(member, context));
+    const members = allowsComments ? membersOf(body) : body.objects.flatMap((object) => object.members);
+    for (const member of members) found.set(member.name, jsonAttribute(member, context));
     return found;
   }
   for (const attribute of body.attributes) if (!found.has(attribute.name)) found.set(attribute.name, attribute);

@@ -13,6 +13,10 @@ export function each<T>(items: readonly T[] | null, apply: (item: T) => T): read
   return items?.map(apply) ?? null;
 }
 
+export function emptyToNull<T extends object>(value: T | null): T | null {
+  return value === null || Object.keys(value).length === 0 ? null : value;
+}
+
 export function canonicalAffinity(affinity: AffinityDraft): AffinityDraft {
   return { ...affinity, weight: affinity.weight ?? 50 };
 }

@@ -10,6 +10,8 @@ import type {
 export const SECOND_NS = 1_000_000_000;
 export const MINUTE_NS = 60 * SECOND_NS;
 export const HOUR_NS = 60 * MINUTE_NS;
+export const KILL_TIMEOUT_DEFAULT_NS = 5 * SECOND_NS;
+export const PRIORITY_DEFAULT = 50;
 
 /** Takes each field from the first layer that sets it. */
 export function overlay<T extends object>(...layers: readonly (T | null | undefined)[]): T {
@@ -20,13 +22,9 @@ export function overlay<T extends object>(...layers: readonly (T | null | undefi
   return result as T;
 }
 
-export function isBatch(type: string): boolean {
-  return type === "batch" || type === "sysbatch";
-}
-
 export function defaultRestart(type: string): RestartPolicyDraft {
   const common = { delayNs: 15 * SECOND_NS, mode: "fail", renderTemplates: false };
-  return isBatch(type)
+  return type !== "service" && type !== "system"
     ? { ...common, attempts: 3, intervalNs: 24 * HOUR_NS }
     : { ...common, attempts: 2, intervalNs: 30 * MINUTE_NS };
 }
@@ -52,8 +50,11 @@ export function defaultReschedule(type: string): ReschedulePolicyDraft | undefin
         maxDelayNs: 0,
         unlimited: false,
       };
-    default:
+    case "system":
+    case "sysbatch":
       return undefined;
+    default:
+      return emptyReschedule;
   }
 }
 

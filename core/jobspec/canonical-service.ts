@@ -6,8 +6,8 @@ import type {
   ServiceDraft,
   SidecarTaskDraft,
 } from "#core/model";
-import { canonicalLogs, canonicalMount, canonicalResources, each } from "./canonical-parts.ts";
-import { SECOND_NS } from "./canonical-policies.ts";
+import { canonicalLogs, canonicalMount, canonicalResources, each, emptyToNull } from "./canonical-parts.ts";
+import { KILL_TIMEOUT_DEFAULT_NS, SECOND_NS } from "./canonical-policies.ts";
 
 export function canonicalService(service: ServiceDraft, defaultName: string): ServiceDraft {
   const onUpdate = service.onUpdate || "require_healthy";
@@ -19,6 +19,9 @@ export function canonicalService(service: ServiceDraft, defaultName: string): Se
     onUpdate,
     provider: service.provider || "consul",
     cluster: service.cluster || "default",
+    meta: emptyToNull(service.meta),
+    canaryMeta: emptyToNull(service.canaryMeta),
+    taggedAddresses: emptyToNull(service.taggedAddresses),
     weights: weights === null ? null : { passing: weights.passing || 1, warning: weights.warning || 1 },
     checks: service.checks?.map((check) => canonicalCheck(check, service.checkRestart, onUpdate)) ?? null,
     connect: service.connect === null ? null : canonicalConnect(service.connect),
@@ -50,8 +53,10 @@ function mergeCheckRestart(
 }
 
 function canonicalConnect(connect: ConsulConnectDraft): ConsulConnectDraft {
+  const { sidecarService } = connect;
   return {
     ...connect,
+    sidecarService: sidecarService && { ...sidecarService, meta: emptyToNull(sidecarService.meta) },
     sidecarTask: connect.sidecarTask === null ? null : canonicalSidecarTask(connect.sidecarTask),
     gateway: connect.gateway === null ? null : canonicalGateway(connect.gateway),
   };
@@ -60,8 +65,10 @@ function canonicalConnect(connect: ConsulConnectDraft): ConsulConnectDraft {
 function canonicalSidecarTask(task: SidecarTaskDraft): SidecarTaskDraft {
   return {
     ...task,
+    env: emptyToNull(task.env),
+    meta: emptyToNull(task.meta),
     resources: task.resources === null ? null : canonicalResources(task.resources),
-    killTimeoutNs: task.killTimeoutNs ?? 5 * SECOND_NS,
+    killTimeoutNs: task.killTimeoutNs ?? KILL_TIMEOUT_DEFAULT_NS,
     logConfig: canonicalLogs(task.logConfig),
     shutdownDelayNs: task.shutdownDelayNs ?? 0,
     volumeMounts: each(task.volumeMounts, canonicalMount),

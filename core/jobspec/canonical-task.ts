@@ -1,6 +1,13 @@
 import type { RestartPolicyDraft, TaskArtifactDraft, TaskDraft, TemplateDraft, VaultDraft } from "#core/model";
-import { canonicalAffinity, canonicalLogs, canonicalMount, canonicalResources, each } from "./canonical-parts.ts";
-import { overlay, SECOND_NS } from "./canonical-policies.ts";
+import {
+  canonicalAffinity,
+  canonicalLogs,
+  canonicalMount,
+  canonicalResources,
+  each,
+  emptyToNull,
+} from "./canonical-parts.ts";
+import { KILL_TIMEOUT_DEFAULT_NS, overlay, SECOND_NS } from "./canonical-policies.ts";
 import { canonicalService } from "./canonical-service.ts";
 
 /** Some defaults of a task depend on its job and group. */
@@ -15,12 +22,17 @@ export function canonicalTask(task: TaskDraft, place: TaskPlace): TaskDraft {
     ...task,
     affinities: each(task.affinities, canonicalAffinity),
     resources: canonicalResources(task.resources),
-    killTimeoutNs: task.killTimeoutNs ?? 5 * SECOND_NS,
+    killTimeoutNs: task.killTimeoutNs ?? KILL_TIMEOUT_DEFAULT_NS,
     logConfig: canonicalLogs(task.logConfig),
     restartPolicy: overlay(task.restartPolicy, place.restart),
     services: each(task.services, (service) =>
       canonicalService(service, `${place.jobName}-${place.groupName}-${task.name}`),
     ),
+    secrets: each(task.secrets, (secret) => ({
+      ...secret,
+      config: emptyToNull(secret.config),
+      env: emptyToNull(secret.env),
+    })),
     artifacts: each(task.artifacts, canonicalArtifact),
     templates: each(task.templates, canonicalTemplate),
     vault: task.vault === null ? null : canonicalVault(task.vault),
@@ -37,6 +49,8 @@ function canonicalArtifact(artifact: TaskArtifactDraft): TaskArtifactDraft {
     ...artifact,
     getterSource: source,
     getterMode: mode,
+    getterOptions: emptyToNull(artifact.getterOptions),
+    getterHeaders: emptyToNull(artifact.getterHeaders),
     getterInsecure: artifact.getterInsecure ?? false,
     relativeDest: artifact.relativeDest ?? (mode === "file" ? `local/${fileNameOf(source)}` : "local/"),
   };

@@ -12,6 +12,7 @@ import {
   defaultMigrate,
   defaultRestart,
   overlay,
+  PRIORITY_DEFAULT,
 } from "./canonical-policies.ts";
 import { canonicalAffinity, each } from "./canonical-parts.ts";
 import { canonicalService } from "./canonical-service.ts";
@@ -31,7 +32,7 @@ export function canonicalise(written: JobDraft): JobDraft {
     region: written.region ?? "global",
     namespace: written.namespace ?? "default",
     parentId: written.parentId ?? "",
-    priority: written.priority ?? 50,
+    priority: written.priority ?? PRIORITY_DEFAULT,
     allAtOnce: written.allAtOnce ?? false,
     nodePool: written.nodePool ?? "",
     consulNamespace: written.consulNamespace ?? "",

@@ -149,7 +149,8 @@ class BlockDecoder {
   }
 
   private texts(block: ScopedBlock, as: "texts" | "textLists"): unknown {
-    const attributes = attributesOf(block.body, this.#evaluator);
+    // Nomad reads `meta` in a JSON file as a plain object, in which `//` is a key like any other.
+    const attributes = attributesOf(block.body, this.#evaluator, { allowsComments: block.type !== "meta" });
     return decodeTexts(attributes, as === "textLists", block.scope, this.#evaluator);
   }
 

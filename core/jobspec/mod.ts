@@ -8,10 +8,12 @@
  * - `validateJob` lists all errors and warnings.
  */
 export { parseForApi, type ParseRequest, readApiJob } from "./api.ts";
+export type { BlockSpec, NestedSpec } from "./block.ts";
 export { canonicalise } from "./canonicalise.ts";
 export { serverForm } from "./mutate.ts";
 export { nameFaults } from "./names.ts";
 export { type ParsedJob, parseJobFile, type ParseOptions } from "./parse-job.ts";
+export { job as jobBlock } from "./schema-job.ts";
 export { JOB_COUNT_MAX, type JobValidation, validateJob, type ValidateOptions } from "./validate.ts";
 export { warningText } from "./warnings.ts";
 export { csiNotBuilt, parseVolumeFile, volumeSpecFaults } from "./volume-spec.ts";

@@ -20,6 +20,7 @@ import {
 } from "#core/model";
 import { empty } from "#core/schema";
 import { crc32c, utf8Encode } from "#core/base";
+import { normalisedTask } from "./stored-job.ts";
 
 const SECOND_NS = 1_000_000_000;
 
@@ -179,7 +180,7 @@ function proxyTask(group: TaskGroup, name: string, kind: string, image: string):
  */
 function override(task: Task, wanted: SidecarTask | null): Task {
   if (wanted === null) return task;
-  return {
+  return normalisedTask({
     ...task,
     name: wanted.name || task.name,
     driver: wanted.driver || task.driver,
@@ -194,7 +195,7 @@ function override(task: Task, wanted: SidecarTask | null): Task {
     killSignal: wanted.killSignal || task.killSignal,
     volumeMounts: wanted.volumeMounts ?? task.volumeMounts,
     identities: wanted.identities ?? task.identities,
-  };
+  });
 }
 
 /** Adds a dynamic port to the group's first network, unless the label is taken. */

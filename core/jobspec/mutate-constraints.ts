@@ -18,6 +18,7 @@ function constrainGroup(group: TaskGroup): TaskGroup {
     ...vaultConstraints(group),
     ...signalConstraints(group),
     ...serviceConstraints(group),
+    ...partitionConstraints(group),
     ...networkConstraints(group),
     ...identityConstraints(group),
     ...secretConstraints(group),
@@ -53,8 +54,6 @@ function signalsOf(task: Task): string[] {
     .map((item) => item.changeSignal);
   if (task.vault?.changeMode === "signal") signals.push(task.vault.changeSignal);
   if (task.killSignal !== "") signals.push(task.killSignal);
-  for (const identity of task.identities ?? [])
-    if (identity.changeMode === "signal") signals.push(identity.changeSignal);
   return signals;
 }
 
@@ -74,9 +73,13 @@ function serviceConstraints(group: TaskGroup): Constraint[] {
   if (native.length > 0) implied.push({ lTarget: "${attr.nomad.service_discovery}", rTarget: "true", operand: "=" });
   if (native.some((service) => (service.checks ?? []).length > 0)) implied.push(atLeast("nomad.version", "1.4.0"));
   if (group.services?.some((service) => service.provider === "consul")) implied.push(consulVersion);
-  const partition = group.consul?.partition ?? "";
-  if (partition !== "") implied.push({ lTarget: "${attr.consul.partition}", rTarget: partition, operand: "=" });
   return implied;
+}
+
+function partitionConstraints(group: TaskGroup): Constraint[] {
+  return [group, ...(group.tasks ?? [])].flatMap(({ consul }) =>
+    consul?.partition ? [{ lTarget: "${attr.consul.partition}", rTarget: consul.partition, operand: "=" }] : [],
+  );
 }
 
 function networkConstraints(group: TaskGroup): Constraint[] {

@@ -13,8 +13,11 @@ import {
   type TaskGroup,
   type TaskGroupDraft,
   UpdateStrategy,
+  type WorkloadIdentity,
 } from "#core/model";
 import { empty, storedForm } from "#core/schema";
+import { emptyToNull } from "./canonical-parts.ts";
+import { KILL_TIMEOUT_DEFAULT_NS, PRIORITY_DEFAULT } from "./canonical-policies.ts";
 import { canonicalise } from "./canonicalise.ts";
 
 export interface StoreOptions {
@@ -33,6 +36,7 @@ export function storedJob(draft: JobDraft, options: StoreOptions): Job {
   return {
     ...job,
     meta: emptyToNull(job.meta),
+    priority: job.priority || PRIORITY_DEFAULT,
     consulNamespace: "",
     datacenters: job.datacenters === null || job.datacenters.length === 0 ? ["*"] : job.datacenters,
     nodePool: job.nodePool || "default",
@@ -50,10 +54,6 @@ export function storedJob(draft: JobDraft, options: StoreOptions): Job {
 function jobUpdate(update: Job["update"]): Job["update"] {
   if (update === null || update.maxParallel === 0) return empty(UpdateStrategy);
   return empty(UpdateStrategy, { staggerNs: update.staggerNs, maxParallel: update.maxParallel });
-}
-
-export function emptyToNull<T extends object>(value: T | null): T | null {
-  return value === null || Object.keys(value).length === 0 ? null : value;
 }
 
 function storedGroup(group: TaskGroup, draft: TaskGroupDraft, job: Job, options: StoreOptions): TaskGroup {
@@ -98,14 +98,22 @@ function storedScaling(
   };
 }
 
-function storedTask(task: Task, draft: TaskDraft, job: Job, group: TaskGroup, options: StoreOptions): Task {
+/** Applies the rules that also hold for the proxy tasks which a server adds. */
+export function normalisedTask(task: Task): Task {
   const { resources } = task;
   return {
     ...withDefaultIdentity(task),
+    killTimeoutNs: task.killTimeoutNs || KILL_TIMEOUT_DEFAULT_NS,
     env: emptyToNull(task.env),
     meta: emptyToNull(task.meta),
     resources:
       resources === null ? null : { ...resources, diskMb: 0, networks: resources.networks?.map(storedNetwork) ?? null },
+  };
+}
+
+function storedTask(task: Task, draft: TaskDraft, job: Job, group: TaskGroup, options: StoreOptions): Task {
+  return {
+    ...normalisedTask(task),
     services: task.services?.map((service) => storedService(service, job, task)) ?? null,
     scalingPolicies:
       task.scalingPolicies?.map((policy, index) => ({
@@ -129,7 +137,7 @@ function withDefaultIdentity(task: Task): Task {
       name: "default",
       audience: ["nomadproject.io"],
       changeMode: own?.changeMode ?? "",
-      changeSignal: own?.changeSignal ?? "",
+      changeSignal: own?.changeSignal.toUpperCase() ?? "",
       env: own?.env ?? false,
       file: own?.file ?? false,
       filepath: own?.filepath ?? "",
@@ -137,8 +145,12 @@ function withDefaultIdentity(task: Task): Task {
       ttlNs: own?.ttlNs ?? 0,
       extraClaims: own?.extraClaims ?? null,
     },
-    identities: others.length > 0 ? others : null,
+    identities: others.length > 0 ? others.map(storedIdentity) : null,
   };
+}
+
+function storedIdentity(identity: WorkloadIdentity): WorkloadIdentity {
+  return { ...identity, changeSignal: identity.changeSignal.toUpperCase() };
 }
 
 function storedService(service: Service, job: Job, task: Task | undefined): Service {
@@ -158,7 +170,11 @@ function storedService(service: Service, job: Job, task: Task | undefined): Serv
     identity:
       identity === null
         ? null
-        : { ...identity, name: identity.name || identityName(service, task), serviceName: service.name },
+        : {
+            ...storedIdentity(identity),
+            name: identity.name || identityName(service, task),
+            serviceName: service.name,
+          },
     connect: connect === null ? null : storedConnect(connect),
   };
 }

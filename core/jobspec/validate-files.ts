@@ -36,7 +36,11 @@ function checksumFaults(artifact: TaskArtifact): Problems {
   const at = checksum.indexOf(":");
   if (at === -1) return [`checksum must be given as "type:value"; got ${quoted(checksum)}`];
   const [kind, value] = [checksum.slice(0, at), checksum.slice(at + 1)];
-  if (kind === "file") return [];
+  if (kind === "file")
+    return when([
+      !/^https?:\/\/./i.test(value),
+      `a list of checksums must be given as "file:" and an http or https URL; got ${quoted(checksum)}`,
+    ]);
   const bytes = digestBytes.get(kind);
   return firstOf(
     [bytes === undefined, `unsupported checksum type: ${kind}`],

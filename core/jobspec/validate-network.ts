@@ -11,7 +11,17 @@ export function networkProblems(group: TaskGroup): Problems {
     ...portsOf(network).flatMap((port) => portFaults(port, network, labels, statics)),
     ...cniFaults(network),
   ]);
-  return failed("Task group network", problems);
+  const repeated = taskPortsOf(group).filter(({ label }) => labels.has(label));
+  return failed("Task group network", [...problems, ...repeated.map(labelInUse)]);
+}
+
+function labelInUse({ label }: Port): string {
+  return `Port label ${label} already in use by taskgroup network`;
+}
+
+/** Lists the ports that tasks declare in their `resources`, which is deprecated. */
+export function taskPortsOf({ tasks }: TaskGroup): readonly Port[] {
+  return (tasks ?? []).flatMap((task) => task.resources?.networks ?? []).flatMap(portsOf);
 }
 
 export function portsOf(network: NetworkResource): readonly Port[] {
@@ -27,7 +37,7 @@ function portFaults(port: Port, network: NetworkResource, labels: Set<string>, s
   labels.add(label);
   if (value > 0) statics.set(key, `taskgroup network:${label}`);
   return when(
-    [isTaken, `Port label ${label} already in use by taskgroup network`],
+    [isTaken, labelInUse(port)],
     [
       port.ignoreCollision && mode !== "host",
       `Port ${quoted(label)} collision may not be ignored on non-host network mode ${quoted(mode)}`,
@@ -92,16 +102,13 @@ function csiFaults(
   const alone =
     accessMode === "single-node-reader-only" ||
     accessMode === "single-node-writer" ||
-    accessMode === "multi-node-single-writer";
+    (accessMode === "multi-node-single-writer" && !readOnly);
   return when(
     [sticky, "CSI volumes cannot be sticky"],
     [attachmentMode === "", "CSI volumes must have an attachment mode"],
     [accessMode === "", "CSI volumes must have an access mode"],
     [accessMode.endsWith("reader-only") && !readOnly, `${accessMode} volumes must be read-only`],
-    [
-      alone && !perAlloc && group.count > 1 && !readOnly,
-      `volume with ${accessMode} access mode allows only one reader or writer`,
-    ],
+    [alone && !perAlloc && group.count > 1, `volume with ${accessMode} access mode allows only one reader or writer`],
   );
 }
 

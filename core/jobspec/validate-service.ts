@@ -9,6 +9,7 @@ import {
 import { formatDuration } from "#core/values";
 import { failed, firstOf, grouped, listed, type Problems, quoted, repeated, when } from "./problems.ts";
 import { connectProblems } from "./validate-connect.ts";
+import { taskPortsOf } from "./validate-network.ts";
 
 const SECOND_NS = 1_000_000_000;
 const namePattern = /^(?=.{1,63}$)[a-z0-9](?:[a-z0-9-]*[a-z0-9])?$/i;
@@ -37,6 +38,7 @@ export function groupServiceProblems(group: TaskGroup): Problems {
     ]),
     ...duplicates(group),
     ...nativeGroupFaults(group),
+    ...consulCheckPortFaults(group),
   ];
   return [...failed("Task group service", [...problems, ...together]), ...scriptCheckProblems(group)];
 }
@@ -53,7 +55,7 @@ function nativeGroupFaults(group: TaskGroup): Problems {
     provider !== "nomad"
       ? []
       : [portLabel, ...(checks ?? []).map((check) => check.portLabel)]
-          .filter((label) => label !== "" && !labels.has(label) && !/^\d+$/.test(label) && !label.includes("${"))
+          .filter((label) => isUnknownPort(label, labels))
           .map((label) => `port label ${quoted(label)} referenced by services ${name} does not exist`),
   );
   return [
@@ -63,6 +65,27 @@ function nativeGroupFaults(group: TaskGroup): Problems {
       `a group can have at most ${SERVICES_PER_GROUP_MAX} services with provider "nomad", and this one has ${count}`,
     ]),
   ];
+}
+
+function consulCheckPortFaults(group: TaskGroup): Problems {
+  const services = (group.services ?? []).filter(({ provider }) => provider === "consul");
+  if (services.length === 0) return [];
+  return checkPortFaults(services, new Set([...portLabels(group), ...taskPortsOf(group).map(({ label }) => label)]));
+}
+
+function checkPortFaults(services: readonly Service[], labels: ReadonlySet<string>): Problems {
+  return services.flatMap(({ name, checks }) =>
+    (checks ?? [])
+      .filter(({ type, portLabel }) => type !== "script" && isUnknownPort(portLabel, labels))
+      .map(
+        ({ portLabel }) => `port label ${quoted(portLabel)} referenced by a check of service ${name} does not exist`,
+      ),
+  );
+}
+
+/** A number needs no declaration, and a reference can only be checked on the node. */
+function isUnknownPort(label: string, labels: ReadonlySet<string>): boolean {
+  return label !== "" && !labels.has(label) && !/^\d+$/.test(label) && !label.includes("${");
 }
 
 function portLabels(group: TaskGroup, task?: Task): ReadonlySet<string> {
@@ -102,8 +125,10 @@ function scriptCheckProblems(group: TaskGroup): Problems {
   return failed("Task group service check", problems);
 }
 
+const serviceKinds = ["api-gateway", "connect-proxy", "ingress-gateway", "mesh-gateway", "terminating-gateway"];
+
 export function serviceFaults(service: Service): Problems {
-  const { name, addressMode, address, onUpdate, provider } = service;
+  const { name, addressMode, address, onUpdate, provider, kind } = service;
   const usesConsul = provider === "consul";
   const modes = ["", "auto", "host", "driver", "alloc", "alloc_ipv6"];
   return [
@@ -125,6 +150,10 @@ export function serviceFaults(service: Service): Problems {
         `Service on_update must be "require_healthy", "ignore_warnings", or "ignore"; not ${quoted(onUpdate)}`,
       ],
       [!usesConsul && provider !== "nomad", `Service provider must be "consul", or "nomad"; not ${quoted(provider)}`],
+      [
+        kind !== "" && !serviceKinds.includes(kind),
+        `Service kind must be empty or one of ${serviceKinds.join(", ")}; not ${quoted(kind)}`,
+      ],
     ),
     ...(provider === "nomad" ? nativeFaults(service) : usesConsul ? consulFaults(service) : []),
     ...identityFaultsOf(service.identity),
@@ -268,7 +297,8 @@ function missingPorts(group: TaskGroup, index: number): Problems {
     if (service.portLabel === "" || labels.has(service.portLabel) || numeric || isReference) continue;
     users.set(service.portLabel, [...(users.get(service.portLabel) ?? []), service.name]);
   }
-  return [...users].map(
+  const missing = [...users].map(
     ([label, names]) => `port label ${quoted(label)} referenced by services ${names.join(", ")} does not exist`,
   );
+  return [...missing, ...checkPortFaults(task?.services ?? [], labels)];
 }

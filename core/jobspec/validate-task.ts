@@ -43,7 +43,7 @@ function taskFaults(task: Task, group: TaskGroup, index: number, job: Job): Prob
     ...(task.resources === null ? ["Missing task resources"] : grouped(resourceFaults(task.resources))),
     ...(task.logConfig === null ? ["Missing Log Config"] : grouped(logFaults(task.logConfig, group))),
     ...taskConstraintFaults(task),
-    ...affinityProblems(task.affinities),
+    ...(job.type === "system" ? systemTaskFaults(task) : affinityProblems(task.affinities)),
     ...taskServiceProblems(group, index),
     ...artifactProblems(task.artifacts),
     ...vaultFaults(task),
@@ -57,6 +57,13 @@ function taskFaults(task: Task, group: TaskGroup, index: number, job: Job): Prob
     ...secretFaults(task),
     ...scheduleFaults(task),
   ];
+}
+
+function systemTaskFaults({ affinities, scalingPolicies }: Task): Problems {
+  return when(
+    [(affinities ?? []).length > 0, "System jobs may not have an affinity block"],
+    [(scalingPolicies ?? []).length > 0, "System jobs may not have a scaling block"],
+  );
 }
 
 function scheduleFaults(task: Task): Problems {
