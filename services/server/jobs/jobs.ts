@@ -120,7 +120,9 @@ export class Jobs {
     const admitted = await this.#complete(sent, context, body);
     if (!admitted.ok) return admitted;
     const { job } = admitted.value;
-    return refuseForbidden(this.#ports.store().namespaces.get(job.namespace), job) ?? admitted;
+    return (
+      refuseForbidden(this.#ports.store().namespaces.get(job.namespace), job) ?? refuseSystemScaling(job) ?? admitted
+    );
   }
 
   async #complete(sent: unknown, context: AdmissionContext, body: string): Promise<Result<Admission>> {
@@ -198,8 +200,6 @@ export class Jobs {
   ): Promise<Result<Planned>> {
     const { store, comparer } = this.#ports;
     const existing = store().job(job.namespace, job.id);
-    const refusal = refuseKindChange(existing, job);
-    if (refusal) return refusal;
     const plan = await planJob(job, { ...this.#ports, store: store(), warnings, explain: wants.explain });
     if (!wants.diff) return ok({ plan, diff: "null" });
     const diffs = await comparer.compare([[existing ?? null, job]], plan.annotations);
@@ -388,6 +388,12 @@ function driversOf(store: Store): ReadonlySet<string> {
   for (const { drivers } of store.nodes.values())
     for (const [name, { detected }] of Object.entries(drivers ?? {})) if (detected) names.add(name);
   return names;
+}
+
+/** This is not part of `validateJob`, because Nomad's validation accepts such a job and only its registration fails. */
+function refuseSystemScaling({ type, taskGroups }: Job): Result<never> | undefined {
+  if (type !== "system" || !taskGroups?.some((group) => group.scaling !== null)) return undefined;
+  return err("bad_request", "Task groups with job type system do not support scaling blocks");
 }
 
 function refuseKindChange(existing: Job | undefined, job: Job): Result<never> | undefined {
