@@ -6,19 +6,24 @@ import { type ByteTarget, fuzzBytes } from "./byte-target.ts";
 import { GossipTarget, RaftFrameTarget } from "./frame-target.ts";
 import { LogImageTarget } from "./log-target.ts";
 import { checkJob, nextJob } from "./job-target.ts";
+import { checkJobFile } from "./job-file-target.ts";
+import { JobGenerator } from "./job-generator.ts";
 import { checkHcl, nextHcl, type Verdict } from "./hcl-target.ts";
 import { checkTemplate, nextTemplate } from "./template-target.ts";
 
 interface Target {
   readonly check: (input: string) => Verdict;
   readonly next: (random: Prng, corpus: readonly string[]) => string;
-  readonly corpus: string;
+  readonly corpus?: string;
 }
+
+let jobs: JobGenerator | undefined;
 
 /** Lists the text formats that can be fuzzed, as in `npm run fuzz -- hcl [--count N] [--seed S]`. */
 const targets: Readonly<Record<string, Target>> = {
   hcl: { check: checkHcl, next: nextHcl, corpus: "hcl" },
   job: { check: checkJob, next: nextJob, corpus: "job" },
+  "job-file": { check: checkJobFile, next: (random) => (jobs ??= new JobGenerator(random)).file() },
   template: { check: checkTemplate, next: nextTemplate, corpus: "template" },
 };
 
@@ -48,7 +53,7 @@ function corpusOf(name: string): string[] {
 
 function fuzz(name: string, target: Target, { count, seed }: Options): number {
   const random = new Prng(seed);
-  const corpus = corpusOf(target.corpus);
+  const corpus = target.corpus === undefined ? [] : corpusOf(target.corpus);
   let slowest = 0;
   const started = performance.now();
   for (let run = 0; run < count; run++) {
