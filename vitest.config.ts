@@ -2,7 +2,7 @@ import { defineConfig, type TestProjectInlineConfiguration } from "vitest/config
 
 /** With these tests, which start processes or take long, the unit tests would need more than a minute. */
 const SLOW_TESTS =
-  "test/{fuzz/hostile,sim/{exit-codes,node-versions,mutants/mutants,raft/seeds,scheduler/seeds,gossip/gossip-seeds}}.test.ts";
+  "test/{fuzz/{hostile,job-file},sim/{exit-codes,node-versions,mutants/mutants,raft/seeds,scheduler/seeds,gossip/gossip-seeds}}.test.ts";
 
 const conditions = ["source", "node", "import", "module", "default"];
 
