@@ -200,6 +200,8 @@ export class Jobs {
   ): Promise<Result<Planned>> {
     const { store, comparer } = this.#ports;
     const existing = store().job(job.namespace, job.id);
+    const refusal = existing?.type === job.type ? undefined : refuseKindChange(existing, job);
+    if (refusal) return refusal;
     const plan = await planJob(job, { ...this.#ports, store: store(), warnings, explain: wants.explain });
     if (!wants.diff) return ok({ plan, diff: "null" });
     const diffs = await comparer.compare([[existing ?? null, job]], plan.annotations);
