@@ -44,6 +44,7 @@ export class JobGenerator {
   #recipes: ReadonlyMap<string, Recipe> = new Map();
   #serial = 0;
   #callCount = 0;
+  #hasCostlyCall = false;
 
   constructor(random: Prng) {
     this.#random = random;
@@ -53,6 +54,7 @@ export class JobGenerator {
     const random = this.#random;
     this.#recipes = pick(random, cookbooks);
     this.#serial = 0;
+    this.#hasCostlyCall = false;
     const blocks: Tree[] = [
       { type: "variable", label: "text", attributes: [["default", pick(random, ["a", "B c"])]], blocks: [] },
       { type: "variables", attributes: [["number", 2 + random.below(8)]], blocks: [] },
@@ -155,6 +157,10 @@ export class JobGenerator {
   /** The functions take turns, so that even a short run calls all of them. */
   #call(): string {
     const call = calls[this.#callCount++ % calls.length] as string;
+    // Two of these calls in dynamic blocks would exceed the limit on the steps of a file.
+    const isCostly = /^(?:bcrypt|rsadecrypt)\(/.test(call);
+    if (isCostly && this.#hasCostlyCall) return this.#call();
+    this.#hasCostlyCall ||= isCostly;
     return call.replace(/TEXT|NUMBER|LIST/g, (kind) => pick(this.#random, operands[kind] ?? []));
   }
 
