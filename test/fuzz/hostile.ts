@@ -37,6 +37,7 @@ export const hostileTexts: Readonly<Record<string, string>> = {
   "brackets as YAML": `job "j" {\n meta = yamldecode("${"[".repeat(33_000)}")\n}\n`,
   "lines as YAML, far in": `locals {\n a = "${"\\n".repeat(300_000)}"\n b = [[[[[[[[local.a]]]]]]]]\n}\njob "j" {\n name = yamlencode(local.b)\n}\n`,
   "nested lists as YAML": `job "j" {\n meta = yamldecode("${"- ".repeat(16_000)}a\\n- b")\n}\n`,
+  "aliases as YAML": `job "j" {\n meta = yamldecode("[&a 1${",*a".repeat(5000)}]")\n}\n`,
   "one tiny number, formatted often": `job "j" {\n name = format("${"%[1]e%[1]g".repeat(100_000)}", 1e-999)\n}\n`,
   "one argument, formatted often": `locals {\n a = "${"x".repeat(100_000)}"\n}\njob "j" {\n name = format("${"%[1]s".repeat(100_000)}", local.a)\n}\n`,
 };

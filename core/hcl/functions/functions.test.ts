@@ -22,6 +22,7 @@ test.each<[string, unknown]>([
   ["{<<: [{a: 1, c: 1}, {a: 2, b: 2}], c: 3}", { a: 1, b: 2, c: 3 }],
   ["a: [1,\n2]", { a: [1, 2] }],
   ["a:\n  b: [p\nq, {c:\n1}\n]\n  d: |\n    [\n  e: f\ng:", { a: { b: ["p q", { c: 1 }], d: "[\n", e: "f" }, g: null }],
+  ["[&a 1, &b [*a, &c 2], &a 3, &c 4, *b, *a, *c]", [1, [1, 2], 3, 4, [1, 2], 3, 4]],
   ["---", null],
 ])("yamldecode reads %j", (text, expected) => {
   expect(computed(`yamldecode(${JSON.stringify(text)})`)).toEqual(expected);
@@ -38,6 +39,8 @@ test.each([
   [".nan", "not a finite number"],
   ["-.inf", "not a finite number"],
   ["1e9999", "out of range"],
+  ["[*a, &a 1]", 'unknown alias "a"'],
+  ["&a [*a]", "nested too deeply"],
   ["<<: [1]", "a list of maps"],
   ["[1]: 2", "a key must be"],
   ["a: [1,\nb: 2", "at line 2"],

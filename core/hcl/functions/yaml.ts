@@ -1,4 +1,4 @@
-import { type Document, isAlias, isScalar, isSeq, type Node } from "yaml";
+import { type Alias, isAlias, isScalar, isSeq, type Node } from "yaml";
 import type { Budget } from "../budget.ts";
 import { limits } from "../limits.ts";
 import { FunctionFault, type HclFunction } from "../scope.ts";
@@ -9,12 +9,13 @@ import { parseYamlDocument } from "./yaml-document.ts";
 import { quotedScalar, readScalar, tagOf, unsupportedTag } from "./yaml-scalars.ts";
 
 class YamlReader {
-  readonly #document: Document;
   readonly #budget: Budget;
+  readonly #anchors = new Map<string, Node>();
+  readonly #anchoredNodes = new Set<Node>();
+  readonly #targets = new Map<Alias, Node>();
   #depth = 0;
 
-  constructor(document: Document, budget: Budget) {
-    this.#document = document;
+  constructor(budget: Budget) {
     this.#budget = budget;
   }
 
@@ -29,17 +30,29 @@ class YamlReader {
 
   private read(node: Node | null): Value {
     if (node === null) return nullValue;
-    if (isAlias(node)) {
-      const target = node.resolve(this.#document);
-      if (target === undefined) throw new FunctionFault(`unknown alias "${node.source}"`, 0);
-      return this.value(target as Node);
-    }
+    if (isAlias(node)) return this.value(this.targetOf(node));
+    this.noteAnchor(node);
     if (isScalar(node)) return readScalar(node, this.#budget);
     if (node.tag !== undefined && tagOf(node) !== (isSeq(node) ? "!!seq" : "!!map")) throw unsupportedTag(node);
     if (isSeq(node)) return tupleValue(node.items.map((item) => this.value(item as Node | null)));
     const entries = new Map<string, Value>();
     for (const { key, value } of node.items) this.pair(entries, this.value(key as Node | null), value as Node | null);
     return objectValue(entries);
+  }
+
+  /** A node that is read again through an alias must not replace a later anchor of the same name. */
+  private noteAnchor(node: Node): void {
+    if (node.anchor === undefined || this.#anchoredNodes.has(node)) return;
+    this.#anchoredNodes.add(node);
+    this.#anchors.set(node.anchor, node);
+  }
+
+  /** The library's `resolve` is not used, because it walks through the whole document for each alias. */
+  private targetOf(alias: Alias): Node {
+    const target = this.#targets.get(alias) ?? this.#anchors.get(alias.source);
+    if (target === undefined) throw new FunctionFault(`unknown alias "${alias.source}"`, 0);
+    this.#targets.set(alias, target);
+    return target;
   }
 
   private pair(entries: Map<string, Value>, key: Value, node: Node | null): void {
@@ -63,8 +76,7 @@ const STEPS_PER_CHARACTER = 12;
 
 function decodeYaml(text: string, budget: Budget): Value {
   budget.step(text.length * STEPS_PER_CHARACTER);
-  const document = parseYamlDocument(text);
-  return new YamlReader(document, budget).value(document.contents);
+  return new YamlReader(budget).value(parseYamlDocument(text).contents);
 }
 
 /** A block scalar cannot hold characters that need an escape, or a space at the end of a line. */
