@@ -47,8 +47,7 @@ async function run(context: Context): Promise<number> {
   const found = await LogSources.find(context, args[0]);
   if (!found.ok) return fail(context, "", found.failure);
   const { logs, job, hasStarted } = found.value;
-  if (!hasStarted)
-    io.err(`No selected task of job "${job.id}" has started. To see why, run: ${whyCommand(job)}\n`);
+  if (!hasStarted) io.err(`No selected task of job "${job.id}" has started. To see why, run: ${whyCommand(job)}\n`);
   const printer = new LogPrinter(context);
   const failedNodes = new Set<string>();
   const merge = new LogMerge(mergePorts(context, job.namespace, printer, failedNodes));
