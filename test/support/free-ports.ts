@@ -7,6 +7,7 @@ import { createServer, type Server } from "node:net";
  */
 const PORT_FIRST = 10_000;
 const PORT_END = 19_000;
+const BLOCK_PORTS = 4;
 const TRIES_MAX = 1_000;
 const CLAIM_MS = 5 * 60_000;
 
@@ -16,13 +17,13 @@ export function freeTcpPorts(count: number): Promise<number[]> {
 }
 
 /**
- * Tests get only even ports. The odd port above stays occupied as a claim, which keeps other processes away while the
- * test has not started its program yet, or restarts it.
+ * Returns the first port of a block, because `npm start` also uses the ports after the one that it is given. The last port
+ * of the block stays occupied as a claim, which keeps other processes away while the test starts or restarts its program.
  */
 async function freeTcpPort(): Promise<number> {
   for (let tries = 0; tries < TRIES_MAX; tries++) {
-    const port = 2 * randomInt(PORT_FIRST / 2, PORT_END / 2);
-    const claim = await listening(port + 1);
+    const port = BLOCK_PORTS * randomInt(PORT_FIRST / BLOCK_PORTS, PORT_END / BLOCK_PORTS);
+    const claim = await listening(port + BLOCK_PORTS - 1);
     if (!claim) continue;
     claim.unref();
     setTimeout(() => claim.close(), CLAIM_MS).unref();
