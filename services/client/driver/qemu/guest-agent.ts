@@ -33,6 +33,8 @@ export interface GuestScript {
 export class GuestAgent {
   readonly #pid: number;
   readonly #waiting = new Map<string, (answer: Answer) => void>();
+  /** Only the first request has been sent, because a request can get lost if another one follows before its answer. */
+  #requests: string[] = [];
   #socket: Socket | undefined;
 
   constructor(qemuPid: number) {
@@ -73,9 +75,17 @@ export class GuestAgent {
         else reject(new Error(answer.error?.desc));
         clearTimeout(timer);
         this.#waiting.delete(id);
+        this.#sendNext();
       });
-      socket.write(`${JSON.stringify({ execute, arguments: args, id })}\n`);
+      const request = `${JSON.stringify({ execute, arguments: args, id })}\n`;
+      if (this.#requests.push(request) === 1) socket.write(request);
     });
+  }
+
+  #sendNext(): void {
+    this.#requests.shift();
+    const [next] = this.#requests;
+    if (next !== undefined) this.#socket?.write(next);
   }
 
   /** The socket is pinned, because the task could replace it by a link to any socket of the node. */
@@ -112,6 +122,7 @@ export class GuestAgent {
   #hangUp(reason: string): void {
     this.#socket?.destroy();
     this.#socket = undefined;
+    this.#requests = [];
     for (const deliver of this.#waiting.values()) deliver({ error: { desc: reason } });
   }
 }
