@@ -49,15 +49,15 @@ export function nodeRow(node: ModelNode): Node {
   });
 }
 
-/** A new `name` makes the job a new version even if nothing else has changed. */
+/** A new `description` makes the job a new version even if nothing else has changed. */
 export function jobRow(
   { id, type, priority, datacenters, pool, rules, groups, isStopped }: ModelJob,
-  name: string,
+  description: string,
 ): Job {
   const taskGroups = groups.map(groupRow);
   return sampleJob({
     id,
-    name,
+    ui: { description, links: null },
     type,
     priority,
     datacenters,
