@@ -28,7 +28,9 @@ export interface PullWaiter {
 
 /** Reads the answer to a pull or a load, and throws the error that it may contain. */
 export async function readProgress(input: NodeJS.ReadableStream, onLine?: (line: ProgressLine) => void): Promise<void> {
-  for await (const text of createInterface({ input })) {
+  // The reader passes on the errors of its input even after the loop has ended, and without a listener they would end the agent.
+  const lines = createInterface({ input }).on("error", () => undefined);
+  for await (const text of lines) {
     const line = JSON.parse(text || "{}") as ProgressLine;
     if (line.error !== undefined) throw new Error(line.error);
     onLine?.(line);
