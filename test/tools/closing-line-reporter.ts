@@ -53,12 +53,21 @@ export default class ClosingLineReporter implements Reporter {
   }
 }
 
+function happenedIn({ moduleId }: TestModule, error: SerializedError): boolean {
+  return error["VITEST_TEST_PATH"] === moduleId;
+}
+
 function countsOf(modules: readonly TestModule[], errors: readonly SerializedError[]): RunCounts {
-  const run: RunCounts = { passed: 0, failed: errors.length, skipped: 0, failures: [], failedFiles: [] };
-  for (const error of errors) run.failures.push({ text: paragraph("outside of any test", [error]) });
+  const unplaced = errors.filter((error) => !modules.some((module) => happenedIn(module, error)));
+  const run: RunCounts = { passed: 0, failed: unplaced.length, skipped: 0, failures: [], failedFiles: [] };
+  for (const error of unplaced) run.failures.push({ text: paragraph("outside of any test", [error]) });
   for (const module of modules) {
     const file = module.relativeModuleId;
     const { failures, ...counts } = countsOfFile(module);
+    for (const error of errors.filter((each) => happenedIn(module, each))) {
+      counts.failed++;
+      failures.push(paragraph(`${file} > uncaught error`, [error]));
+    }
     for (const name of ["passed", "failed", "skipped"] as const) run[name] += counts[name];
     for (const text of failures) run.failures.push({ file, text });
     if (counts.failed > 0) run.failedFiles.push({ file, ...counts });
