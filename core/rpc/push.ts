@@ -54,8 +54,23 @@ class Part {
   }
 
   add(job: Job, allocation: Omit<PushedAllocation, "job">): void {
-    // V8 is several times slower if the new property comes after the spread.
-    this.changed.push({ job: this.#placeOf(job), ...allocation });
+    // V8 copies named properties several times faster than it spreads an object into one with other properties.
+    this.changed.push({
+      job: this.#placeOf(job),
+      id: allocation.id,
+      group: allocation.group,
+      nameIndex: allocation.nameIndex,
+      placement: allocation.placement,
+      control: allocation.control,
+      desiredStatus: allocation.desiredStatus,
+      clientStatus: allocation.clientStatus,
+      evalId: allocation.evalId,
+      deploymentId: allocation.deploymentId,
+      createIndex: allocation.createIndex,
+      allocModifyIndex: allocation.allocModifyIndex,
+      createTimeMs: allocation.createTimeMs,
+      modifyTimeMs: allocation.modifyTimeMs,
+    });
   }
 
   #placeOf(job: Job): number {
