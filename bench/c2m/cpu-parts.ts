@@ -13,7 +13,8 @@ const parts: Readonly<Record<string, readonly string[]>> = {
   snapshot: ["pieces"],
 };
 
-const INTERVAL_US = 2000;
+/** The samples themselves count as processor time of the run, so there are no more than the shares need. */
+const INTERVAL_US = 10_000;
 
 /** Measures how much processor time each part of the work takes, with samples of the stack. */
 export class CpuParts {
