@@ -1,6 +1,6 @@
+import type { ApiResponse } from "#core/api";
 import { ok, type Result } from "#core/base";
 import { Variable } from "#core/model";
-import { jsonReaderOfType, parseJson } from "#core/wire";
 import { answerText, columns, timestamp } from "#cli/render";
 import {
   jsonAndTemplateFlags,
@@ -15,10 +15,6 @@ import {
 import { formatFlags, formatOf } from "./output.ts";
 
 const formats = { all: ["go-template", "json", "table", "terse"], onTerminal: "table" };
-const readVariables = jsonReaderOfType<readonly Variable[]>("variables", {
-  kind: "list",
-  of: { kind: "ref", struct: () => Variable },
-});
 
 export const command: Command = {
   path: ["var", "list"],
@@ -39,7 +35,7 @@ async function run(context: Context): Promise<number> {
     io.err("Filter queries require a full scan of the data; use prefix searching where possible\n");
   const answer = await api.call("variables.list", { query: { ...pageQuery(context), prefix: args[0] } });
   if (!answer.ok) return fail(context, "Error retrieving vars: ", answer.failure);
-  const text = await textOf(context, answer.value.body, format.value);
+  const text = await textOf(context, answer.value, format.value);
   if (!text.ok) return fail(context, "", text.failure);
   if (text.value !== "") io.out(`${text.value}\n`);
   const next = answer.value.header("x-nomad-nexttoken");
@@ -48,10 +44,9 @@ async function run(context: Context): Promise<number> {
   return 0;
 }
 
-async function textOf(context: Context, body: string, format: string): Promise<Result<string>> {
-  if (format === "json" || format === "go-template") return answerText(body, context.flags.text("template"));
-  const parsed = parseJson(body);
-  const variables = parsed.ok ? readVariables(parsed.value) : parsed;
+async function textOf(context: Context, answer: ApiResponse, format: string): Promise<Result<string>> {
+  if (format === "json" || format === "go-template") return answerText(answer.body, context.flags.text("template"));
+  const variables = context.api.rowsOf(answer, Variable);
   if (!variables.ok) return variables;
   if (format === "table") return ok(tableOf(variables.value));
   return ok(
