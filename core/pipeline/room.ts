@@ -1,4 +1,12 @@
-import { codeOf, type Evaluation, type Job, nodeEligibilities, nodeStatuses, type TaskGroup } from "#core/model";
+import {
+  codeOf,
+  type Evaluation,
+  isSameVersion,
+  type Job,
+  nodeEligibilities,
+  nodeStatuses,
+  type TaskGroup,
+} from "#core/model";
 import { couldTake, evictablePriority } from "#core/scheduler";
 import { type ChangeSet, groupUsage, type JobCounts, type Store } from "#core/store";
 
@@ -118,9 +126,7 @@ export class NewRoom {
     if (!counts || counts.liveAllocations === 0) return undefined;
     if (this.#nodes.size > CHECKS_MAX) return this.#nodesOfClass;
     this.#residents ??= residentsOf(this.#store, this.#nodes);
-    const earlier = [...(this.#residents.get(counts) ?? [])].filter(
-      ([{ version, createIndex }]) => version !== job.version || createIndex !== job.createIndex,
-    );
+    const earlier = [...(this.#residents.get(counts) ?? [])].filter(([running]) => !isSameVersion(running, job));
     return byClass(this.#store, new Set(earlier.flatMap(([, nodes]) => nodes)));
   }
 
