@@ -11,7 +11,7 @@ import {
   emptyScope,
   Evaluator,
   hasErrors,
-  parseHcl,
+  parseHcl1,
   type Plain,
   plainValue,
   type Span,
@@ -38,23 +38,12 @@ export interface ConfigFile {
 
 /** Reads one configuration file and reports all of its problems. */
 export function readConfigFile(text: string, file: string): ConfigFile {
-  const parsed = parseHcl(mapsAsObjects(text), file);
+  const parsed = parseHcl1(text, file);
   if (hasErrors(parsed.diagnostics)) return { tree: {}, keys: [], diagnostics: parsed.diagnostics };
   const diagnostics = new Diagnostics(parsed.source);
   const reader = new Reader({ source: parsed.source, diagnostics });
   const tree = reader.block(parsed.body, agentKeys, "");
   return { tree, keys: reader.keys, diagnostics: [...parsed.diagnostics, ...diagnostics.sorted()] };
-}
-
-const MAP_KEYS = ["meta", "options", "chroot_env", "http_api_response_headers", "extra_claims"];
-const MAP_BLOCK = new RegExp(`^([ \\t]*(?:${MAP_KEYS.join("|")})[ \\t]*)[ \\t](\\{)`, "gm");
-
-/**
- * Turns blocks into objects where a map is expected, because maps were written as blocks before HCL 2. Only a space is
- * replaced by `=`, so the columns in error messages stay correct.
- */
-function mapsAsObjects(text: string): string {
-  return text.replace(MAP_BLOCK, "$1=$2");
 }
 
 class Reader {
@@ -95,12 +84,8 @@ class Reader {
 
   /** Reads a body with keys that Drover does not know, such as the configuration of a plugin. */
   #free(body: Body): Tree {
-    const attributes = body.kind === "json" ? attributesOf(body, this.#context).values() : body.attributes;
-    const blocks = body.kind === "json" ? [] : body.blocks;
-    return Object.fromEntries([
-      ...[...attributes].map((attribute) => [attribute.name, this.#value(attribute)] as const),
-      ...blocks.map((block) => [block.type, this.#free(block.body)] as const),
-    ]);
+    const attributes = [...attributesOf(body, this.#context).values()];
+    return Object.fromEntries(attributes.map((attribute) => [attribute.name, this.#value(attribute)]));
   }
 
   #attribute(attribute: Attribute, key: Key, path: string): unknown {

@@ -193,6 +193,8 @@ export interface JsonBody extends Span {
   readonly kind: "json";
   /** Usually holds one object. It holds several if the value of the block is a list, whose items are merged. */
   readonly objects: readonly JsonObject[];
+  /** Whether the body follows the rules of HCL 1: strings are not templates, and names may be repeated. */
+  readonly isHcl1?: boolean;
 }
 
 export type JsonNode = JsonObject | JsonArray | JsonScalar;
@@ -200,6 +202,8 @@ export type JsonNode = JsonObject | JsonArray | JsonScalar;
 export interface JsonObject extends Span {
   readonly kind: "jsonObject";
   readonly members: readonly JsonMember[];
+  /** In HCL 1, an object may stand for the label or the body of a block. */
+  readonly writtenAs?: "label" | "block";
 }
 
 export interface JsonMember extends Span {

@@ -1,5 +1,6 @@
 import type { Attribute, Block, Body, JsonBody, JsonMember, JsonNode, JsonObject, Label, NativeBody } from "./ast.ts";
 import type { Diagnostics } from "./diagnostic.ts";
+import { hcl1Attributes, hcl1Blocks } from "./hcl1-body.ts";
 import { jsonExpression } from "./json.ts";
 import type { Source, Span } from "./source.ts";
 
@@ -8,6 +9,8 @@ export interface BodySchema {
   readonly attributes: ReadonlySet<string>;
   /** Maps the type of each block to the names of its labels. */
   readonly blocks: ReadonlyMap<string, readonly string[]>;
+  /** Names the blocks that may also be written without their labels. Only HCL 1 allows this. */
+  readonly optionalLabels?: ReadonlySet<string>;
   /** Skips unknown names without reporting them. */
   readonly lenient?: boolean;
 }
@@ -28,7 +31,8 @@ export interface BodyContext {
  * wrong numbers of labels, and arguments written as blocks or blocks as arguments.
  */
 export function contentOf(body: Body, schema: BodySchema, context: BodyContext): BodyContent {
-  return body.kind === "native" ? nativeContent(body, schema, context) : jsonContent(body, schema, context);
+  if (body.kind === "native") return nativeContent(body, schema, context);
+  return body.isHcl1 === true ? hcl1Content(body, schema, context) : jsonContent(body, schema, context);
 }
 
 /**
@@ -43,6 +47,7 @@ export function attributesOf(
   const found = new Map<string, Attribute>();
   if (body.kind === "json") {
     const members = allowsComments ? membersOf(body) : body.objects.flatMap((object) => object.members);
+    if (body.isHcl1 === true) return byName(hcl1Attributes(members));
     for (const member of members) found.set(member.name, jsonAttribute(member, context));
     return found;
   }
@@ -73,7 +78,7 @@ function nativeContent(body: NativeBody, schema: BodySchema, context: BodyContex
   return { attributes, blocks };
 }
 
-function refuseAttribute(attribute: Attribute, schema: BodySchema, { diagnostics }: BodyContext): void {
+function refuseAttribute(attribute: Attribute | JsonMember, schema: BodySchema, { diagnostics }: BodyContext): void {
   const { name, nameSpan } = attribute;
   if (schema.blocks.has(name)) {
     const detail = `"${name}" is a block: write ${name} { … } without "=".`;
@@ -89,7 +94,7 @@ function refuseAttribute(attribute: Attribute, schema: BodySchema, { diagnostics
   });
 }
 
-function refuseBlock(block: Block, schema: BodySchema, { diagnostics }: BodyContext): void {
+function refuseBlock(block: Pick<Block, "type" | "typeSpan">, schema: BodySchema, { diagnostics }: BodyContext): void {
   const { type, typeSpan } = block;
   if (schema.attributes.has(type)) {
     const detail = `"${type}" is an argument: write ${type} = ….`;
@@ -142,6 +147,32 @@ function jsonContent(body: JsonBody, schema: BodySchema, context: BodyContext): 
     else attributes.set(member.name, jsonAttribute(member, context));
   }
   return { attributes, blocks };
+}
+
+/** HCL 1 ignores the case of the names that a schema knows. */
+function hcl1Content(body: JsonBody, schema: BodySchema, context: BodyContext): BodyContent {
+  const members: JsonMember[] = [];
+  const blocks: Block[][] = [];
+  const isKnown = (name: string): boolean => schema.blocks.has(name) || schema.attributes.has(name);
+  for (const written of membersOf(body)) {
+    const member = isKnown(written.name) ? written : { ...written, name: written.name.toLowerCase() };
+    const labels = schema.blocks.get(member.name);
+    if (labels !== undefined) {
+      const isOptional = schema.optionalLabels?.has(member.name) === true;
+      const found = hcl1Blocks(member, labels.length, context.diagnostics);
+      blocks.push(
+        found.filter((block) => (isOptional && block.labels.length === 0) || labelsFit(block, labels, context)),
+      );
+    } else if (schema.attributes.has(member.name)) members.push(member);
+    else if ("writtenAs" in written.value)
+      refuseBlock({ type: written.name, typeSpan: written.nameSpan }, schema, context);
+    else refuseAttribute(written, schema, context);
+  }
+  return { attributes: byName(hcl1Attributes(members)), blocks: blocks.flat() };
+}
+
+function byName(attributes: readonly Attribute[]): ReadonlyMap<string, Attribute> {
+  return new Map(attributes.map((attribute) => [attribute.name, attribute]));
 }
 
 /** Reads blocks in the JSON syntax. Each label is a level of objects or lists, and the innermost objects are bodies. */

@@ -4,7 +4,7 @@
  * (https://github.com/hashicorp/hcl/blob/main/json/spec.md).
  *
  * To read a configuration:
- * 1. `parseHcl(text, file)` returns the body, the source and the diagnostics.
+ * 1. `parseHcl(text, file)` returns the body, the source and the diagnostics. `parseHcl1` does so for HCL 1.
  * 2. `contentOf(body, schema, context)` picks the arguments and blocks that a schema allows, and reports the rest.
  *    `attributesOf` returns all arguments of a body without a schema.
  * 3. `new Evaluator(source).evaluate(attribute.expression, emptyScope)` computes a value, and `plainValue` turns it
@@ -31,7 +31,7 @@ export { disabledFileFunctions, type FileAccess, fileFunctions } from "./functio
 export { type RandomBytes, randomFunctions } from "./functions/random.ts";
 export { pureFunctions } from "./functions/table.ts";
 export { isInteger, toBigInt, toFloat64 } from "./number.ts";
-export { parseHcl } from "./parse.ts";
+export { parseHcl, parseHcl1 } from "./parse.ts";
 export { parseExpressionText } from "./parse-text.ts";
 export { type Plain, plainValue } from "./plain.ts";
 export { emptyScope, type FunctionTable, Scope } from "./scope.ts";

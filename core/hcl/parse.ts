@@ -1,5 +1,6 @@
 import type { Body } from "./ast.ts";
 import { type Diagnostic, Diagnostics } from "./diagnostic.ts";
+import { readHcl1 } from "./hcl1.ts";
 import { parseJsonBody } from "./json.ts";
 import { limits } from "./limits.ts";
 import { parseExpression } from "./parse-expression.ts";
@@ -19,13 +20,31 @@ export interface ParsedFile {
  * and the body holds everything that could be understood.
  */
 export function parseHcl(text: string, file: string): ParsedFile {
+  return parseWith(parseFile, text, file);
+}
+
+/**
+ * Parses a file in the older HCL 1 or its JSON form, in which everything but jobs is written. Only a schema tells its
+ * arguments from its blocks, so read the body with `contentOf` or `attributesOf`.
+ */
+export function parseHcl1(text: string, file: string): ParsedFile {
+  const parsed = parseWith(parseHcl1File, text, file);
+  return parsed.body.kind === "json" ? { ...parsed, body: { ...parsed.body, isHcl1: true } } : parsed;
+}
+
+function parseHcl1File(source: Source, diagnostics: Diagnostics): Body {
+  const root = readHcl1(diagnostics);
+  return { kind: "json", objects: root === undefined ? [] : [root], start: 0, end: source.text.length };
+}
+
+function parseWith(parseNative: typeof parseFile, text: string, file: string): ParsedFile {
   const source = new Source(file, text.startsWith("\ufeff") ? text.slice(1) : text);
   const diagnostics = new Diagnostics(source);
   if (text.length > limits.textLength) {
     diagnostics.add({ start: 0, end: 0 }, "File too large", `A file may have at most ${limits.textLength} characters.`);
     return { body: emptyBody, source, diagnostics: diagnostics.list };
   }
-  const body = /^\s*\{/.test(source.text) ? parseJsonBody(source, diagnostics) : parseFile(source, diagnostics);
+  const body = /^\s*\{/.test(source.text) ? parseJsonBody(source, diagnostics) : parseNative(source, diagnostics);
   return { body, source, diagnostics: diagnostics.sorted() };
 }
 

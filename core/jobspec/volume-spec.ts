@@ -1,6 +1,6 @@
 /** Reads and checks the specification of a dynamic host volume, which shares its constraints with job files. */
 import { err, ok, type Result } from "#core/base";
-import { Diagnostics, emptyScope, Evaluator, hasErrors, parseHcl, renderDiagnostic } from "#core/hcl";
+import { Diagnostics, emptyScope, Evaluator, hasErrors, parseHcl1, renderDiagnostic } from "#core/hcl";
 import { hostAccessModes, HostVolume, HostVolumeCapability } from "#core/model";
 import { storedForm } from "#core/schema";
 import { parseBytes } from "#core/values";
@@ -46,12 +46,12 @@ function finishVolume(draft: Draft, extras: Extras, report: Report): Draft {
 
 /** Reads a volume file in HCL or its JSON form. Fails with `not_built` if it describes a CSI volume. */
 export function parseVolumeFile(text: string, file: string): Result<HostVolume> {
-  const { body, source, diagnostics: syntax } = parseHcl(text, file);
+  const { body, source, diagnostics: syntax } = parseHcl1(text, file);
   if (hasErrors(syntax)) return err("invalid", syntax.map(renderDiagnostic).join("\n"));
   const diagnostics = new Diagnostics(source);
   const span = { start: 0, end: 0 };
   const root = { type: "volume", typeSpan: span, labels: [], body, scope: emptyScope, span };
-  const draft = decodeBlock(volumeFile, root, new Evaluator(source, { diagnostics, keepsUnknownReferences: true }), []);
+  const draft = decodeBlock(volumeFile, root, new Evaluator(source, { diagnostics }), []);
   if (draft["type"] === "csi") return csiNotBuilt();
   if (diagnostics.hasErrors) return err("invalid", diagnostics.sorted().map(renderDiagnostic).join("\n"));
   return ok(storedForm(HostVolume, draft as never));

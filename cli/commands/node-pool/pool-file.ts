@@ -12,7 +12,7 @@ import {
   emptyScope,
   Evaluator,
   hasErrors,
-  parseHcl,
+  parseHcl1,
   type Plain,
   plainValue,
   renderDiagnostic,
@@ -21,7 +21,7 @@ import { parseDuration } from "#core/values";
 
 const fileSchema: BodySchema = { attributes: new Set(), blocks: new Map([["node_pool", ["name"]]]) };
 const poolSchema: BodySchema = {
-  attributes: new Set(["description", "meta", "node_identity_ttl"]),
+  attributes: new Set(["description", "node_identity_ttl"]),
   blocks: new Map([
     ["meta", []],
     ["scheduler_config", []],
@@ -30,7 +30,7 @@ const poolSchema: BodySchema = {
 
 /** Reads the file of a node pool, and returns the pool in the form of the API. The failure lists all problems of the file. */
 export function readPool(text: string, file: string): Result<object> {
-  const parsed = parseHcl(text, file);
+  const parsed = parseHcl1(text, file);
   if (hasErrors(parsed.diagnostics)) return refused(parsed.diagnostics);
   const context: BodyContext = { source: parsed.source, diagnostics: new Diagnostics(parsed.source) };
   const { blocks } = contentOf(parsed.body, fileSchema, context);
@@ -54,13 +54,13 @@ function poolOf({ labels, body }: Block, context: BodyContext): Result<object> {
   const values = valuesOf(attributes.values(), context);
   const metaBlock = blocks.find(({ type }) => type === "meta");
   const settings = blocks.find(({ type }) => type === "scheduler_config");
-  const meta = metaBlock ? bodyValues(metaBlock.body, context) : new Map(Object.entries(values.get("meta") ?? {}));
+  const meta = metaBlock ? bodyValues(metaBlock.body, context) : new Map<string, Plain>();
   const lifetime = parseDuration(textOf(values.get("node_identity_ttl")) || "0");
   if (typeof lifetime === "string") return err("invalid", `node_identity_ttl: ${lifetime}`);
   return ok({
     Name: labels[0]?.value ?? "",
     Description: textOf(values.get("description")),
-    Meta: meta.size === 0 ? null : Object.fromEntries([...meta].map(([name, value]) => [name, textOf(value as Plain)])),
+    Meta: meta.size === 0 ? null : Object.fromEntries([...meta].map(([name, value]) => [name, textOf(value)])),
     NodeIdentityTTL: lifetime,
     SchedulerConfiguration: settings ? schedulerConfiguration(bodyValues(settings.body, context)) : null,
   });

@@ -11,7 +11,7 @@ import {
   emptyScope,
   Evaluator,
   hasErrors,
-  parseHcl,
+  parseHcl1,
   type Plain,
   plainValue,
 } from "#core/hcl";
@@ -19,12 +19,12 @@ import { Variable } from "#core/model";
 import { decodeJson, encodeValue } from "#core/wire";
 
 const schema: BodySchema = {
-  attributes: new Set(["namespace", "path", "items", "create_index", "modify_index", "create_time", "modify_time"]),
+  attributes: new Set(["namespace", "path", "create_index", "modify_index", "create_time", "modify_time"]),
   blocks: new Map([["items", []]]),
 };
 
 export function readHclVariable(text: string, file: string): Result<Variable> {
-  const parsed = parseHcl(text, file);
+  const parsed = parseHcl1(text, file);
   if (hasErrors(parsed.diagnostics)) return refused(parsed.diagnostics);
   const context: BodyContext = { source: parsed.source, diagnostics: new Diagnostics(parsed.source) };
   const { attributes, blocks } = contentOf(parsed.body, schema, context);
@@ -32,10 +32,7 @@ export function readHclVariable(text: string, file: string): Result<Variable> {
   const inBlocks = blocks.flatMap(({ body }) => valuesOf(attributesOf(body, context).values(), context));
   const problems = context.diagnostics.sorted();
   if (hasErrors(problems)) return refused(problems);
-  const inArgument = values.get("items") ?? {};
-  if (isScalar(inArgument) || Array.isArray(inArgument))
-    return err("invalid", `${file}: items must be a block or a map`);
-  const items = textsOf([...Object.entries(inArgument), ...inBlocks], file);
+  const items = textsOf(inBlocks, file);
   if (!items.ok) return items;
   return decodeJson(Variable, {
     Namespace: values.get("namespace") ?? "",
