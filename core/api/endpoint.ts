@@ -1,14 +1,9 @@
+import type { RegionCapability } from "#core/acl";
+import type { Access, NamespaceAccess, NamespaceSource } from "./access.ts";
+import type { QueryText } from "./query.ts";
+
 /** The HTTP methods of the API. PUT and POST mean the same. */
 export type Method = "GET" | "PUT" | "POST" | "DELETE";
-
-/**
- * The permission that a caller needs. `none` needs none, and `namespace` needs one of the listed capabilities in the
- * namespace of the request. Access control is not built yet, so every caller has every permission.
- */
-export type Access =
-  | { readonly scope: "none" | "management" }
-  | { readonly scope: "namespace"; readonly anyOf: readonly string[] }
-  | { readonly scope: "node" | "node_pool" | "agent" | "operator"; readonly level: "read" | "write" };
 
 /**
  * Says how an endpoint is answered:
@@ -48,6 +43,22 @@ export const JOB_BYTES_MAX = 8 * KIB * KIB;
 export const WRITE: readonly Method[] = ["PUT", "POST"];
 export const READ: readonly Method[] = ["GET"];
 
-export function inNamespace(...anyOf: readonly string[]): Access {
-  return { scope: "namespace", anyOf };
+export function inNamespace(...anyOf: NamespaceAccess["anyOf"]): Access {
+  return inNamespaceOf("query", ...anyOf);
+}
+
+export function inNamespaceOf(source: NamespaceSource, ...anyOf: NamespaceAccess["anyOf"]): Access {
+  return { scope: "namespace", source, anyOf };
+}
+
+export function inRegion(capability: RegionCapability): Access {
+  return { scope: "region", capability };
+}
+
+export function allOf(...of: readonly Access[]): Access {
+  return { scope: "all", of };
+}
+
+export function byQuery(isMet: (query: QueryText) => boolean, ifMet: Access, otherwise: Access): Access {
+  return { scope: "by-query", choose: (query) => (isMet(query) ? ifMet : otherwise) };
 }

@@ -1,7 +1,20 @@
-import { BODY_BYTES_MAX, type Endpoint, inNamespace, JOB_BYTES_MAX, type Method, READ, WRITE } from "./endpoint.ts";
+import {
+  allOf,
+  BODY_BYTES_MAX,
+  byQuery,
+  type Endpoint,
+  inNamespace,
+  inNamespaceOf,
+  inRegion,
+  JOB_BYTES_MAX,
+  type Method,
+  READ,
+  WRITE,
+} from "./endpoint.ts";
 import { clientEndpoints } from "./client-endpoints.ts";
 import { keyringEndpoints } from "./keyring-endpoints.ts";
 import { nodeEndpoints, nodeRead } from "./node-endpoints.ts";
+import { parseBool, type QueryText } from "./query.ts";
 import { regionEndpoints } from "./region-endpoints.ts";
 import { operatorEndpoints } from "./operator-endpoints.ts";
 import { serviceEndpoints } from "./service-endpoints.ts";
@@ -9,9 +22,11 @@ import { variableEndpoints } from "./variable-endpoints.ts";
 import { volumeEndpoints } from "./volume-endpoints.ts";
 
 const readJob = inNamespace("read-job");
-const agentRead = { scope: "agent", level: "read" } as const;
+const agentRead = inRegion("agent:read");
 const open = { scope: "none" } as const;
 const management = { scope: "management" } as const;
+const registration = { scope: "registration" } as const;
+const isPurge = (query: QueryText): boolean => parseBool(query("purge") ?? "") === true;
 const READ_OR_WRITE: readonly Method[] = ["GET", "PUT", "POST"];
 
 /** Lists every endpoint that is built. Routing, access checks, help and documentation are derived from this table. */
@@ -21,7 +36,7 @@ export const endpoints = {
     methods: READ,
     path: "/v1/jobs",
     kind: "read",
-    access: inNamespace("list-jobs"),
+    access: inNamespaceOf("list", "list-jobs"),
     query: { meta: { type: "bool", help: "include each job's meta" } },
     help: "lists jobs",
   },
@@ -29,7 +44,7 @@ export const endpoints = {
     methods: WRITE,
     path: "/v1/jobs",
     kind: "write",
-    access: inNamespace("submit-job", "register-job"),
+    access: allOf(inNamespaceOf("job", "submit-job", "register-job"), registration),
     bodyBytesMax: JOB_BYTES_MAX,
     help: "registers a job",
   },
@@ -46,7 +61,7 @@ export const endpoints = {
     methods: WRITE,
     path: "/v1/validate/job",
     kind: "read",
-    access: readJob,
+    access: inNamespaceOf("job", "read-job"),
     bodyBytesMax: JOB_BYTES_MAX,
     help: "checks a job without registering it",
   },
@@ -54,7 +69,7 @@ export const endpoints = {
     methods: WRITE,
     path: "/v1/job/:id+/plan",
     kind: "write",
-    access: inNamespace("submit-job", "plan-job"),
+    access: inNamespaceOf("job", "submit-job", "plan-job"),
     bodyBytesMax: JOB_BYTES_MAX,
     help: "shows what registering a job would change",
   },
@@ -62,7 +77,7 @@ export const endpoints = {
     methods: WRITE,
     path: "/v1/job/:id+/revert",
     kind: "write",
-    access: inNamespace("submit-job", "revert-job"),
+    access: allOf(inNamespace("submit-job", "revert-job"), registration),
     help: "registers an earlier version of a job again",
   },
   "job.read": { methods: READ, path: "/v1/job/:id+", kind: "read", access: readJob, help: "reads a job" },
@@ -70,7 +85,7 @@ export const endpoints = {
     methods: WRITE,
     path: "/v1/job/:id+",
     kind: "write",
-    access: inNamespace("submit-job", "register-job"),
+    access: allOf(inNamespaceOf("job", "submit-job", "register-job"), registration),
     bodyBytesMax: JOB_BYTES_MAX,
     help: "registers a job under its id",
   },
@@ -78,7 +93,11 @@ export const endpoints = {
     methods: ["DELETE"],
     path: "/v1/job/:id+",
     kind: "write",
-    access: inNamespace("submit-job", "deregister-job", "purge-job"),
+    access: byQuery(
+      isPurge,
+      inNamespace("submit-job", "purge-job"),
+      inNamespace("submit-job", "deregister-job", "purge-job"),
+    ),
     query: {
       purge: { type: "bool", help: "remove the job and its history at once" },
       global: { type: "bool", help: "stop the job in every region of a multi-region job" },
@@ -194,7 +213,7 @@ export const endpoints = {
     methods: WRITE,
     path: "/v1/job/:id+/dispatch",
     kind: "write",
-    access: inNamespace("dispatch-job"),
+    access: allOf(inNamespace("dispatch-job"), registration),
     query: { idempotency_token: { type: "text", help: "dispatch only once with this text" } },
     help: "starts a parameterized job",
   },
@@ -202,7 +221,7 @@ export const endpoints = {
     methods: WRITE,
     path: "/v1/job/:id+/dispatch/payload",
     kind: "write",
-    access: inNamespace("dispatch-job"),
+    access: allOf(inNamespace("dispatch-job"), registration),
     query: { idempotency_token: { type: "text", help: "dispatch only once with this text" } },
     help: "starts a parameterized job with the body as its payload",
   },
@@ -217,14 +236,14 @@ export const endpoints = {
     methods: WRITE,
     path: "/v1/job/:id+/scale",
     kind: "write",
-    access: inNamespace("scale-job", "submit-job"),
+    access: allOf(inNamespace("scale-job", "submit-job"), registration),
     help: "changes the count of a group",
   },
   "scaling.policies": {
     methods: READ,
     path: "/v1/scaling/policies",
     kind: "read",
-    access: inNamespace("list-scaling-policies", "list-jobs"),
+    access: inNamespaceOf("list", "list-scaling-policies", ["list-jobs", "read-job"]),
     query: {
       job: { type: "text", help: "list only policies of this job" },
       type: { type: "text", help: "list only policies of this type" },
@@ -235,14 +254,14 @@ export const endpoints = {
     methods: READ,
     path: "/v1/scaling/policy/:id",
     kind: "read",
-    access: inNamespace("read-scaling-policy", "read-job"),
+    access: inNamespaceOf("scaling-policy", "read-scaling-policy", ["list-jobs", "read-job"]),
     help: "reads a scaling policy",
   },
   "allocations.list": {
     methods: READ,
     path: "/v1/allocations",
     kind: "read",
-    access: readJob,
+    access: inNamespaceOf("list", "read-job"),
     query: {
       resources: { type: "bool", help: "include the resources of each allocation" },
       task_states: { type: "bool", help: "include the states of the tasks (default true)" },
@@ -253,14 +272,14 @@ export const endpoints = {
     methods: READ,
     path: "/v1/allocation/:id",
     kind: "read",
-    access: readJob,
+    access: inNamespaceOf("allocation", "read-job"),
     help: "reads an allocation",
   },
   "evaluations.list": {
     methods: READ,
     path: "/v1/evaluations",
     kind: "read",
-    access: readJob,
+    access: inNamespaceOf("list", "read-job"),
     query: {
       status: { type: "text", help: "list only evaluations with this status" },
       job: { type: "text", help: "list only evaluations of this job" },
@@ -271,14 +290,14 @@ export const endpoints = {
     methods: READ,
     path: "/v1/evaluations/count",
     kind: "read",
-    access: readJob,
+    access: inNamespaceOf("list", "read-job"),
     help: "counts evaluations",
   },
   "evaluation.read": {
     methods: READ,
     path: "/v1/evaluation/:id",
     kind: "read",
-    access: readJob,
+    access: inNamespaceOf("evaluation", "read-job"),
     query: { related: { type: "bool", help: "include the evaluations that caused it or that it caused" } },
     help: "reads an evaluation",
   },
@@ -286,63 +305,63 @@ export const endpoints = {
     methods: READ,
     path: "/v1/evaluation/:id/allocations",
     kind: "read",
-    access: readJob,
+    access: inNamespaceOf("evaluation", "read-job"),
     help: "lists the allocations that an evaluation created or changed",
   },
   "deployments.list": {
     methods: READ,
     path: "/v1/deployments",
     kind: "read",
-    access: readJob,
+    access: inNamespaceOf("list", "read-job"),
     help: "lists deployments",
   },
   "deployment.read": {
     methods: READ,
     path: "/v1/deployment/:id",
     kind: "read",
-    access: readJob,
+    access: inNamespaceOf("deployment", "read-job"),
     help: "reads a deployment",
   },
   "deployment.allocations": {
     methods: READ,
     path: "/v1/deployment/allocations/:id",
     kind: "read",
-    access: readJob,
+    access: inNamespaceOf("deployment", "read-job"),
     help: "lists a deployment's allocations",
   },
   "deployment.fail": {
     methods: WRITE,
     path: "/v1/deployment/fail/:id",
     kind: "write",
-    access: inNamespace("submit-job", "fail-deployment"),
+    access: inNamespaceOf("deployment", "submit-job", "fail-deployment"),
     help: "ends a deployment as failed",
   },
   "deployment.pause": {
     methods: WRITE,
     path: "/v1/deployment/pause/:id",
     kind: "write",
-    access: inNamespace("submit-job", "pause-deployment"),
+    access: inNamespaceOf("deployment", "submit-job", "pause-deployment"),
     help: "pauses a deployment, or continues it",
   },
   "deployment.promote": {
     methods: WRITE,
     path: "/v1/deployment/promote/:id",
     kind: "write",
-    access: inNamespace("submit-job", "promote-deployment"),
+    access: inNamespaceOf("deployment", "submit-job", "promote-deployment"),
     help: "promotes the canaries of a deployment",
   },
   "deployment.unblock": {
     methods: WRITE,
     path: "/v1/deployment/unblock/:id",
     kind: "write",
-    access: inNamespace("submit-job", "unblock-deployment"),
+    access: inNamespaceOf("deployment", "submit-job", "unblock-deployment"),
     help: "continues a deployment that waits for other regions",
   },
   "deployment.health": {
     methods: WRITE,
     path: "/v1/deployment/allocation-health/:id",
     kind: "write",
-    access: inNamespace("submit-job", "set-alloc-health-deployment"),
+    access: inNamespaceOf("deployment", "submit-job", "set-alloc-health-deployment"),
     help: "sets the health of allocations by hand",
   },
   ...nodeEndpoints,
@@ -400,7 +419,7 @@ export const endpoints = {
     methods: READ,
     path: "/v1/acl/token/self",
     kind: "read",
-    access: open,
+    access: { scope: "caller" },
     help: "the caller's own token",
   },
   "openid.configuration": {

@@ -1,4 +1,4 @@
-import { type Endpoint, READ, WRITE } from "./endpoint.ts";
+import { type Endpoint, inRegion, READ, WRITE } from "./endpoint.ts";
 
 /** The endpoints for root keys and the tokens that they sign. */
 export const keyringEndpoints = {
@@ -6,14 +6,14 @@ export const keyringEndpoints = {
     methods: READ,
     path: "/v1/operator/keyring/keys",
     kind: "read",
-    access: { scope: "operator", level: "read" },
+    access: inRegion("operator:keyring-read"),
     help: "lists the root keys",
   },
   "keyring.rotate": {
     methods: WRITE,
     path: "/v1/operator/keyring/rotate",
     kind: "write",
-    access: { scope: "operator", level: "write" },
+    access: inRegion("operator:keyring-rotate"),
     query: {
       full: { type: "bool", help: "encrypt all variables again with the new key" },
       publish_time: { type: "text", help: "time at which the key becomes active, in nanoseconds since 1970" },
@@ -24,7 +24,7 @@ export const keyringEndpoints = {
     methods: ["DELETE"],
     path: "/v1/operator/keyring/key/:id",
     kind: "write",
-    access: { scope: "operator", level: "write" },
+    access: inRegion("operator:keyring-delete"),
     query: { force: { type: "bool", help: "remove the key even if it is in use" } },
     help: "removes a root key",
   },
@@ -39,7 +39,7 @@ export const keyringEndpoints = {
     methods: WRITE,
     path: "/v1/acl/identity/client-introduction-token",
     kind: "write",
-    access: { scope: "node", level: "write" },
+    access: inRegion("node:write"),
     help: "creates a token with which new nodes register",
   },
 } as const satisfies Readonly<Record<string, Endpoint>>;

@@ -1,4 +1,5 @@
 /** Declares the HTTP API: its endpoints, the router, the common query parameters, and a client. */
+export type { Access, NamespaceAccess, OwnedKind } from "./access.ts";
 export { type CallerHeaders, callerHeaders, type HostNames, refuseCaller } from "./caller.ts";
 export { CallerQuota } from "./caller-quota.ts";
 export { callerOf, Connections } from "./connections.ts";

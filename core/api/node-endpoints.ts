@@ -1,10 +1,10 @@
-import { READ, WRITE } from "./endpoint.ts";
+import { allOf, inNamespaceOf, inRegion, READ, WRITE } from "./endpoint.ts";
 
-export const nodeRead = { scope: "node", level: "read" } as const;
-const nodeWrite = { scope: "node", level: "write" } as const;
+export const nodeRead = inRegion("node:read");
+const nodeWrite = inRegion("node:write");
 
-const poolRead = { scope: "node_pool", level: "read" } as const;
-const poolWrite = { scope: "node_pool", level: "write" } as const;
+const poolRead = { scope: "node_pool", capability: "read" } as const;
+const poolWrite = { scope: "node_pool", capability: "write" } as const;
 
 /** The endpoints of nodes and node pools. */
 export const nodeEndpoints = {
@@ -24,7 +24,7 @@ export const nodeEndpoints = {
     methods: READ,
     path: "/v1/node/:id/allocations",
     kind: "read",
-    access: nodeRead,
+    access: allOf(nodeRead, inNamespaceOf("rows", "read-job")),
     help: "lists a node's allocations",
   },
   "node.eligibility": {
@@ -55,7 +55,13 @@ export const nodeEndpoints = {
     access: nodeWrite,
     help: "moves the allocations of a node to other nodes, or stops doing so",
   },
-  "pools.list": { methods: READ, path: "/v1/node/pools", kind: "read", access: poolRead, help: "lists node pools" },
+  "pools.list": {
+    methods: READ,
+    path: "/v1/node/pools",
+    kind: "read",
+    access: { scope: "caller" },
+    help: "lists node pools",
+  },
   "pools.put": {
     methods: WRITE,
     path: "/v1/node/pools",
@@ -81,14 +87,14 @@ export const nodeEndpoints = {
     methods: ["DELETE"],
     path: "/v1/node/pool/:name",
     kind: "write",
-    access: poolWrite,
+    access: { scope: "node_pool", capability: "delete" },
     help: "deletes a node pool that nothing uses",
   },
   "pool.nodes": {
     methods: READ,
     path: "/v1/node/pool/:name/nodes",
     kind: "read",
-    access: nodeRead,
+    access: allOf(poolRead, nodeRead),
     query: {
       resources: { type: "bool", help: "include resources" },
       os: { type: "bool", help: "include the operating system" },
@@ -99,7 +105,7 @@ export const nodeEndpoints = {
     methods: READ,
     path: "/v1/node/pool/:name/jobs",
     kind: "read",
-    access: poolRead,
+    access: allOf(poolRead, inNamespaceOf("rows", "list-jobs")),
     query: { meta: { type: "bool", help: "include each job's meta" } },
     help: "lists the jobs of a node pool",
   },

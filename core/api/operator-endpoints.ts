@@ -1,4 +1,4 @@
-import { type Endpoint, READ, WRITE } from "./endpoint.ts";
+import { type Endpoint, inRegion, READ, WRITE } from "./endpoint.ts";
 
 /** The endpoints for the settings of a region. */
 export const operatorEndpoints = {
@@ -6,14 +6,14 @@ export const operatorEndpoints = {
     methods: READ,
     path: "/v1/operator/scheduler/configuration",
     kind: "read",
-    access: { scope: "operator", level: "read" },
+    access: inRegion("operator:read"),
     help: "the settings of the schedulers",
   },
   "operator.scheduler.write": {
     methods: WRITE,
     path: "/v1/operator/scheduler/configuration",
     kind: "write",
-    access: { scope: "operator", level: "write" },
+    access: inRegion("operator:write"),
     query: { cas: { type: "text", help: "change the settings only if they have this modify index" } },
     help: "changes the settings of the schedulers",
   },

@@ -1,4 +1,4 @@
-import { type Endpoint, inNamespace, READ, WRITE } from "./endpoint.ts";
+import { type Endpoint, inNamespace, inNamespaceOf, READ, WRITE } from "./endpoint.ts";
 
 const management = { scope: "management" } as const;
 
@@ -8,7 +8,7 @@ export const regionEndpoints = {
     methods: ["GET", "POST"],
     path: "/v1/jobs/statuses",
     kind: "read",
-    access: inNamespace("read-job"),
+    access: inNamespaceOf("list", "read-job"),
     query: { include_children: { type: "bool", help: "include launched and dispatched jobs" } },
     help: "shows jobs with their allocations, the most recently changed first",
   },
@@ -23,7 +23,7 @@ export const regionEndpoints = {
     methods: READ,
     path: "/v1/namespaces",
     kind: "read",
-    access: { scope: "none" },
+    access: { scope: "caller" },
     help: "lists namespaces",
   },
   "namespace.create": {
@@ -37,7 +37,7 @@ export const regionEndpoints = {
     methods: READ,
     path: "/v1/namespace/:name",
     kind: "read",
-    access: inNamespace("read-job"),
+    access: { scope: "named-namespace" },
     help: "reads a namespace",
   },
   "namespace.update": {

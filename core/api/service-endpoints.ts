@@ -1,15 +1,21 @@
-import { type Endpoint, inNamespace, READ } from "./endpoint.ts";
+import { type Endpoint, inNamespace, inNamespaceOf, READ } from "./endpoint.ts";
 
 const readJob = inNamespace("read-job");
 
 /** The endpoints of the built-in service discovery and its health checks. */
 export const serviceEndpoints = {
-  "services.list": { methods: READ, path: "/v1/services", kind: "read", access: readJob, help: "lists services" },
+  "services.list": {
+    methods: READ,
+    path: "/v1/services",
+    kind: "read",
+    access: inNamespaceOf("list", "read-job", "read-services"),
+    help: "lists services",
+  },
   "service.read": {
     methods: READ,
     path: "/v1/service/:name",
     kind: "read",
-    access: readJob,
+    access: inNamespaceOf("list", "read-job", "read-services"),
     query: {
       choose: { type: "text", help: "`<number>|<key>`: only so many instances, always the same ones for the same key" },
     },
@@ -33,21 +39,21 @@ export const serviceEndpoints = {
     methods: READ,
     path: "/v1/allocation/:id/services",
     kind: "read",
-    access: readJob,
+    access: inNamespaceOf("allocation", "read-job"),
     help: "lists the services that an allocation offers",
   },
   "allocation.checks": {
     methods: READ,
     path: "/v1/client/allocation/:id/checks",
     kind: "local",
-    access: readJob,
+    access: inNamespaceOf("allocation", "read-job"),
     help: "shows the results of the service checks of an allocation",
   },
   "allocation.checks.short": {
     methods: READ,
     path: "/v1/allocation/:id/checks",
     kind: "local",
-    access: readJob,
+    access: inNamespaceOf("allocation", "read-job"),
     help: "is another path for the results of the service checks of an allocation",
   },
 } as const satisfies Readonly<Record<string, Endpoint>>;

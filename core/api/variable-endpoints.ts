@@ -1,4 +1,4 @@
-import { type Endpoint, inNamespace, READ, WRITE } from "./endpoint.ts";
+import { type Endpoint, READ, WRITE } from "./endpoint.ts";
 
 /** JSON may need six characters for each byte of the items. */
 const VARIABLE_BODY_BYTES_MAX = 512 * 1024;
@@ -14,21 +14,21 @@ export const variableEndpoints = {
     methods: READ,
     path: "/v1/vars",
     kind: "read",
-    access: inNamespace("variables:list"),
+    access: { scope: "variable", capability: "list" },
     help: "lists variables without their items",
   },
   "variable.read": {
     methods: READ,
     path,
     kind: "read",
-    access: inNamespace("variables:read"),
+    access: { scope: "variable", capability: "read" },
     help: "shows a variable with its items",
   },
   "variable.put": {
     methods: WRITE,
     path,
     kind: "write",
-    access: inNamespace("variables:write"),
+    access: { scope: "variable", capability: "write" },
     query: {
       cas,
       "lock-acquire": { type: "bool", help: "locks the variable" },
@@ -42,7 +42,7 @@ export const variableEndpoints = {
     methods: ["DELETE"],
     path,
     kind: "write",
-    access: inNamespace("variables:destroy"),
+    access: { scope: "variable", capability: "destroy" },
     query: { cas },
     help: "deletes a variable",
   },

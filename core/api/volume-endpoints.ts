@@ -1,7 +1,7 @@
-import { type Endpoint, inNamespace, READ, WRITE } from "./endpoint.ts";
+import { byQuery, type Endpoint, inNamespace, inNamespaceOf, READ, WRITE } from "./endpoint.ts";
 
 const reading = { methods: READ, kind: "read", access: inNamespace("host-volume-read") } as const;
-const creating = { methods: WRITE, kind: "write", access: inNamespace("host-volume-create") } as const;
+const creating = { methods: WRITE, kind: "write", access: inNamespaceOf("volume", "host-volume-create") } as const;
 const deleting = { methods: ["DELETE"], kind: "write", access: inNamespace("host-volume-delete") } as const;
 const force = { type: "bool", help: "forgets the volume even if its node does not delete it" } as const;
 
@@ -10,6 +10,11 @@ export const volumeEndpoints = {
   "volumes.list": {
     ...reading,
     path: "/v1/volumes",
+    access: byQuery(
+      (query) => query("type") === "csi",
+      inNamespaceOf("list", "csi-list-volume", "csi-read-volume"),
+      inNamespaceOf("rows", "host-volume-read"),
+    ),
     query: {
       type: { type: "text", help: "`host` or `csi`" },
       node_id: { type: "text", help: "only the volumes of this node" },
@@ -25,7 +30,7 @@ export const volumeEndpoints = {
   "volume.register": {
     ...creating,
     path: "/v1/volume/host/register",
-    access: inNamespace("host-volume-register"),
+    access: inNamespaceOf("volume", "host-volume-register"),
     help: "makes an existing path of a node a host volume",
   },
   "volume.read": { ...reading, path: "/v1/volume/host/:id", help: "shows a host volume and its allocations" },
@@ -39,6 +44,7 @@ export const volumeEndpoints = {
   "claims.list": {
     ...reading,
     path: "/v1/volumes/claims",
+    access: inNamespaceOf("list", "host-volume-read"),
     query: {
       job_id: { type: "text", help: "only the claims of this job" },
       task_group: { type: "text", help: "only the claims of groups with this name" },

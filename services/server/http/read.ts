@@ -28,13 +28,13 @@ export async function answer(query: Query, request: ApiRequest, ports: HttpPorts
   const found = query.find(ports.state.store());
   if (!found.ok) return failed(found.failure);
   if (minIndex === 0 || found.value.index > minIndex) return reply(found.value, ports);
-  if (!ports.parked.take(request.caller)) return failed(tooManyParked(ports.parked.each));
+  if (!ports.parked.take(request.address)) return failed(tooManyParked(ports.parked.each));
   const timeout = new Timeout(jittered(waitMs, request), ports);
   try {
     return await answerLater(query, timeout, request, ports);
   } finally {
     timeout.stop();
-    ports.parked.release(request.caller);
+    ports.parked.release(request.address);
   }
 }
 

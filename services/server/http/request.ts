@@ -1,3 +1,4 @@
+import type { Caller } from "#core/acl";
 import { err, ok, type Result } from "#core/base";
 import { type EndpointName, parseQueryOptions, type PathParams, type QueryOptions, type QueryText } from "#core/api";
 import type { Struct } from "#core/schema";
@@ -20,7 +21,8 @@ export interface ApiRequest {
   /** The body as it was received, for endpoints that take any bytes. */
   readonly bodyBytes: Uint8Array;
   /** The address that the request comes from. */
-  readonly caller: string;
+  readonly address: string;
+  readonly caller: Caller;
   /** The id and the secret of the node that asks for its tasks, separated by a colon. */
   readonly nodeCredentials: string | undefined;
   /** Aborts when the caller hangs up or the server stops. */

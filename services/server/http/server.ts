@@ -2,6 +2,7 @@ import { setMaxListeners } from "node:events";
 import { IncomingMessage } from "node:http";
 import { type Duplex, Readable } from "node:stream";
 import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from "fastify";
+import { uncheckedCaller } from "#core/acl";
 import {
   bodyBytesMax,
   callerHeaders,
@@ -186,7 +187,8 @@ export class HttpServer {
         body: body.toString("utf8"),
         bodyBytes: body,
         nodeCredentials: request.headers["x-drover-node"]?.toString(),
-        caller: callerOf(request.raw.socket),
+        address: callerOf(request.raw.socket),
+        caller: uncheckedCaller,
         signal: this.#signalOf(request.raw, reply),
         memory: this.#memoryOf(request.raw, reply),
       },
