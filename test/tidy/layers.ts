@@ -75,6 +75,7 @@ export const allowedPackages: Readonly<Record<string, readonly string[]>> = {
   "services/client/process": ["koffi"],
   "services/client/supervisor": ["koffi"],
   "integrations/consul": ["consul"],
+  "integrations/vault": ["node-vault"],
   "integrations/dns": ["dns-packet"],
   "cli/platform": ["pino"],
 };
