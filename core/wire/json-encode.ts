@@ -1,6 +1,6 @@
 import { assert, ExactNumber, Secret } from "#core/base";
 import type { Field, FieldType, Struct } from "#core/schema";
-import { fieldsOf, wireNameIn } from "./names.ts";
+import { fieldsOf, type Form, wireNameIn } from "./names.ts";
 import { formatTime } from "./time.ts";
 
 type Writer = (value: unknown) => string;
@@ -8,13 +8,22 @@ type Writer = (value: unknown) => string;
 interface Encoders {
   readonly stored: WeakMap<Struct, Writer>;
   readonly draft: WeakMap<Struct, Writer>;
+  readonly revealed: WeakMap<Struct, Writer>;
 }
 
-const encoders: Encoders = { stored: new WeakMap(), draft: new WeakMap() };
+const encoders: Encoders = { stored: new WeakMap(), draft: new WeakMap(), revealed: new WeakMap() };
 
-/** Encodes a noun as Go's encoding/json does: fields in declared order, null for nil, and map keys sorted. */
+/**
+ * Encodes a noun as Go's encoding/json does: fields in declared order, null for nil, and map keys sorted. Fields that
+ * are marked as secret are written as empty texts.
+ */
 export function encodeJson<T>(struct: Struct<T>, value: T): string {
   return writerOf(struct, "stored")(value);
+}
+
+/** Encodes a noun with its secrets. This is only for messages whose purpose is to hand a secret to its owner. */
+export function encodeJsonWithSecrets<T>(struct: Struct<T>, value: T): string {
+  return writerOf(struct, "revealed")(value);
 }
 
 /** Encodes a draft. Fields that the author left out are null. */
@@ -35,7 +44,7 @@ function writerOf(struct: Struct, form: keyof Encoders): Writer {
   const members: Member[] = [];
   const write: Writer = (value) => writeMembers(members, value as Readonly<Record<string, unknown>>);
   encoders[form].set(struct, write);
-  for (const [name, field] of fieldsOf(struct, form)) members.push(memberOf(struct, name, field, form));
+  for (const [name, field] of fieldsOf(struct, namesOf(form))) members.push(memberOf(struct, name, field, form));
   return write;
 }
 
@@ -47,12 +56,17 @@ interface Member {
 }
 
 const never = (): boolean => false;
+const writeHidden: Writer = () => '""';
+
+function namesOf(form: keyof Encoders): Form {
+  return form === "draft" ? "draft" : "stored";
+}
 
 function memberOf(struct: Struct, name: string, field: Field, form: keyof Encoders): Member {
-  const write = writerOfType(field.type, form);
+  const write = field.secret && form !== "revealed" ? writeHidden : writerOfType(field.type, form);
   return {
     name,
-    key: `${JSON.stringify(wireNameIn(form, struct, name, field))}:`,
+    key: `${JSON.stringify(wireNameIn(namesOf(form), struct, name, field))}:`,
     write,
     isOmitted: isOmittedFor(field, form),
   };

@@ -6,7 +6,14 @@
 export { decodeBinary, encodeBinary, encodeShortLived, readBinary, writeBinary } from "./binary.ts";
 export { ByteReader, ByteWriter, Slab } from "./byte-stream.ts";
 export { decodeJson, jsonReader, jsonReaderOfType } from "./json-decode.ts";
-export { encodeJson, encodeJsonDraft, encodeJsonList, encodeValue, jsonText } from "./json-encode.ts";
+export {
+  encodeJson,
+  encodeJsonDraft,
+  encodeJsonList,
+  encodeJsonWithSecrets,
+  encodeValue,
+  jsonText,
+} from "./json-encode.ts";
 export { parseJson } from "./json-parse.ts";
 export { indentJson } from "./json-indent.ts";
 export { wireName } from "./names.ts";
