@@ -36,6 +36,7 @@ export function httpPorts(
     nodes: nodeChanges,
     nodePools,
     namespaces: server.namespaces,
+    tokens: server.tokens,
     variables: server.variables,
     maintenance: server.maintenance,
     services: server.services,
@@ -49,7 +50,10 @@ export function httpPorts(
       peerAddresses: () => [self.rpcAddress],
       datacenter: options.datacenter,
     },
-    collectGarbage: () => server.leader.collectGarbage(),
+    async collectGarbage() {
+      const collected = await server.tokens.collector.collect(0);
+      return collected.ok ? server.leader.collectGarbage() : collected;
+    },
     timers: machine.timers,
     region: options.region,
     hostNames: options.hostNames,

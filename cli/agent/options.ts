@@ -3,6 +3,7 @@ import { parseBytes } from "#core/values";
 import type { HostNames } from "#core/api";
 import { err, ok, type Result } from "#core/base";
 import { refuseKeyringSettings } from "./keyring-settings.ts";
+import { refuseTokenSettings } from "./token-settings.ts";
 
 /** Settings from the command line, which override those of the configuration files. */
 export interface AgentFlags {
@@ -25,6 +26,7 @@ export interface AgentFlags {
   readonly meta?: Readonly<Record<string, string>> | undefined;
   readonly introductionToken?: string | undefined;
   readonly bootstrapExpect?: number | undefined;
+  readonly aclEnabled?: boolean | undefined;
 }
 
 /** The agent's complete options: configuration files, flags and defaults combined. */
@@ -118,6 +120,7 @@ function withFlags(files: AgentSettings, flags: AgentFlags): AgentSettings {
     ...files,
     client,
     server,
+    ...(flags.aclEnabled !== undefined && { acl: { ...files.acl, enabled: flags.aclEnabled } }),
     ...(flags.region !== undefined && { region: flags.region }),
     ...(flags.datacenter !== undefined && { datacenter: flags.datacenter }),
     ...(flags.nodeName !== undefined && { name: flags.nodeName }),
@@ -186,18 +189,13 @@ function check(options: AgentOptions): Result<AgentOptions> {
       field: "client.servers",
       hint: 'set client { servers = ["ADDRESS:4647"] } or -servers, or enable the server in the same agent',
     });
-  return refuseUnprotected(settings) ?? refuseKeyringSettings(settings) ?? ok(options);
+  return refuseUnprotected(settings) ?? refuseKeyringSettings(settings) ?? refuseTokenSettings(settings) ?? ok(options);
 }
 
 const TLS_SWITCHES = ["http", "rpc", "verify_https_client", "verify_server_hostname"] as const;
 
 /** Refuses settings that ask for protection which this version lacks, instead of running without it. */
-function refuseUnprotected({ acl, tls, server }: AgentSettings): Result<never> | undefined {
-  if (acl?.enabled)
-    return err("not_built", "this version does not support access control", {
-      field: "acl.enabled",
-      hint: "remove acl.enabled; bind to loopback",
-    });
+function refuseUnprotected({ tls, server }: AgentSettings): Result<never> | undefined {
   const tlsSwitch = TLS_SWITCHES.find((name) => tls?.[name]);
   if (tlsSwitch !== undefined)
     return err(

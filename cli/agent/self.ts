@@ -81,7 +81,7 @@ export class SelfReport {
     const { settings } = options;
     const { http, rpc, serf } = options.ports;
     return {
-      ACL: { Enabled: false },
+      ACL: { Enabled: settings.acl?.enabled ?? false },
       Addresses: { HTTP: options.httpAddress, RPC: options.rpcAddress, Serf: options.bindAddress },
       AdvertiseAddrs: { HTTP: `${this.#host}:${http}`, RPC: `${this.#host}:${rpc}`, Serf: `${this.#host}:${serf}` },
       Audit: {},

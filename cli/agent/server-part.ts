@@ -27,6 +27,7 @@ import {
 } from "#server/log";
 import { Nodes } from "#server/nodes";
 import { SnapshotFolder } from "#server/snapshot";
+import type { Tokens } from "#server/tokens";
 import type { Variables } from "#server/variables";
 import { PlanApplier, SliceQueue, SchedulingLock, Worker, type WorkerPorts } from "#server/worker";
 import { type DataDirectory, roomHint, type ServerIdentity } from "./data-directory.ts";
@@ -34,6 +35,7 @@ import { DiskRoom } from "./disk-room.ts";
 import { openIdentities, openKeyring } from "./keyring-part.ts";
 import type { AgentOptions } from "./options.ts";
 import { schedulerDefaults } from "./scheduler-defaults.ts";
+import { openTokens } from "./tokens-part.ts";
 import { createUserServices, type UserServices } from "./user-services.ts";
 import { openVariables } from "./variables-part.ts";
 
@@ -61,6 +63,7 @@ export interface ServerPart extends UserServices {
   readonly identities: Identities;
   readonly leader: Leader;
   readonly nodes: Nodes;
+  readonly tokens: Tokens;
   readonly variables: Variables;
   readonly watches: Watches;
   readonly identity: ServerIdentity;
@@ -101,7 +104,8 @@ export async function openServer(
   const consensus = consensusOf(options, identity, machine, { recovered, store, snapshots, opened: opened.value });
   link.consensus = consensus;
   const keyring = openKeyring(options, directory.keystore, consensus, machine);
-  return ok(assemble(options, identity, machine, { consensus, log: opened.value.log, disk, keyring }));
+  const tokens = openTokens(options, directory.root, { consensus, keyring, disk }, machine);
+  return ok(assemble(options, identity, machine, { consensus, log: opened.value.log, disk, keyring, tokens }));
 }
 
 function deferred(): { promise: Promise<void>; resolve: () => void } {
@@ -162,13 +166,14 @@ interface Storage {
   readonly log: LogHandle;
   readonly disk: DiskRoom;
   readonly keyring: Keyring;
+  readonly tokens: Tokens;
 }
 
 function assemble(
   options: AgentOptions,
   identity: ServerIdentity,
   machine: Machine,
-  { consensus, log, disk, keyring }: Storage,
+  { consensus, log, disk, keyring, tokens }: Storage,
 ): ServerPart {
   const { clock, timers, random, logger } = machine;
   const store = (): Store => consensus.store;
@@ -209,12 +214,25 @@ function assemble(
   const close = async (): Promise<void> => {
     leader.lead(false);
     keyring.lead(false);
+    tokens.collector.lead(false);
     variables.locks.lead(false);
     await consensus.stop();
     await userServices.close();
     await log.close();
   };
-  return { ...userServices, consensus, keyring, identities, leader, nodes, variables, watches, identity, close };
+  return {
+    ...userServices,
+    consensus,
+    keyring,
+    identities,
+    leader,
+    nodes,
+    tokens,
+    variables,
+    watches,
+    identity,
+    close,
+  };
 }
 
 function workerPorts(leader: Leader, applier: PlanApplier, store: () => Store, machine: Machine): WorkerPorts {

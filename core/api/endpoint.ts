@@ -27,6 +27,8 @@ export interface Endpoint {
   readonly path: string;
   readonly kind: EndpointKind;
   readonly access: Access;
+  /** The endpoint exists only while access control is on. */
+  readonly needsAcl?: boolean;
   readonly query?: Readonly<Record<string, QueryParameter>>;
   /** Limits the size of the request body. The default is `BODY_BYTES_MAX`. */
   readonly bodyBytesMax?: number;

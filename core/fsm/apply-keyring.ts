@@ -1,6 +1,7 @@
 import { err, ok, type Result } from "#core/base";
 import { signingUse } from "#core/keyring";
 import type { RootKey } from "#core/model";
+import type { Store } from "#core/store";
 import { unknownNode } from "./apply-nodes.ts";
 import type {
   NodeKeyChange,
@@ -41,9 +42,16 @@ function activateRootKey(applying: Applying, { keyId }: RootKeyName): Result<Out
 
 /** A variable that was encrypted before the rotation can reach the log after the leader has last looked for such variables. */
 function finishRekeying(applying: Applying, { keyId }: RootKeyName): Result<Outcome> {
-  const { rootKeys, variables } = applying.store;
-  const isFinished = rootKeys.get(keyId)?.state === "rekeying" && !variables.usesKey(keyId);
+  const { store } = applying;
+  const isFinished = store.rootKeys.get(keyId)?.state === "rekeying" && encryptedData(store, keyId) === undefined;
   return isFinished ? change(applying, keyId, { state: "inactive" }) : ok({});
+}
+
+/** Names the kind of data that is still encrypted with a key. */
+function encryptedData(store: Store, keyId: string): string | undefined {
+  if (store.variables.usesKey(keyId)) return "variables";
+  if (store.tokens.usesKey(keyId)) return "ACL tokens";
+  return undefined;
 }
 
 /** A signing key is never replaced, because the tokens that it has signed would become invalid. */
@@ -65,8 +73,9 @@ function removeRootKey(applying: Applying, { keyId, isForced }: RootKeyRemove): 
   const key = store.rootKeys.get(keyId);
   if (!key) return unknownKey();
   if (key.state === "active") return err("invalid", "active root key cannot be deleted - call rotate first");
-  const use = store.variables.usesKey(keyId)
-    ? "variables use the key until `drover operator root keyring rotate -full` has encrypted them again"
+  const data = encryptedData(store, keyId);
+  const use = data
+    ? `${data} use the key until \`drover operator root keyring rotate -full\` has encrypted them again`
     : signingUse(store, key, timeMs);
   if (use !== undefined && !isForced)
     return err("invalid", "root key in use, cannot delete", {

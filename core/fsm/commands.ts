@@ -47,6 +47,7 @@ import { keyringCommandTypes } from "./keyring-commands.ts";
 import { AllocationReplace, EvaluationsDelete, SummariesRepair } from "./maintenance-commands.ts";
 import { NamespaceDelete, NamespacePut } from "./namespace-commands.ts";
 import { ServiceDelete } from "./service-commands.ts";
+import { tokenCommandTypes } from "./token-commands.ts";
 import { variableCommandTypes } from "./variable-commands.ts";
 import { volumeCommandTypes } from "./volume-commands.ts";
 
@@ -401,6 +402,7 @@ export const commandTypes = {
   summariesRepair: { number: 73, payload: SummariesRepair },
   allocationReplace: { number: 78, payload: AllocationReplace },
   ...keyringCommandTypes,
+  ...tokenCommandTypes,
   ...variableCommandTypes,
   ...volumeCommandTypes,
 } as const;

@@ -1,5 +1,7 @@
 import { err, FailureError, failureOf, ok, orThrow, type Result } from "#core/base";
 import {
+  AclPolicy,
+  AclRole,
   Deployment,
   Evaluation,
   HostVolume,
@@ -14,6 +16,7 @@ import {
   PeriodicLaunch,
   RootKey,
   SchedulerConfiguration,
+  StoredAclToken,
   StoredVariable,
 } from "#core/model";
 import type { Struct } from "#core/schema";
@@ -133,6 +136,24 @@ const sections: readonly Section[] = [
     StoredVariable,
     (store) => store.variables.values(),
     (store, row) => store.variables.put(row),
+  ),
+  section(
+    70,
+    AclPolicy,
+    (store) => store.policies.values(),
+    (store, row) => store.policies.put(row),
+  ),
+  section(
+    71,
+    AclRole,
+    (store) => store.roles.values(),
+    (store, row) => store.roles.put(row),
+  ),
+  section(
+    72,
+    StoredAclToken,
+    (store) => store.tokens.values(),
+    (store, row) => store.tokens.put(row),
   ),
 ];
 

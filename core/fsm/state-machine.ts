@@ -24,6 +24,7 @@ import { applyForcedRetry } from "./apply-retry.ts";
 import { applyJobScale } from "./apply-scale.ts";
 import { applySchedulerConfigure } from "./apply-scheduler.ts";
 import { applyServiceDelete } from "./apply-services.ts";
+import { tokenRules } from "./apply-tokens.ts";
 import { variableRules } from "./apply-variables.ts";
 import { applyJobStability, applyVersionTagging } from "./apply-versions.ts";
 import { volumeRules } from "./apply-volumes.ts";
@@ -191,6 +192,7 @@ const rules: { readonly [N in CommandName]: Rule<N> } = {
   evaluationsDelete: applyEvaluationsDelete,
   summariesRepair: applySummariesRepair,
   ...keyringRules,
+  ...tokenRules,
   ...variableRules,
   ...volumeRules,
 };

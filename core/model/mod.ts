@@ -460,5 +460,15 @@ export {
   type WantedLog,
 } from "./log-pages.ts";
 export { HOST_NETWORK_ATTRIBUTE, isOwnNetwork, MODE_ATTRIBUTE, NETWORK_AVAILABLE } from "./network-modes.ts";
+export {
+  AclPolicy,
+  AclPolicyStub,
+  AclRole,
+  AclToken,
+  AclTokenStub,
+  OneTimeSecret,
+  OneTimeToken,
+  StoredAclToken,
+} from "./acl.ts";
 export { RootKey, RootKeyMeta, SigningKey, type WrappedKey } from "./root-key.ts";
 export { shownIdentities } from "./shown-identities.ts";

@@ -1,4 +1,6 @@
 import type {
+  AclPolicy,
+  AclRole,
   Deployment,
   Evaluation,
   Job,
@@ -11,6 +13,7 @@ import type {
   PeriodicLaunch,
   RootKey,
   SchedulerConfiguration,
+  StoredAclToken,
   StoredVariable,
 } from "#core/model";
 import { type AllocationColumns, type AllocationTable } from "./allocation-table.ts";
@@ -53,6 +56,9 @@ export interface FrozenStore extends Disposable {
   readonly nodePools: RowTable<NodePool>;
   readonly namespaces: RowTable<Namespace>;
   readonly rootKeys: readonly RootKey[];
+  readonly tokens: RowTable<StoredAclToken>;
+  readonly policies: RowTable<AclPolicy>;
+  readonly roles: RowTable<AclRole>;
   readonly periodicLaunches: RowTable<PeriodicLaunch>;
   readonly scalingEvents: RowTable<JobScalingEvents>;
   readonly variables: RowTable<StoredVariable>;

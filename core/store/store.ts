@@ -24,18 +24,16 @@ import { EvaluationCounts } from "./evaluation-counts.ts";
 import { freezeAllocations, type FrozenStore } from "./frozen-store.ts";
 import { JobIndexes } from "./job-indexes.ts";
 import { NodeTable } from "./node-table.ts";
+import { PolicyTable, RoleTable } from "./policy-tables.ts";
+import { Readers } from "./readers.ts";
 import type { RestoredColumns } from "./restored-columns.ts";
 import { RootKeyTable } from "./root-key-table.ts";
 import { RowTable, rowKey, versionKey } from "./row-table.ts";
 import { SequencedTable } from "./sequenced-table.ts";
 import { ServiceTable } from "./service-table.ts";
+import { TokenTable } from "./token-table.ts";
 import { VariableTable } from "./variable-table.ts";
 import { VolumeTable } from "./volume-table.ts";
-
-/** Counts the readers that still use slots which they have read earlier. */
-interface Readers {
-  count: number;
-}
 
 export interface AllocationStatuses {
   readonly desired: DesiredStatus;
@@ -61,6 +59,9 @@ export class Store {
   readonly periodicLaunches = new RowTable<PeriodicLaunch>();
   readonly scalingEvents = new RowTable<JobScalingEvents>();
   readonly rootKeys = new RootKeyTable((change) => this.#note(change));
+  readonly tokens = new TokenTable((change) => this.#note(change));
+  readonly policies = new PolicyTable((change) => this.#note(change));
+  readonly roles = new RoleTable((change) => this.#note(change));
   readonly services = new ServiceTable(this.allocations, (change) => this.#note(change));
   readonly variables = new VariableTable((change) => this.#note(change));
   readonly volumes = new VolumeTable((change) => this.#note(change));
@@ -77,9 +78,7 @@ export class Store {
   #rowChanges: RowChange[] = [];
   #allocationChanges: AllocationChange[] = [];
   #index = 0;
-  /** The readers that began since freed slots were last recycled, and those that began in the period before. */
-  #readers: Readers = { count: 0 };
-  #earlierReaders: Readers = { count: 0 };
+  readonly #readers = new Readers();
 
   /** The random id of this state. The first leader of the region writes it; before that it is empty. */
   get regionId(): string {
@@ -105,12 +104,9 @@ export class Store {
     this.#index = index;
     this.#rowChanges = [];
     this.#allocationChanges = [];
-    // Slots that were freed in the earlier period can only be known to readers that began before its end.
-    if (this.#earlierReaders.count > 0) return;
+    if (!this.#readers.beginPeriod()) return;
     this.allocations.recycle();
     this.nodes.recycle();
-    this.#earlierReaders = this.#readers;
-    this.#readers = { count: 0 };
   }
 
   finish(): ChangeSet {
@@ -122,15 +118,7 @@ export class Store {
    * disposed of. The rows themselves may change or be removed, but no slot is reused for another row.
    */
   hold(): Disposable {
-    const readers = this.#readers;
-    let isHeld = true;
-    readers.count++;
-    return {
-      [Symbol.dispose]: () => {
-        if (isHeld) readers.count--;
-        isHeld = false;
-      },
-    };
+    return this.#readers.hold();
   }
 
   /** Returns a view of the state as it is now, which can be read later. */
@@ -151,6 +139,9 @@ export class Store {
       nodePools: this.nodePools.clone(),
       namespaces: this.namespaces.clone(),
       rootKeys: this.rootKeys.all,
+      tokens: this.tokens.rows.clone(),
+      policies: this.policies.rows.clone(),
+      roles: this.roles.rows.clone(),
       periodicLaunches: this.periodicLaunches.clone(),
       scalingEvents: this.scalingEvents.clone(),
       variables: this.variables.rows.clone(),

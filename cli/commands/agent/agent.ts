@@ -15,6 +15,7 @@ export const command: Command = {
   usesApi: false,
   handlesSignals: true,
   flags: [
+    { name: "acl-enabled", type: "bool", help: "Turns access control on." },
     { name: "bind", type: "text", value: "address", help: "The address to listen on." },
     { name: "bootstrap-expect", type: "int", value: "count", help: "The number of servers that form the region." },
     { name: "client", type: "bool", help: "Runs a client." },
@@ -106,6 +107,7 @@ function flagsOf({ flags, env }: Context): AgentFlags {
     nodeClass: flags.text("node-class"),
     nodePool: flags.text("node-pool"),
     meta: flags.has("meta") ? meta : undefined,
+    aclEnabled: flags.has("acl-enabled") ? flags.bool("acl-enabled") : undefined,
     bootstrapExpect: flags.int("bootstrap-expect"),
   };
 }

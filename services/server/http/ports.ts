@@ -5,6 +5,7 @@ import type { Store, Watches } from "#core/store";
 import type { Deployments, Jobs, Maintenance, Namespaces, Services } from "#server/jobs";
 import type { Identities, Keyring } from "#server/keyring";
 import type { NodeChanges, NodePools } from "#server/nodes";
+import type { Tokens } from "#server/tokens";
 import type { Variables } from "#server/variables";
 import type { HostVolumes } from "#server/volumes";
 import type { YieldQueue } from "./json-list.ts";
@@ -52,6 +53,7 @@ export interface HttpPorts {
   readonly nodes: NodeChanges;
   readonly nodePools: NodePools;
   readonly volumes: HostVolumes;
+  readonly tokens: Tokens;
   readonly variables: Variables;
   readonly namespaces: Namespaces;
   readonly maintenance: Maintenance;

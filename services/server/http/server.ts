@@ -16,7 +16,7 @@ import {
   routeOf,
   upgradingOnlyWebSockets,
 } from "#core/api";
-import { assert, err, type Failure, failureOf, ok, type Result } from "#core/base";
+import { assert, err, type Failure, failure, failureOf, ok, type Result } from "#core/base";
 import { AnswerMemory } from "./answer-memory.ts";
 import { Bodies } from "./body.ts";
 import { redirect } from "./handlers/agent.ts";
@@ -33,6 +33,9 @@ const KEEP_ALIVE_MS = 72_000;
 const CONNECTIONS_MAX = 4096;
 /** The time that a request waits for a server that is still starting. */
 const STARTING_MS = 5000;
+const ACL_DISABLED = failure("bad_request", "ACL support disabled", {
+  hint: "set acl { enabled = true } in the configuration of the agents, or start them with -acl-enabled",
+});
 
 /** The endpoint that a request is for, and its parameters. */
 interface Target {
@@ -156,6 +159,7 @@ export class HttpServer {
     if (route.kind === "unknown" && /^\/v1(?:\/client)?\/allocation\//.test(url.path))
       return text("resource not found", 404);
     if (route.kind !== "endpoint") return this.#withoutEndpoint(route.kind, `${method} ${url.path}`);
+    if ("needsAcl" in endpoints[route.name] && !this.#ports.aclEnabled) return failed(ACL_DISABLED);
     if (this.#webSockets.isAskedBy(request.raw) && endpoints[route.name].kind !== "websocket")
       return text(`${url.path} does not offer a WebSocket`, 400);
     this.#targets.set(request.raw, { endpoint: route.name, params: route.params, url });

@@ -1,0 +1,44 @@
+import { AclPolicy, AclRole, OneTimeSecret, StoredAclToken } from "#core/model";
+import { type DraftFields, type InferFields, int, list, ref, type Struct, struct, text } from "#core/schema";
+
+const aclBootstrapFields = { token: ref(1, () => StoredAclToken), resetIndex: int(2) };
+/** `resetIndex` is the number in the reset file, or 0 without one. */
+export interface AclBootstrap extends InferFields<typeof aclBootstrapFields> {}
+const AclBootstrap: Struct<AclBootstrap, DraftFields<typeof aclBootstrapFields>> = struct(
+  "AclBootstrap",
+  aclBootstrapFields,
+);
+
+const tokensDeleteFields = { accessorIds: list(1, text) };
+export interface TokensDelete extends InferFields<typeof tokensDeleteFields> {}
+const TokensDelete: Struct<TokensDelete, DraftFields<typeof tokensDeleteFields>> = struct(
+  "TokensDelete",
+  tokensDeleteFields,
+);
+
+const tokensReencryptFields = {
+  tokens: list(
+    1,
+    ref.of(() => StoredAclToken),
+  ),
+};
+/** Only the accessor and the encrypted secret of each token are set. */
+export interface TokensReencrypt extends InferFields<typeof tokensReencryptFields> {}
+const TokensReencrypt: Struct<TokensReencrypt, DraftFields<typeof tokensReencryptFields>> = struct(
+  "TokensReencrypt",
+  tokensReencryptFields,
+);
+
+export const tokenCommandTypes = {
+  aclBootstrap: { number: 139, payload: AclBootstrap },
+  tokenCreate: { number: 140, payload: StoredAclToken },
+  tokenUpdate: { number: 141, payload: StoredAclToken },
+  tokensDelete: { number: 142, payload: TokensDelete },
+  tokensReencrypt: { number: 143, payload: TokensReencrypt },
+  oneTimeCreate: { number: 144, payload: OneTimeSecret },
+  oneTimeExchange: { number: 145, payload: OneTimeSecret },
+  aclPolicyPut: { number: 146, payload: AclPolicy },
+  aclPolicyDelete: { number: 147, payload: struct("AclPolicyDelete", { name: text(1) }) },
+  rolePut: { number: 148, payload: AclRole },
+  roleDelete: { number: 149, payload: struct("RoleDelete", { id: text(1) }) },
+} as const;

@@ -1,0 +1,26 @@
+/** Counts the readers that still use slots which they have read earlier. */
+export class Readers {
+  /** The readers that began since freed slots were last recycled, and those that began in the period before. */
+  #current = { count: 0 };
+  #earlier = { count: 0 };
+
+  hold(): Disposable {
+    const readers = this.#current;
+    let isHeld = true;
+    readers.count++;
+    return {
+      [Symbol.dispose]: () => {
+        if (isHeld) readers.count--;
+        isHeld = false;
+      },
+    };
+  }
+
+  /** Fails while readers of the earlier period remain, because only they can know the slots that were freed in it. */
+  beginPeriod(): boolean {
+    if (this.#earlier.count > 0) return false;
+    this.#earlier = this.#current;
+    this.#current = { count: 0 };
+    return true;
+  }
+}

@@ -1,0 +1,90 @@
+import type { OneTimeSecret, StoredAclToken } from "#core/model";
+import type { RowChange } from "./change.ts";
+import { RowTable, rowKey } from "./row-table.ts";
+import { SequencedTable } from "./sequenced-table.ts";
+
+const TIME_DIGITS = 16;
+
+/** The ACL tokens of a region, by accessor. */
+export class TokenTable {
+  readonly rows = new SequencedTable<StoredAclToken>((row) => row.createIndex);
+  readonly #bySecretHash = new Map<string, StoredAclToken>();
+  readonly #oneTimeSecrets = new Map<string, OneTimeSecret>();
+  readonly #byKey = new Map<string, Set<StoredAclToken>>();
+  readonly #byExpiration = new RowTable<StoredAclToken>();
+  readonly #note: (change: RowChange) => void;
+
+  constructor(note: (change: RowChange) => void) {
+    this.#note = note;
+  }
+
+  get(accessorId: string): StoredAclToken | undefined {
+    return this.rows.get(accessorId);
+  }
+
+  /** This also finds tokens that have expired. */
+  withSecretHash(secretHash: string): StoredAclToken | undefined {
+    return this.#bySecretHash.get(secretHash);
+  }
+
+  oneTimeSecret(secretHash: string): OneTimeSecret | undefined {
+    return this.#oneTimeSecrets.get(secretHash);
+  }
+
+  *expiredAt(timeMs: number): Generator<StoredAclToken> {
+    for (const token of this.#byExpiration.values()) {
+      if (token.expirationTimeMs > timeMs) return;
+      yield token;
+    }
+  }
+
+  /** The order may differ between servers. */
+  encryptedWith(keyId: string): Iterable<StoredAclToken> {
+    return this.#byKey.get(keyId) ?? [];
+  }
+
+  usesKey(keyId: string): boolean {
+    return this.#byKey.has(keyId);
+  }
+
+  /** The index of the table `acl_token_bootstrap` records the bootstrap, even after its token is deleted. */
+  noteBootstrap(): void {
+    this.#note({ table: "acl_token_bootstrap", id: "", namespace: "", kind: "upsert" });
+  }
+
+  put(token: StoredAclToken): void {
+    this.putSilently(token);
+    this.#note({ table: "acl_token", id: token.accessorId, namespace: "", kind: "upsert" });
+  }
+
+  /** Stores a change that readers cannot see, and therefore wakes none of them. */
+  putSilently(token: StoredAclToken): void {
+    const { keyId } = token.encrypted;
+    this.#removeFromIndexes(token.accessorId);
+    this.rows.set(token.accessorId, token);
+    this.#bySecretHash.set(token.secretHash, token);
+    this.#byKey.set(keyId, (this.#byKey.get(keyId) ?? new Set<StoredAclToken>()).add(token));
+    if (token.expirationTimeMs > 0) this.#byExpiration.set(expirationKey(token), token);
+    for (const secret of token.oneTimeSecrets ?? []) this.#oneTimeSecrets.set(secret.secretHash, secret);
+  }
+
+  delete(accessorId: string): void {
+    this.#removeFromIndexes(accessorId);
+    if (this.rows.delete(accessorId)) this.#note({ table: "acl_token", id: accessorId, namespace: "", kind: "delete" });
+  }
+
+  #removeFromIndexes(accessorId: string): void {
+    const known = this.get(accessorId);
+    if (!known) return;
+    this.#bySecretHash.delete(known.secretHash);
+    this.#byExpiration.delete(expirationKey(known));
+    for (const { secretHash } of known.oneTimeSecrets ?? []) this.#oneTimeSecrets.delete(secretHash);
+    const ofKey = this.#byKey.get(known.encrypted.keyId);
+    ofKey?.delete(known);
+    if (ofKey?.size === 0) this.#byKey.delete(known.encrypted.keyId);
+  }
+}
+
+function expirationKey({ expirationTimeMs, accessorId }: StoredAclToken): string {
+  return rowKey(String(expirationTimeMs).padStart(TIME_DIGITS, "0"), accessorId);
+}

@@ -1,0 +1,36 @@
+import { createHash } from "node:crypto";
+import { pick, Secret } from "#core/base";
+import type { AclToken, AclTokenStub, StoredAclToken } from "#core/model";
+import type { Store } from "#core/store";
+import { formatDuration } from "#core/values";
+
+/** Returns the value of a field `Hash`, by which callers notice that an object has changed. */
+export function contentHash(...content: readonly unknown[]): Uint8Array {
+  return createHash("sha256").update(JSON.stringify(content)).digest();
+}
+
+/** The roles appear with their current names, and deleted ones are left out. */
+export function tokenStub(token: StoredAclToken, store: Store): AclTokenStub {
+  const { accessorId, name, type, policies, global, roleIds, createTimeMs, createIndex, modifyIndex } = token;
+  const roles = roleIds?.flatMap((id) => store.roles.get(id) ?? []).map((role) => pick(role, "id", "name")) ?? null;
+  const hash = contentHash(name, type, policies, roleIds, global);
+  const expirationTimeMs = token.expirationTimeMs || null;
+  return {
+    accessorId,
+    name,
+    type,
+    policies,
+    global,
+    roles,
+    hash,
+    createTimeMs,
+    expirationTimeMs,
+    createIndex,
+    modifyIndex,
+  };
+}
+
+export function shownToken(token: StoredAclToken, secret: string, store: Store): AclToken {
+  const expirationTtl = token.ttlMs === 0 ? "" : formatDuration(token.ttlMs * 1e6);
+  return { ...tokenStub(token, store), secretId: new Secret(secret), expirationTtl };
+}
