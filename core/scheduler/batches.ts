@@ -17,8 +17,9 @@ export interface PlaceBatch {
  */
 export function batchesOf({ allocations }: Store, { group, place, canaries, destructive }: GroupPlan): PlaceBatch[] {
   const replacing = destructive.map((slot) => ({ nameIndex: allocations.columns.nameIndex.get(slot), previous: slot }));
-  const current = [...place.filter(({ job }) => job === undefined), ...replacing];
-  const earlier = new Set(place.map(({ job }) => job).filter((job) => job !== undefined));
+  const earlier = new Set<Job>();
+  for (const { job } of place) if (job) earlier.add(job);
+  const current = (earlier.size === 0 ? place : place.filter(({ job }) => job === undefined)).concat(replacing);
   const batches = [
     { group, job: undefined, isCanary: false, places: current },
     { group, job: undefined, isCanary: true, places: canaries },

@@ -56,6 +56,7 @@ export class TextSearch {
     this.#stepsLeft -= steps;
     const asked = this.#lists.get(wanted) ?? new Set(words(wanted));
     this.#lists.set(wanted, asked);
+    if (how === "some" && !list.includes(",")) return asked.has(list.trim());
     const found = words(list).filter((word) => asked.has(word));
     return how === "some" ? found.length > 0 : new Set(found).size === asked.size;
   }

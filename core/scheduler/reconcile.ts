@@ -95,7 +95,7 @@ export function reconcileGroup(
   const waiting = sorted.destructive.length - destructive.length + canaries.staying.length;
   const remaining = new Set([...staying, ...canaries.staying]);
   for (const slot of destructive) remaining.delete(slot);
-  const occupied = new Set([...used, ...names]);
+  const occupied = new Set(reunion.away.length > 0 ? [...used, ...names] : []);
   const isWanted = (slot: number): boolean =>
     isCanary(slot) ? canaries.isWanted(slot) : occupied.has(store.allocations.columns.nameIndex.get(slot));
   const away = reunion.away.filter(isWanted);
@@ -214,7 +214,8 @@ function ownNamesFirst(
   { allocations: { columns } }: Store,
   names: readonly number[],
   previous: readonly number[],
-): number[] {
+): readonly number[] {
+  if (previous.length === 0) return names;
   const left = new Set(names);
   const own = previous.map((slot) => {
     const name = columns.nameIndex.get(slot);

@@ -28,7 +28,7 @@ import { type Found, Placer } from "./placer.ts";
 import { algorithmOf } from "./pool-settings.ts";
 import { placeSticky } from "./sticky.ts";
 import { type EvictingPlace, EvictingPlacer, Preemptions } from "./preemption.ts";
-import { type GroupPlan, reconcileGroup } from "./reconcile.ts";
+import { type GroupPlan, type Place, reconcileGroup } from "./reconcile.ts";
 import { Residence } from "./residence.ts";
 import { type FollowUps, planFollowUps, type Postponement, trackerAfter } from "./reschedule.ts";
 import {
@@ -398,10 +398,11 @@ class Scheduling {
     const placer = new Placer(this.#store, fit, runs.nodePool, context.seed);
     yield* placer.consider(nodes);
     const metric = placer.metric();
-    const placements: PlannedPlacement[] = [];
+    const [free, forced]: [PlannedPlacement[], PlannedPlacement[]] = [[], []];
     let evicting: EvictingPlacer | undefined;
     const perStep = Math.min(PLACES_PER_STEP, Math.ceil(COMBINATIONS_PER_STEP / (1 + fit.spreads.size)));
-    for (const [at, { nameIndex, previous }] of batch.places.entries()) {
+    for (let at = 0; at < batch.places.length; at++) {
+      const { nameIndex, previous } = batch.places[at] as Place;
       if (at % perStep === 0) yield;
       const tracker = previous === undefined ? null : this.#trackerAfter(previous, runs);
       const penalties = this.#penaltiesOf(tracker);
@@ -410,13 +411,13 @@ class Scheduling {
         evicting ??= yield* EvictingPlacer.begin(this.#preemptions, fit, placer.exhausted, context.seed);
         found = yield* evicting.place(penalties);
       }
+      const placements = found && "preempted" in found ? forced : free;
       if (found) placements.push(planned(found, nameIndex, this.#placementOf(fit, found, previous, tracker)));
       else {
         this.#fail(group.name, () => placer.metric());
         this.#keep(previous, fit, context);
       }
     }
-    const [free, forced] = [placements.filter(isFree), placements.filter((placement) => !isFree(placement))];
     this.#placed.push({ group, job, isCanary, metric, placements: free });
     this.#placed.push({ group, job, isCanary, metric: withoutExhausted(metric), placements: forced });
     this.#noteFeasibility(fit);
@@ -479,9 +480,4 @@ function planned(
   const { node, usage, scores } = found;
   const plain = { node, nameIndex, usage, scores, placement };
   return "preempted" in found ? { ...plain, preempted: found.preempted } : plain;
-}
-
-/** Whether a place had room, so that nothing has to be evicted. */
-function isFree({ preempted }: PlannedPlacement): boolean {
-  return preempted === undefined;
 }
