@@ -30,5 +30,5 @@ export function couldTake(store: Store, job: Job, group: TaskGroup, node: number
     if (mayEvict(job, priorityMax, other)) changes.free(node, allocations.usageAt(slot));
   }
   if (shortageOn(askOf(group), row, node, changes)) return false;
-  return assignPorts(row, group, (port) => changes.isPortTaken(node, port), 0).ok;
+  return assignPorts(changes, node, group, 0).ok;
 }

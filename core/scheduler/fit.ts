@@ -1,5 +1,5 @@
 import type { Job, Node, SharedNetworks, TaskCores, TaskGroup } from "#core/model";
-import { type NodeScores, type Store, type Usage, type UsageChanges, withCores } from "#core/store";
+import { type FreeShares, type NodeScores, type Store, type Usage, type UsageChanges, withCores } from "#core/store";
 import { Affinities } from "./affinity.ts";
 import { type Ask, askOf, shortageOn, usageOn } from "./ask.ts";
 import type { TextSearch } from "./constraint.ts";
@@ -61,12 +61,15 @@ export class Fit {
    * would outweigh an even spread. A job with affinities or further spreads asks for such a compromise.
    */
   readonly isKeptEven: boolean;
+  /** Whether all nodes of a computed class can run the group if one of them can. */
+  readonly isDecidedByClass: boolean;
   readonly ignoresMemoryMax: boolean;
   readonly #context: FitContext;
   readonly #distinct: "job" | "group" | undefined;
   readonly #properties: DistinctProperties;
   readonly #affinities: Affinities;
   readonly #lists: ScoreLists;
+  readonly #free: FreeShares = { cpu: 0, memory: 0 };
   #earlierProperties: EarlierProperties | undefined;
 
   /**
@@ -78,6 +81,7 @@ export class Fit {
     this.volumes = new VolumeNeeds(context.store, job, group, nameIndex);
     this.staticPorts = new Set(group.networks?.[0]?.reservedPorts?.map(({ value }) => value));
     this.feasibility = new Feasibility(job, group, context.search);
+    this.isDecidedByClass = !this.feasibility.escapesClass && this.volumes.isEmpty;
     this.ignoresMemoryMax = isMemoryMaxDenied(context.store, job, group);
     this.#context = context;
     this.#lists = new ScoreLists(context.algorithm);
@@ -100,11 +104,6 @@ export class Fit {
   /** Whether each placement changes the scores of other nodes too. */
   get hasSpreads(): boolean {
     return !this.spreads.isEmpty;
-  }
-
-  /** Whether all nodes of a computed class can run the group if one of them can. */
-  get isDecidedByClass(): boolean {
-    return !this.feasibility.escapesClass && this.volumes.isEmpty;
   }
 
   refuse(slot: number): Refusal | undefined {
@@ -152,9 +151,7 @@ export class Fit {
   }
 
   hasPorts(slot: number, changes: UsageChanges): boolean {
-    const node = this.#nodeAt(slot);
-    if (!node) return false;
-    return assignPorts(node, this.ask.group, (port) => changes.isPortTaken(slot, port), this.#portSeed(slot)).ok;
+    return this.#nodeAt(slot) !== undefined && assignPorts(changes, slot, this.ask.group, this.#portSeed(slot)).ok;
   }
 
   /**
@@ -162,9 +159,8 @@ export class Fit {
    */
   give(slot: number): Given | Refusal {
     const { changes, collisions, jobNodes } = this.#context;
-    const isTaken = (port: Parameters<UsageChanges["isPortTaken"]>[1]): boolean => changes.isPortTaken(slot, port);
     const node = this.#nodeAt(slot) as Node;
-    const ports = assignPorts(node, this.ask.group, isTaken, this.#portSeed(slot));
+    const ports = assignPorts(changes, slot, this.ask.group, this.#portSeed(slot));
     if (!ports.ok) return { kind: "exhausted", reason: ports.dimension };
     const cores = assignCores(node, this.ask.cores, (core) => changes.isCoreTaken(slot, core));
     if (!cores) return { kind: "exhausted", reason: "cores" };
@@ -197,13 +193,17 @@ export class Fit {
    * one.
    */
   rank(slot: number, penalties = noPenalties): number {
-    let sum = rankFit(this.#freeCpu(slot), this.#freeMemory(slot), this.#context.algorithm);
+    const { cpu, memory } = this.#freeShares(slot);
+    const packing = rankFit(cpu, memory, this.#context.algorithm);
     const terms = this.termsAt(slot, penalties);
-    if (terms === 1) return sum;
-    sum += this.#antiAffinity(slot);
+    return terms === 1 ? packing : this.#withOtherTerms(packing, slot, penalties) / terms;
+  }
+
+  #withOtherTerms(packing: number, slot: number, penalties: ReadonlySet<number>): number {
+    let sum = packing + this.#antiAffinity(slot);
     if (penalties.has(slot)) sum += PENALTY;
     if (!this.#affinities.isEmpty) sum += this.#affinities.scoreAt(slot);
-    return sum / terms;
+    return sum;
   }
 
   /** Returns the score of `rank` with the boost of spreads. */
@@ -222,9 +222,10 @@ export class Fit {
 
   /** Returns the exact scores, which are reported to users. */
   scores(slot: number, penalties = noPenalties): NodeScores {
+    const { cpu, memory } = this.#freeShares(slot);
     const scores = this.#lists.of({
-      freeCpu: this.#freeCpu(slot),
-      freeMemory: this.#freeMemory(slot),
+      freeCpu: cpu,
+      freeMemory: memory,
       antiAffinity: this.#antiAffinity(slot),
       hasPenalty: penalties.size > 0 && penalties.has(slot),
       affinity: this.#affinities.isEmpty ? undefined : this.#affinities.scoreAt(slot),
@@ -248,15 +249,10 @@ export class Fit {
     return count === 0 ? 0 : -(count + 1) / Math.max(1, this.ask.group.count);
   }
 
-  /** Returns the part of the node's CPU that would be free with one more allocation on it. */
-  #freeCpu(slot: number): number {
-    const { changes, store } = this.#context;
-    return 1 - (changes.usedCpuMhz(slot) + this.usageOn(slot).cpuMhz) / store.nodes.columns.cpuMhz.get(slot);
-  }
-
-  #freeMemory(slot: number): number {
-    const { changes, store } = this.#context;
-    return 1 - (changes.usedMemoryMib(slot) + this.ask.usage.memoryMib) / store.nodes.columns.memoryMib.get(slot);
+  /** The result is valid until the next call. */
+  #freeShares(slot: number): Readonly<FreeShares> {
+    this.#context.changes.measureFree(slot, this.usageOn(slot), this.#free);
+    return this.#free;
   }
 
   #portSeed(slot: number): number {

@@ -7,9 +7,8 @@ import {
   type Node,
   type Port,
 } from "#core/model";
+import { DEFAULT_HOST_NETWORK } from "#core/store";
 import { resolveTarget } from "./constraint.ts";
-
-export const DEFAULT_HOST_NETWORK = "default";
 
 /** A network mode or a host network that a group needs and a node cannot offer. */
 export interface MissingNetwork {
@@ -21,7 +20,8 @@ export interface MissingNetwork {
 
 /** Returns the name of a port's host network, which may depend on the node, as in `${meta.network}`. */
 export function hostNetworkOn(node: Node, written: Port["hostNetwork"]): string {
-  return resolveTarget(node, written || DEFAULT_HOST_NETWORK) ?? written;
+  if (written === "" || written === DEFAULT_HOST_NETWORK) return DEFAULT_HOST_NETWORK;
+  return resolveTarget(node, written) ?? written;
 }
 
 /** The networks that a group needs on its node. */

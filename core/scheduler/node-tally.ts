@@ -48,7 +48,11 @@ export class NodeTally {
     if (tally === undefined) return fit.refuse(slot);
     tally.available++;
     if (tally.isFeasible === false) return BY_CLASS;
-    if (tally.isFeasible && fit.isDecidedByClass) return fit.refuseAgain(slot);
+    return tally.isFeasible && fit.isDecidedByClass ? fit.refuseAgain(slot) : this.#checkFully(slot, tally);
+  }
+
+  #checkFully(slot: number, tally: ClassTally): Refusal | undefined {
+    const fit = this.#fit;
     const refusal = fit.refuse(slot);
     tally.isFeasible ??= fit.feasibility.classes.get(this.#store.nodes.at(slot)?.computedClass ?? "");
     return refusal;

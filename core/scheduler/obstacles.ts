@@ -224,7 +224,7 @@ function missingPorts(fit: Fit, slot: number, node: Node, changes: UsageChanges)
   const network = group.networks?.[0];
   const taken = (network?.reservedPorts ?? []).filter((port) => {
     const alone = { ...group, networks: network ? [{ ...network, reservedPorts: [port], dynamicPorts: null }] : null };
-    return !assignPorts(node, alone, (each) => changes.isPortTaken(slot, each), 0).ok;
+    return !assignPorts(changes, slot, alone, 0).ok;
   });
   return taken.length === 0 ? [{ kind: "dynamic-ports" }] : taken.map(({ value }) => ({ kind: "port", port: value }));
 }

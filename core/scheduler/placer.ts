@@ -26,6 +26,7 @@ export class Placer {
   readonly #exhausted: number[] = [];
   /** The scores that the latest placement has reported. Most of its runners-up are reported by the next one too. */
   #reported: readonly NodeScores[] = [];
+  #reportedOrdering = 0;
 
   constructor(store: Store, fit: Fit, pool: string, seed: number) {
     this.#fit = fit;
@@ -89,6 +90,7 @@ export class Placer {
         this.#drop(node, refusal);
         continue;
       }
+      this.#forgetOutdatedScores();
       const scores = this.#heap.top(TOP_SCORES).map((slot) => this.#scoresOf(slot, penalties));
       const given = this.#fit.give(node);
       if ("kind" in given) {
@@ -102,11 +104,17 @@ export class Placer {
     return undefined;
   }
 
+  #forgetOutdatedScores(): void {
+    if (!(this.#heap instanceof SpreadRanking) || this.#heap.orderings === this.#reportedOrdering) return;
+    this.#reportedOrdering = this.#heap.orderings;
+    this.#reported = [];
+  }
+
   #scoresOf(slot: number, penalties: ReadonlySet<number>): NodeScores {
     if (penalties.size > 0) return this.#fit.scores(slot, penalties);
     for (let at = 1; at < this.#reported.length; at++) {
       const known = this.#reported[at] as NodeScores;
-      if (known.node === slot && boostIn(known) === this.#fit.spreads.boostAt(slot)) return known;
+      if (known.node === slot) return known;
     }
     return this.#fit.scores(slot);
   }
@@ -139,9 +147,4 @@ export class Placer {
     if (refusal.kind === "exhausted") this.#exhausted.push(slot);
     this.#tally.refused(slot, refusal);
   }
-}
-
-function boostIn({ scores }: NodeScores): number {
-  const last = scores[scores.length - 1];
-  return last?.[0] === "allocation-spread" ? last[1] : 0;
 }

@@ -7,11 +7,14 @@ import {
   type SharedNetworks,
   type TaskGroup,
 } from "#core/model";
-import type { HostPort } from "#core/store";
-import { DEFAULT_HOST_NETWORK, hostNetworkOn } from "./networks.ts";
-
-const DYNAMIC_MIN_DEFAULT = 20_000;
-const DYNAMIC_MAX_DEFAULT = 32_000;
+import {
+  DEFAULT_HOST_NETWORK,
+  hostNetworkAddresses,
+  type HostPort,
+  type NodeAddresses,
+  type UsageChanges,
+} from "#core/store";
+import { hostNetworkOn } from "./networks.ts";
 
 /** The ports that an allocation gets, or the dimension that ran out. */
 export type PortAssignment =
@@ -20,52 +23,42 @@ export type PortAssignment =
 
 const noPorts: PortAssignment = { ok: true, shared: { networks: null, ports: null }, ports: [] };
 
+/** The search for the ports of one allocation. */
+interface Search {
+  readonly changes: UsageChanges;
+  readonly slot: number;
+  readonly node: Node;
+  readonly addresses: NodeAddresses;
+  /** The ports that the allocation has got so far. They are not recorded if it wants only one. */
+  readonly own: Set<string> | undefined;
+}
+
 /**
- * Assigns ports on a node. Static ports are taken as requested. The search for dynamic ports begins at a position that
- * depends on the seed.
+ * Chooses ports that are free on a registered node after `changes`. Static ports are taken as requested. The search for
+ * dynamic ports begins at a position that depends on the seed.
  */
-export function assignPorts(
-  node: Node,
-  group: TaskGroup,
-  isTaken: (port: HostPort) => boolean,
-  seed: number,
-): PortAssignment {
+export function assignPorts(changes: UsageChanges, slot: number, group: TaskGroup, seed: number): PortAssignment {
   const network = group.networks?.[0];
   if (!network) return noPorts;
-  const host = hostOf(node);
-  const chosen: AllocatedPortMapping[] = [];
   const wanted = portsOf(network);
-  // A single port cannot collide with others of the same allocation.
+  const addresses = changes.nodes.addressesAt(slot);
   const own = wanted.length > 1 ? new Set<string>() : undefined;
-  const isFree = (port: HostPort): boolean => !isTaken(port) && !own?.has(keyOf(port));
-  for (const port of wanted) {
-    const name = hostNetworkOn(node, port.hostNetwork);
-    const all = name === DEFAULT_HOST_NETWORK ? host.addresses : namedAddresses(node, name);
-    // A mapped port may answer on all addresses of the node, so a second address does not make room for another one.
-    const addresses = all.length > 1 && isOwnNetwork(network) ? all.slice(0, 1) : all;
-    const isStatic = port.value > 0;
-    const found = isStatic
-      ? onAnyAddress(addresses, port.value, isFree)
-      : pickDynamic(host, addresses[0] ?? "", seed + chosen.length, isFree);
-    if (!found)
-      return {
-        ok: false,
-        dimension: isStatic
-          ? `network: reserved port collision ${port.label}=${port.value}`
-          : "network: dynamic port selection failed",
-      };
-    own?.add(keyOf(found));
-    chosen.push({
-      label: port.label,
-      value: found.value,
-      to: port.to === -1 ? found.value : port.to,
-      hostIp: found.hostIp,
-      ignoreCollision: port.ignoreCollision,
-    });
-  }
+  const search = { changes, slot, node: changes.nodes.at(slot) as Node, addresses, own };
   // V8 reserves 17 items for an array that grows by `push`, which would waste memory as long as the plan exists.
-  const ports = chosen.slice();
-  return { ok: true, shared: describe(host, network, ports), ports };
+  // oxlint-disable-next-line no-new-array -- `Array.from` is much slower, and this runs for each placement
+  const ports = new Array<AllocatedPortMapping>(wanted.length);
+  for (let at = 0; at < wanted.length; at++) {
+    const port = wanted[at] as Port;
+    const found = port.value > 0 ? findStatic(search, port, network) : findDynamic(search, port, seed + at);
+    if (!found) return { ok: false, dimension: exhaustedBy(port) };
+    own?.add(keyOf(found));
+    ports[at] = found;
+  }
+  return { ok: true, shared: describe(addresses, network, ports), ports };
+}
+
+function exhaustedBy({ label, value }: Port): string {
+  return value > 0 ? `network: reserved port collision ${label}=${value}` : "network: dynamic port selection failed";
 }
 
 function portsOf({ reservedPorts, dynamicPorts }: NetworkResource): readonly Port[] {
@@ -76,33 +69,38 @@ function keyOf({ hostIp, value }: HostPort): string {
   return `${hostIp}:${value}`;
 }
 
-/** Finds an address on which a static port is free. The same port may be used once on each address of the node. */
-function onAnyAddress(
-  addresses: readonly string[],
-  value: number,
-  isFree: (port: HostPort) => boolean,
-): HostPort | undefined {
-  const hostIp = addresses.find((address) => isFree({ hostIp: address, value }));
-  return hostIp === undefined ? undefined : { hostIp, value };
+function isFree({ changes, slot, own }: Search, port: HostPort): boolean {
+  return !changes.isPortTaken(slot, port) && !own?.has(keyOf(port));
 }
 
-function pickDynamic(
-  { low, high }: Host,
-  hostIp: string,
-  seed: number,
-  isFree: (port: HostPort) => boolean,
-): HostPort | undefined {
-  const range = high - low + 1;
+function mappingOf({ label, to, ignoreCollision }: Port, hostIp: string, value: number): AllocatedPortMapping {
+  return { label, value, to: to === -1 ? value : to, hostIp, ignoreCollision };
+}
+
+/** Finds an address on which a static port is free. The same port may be used once on each address of the node. */
+function findStatic(search: Search, port: Port, network: NetworkResource): AllocatedPortMapping | undefined {
+  const name = hostNetworkOn(search.node, port.hostNetwork);
+  const all = name === DEFAULT_HOST_NETWORK ? search.addresses.all : hostNetworkAddresses(search.node, name);
+  // A mapped port may answer on all addresses of the node, so a second address does not make room for another one.
+  const usable = isOwnNetwork(network) ? all.slice(0, 1) : all;
+  return usable.map((hostIp) => mappingOf(port, hostIp, port.value)).find((mapping) => isFree(search, mapping));
+}
+
+function findDynamic(search: Search, port: Port, seed: number): AllocatedPortMapping | undefined {
+  const { dynamicAddress, dynamicPortMin, dynamicPortMax } = search.addresses;
+  const name = hostNetworkOn(search.node, port.hostNetwork);
+  const hostIp = name === DEFAULT_HOST_NETWORK ? dynamicAddress : (hostNetworkAddresses(search.node, name)[0] ?? "");
+  const range = dynamicPortMax - dynamicPortMin + 1;
   for (let step = 0; step < range; step++) {
-    const port = { hostIp, value: low + ((seed + step) % range) };
-    if (isFree(port)) return port;
+    const mapping = mappingOf(port, hostIp, dynamicPortMin + ((seed + step) % range));
+    if (isFree(search, mapping)) return mapping;
   }
   return undefined;
 }
 
 /** The fields are copied by name, because spreading these objects would take a fifth of the time of a placement. */
 function describe(
-  { device, ip }: Host,
+  { device, ip }: NodeAddresses,
   network: NetworkResource,
   ports: readonly AllocatedPortMapping[],
 ): SharedNetworks {
@@ -119,40 +117,4 @@ function filled(ports: readonly Port[] | null, chosen: readonly HostPort[], offs
     const { value } = chosen[offset + at] as HostPort;
     return { label, value, to, hostNetwork, ignoreCollision };
   });
-}
-
-/** The preferred network of a node, the addresses on which its ports are reachable, and its range of dynamic ports. */
-interface Host {
-  readonly device: string;
-  readonly ip: string;
-  readonly addresses: readonly string[];
-  readonly low: number;
-  readonly high: number;
-}
-
-/** These values lie deep in the row of a node, which is rarely in the processor's cache. A row never changes. */
-const hosts = new WeakMap<Node, Host>();
-
-function hostOf(node: Node): Host {
-  const known = hosts.get(node);
-  if (known) return known;
-  const networks = (node.nodeResources?.networks ?? []).filter(({ ip, mode }) => ip !== "" && mode !== "bridge");
-  const named = namedAddresses(node, DEFAULT_HOST_NETWORK);
-  const addresses = named.length > 0 ? named : networks.map(({ ip }) => ip);
-  const host = {
-    device: networks[0]?.device ?? "",
-    ip: networks[0]?.ip ?? "",
-    addresses: addresses.length === 0 ? [""] : addresses,
-    low: node.nodeResources?.minDynamicPort || DYNAMIC_MIN_DEFAULT,
-    high: node.nodeResources?.maxDynamicPort || DYNAMIC_MAX_DEFAULT,
-  };
-  hosts.set(node, host);
-  return host;
-}
-
-function namedAddresses(node: Node, name: string): string[] {
-  const named: string[] = [];
-  for (const network of node.nodeResources?.nodeNetworks ?? [])
-    for (const { alias, address } of network.addresses ?? []) if (alias === name) named.push(address);
-  return named;
 }

@@ -51,7 +51,8 @@ export class ScoreHeap {
 
   /** Returns the best `count` slots, best first, without removing them. */
   top(count: number): number[] {
-    const found = this.#slots.slice(0, Math.min(count, this.#size));
+    // oxlint-disable-next-line no-new-array -- `Array.from` is much slower, and this runs for each placement
+    const found = new Array<number>(Math.min(count, this.#size));
     let length = 1;
     pending[0] = 0;
     for (let place = 0; place < found.length; place++) {

@@ -8,8 +8,9 @@ interface Zone {
   /** Nodes are bucketed by the number of terms in their score, because a boost weighs more in a mean of fewer terms. */
   readonly buckets: Bucket[];
   size: number;
-  /** The boost with which the zone was last scored, and the heap that contained its best node then. */
+  /** The boost with which the zone was last scored, its best node then, and the heap that contained this node. */
   boost: number;
+  bestSlot: number;
   best: ScoreHeap | undefined;
 }
 
@@ -27,13 +28,14 @@ export class SpreadRanking {
   readonly #fit: Fit;
   readonly #seed: number;
   readonly #zones: Zone[] = [];
-  readonly #byCombination = new Map<Combination, Zone>();
+  readonly #byCombination: (Zone | undefined)[] = [];
   /** The positions of the competing zones, by the scores of their best nodes. It is emptied when its order is outdated. */
   readonly #leaders: ScoreHeap;
   /** The number of allocations of the group, and of each competing zone, when the leaders were ordered. */
   #allocations = 0;
   #fewest = 0;
   #size = 0;
+  #orderings = 0;
 
   constructor(fit: Fit, seed: number) {
     this.#fit = fit;
@@ -43,6 +45,11 @@ export class SpreadRanking {
 
   get size(): number {
     return this.#size;
+  }
+
+  /** Counts how often the zones were ordered. As long as this number stays, so do the boosts of the competing nodes. */
+  get orderings(): number {
+    return this.#orderings;
   }
 
   /** `score` does not include the boost. */
@@ -55,7 +62,7 @@ export class SpreadRanking {
   }
 
   bestSlot(): number {
-    return bestHeap(this.#bestZone()).bestSlot();
+    return this.#bestZone().bestSlot;
   }
 
   /** Returns the score of the best slot, including its boost. */
@@ -65,7 +72,7 @@ export class SpreadRanking {
 
   rescoreBest(score: number): void {
     const zone = this.#bestZone();
-    const slot = this.bestSlot();
+    const slot = zone.bestSlot;
     bestHeap(zone).dropBest();
     this.#heapFor(zone, slot).add(slot, score);
     this.#bestChanged(zone);
@@ -83,7 +90,9 @@ export class SpreadRanking {
   top(count: number): number[] {
     const leaders = this.#orderedLeaders();
     if (leaders.size === 1) return bestHeap(this.#bestZone()).top(count);
-    return leaders.top(count).map((position) => bestHeap(this.#zones[position] as Zone).bestSlot());
+    const found = leaders.top(count);
+    for (let at = 0; at < found.length; at++) found[at] = (this.#zones[found[at] as number] as Zone).bestSlot;
+    return found;
   }
 
   #bestZone(): Zone {
@@ -107,6 +116,7 @@ export class SpreadRanking {
   }
 
   #order(): void {
+    this.#orderings++;
     this.#allocations = this.#fit.spreads.allocations;
     this.#fewest = Number.POSITIVE_INFINITY;
     this.#zones.forEach((zone, position) => {
@@ -133,16 +143,17 @@ export class SpreadRanking {
       if (score < best) continue;
       best = score;
       zone.best = heap;
+      zone.bestSlot = heap.bestSlot();
     }
     return best;
   }
 
   #zoneOf(slot: number): Zone {
     const combination = this.#fit.spreads.combinationAt(slot);
-    const known = this.#byCombination.get(combination);
+    const known = this.#byCombination[combination.number];
     if (known) return known;
-    const zone: Zone = { combination, buckets: [], size: 0, boost: 0, best: undefined };
-    this.#byCombination.set(combination, zone);
+    const zone: Zone = { combination, buckets: [], size: 0, boost: 0, bestSlot: 0, best: undefined };
+    this.#byCombination[combination.number] = zone;
     this.#zones.push(zone);
     return zone;
   }

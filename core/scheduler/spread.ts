@@ -13,8 +13,13 @@ const MISSING = 0;
 /** Marks a value that has no target, if the targets leave nothing for it. */
 const NOT_WANTED = -1;
 
-/** The ids of a node's values for the spread attributes. Nodes with the same values share the list. */
-export type Combination = readonly number[];
+/** The values of a node for the spread attributes. Nodes with the same values share this object. */
+export interface Combination {
+  /** Combinations are numbered from 0, in the order in which they are found. */
+  readonly number: number;
+  /** The id of the value for each spread. */
+  readonly values: readonly number[];
+}
 
 /**
  * The spreads of a job and its group. They boost the score of nodes whose attributes have values with too few
@@ -35,7 +40,9 @@ export class Spreads {
     this.isEven = spreads.length === 1 && !spreads[0]?.spreadTarget?.length;
     this.#rules = spreads.map((spread) => new SpreadRule(spread, spread.weight / weights, group.count));
     const scope = spreads.some(({ attribute }) => escapesClass(attribute)) ? "node" : "class";
-    this.#ofNodes = new NodeMemo(store, scope, (node) => this.#combinationOf(node));
+    this.#ofNodes = new NodeMemo(store, scope, (node) =>
+      this.#combinationOf(this.#rules.map((rule) => rule.valueOf(node))),
+    );
     if (this.isEmpty) return;
     for (const [slot, count] of counts) if (store.nodes.at(slot)) this.add(slot, count);
   }
@@ -55,11 +62,11 @@ export class Spreads {
   }
 
   combinationAt(slot: number): Combination {
-    return this.#ofNodes.at(slot) ?? this.#rules.map(() => MISSING);
+    return this.#ofNodes.at(slot) ?? this.#combinationOf(this.#rules.map(() => MISSING));
   }
 
   /** Returns the sum of the boosts that the spreads give now. The next placement changes it. */
-  boostOf(values: Combination): number {
+  boostOf({ values }: Combination): number {
     let sum = 0;
     for (let at = 0; at < values.length; at++) sum += (this.#rules[at] as SpreadRule).boostOf(values[at] as number);
     return sum;
@@ -70,7 +77,7 @@ export class Spreads {
   }
 
   /** Returns the number of allocations that have the value of the first spread. It is infinite without a value. */
-  countOf(values: Combination): number {
+  countOf({ values }: Combination): number {
     return (this.#rules[0] as SpreadRule).countOf(values[0] as number);
   }
 
@@ -78,14 +85,13 @@ export class Spreads {
   add(slot: number, count = 1): void {
     if (this.isEmpty) return;
     this.#allocations += count;
-    const values = this.combinationAt(slot);
+    const { values } = this.combinationAt(slot);
     this.#rules.forEach((rule, at) => rule.add(values[at] as number, count));
   }
 
-  #combinationOf(node: Node): Combination {
-    const values = this.#rules.map((rule) => rule.valueOf(node));
+  #combinationOf(values: readonly number[]): Combination {
     const key = values.join();
-    if (!this.#combinations.has(key)) this.#combinations.set(key, values);
+    if (!this.#combinations.has(key)) this.#combinations.set(key, { number: this.size, values });
     return this.#combinations.get(key) as Combination;
   }
 }

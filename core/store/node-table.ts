@@ -1,5 +1,6 @@
 import { assert } from "#core/base";
 import { codeOf, type Node, nodeEligibilities, nodeStatuses } from "#core/model";
+import { type NodeAddresses, nodeAddressesOf } from "./node-addresses.ts";
 import { NodeColumn } from "./node-column.ts";
 import { NumberPool } from "./number-pool.ts";
 import { type HostPort, PORTS, PortSet } from "./port-set.ts";
@@ -39,6 +40,7 @@ export class NodeTable {
   readonly columns: NodeColumns = makeColumns();
   readonly volumeUses = new VolumeCounts();
   readonly #rows: (Node | undefined)[] = [];
+  readonly #addresses: (NodeAddresses | undefined)[] = [];
   readonly #ports: (PortSet | undefined)[] = [];
   readonly #cores: (Set<number> | undefined)[] = [];
   readonly #prioritySums: (PrioritySums | undefined)[] = [];
@@ -105,6 +107,11 @@ export class NodeTable {
     return this.#ids.withPrefix();
   }
 
+  /** The node must be registered. */
+  addressesAt(slot: number): NodeAddresses {
+    return (this.#addresses[slot] ??= nodeAddressesOf(this.#rows[slot] as Node));
+  }
+
   /** Returns the ports in use on a node: those of its allocations, and those that the node reserves. */
   portsAt(slot: number): PortSet {
     return (this.#ports[slot] ??= new PortSet());
@@ -129,6 +136,7 @@ export class NodeTable {
     if (this.#rows[slot]) this.#dropNames(slot);
     else this.#size++;
     this.#rows[slot] = node;
+    this.#addresses[slot] = undefined;
     this.#writeColumns(slot, node);
     if (node.drainStrategy) this.#draining.add(slot);
     else this.#draining.delete(slot);

@@ -13,6 +13,12 @@ interface NodeChange {
 
 const unchanged: Readonly<NodeChange> = { cpuMhz: 0, memoryMib: 0, diskMib: 0 };
 
+/** The parts of a node's CPU and memory that are free, from 0 to 1. */
+export interface FreeShares {
+  cpu: number;
+  memory: number;
+}
+
 export type Dimension = "cpu" | "memory" | "disk" | "single-writer host volume";
 
 /**
@@ -21,7 +27,7 @@ export type Dimension = "cpu" | "memory" | "disk" | "single-writer host volume";
  * it touches, and nobody has to copy the table.
  */
 export class UsageChanges {
-  readonly #nodes: NodeTable;
+  readonly nodes: NodeTable;
   readonly #beneath: UsageChanges | undefined;
   readonly #changes = new Map<number, NodeChange>();
   readonly #taken = new Claims();
@@ -33,7 +39,7 @@ export class UsageChanges {
 
   /** `beneath` contains other changes that must be counted too. */
   constructor(nodes: NodeTable, beneath?: UsageChanges) {
-    this.#nodes = nodes;
+    this.nodes = nodes;
     this.#beneath = beneath;
   }
 
@@ -57,16 +63,27 @@ export class UsageChanges {
   }
 
   usedCpuMhz(slot: number): number {
-    return this.#nodes.columns.usedCpuMhz.get(slot) + this.#total(slot).cpuMhz;
+    return this.nodes.columns.usedCpuMhz.get(slot) + this.#total(slot).cpuMhz;
   }
 
   usedMemoryMib(slot: number): number {
-    return this.#nodes.columns.usedMemoryMib.get(slot) + this.#total(slot).memoryMib;
+    return this.nodes.columns.usedMemoryMib.get(slot) + this.#total(slot).memoryMib;
+  }
+
+  /**
+   * Computes what would be free with `usage` on the node. The caller provides the object for the result, because this runs for
+   * every node in every evaluation.
+   */
+  measureFree(slot: number, usage: Usage, result: FreeShares): void {
+    const { columns } = this.nodes;
+    const { cpuMhz, memoryMib } = this.#total(slot);
+    result.cpu = 1 - (columns.usedCpuMhz.get(slot) + cpuMhz + usage.cpuMhz) / columns.cpuMhz.get(slot);
+    result.memory = 1 - (columns.usedMemoryMib.get(slot) + memoryMib + usage.memoryMib) / columns.memoryMib.get(slot);
   }
 
   /** Returns the first resource of which the node has too little for `usage`. Ports are not checked. */
   lacks(slot: number, usage: Usage): Dimension | undefined {
-    const { columns } = this.#nodes;
+    const { columns } = this.nodes;
     if (usage.volumes && this.busyVolume(slot, usage)) return "single-writer host volume";
     const { cpuMhz, memoryMib, diskMib } = this.#total(slot);
     if (columns.usedCpuMhz.get(slot) + cpuMhz + usage.cpuMhz > columns.cpuMhz.get(slot)) return "cpu";
@@ -76,7 +93,7 @@ export class UsageChanges {
 
   /** Returns what the node lacks of each resource for `usage`. The value is 0 or negative if it has enough. */
   shortage(slot: number, usage: Usage): Omit<Usage, "ports"> {
-    const { columns } = this.#nodes;
+    const { columns } = this.nodes;
     return {
       cpuMhz: this.usedCpuMhz(slot) + usage.cpuMhz - columns.cpuMhz.get(slot),
       memoryMib: this.usedMemoryMib(slot) + usage.memoryMib - columns.memoryMib.get(slot),
@@ -90,29 +107,29 @@ export class UsageChanges {
   }
 
   #volumeUsers(slot: number, use: VolumeUse): number {
-    const before = this.#beneath ? this.#beneath.#volumeUsers(slot, use) : this.#nodes.volumeUses.get(slot, use);
+    const before = this.#beneath ? this.#beneath.#volumeUsers(slot, use) : this.nodes.volumeUses.get(slot, use);
     return before + (this.#volumeUses?.get(slot, use) ?? 0);
   }
 
   isPortTaken(slot: number, port: HostPort): boolean {
     if (this.isPortClaimed(slot, port)) return true;
-    if (!this.#nodes.isPortTaken(slot, port)) return false;
+    if (!this.nodes.isPortTaken(slot, port)) return false;
     // The node may have reserved the port while an allocation was using it.
-    return !this.#frees((claims) => claims.hasPort(slot, port)) || this.#nodes.portsAt(slot).isReserved(port);
+    return !this.#frees((claims) => claims.hasPort(slot, port)) || this.nodes.portsAt(slot).isReserved(port);
   }
 
   /** Whether a placement that is not written yet has got the port. */
   isPortClaimed(slot: number, port: HostPort): boolean {
-    return this.#takes((claims) => claims.hasPort(slot, port));
+    return this.#taken.hasPort(slot, port) || (this.#beneath?.isPortClaimed(slot, port) ?? false);
   }
 
   isCoreTaken(slot: number, core: number): boolean {
-    if (this.#takes((claims) => claims.hasCore(slot, core))) return true;
-    return this.#nodes.isCoreTaken(slot, core) && !this.#frees((claims) => claims.hasCore(slot, core));
+    if (this.#isCoreClaimed(slot, core)) return true;
+    return this.nodes.isCoreTaken(slot, core) && !this.#frees((claims) => claims.hasCore(slot, core));
   }
 
-  #takes(isIn: (claims: Claims) => boolean): boolean {
-    return isIn(this.#taken) || (this.#beneath !== undefined && this.#beneath.#takes(isIn));
+  #isCoreClaimed(slot: number, core: number): boolean {
+    return this.#taken.hasCore(slot, core) || (this.#beneath !== undefined && this.#beneath.#isCoreClaimed(slot, core));
   }
 
   #frees(isIn: (claims: Claims) => boolean): boolean {
@@ -121,15 +138,8 @@ export class UsageChanges {
 
   /** Returns the sum of these changes and those beneath them. */
   #total(slot: number): Readonly<NodeChange> {
-    const own = this.#changes.size === 0 ? undefined : this.#changeOf(slot);
-    const others = this.#beneath === undefined ? unchanged : this.#beneath.#total(slot);
-    if (own === undefined) return others;
-    if (others === unchanged) return own;
-    return {
-      cpuMhz: own.cpuMhz + others.cpuMhz,
-      memoryMib: own.memoryMib + others.memoryMib,
-      diskMib: own.diskMib + others.diskMib,
-    };
+    const own = this.#changes.size === 0 ? unchanged : (this.#changeOf(slot) ?? unchanged);
+    return this.#beneath === undefined ? own : sumOf(own, this.#beneath.#total(slot));
   }
 
   #changeOf(slot: number): NodeChange | undefined {
@@ -149,6 +159,16 @@ export class UsageChanges {
     if (usage.volumes) (this.#volumeUses ??= new VolumeCounts()).add(slot, usage.volumes, sign);
     return change;
   }
+}
+
+function sumOf(one: Readonly<NodeChange>, other: Readonly<NodeChange>): Readonly<NodeChange> {
+  if (one === unchanged) return other;
+  if (other === unchanged) return one;
+  return {
+    cpuMhz: one.cpuMhz + other.cpuMhz,
+    memoryMib: one.memoryMib + other.memoryMib,
+    diskMib: one.diskMib + other.diskMib,
+  };
 }
 
 /** A set of ports and processor cores of any nodes. */

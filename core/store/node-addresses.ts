@@ -1,0 +1,42 @@
+import type { Node } from "#core/model";
+
+export const DEFAULT_HOST_NETWORK = "default";
+const DYNAMIC_MIN_DEFAULT = 20_000;
+const DYNAMIC_MAX_DEFAULT = 32_000;
+
+/**
+ * Everything that is needed to give an allocation its ports. In the row of a node, these values are spread over a dozen
+ * objects, which are rarely in the processor's cache.
+ */
+export interface NodeAddresses {
+  /** The device and the address of the node's preferred network. */
+  readonly device: string;
+  readonly ip: string;
+  /** The addresses of the default host network. */
+  readonly all: readonly string[];
+  /** The address of the default host network on which dynamic ports are opened. */
+  readonly dynamicAddress: string;
+  readonly dynamicPortMin: number;
+  readonly dynamicPortMax: number;
+}
+
+export function nodeAddressesOf(node: Node): NodeAddresses {
+  const networks = (node.nodeResources?.networks ?? []).filter(({ ip, mode }) => ip !== "" && mode !== "bridge");
+  const named = hostNetworkAddresses(node, DEFAULT_HOST_NETWORK);
+  const all = named.length > 0 ? named : networks.map(({ ip }) => ip);
+  return {
+    device: networks[0]?.device ?? "",
+    ip: networks[0]?.ip ?? "",
+    all: all.length === 0 ? [""] : all,
+    dynamicAddress: all[0] ?? "",
+    dynamicPortMin: node.nodeResources?.minDynamicPort || DYNAMIC_MIN_DEFAULT,
+    dynamicPortMax: node.nodeResources?.maxDynamicPort || DYNAMIC_MAX_DEFAULT,
+  };
+}
+
+export function hostNetworkAddresses(node: Node, name: string): string[] {
+  const named: string[] = [];
+  for (const network of node.nodeResources?.nodeNetworks ?? [])
+    for (const { alias, address } of network.addresses ?? []) if (alias === name) named.push(address);
+  return named;
+}
