@@ -8,7 +8,7 @@ export interface SoakArguments {
    */
   readonly isShort: boolean;
   readonly times: number;
-  /** The number of rounds in a takeover trial. Each kills the agent at least once. */
+  /** How often a takeover trial kills the agent while tasks of all drivers run. */
   readonly kills: number;
   readonly seed: number;
   /** No trial begins after this number of minutes. */
@@ -20,10 +20,10 @@ export interface SoakArguments {
 export const usage = `usage: npm run soak -- faults [options]   repeat every fault on a busy machine, and add the result to docs/evidence.md
        npm run soak -- rollout [options]  kill agents 100 times during rollouts (ten trials), and add the result too
        npm run soak -- ci                 every fault once
-       npm run soak -- takeover [options] kill an agent 1,000 times while tasks of all drivers run; needs root
+       npm run soak -- takeover [options] kill an agent 1,000 times (ten trials) while tasks of all drivers run; needs root
 
   -times N    repeat each fault N times (default 20)
-  -kills N    kill the agent in N rounds of a takeover trial (default 1000 with takeover, otherwise 5)
+  -kills N    kill the agent N times in each takeover trial (default 100 with takeover, otherwise 5)
   -minutes N  begin no trial after N minutes
   -seed N     begin with this seed (default: chosen at random)
   -only ITEM  one fault, by its name or the number of its group
@@ -34,7 +34,7 @@ exit codes: 0 every invariant held, 1 a trial failed, 2 usage
 const TIMES: ReadonlyMap<string, number> = new Map([
   ["faults", 20],
   ["rollout", 10],
-  ["takeover", 1],
+  ["takeover", 10],
   ["ci", 1],
 ]);
 const SEED_MAX = 2 ** 31;
@@ -61,7 +61,7 @@ export function parseSoakArguments(args: readonly string[], anySeed: () => numbe
     const times = wholeNumber("times", values.times) ?? usualTimes;
     const seed = wholeNumber("seed", values.seed) ?? anySeed();
     const minutes = wholeNumber("minutes", values.minutes);
-    const kills = wholeNumber("kills", values.kills) ?? (name === "takeover" ? 1000 : 5);
+    const kills = wholeNumber("kills", values.kills) ?? (name === "takeover" ? 100 : 5);
     return ok({
       isShort,
       times,

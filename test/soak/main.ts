@@ -46,7 +46,7 @@ function chosen(only: string | undefined): readonly Fault[] {
 /** Runs every fault once before it repeats any of them, so that an interrupted run has tried as many as possible. */
 async function runAll(
   faults: readonly Fault[],
-  { times, kills, seed, minutes = Infinity }: SoakArguments,
+  { times, kills, seed, only, minutes = Infinity }: SoakArguments,
 ): Promise<Tally> {
   const tally: Tally = { passed: 0, skipped: 0, failures: [] };
   const pending = Array.from({ length: times }, (_, repetition) =>
@@ -61,7 +61,9 @@ async function runAll(
       note(tally, next.fault, next.seed, outcome, performance.now() - startedMs);
     }
   };
-  await Promise.all(Array.from({ length: TRIALS_AT_ONCE }, lane));
+  // A single takeover trial already keeps the processors busy.
+  const lanes = only === takeover.name ? 1 : TRIALS_AT_ONCE;
+  await Promise.all(Array.from({ length: lanes }, lane));
   return tally;
 }
 
@@ -95,7 +97,7 @@ async function main(argv: readonly string[]): Promise<number> {
   }
   const { isShort, seed, times, kills, only } = parsed.value;
   write(`${faults.length} faults, each ${times} times, from seed ${seed}`);
-  const what = only === takeover.name ? `${only} with ${kills} kills` : (only ?? "all faults");
+  const what = only === takeover.name ? `${only} with ${kills} kills in each trial` : (only ?? "all faults");
   const run = isShort ? undefined : { started: new Date(), commit: currentCommit(), what, seed };
   // These faults start many agents or an emulator, and so keep the processors busy by themselves.
   const isBusy = [killedInRollout, takeover, unifiedCgroups].some(({ name }) => name === only);

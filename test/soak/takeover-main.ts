@@ -11,7 +11,7 @@ import { compileCounter, type Counter, DRIVERS, EXIT_CODE, prepareJob, tellToExi
 
 /** Starting and removing a task costs more than a takeover, so only some rounds do it. */
 const ROUNDS_PER_EXIT = 5;
-const ROUNDS_PER_CENSUS = 50;
+const ROUNDS_PER_CENSUS = 25;
 
 /** The facts that the first boot leaves for the second. */
 interface BootRecord {
@@ -115,8 +115,10 @@ async function killAgents(
   { volumePath, busy }: BootRecord,
   pids: readonly number[][],
 ): Promise<void> {
-  const [startedMs, firstDriver] = [performance.now(), random.below(DRIVERS.length)];
-  for (let round = 1; round <= Number(kills); round++) {
+  const firstDriver = random.below(DRIVERS.length);
+  const before = node.restarts;
+  const isEnough = (rounds: number): boolean => rounds >= ROUNDS_PER_EXIT && node.restarts - before >= Number(kills);
+  for (let round = 1; !isEnough(round - 1); round++) {
     const driver =
       round % ROUNDS_PER_EXIT === 0 ? DRIVERS[(firstDriver + round / ROUNDS_PER_EXIT) % DRIVERS.length] : undefined;
     const starting: Counter[] = driver
@@ -128,9 +130,9 @@ async function killAgents(
     if (random.below(4) === 0) await killSoon(node, 500);
     if (driver) await exitUnseen(node, starting, volumePath);
     await expectUndisturbed(node, pids, `in round ${round}`);
-    if (round % ROUNDS_PER_CENSUS !== 0 && round !== Number(kills)) continue;
+    if (round % ROUNDS_PER_CENSUS !== 0 && !isEnough(round)) continue;
     await node.expectCensus(busy, `after round ${round}`);
-    say(`${round} rounds passed, ${((performance.now() - startedMs) / round / 1000).toFixed(1)} s each`);
+    say(`${round} rounds with ${node.restarts - before} kills passed`);
   }
 }
 

@@ -13,6 +13,8 @@ const STEADY_MS = 500;
 /** The agent and the container daemons of the simulated machine, and what the trial can observe about their tasks. */
 export class TakeoverNode {
   agent: AgentProcess;
+  /** The number of agents that have replaced a killed one. */
+  restarts = 0;
   readonly daemons: readonly ContainerDaemon[];
   readonly #folder: string;
 
@@ -33,6 +35,7 @@ export class TakeoverNode {
   /** Returns when the server has read its log. The node is still ready there, so this does not wait for the takeover. */
   async startAgent(): Promise<void> {
     this.agent = await AgentProcess.start(["-config", "agent.hcl"], this.#folder, PORTS);
+    this.restarts++;
   }
 
   async allocation({ id }: Counter): Promise<AllocRow> {
