@@ -99,8 +99,8 @@ async function main(argv: readonly string[]): Promise<number> {
   write(`${faults.length} faults, each ${times} times, from seed ${seed}`);
   const what = only === takeover.name ? `${only} with ${kills} kills in each trial` : (only ?? "all faults");
   const run = isShort ? undefined : { started: new Date(), commit: currentCommit(), what, seed };
-  // These faults start many agents or an emulator, and so keep the processors busy by themselves.
-  const isBusy = [killedInRollout, takeover, unifiedCgroups].some(({ name }) => name === only);
+  // These faults start many agents or an emulator, or never wait, and so keep the processors busy by themselves.
+  const isBusy = [killedInRollout, takeover, unifiedCgroups, swappedLinks].some(({ name }) => name === only);
   const load = run && !isBusy ? keepProcessorsBusy() : undefined;
   const tally = await runAll(faults, parsed.value);
   load?.[Symbol.dispose]();
