@@ -57,8 +57,11 @@ export class ApiClient {
     options: { params?: Query; query?: Query; body?: string } = {},
   ): Promise<Result<T>> {
     const answer = await this.call(name, options);
-    if (!answer.ok) return answer;
-    const parsed = parseJson(answer.value.body);
+    return answer.ok ? this.objectOf(answer.value, noun) : answer;
+  }
+
+  objectOf<T>({ body }: ApiResponse, noun: Struct<T>): Result<T> {
+    const parsed = parseJson(body);
     return parsed.ok ? decodeJson(noun, parsed.value) : parsed;
   }
 

@@ -18,6 +18,7 @@ import { parseBool, type QueryText } from "./query.ts";
 import { regionEndpoints } from "./region-endpoints.ts";
 import { operatorEndpoints } from "./operator-endpoints.ts";
 import { serviceEndpoints } from "./service-endpoints.ts";
+import { tokenEndpoints } from "./token-endpoints.ts";
 import { variableEndpoints } from "./variable-endpoints.ts";
 import { volumeEndpoints } from "./volume-endpoints.ts";
 
@@ -415,6 +416,7 @@ export const endpoints = {
   ...keyringEndpoints,
   ...operatorEndpoints,
   ...clientEndpoints,
+  ...tokenEndpoints,
   "acl.token.self": {
     methods: READ,
     path: "/v1/acl/token/self",
@@ -458,18 +460,6 @@ export const enterpriseRoutes: readonly string[] = [
 
 /** These routes exist only while access control is on. */
 export const aclRoutes: readonly string[] = [
-  "/v1/acl/bootstrap",
-  "/v1/acl/policies",
-  "/v1/acl/policy/:name+",
-  "/v1/acl/policy",
-  "/v1/acl/tokens",
-  "/v1/acl/token",
-  "/v1/acl/token/onetime",
-  "/v1/acl/token/onetime/exchange",
-  "/v1/acl/token/:id",
-  "/v1/acl/roles",
-  "/v1/acl/role",
-  "/v1/acl/role/:id+",
   "/v1/acl/auth-methods",
   "/v1/acl/auth-method",
   "/v1/acl/auth-method/:name",

@@ -38,6 +38,14 @@ const aclPolicyFields = { ...aclPolicyStubFields, rules: text(7) };
 export interface AclPolicy extends InferFields<typeof aclPolicyFields> {}
 export const AclPolicy: Struct<AclPolicy, DraftFields<typeof aclPolicyFields>> = struct("AclPolicy", aclPolicyFields);
 
+const aclPolicyWithRulesFields = { ...aclPolicyFields, rulesJson: any(8) };
+/** A policy whose rules are also shown in their parsed form. */
+export interface AclPolicyWithRules extends InferFields<typeof aclPolicyWithRulesFields> {}
+export const AclPolicyWithRules: Struct<AclPolicyWithRules, DraftFields<typeof aclPolicyWithRulesFields>> = struct(
+  "AclPolicyWithRules",
+  aclPolicyWithRulesFields,
+);
+
 const PolicyLink = struct("PolicyLink", { name: text(1) });
 
 const aclRoleFields = {

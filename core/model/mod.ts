@@ -463,6 +463,7 @@ export { HOST_NETWORK_ATTRIBUTE, isOwnNetwork, MODE_ATTRIBUTE, NETWORK_AVAILABLE
 export {
   AclPolicy,
   AclPolicyStub,
+  AclPolicyWithRules,
   AclRole,
   AclToken,
   AclTokenStub,

@@ -24,7 +24,7 @@ export { jobOf, readAllocation, readAllocationStub } from "./read-allocation.ts"
 export { partsOfServiceId, serviceInstances } from "./read-services.ts";
 export { servicesAt } from "./service-table.ts";
 export { isBroken, nextAttemptAt, rescheduleEventsAt } from "./reschedule.ts";
-export { rowKey, type RowTable, versionKey } from "./row-table.ts";
+export { rowKey, RowTable, versionKey } from "./row-table.ts";
 export type { SequencedTable } from "./sequenced-table.ts";
 export { Store } from "./store.ts";
 export { groupUsage, type Usage, withCores, withVolumes } from "./usage.ts";

@@ -10,6 +10,7 @@ const initialisms = new Set(
 /** These names, given as `Struct.field`, do not follow the rule. */
 const exceptions: ReadonlyMap<string, string> = new Map(
   Object.entries({
+    "AclPolicyWithRules.rulesJson": "RulesJSON",
     "AllocatedCpuResources.cpuShares": "CpuShares",
     "AllocatedTaskResources.cpu": "Cpu",
     "ConsulSidecarService.disableDefaultTcpCheck": "DisableDefaultTCPCheck",

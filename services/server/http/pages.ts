@@ -54,11 +54,7 @@ interface Created {
 }
 
 /** Walks through a table by id if there is a prefix, and otherwise by creation. */
-export function rowsFrom<T extends Created>(
-  table: SequencedTable<T>,
-  prefix: string,
-  request: ApiRequest,
-): Result<Iterable<T>> {
+export function rowsFrom<T>(table: SequencedTable<T>, prefix: string, request: ApiRequest): Result<Iterable<T>> {
   const start = startByCreation(request);
   if (!start.ok) return start;
   return ok(prefix === "" ? table.sequence(start.value) : table.clone().values(prefix, start.value));

@@ -1,5 +1,5 @@
 import type { WebSocket } from "ws";
-import { type Failure, httpStatus } from "#core/base";
+import { type Failure, httpStatus, type Result } from "#core/base";
 
 /** The answer of a handler, before the server turns it into headers and bytes. */
 export type Reply =
@@ -41,6 +41,17 @@ export function failed(reason: Failure): Reply {
   const advice = [place && `at ${place}`, reason.hint].filter((part) => part !== undefined && part !== "").join("; ");
   const headers = advice === "" ? undefined : { "X-Drover-Hint": headerText(advice) };
   return text(reason.message, httpStatus(reason.code), headers);
+}
+
+/** Answers a write whose only result is its index. */
+export function acknowledged(written: Result<{ readonly index: number }>): Reply {
+  return written.ok
+    ? { kind: "empty", status: 200, headers: writeHeaders(written.value.index) }
+    : failed(written.failure);
+}
+
+export function writeHeaders(index: number): Headers {
+  return { "X-Nomad-Index": String(index) };
 }
 
 function headerText(advice: string): string {

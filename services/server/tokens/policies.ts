@@ -1,4 +1,5 @@
-import { err, type Failure, ok, type Result, uuidFrom } from "#core/base";
+import { parseRules } from "#core/acl";
+import { err, ok, type Result, uuidFrom } from "#core/base";
 import type { AclPolicy, AclRole } from "#core/model";
 import { checkAclPolicy } from "#core/tokens";
 import { contentHash } from "./forms.ts";
@@ -12,8 +13,9 @@ export class Policies {
     this.#ports = ports;
   }
 
-  async put(sent: AclPolicy, rulesFailure: Failure | undefined): Written {
-    const checked = checkAclPolicy(sent, rulesFailure);
+  async put(sent: AclPolicy): Written {
+    const rules = parseRules(sent.rules);
+    const checked = checkAclPolicy(sent, rules.ok ? undefined : rules.failure);
     if (!checked.ok) return checked;
     const jobAcl = sent.jobAcl?.namespace ? sent.jobAcl : null;
     const hash = contentHash(sent.name, sent.description, sent.rules, jobAcl);

@@ -1,6 +1,5 @@
 import { jsonText } from "#core/wire";
 import type { HealthPart, HttpPorts } from "../ports.ts";
-import { indexHeaders } from "../read.ts";
 import { failed, json, type Reply, text } from "../reply.ts";
 import type { Handler, Handlers } from "./handler.ts";
 
@@ -32,26 +31,6 @@ const collectGarbage: Handler = async (_, ports) => {
   return done.ok ? { kind: "empty", status: 200 } : failed(done.failure);
 };
 
-/** The token that every caller has while access control is off. */
-const ownToken: Handler = (_, ports) => {
-  const token = {
-    AccessorID: "acls-disabled",
-    SecretID: "",
-    Name: "ACLs disabled token",
-    Type: "client",
-    Policies: null,
-    Roles: null,
-    Global: false,
-    Hash: null,
-    CreateTime: "0001-01-01T00:00:00Z",
-    ExpirationTime: null,
-    ExpirationTTL: "",
-    CreateIndex: 0,
-    ModifyIndex: 0,
-  };
-  return json(JSON.stringify(token), indexHeaders(0, ports));
-};
-
 const uiRoot: Handler = () => redirect("/ui/");
 const uiFile: Handler = (request, ports) => page(request.params["file"] ?? "", ports);
 const uiPage: Handler = (_, ports) => page("index.html", ports);
@@ -80,7 +59,6 @@ export const agentHandlers = {
   "status.peers": peers,
   "regions.list": regions,
   "system.gc": collectGarbage,
-  "acl.token.self": ownToken,
   "ui.root": uiRoot,
   "ui.page": uiPage,
   "ui.file": uiFile,

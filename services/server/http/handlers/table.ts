@@ -1,3 +1,4 @@
+import { aclPolicyHandlers } from "./acl-policies.ts";
 import { agentHandlers } from "./agent.ts";
 import { allocationActions } from "./allocation-actions.ts";
 import { allocationFiles } from "./allocation-files.ts";
@@ -24,6 +25,7 @@ import { nodeReads } from "./nodes.ts";
 import { operatorHandlers } from "./operator.ts";
 import { scalingHandlers } from "./scaling.ts";
 import { serviceHandlers } from "./services.ts";
+import { tokenHandlers } from "./tokens.ts";
 import { variableHandlers } from "./variables.ts";
 import { versionWrites } from "./version-writes.ts";
 import { volumeHandlers } from "./volumes.ts";
@@ -55,6 +57,8 @@ export const handlers: Handlers = {
   ...keyringHandlers,
   ...operatorHandlers,
   ...serviceHandlers,
+  ...tokenHandlers,
+  ...aclPolicyHandlers,
   ...variableHandlers,
   ...volumeHandlers,
   ...agentHandlers,
