@@ -12,7 +12,7 @@ function rows(entries) {
 }
 
 function topLevel(table) {
-  const known = new Map(Object.entries(table.groups));
+  const known = new Map(Object.entries(table.groups).filter(([name]) => !name.includes(" ")));
   const isOldName = (name) => /^[a-z]+-/.test(name) || ["init", "inspect", "logs"].includes(name);
   for (const [name, entry] of Object.entries(table.commands)) {
     if (!name.includes(" ") && !isOldName(name)) known.set(name, entry.summary);
@@ -35,10 +35,18 @@ function usage(table, program) {
   );
 }
 
+/** The commands of a subgroup with its own summary share one row. */
+function rowOf(table, prefix, name, entry) {
+  const rest = name.slice(prefix.length);
+  const word = rest.split(" ")[0];
+  const summary = table.groups[prefix + word];
+  return summary === undefined ? [rest, entry.summary] : [word, summary];
+}
+
 function groupUsage(table, program, group) {
   const prefix = group + " ";
   const members = Object.entries(table.commands).filter(([name]) => name.startsWith(prefix));
-  const entries = members.map(([name, entry]) => [name.slice(prefix.length), entry.summary]);
+  const entries = [...new Map(members.map(([name, entry]) => rowOf(table, prefix, name, entry)))];
   const name = program + " " + group + " <subcommand>";
   const advice = "  `" + name + " -help` explains a subcommand and its options.";
   return "Usage: " + name + " [options] [args]\n\n" + advice + "\n\nSubcommands:\n" + rows(entries) + "\n";

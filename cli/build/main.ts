@@ -15,6 +15,12 @@ const SHELL = "cli/shell/mod.js";
 
 /** The descriptions that the help shows for the first words of commands. */
 const groups: Readonly<Record<string, string>> = {
+  acl: "Interact with ACL policies and tokens",
+  "acl auth-method": "Interact with ACL auth methods",
+  "acl binding-rule": "Interact with ACL binding rules",
+  "acl policy": "Interact with ACL policies",
+  "acl role": "Interact with ACL roles",
+  "acl token": "Interact with ACL tokens",
   alloc: "Interact with allocations",
   deployment: "Interact with deployments",
   eval: "Interact with evaluations",

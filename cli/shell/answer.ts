@@ -1,3 +1,5 @@
+import type { ApiResponse } from "#core/api";
+import type { Result } from "#core/base";
 import { answerText } from "#cli/render";
 import { type Context, fail } from "./context.ts";
 import type { Flag } from "./flags.ts";
@@ -26,5 +28,25 @@ export async function showFormatted(context: Context, body: string, prefix = "",
   const text = await answerText(body, flags.text("t"), typeName);
   if (!text.ok) return fail(context, prefix, text.failure);
   io.out(`${text.value}\n`);
+  return 0;
+}
+
+/** Says how a response is shown without `-json` and `-t`. */
+interface View<T> {
+  readonly decode: (response: ApiResponse) => Result<T>;
+  readonly text: (value: T) => string;
+}
+
+/** Prints a response in the form that the options ask for, or its failure after `prefix`. Returns the exit code. */
+export async function showAnswer<T>(
+  context: Context,
+  answer: Result<ApiResponse>,
+  prefix: string,
+  view: View<T>,
+): Promise<number> {
+  if (answer.ok && wantsFormatted(context)) return showFormatted(context, answer.value.body);
+  const decoded = answer.ok ? view.decode(answer.value) : answer;
+  if (!decoded.ok) return fail(context, prefix, decoded.failure);
+  context.io.out(`${view.text(decoded.value)}\n`);
   return 0;
 }

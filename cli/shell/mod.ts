@@ -1,11 +1,11 @@
 /** Provides what all commands need: options, help, input and output, the API client and exit codes. */
-export { jsonAndTemplateFlags, showFormatted, wantsFormatted } from "./answer.ts";
+export { jsonAndTemplateFlags, showAnswer, showFormatted, wantsFormatted } from "./answer.ts";
 export { type Command } from "./command.ts";
 export { type Context, fail, failUsage, hint, uiHint } from "./context.ts";
 export { type Flag, Flags } from "./flags.ts";
 export { runProcess } from "./main.ts";
 export { runCommand } from "./run.ts";
-export { readTextFile } from "./text-file.ts";
+export { readInput, readTextFile } from "./text-file.ts";
 export { untilAnswered } from "./until-answered.ts";
 export { listFlags, nextPageHint, pageQuery } from "./pages.ts";
 export { commandFlags, runRemoteCommand } from "./remote-command.ts";

@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs";
-import { failure, FailureError } from "#core/base";
+import { err, failure, FailureError, failureOf, ok, type Result } from "#core/base";
+import type { Context } from "./context.ts";
 
 /** Reads a text file. It throws if the file cannot be read, and names the line if the text is not UTF-8. */
 export function readTextFile(path: string): string {
@@ -12,4 +13,14 @@ export function readTextFile(path: string): string {
   throw new FailureError(
     failure("invalid", `line ${line} is not UTF-8 text`, { place: { file: path, line, column: 1 } }),
   );
+}
+
+/** Reads a text file, or the standard input if the path is `-`. */
+export async function readInput({ io }: Context, path: string): Promise<Result<string>> {
+  try {
+    return ok(path === "-" ? await io.readAll() : readTextFile(path));
+  } catch (error) {
+    const isMissing = (error as NodeJS.ErrnoException).code === "ENOENT";
+    return err("invalid", isMissing ? `open ${path}: no such file or directory` : failureOf(error).message);
+  }
 }
