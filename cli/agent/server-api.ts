@@ -1,4 +1,4 @@
-import { request } from "node:http";
+import { type IncomingMessage, request } from "node:http";
 import { Duplex } from "node:stream";
 import { err, ok, type Result } from "#core/base";
 import type { ApiAnswer, ReadApi } from "#client/template";
@@ -53,7 +53,7 @@ function get(
         text += chunk;
         if (text.length > bytesMax) answer.destroy(new Error("the answer is too long"));
       });
-      answer.on("end", () => resolve(resultOf(answer.statusCode, text, index)));
+      answer.on("end", () => resolve(resultOf(answer, text, index)));
     });
     sent.on("error", fail);
     sent.end();
@@ -61,7 +61,9 @@ function get(
 }
 
 /** Status 404 comes with an index if the object is missing, and without one if the server does not know the route. */
-function resultOf(status: number | undefined, text: string, index: number): Result<ApiAnswer> {
+function resultOf({ statusCode: status, headers }: IncomingMessage, text: string, index: number): Result<ApiAnswer> {
   if (status === 404 && index > 0) return ok({ text: "null", index });
+  const hint = headers["x-drover-hint"]?.toString();
+  if (status === 403 && hint !== undefined) return err("denied", `${text}: ${hint}`);
   return status === 200 ? ok({ text, index }) : err("unavailable", text);
 }

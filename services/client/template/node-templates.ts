@@ -1,5 +1,5 @@
 import { networkInterfaces } from "node:os";
-import type { Clock, Result } from "#core/base";
+import { type Clock, err, ok, type Result } from "#core/base";
 import type { Variable } from "#core/model";
 import { addressesOfInterfaces, deniedByDefault } from "#core/template";
 import { type QueryOptions, SharedQueries } from "./queries.ts";
@@ -7,7 +7,7 @@ import { rendererLimits, TemplateRenderer } from "./renderer.ts";
 import type { TemplateSettings } from "./settings.ts";
 import { liveSources } from "./sources.ts";
 import { TaskTemplates, type TemplatesOfTask } from "./task-templates.ts";
-import { watchVariable } from "./variables.ts";
+import { type ReadingTask, watchVariable } from "./variables.ts";
 
 /** A template that takes too long fails its task, so the limit allows for a node whose tasks use all processors. */
 const RENDER_LIMIT_MS = 5_000;
@@ -33,29 +33,37 @@ export class NodeTemplates {
    * Waits until a variable exists, and calls `missing` whenever a server says that it does not.
    * Resolves with undefined if the signal aborts first.
    */
-  variable(namespace: string, path: string, signal: AbortSignal, missing: () => void): Promise<Variable | undefined> {
+  variable(
+    task: ReadingTask,
+    path: string,
+    signal: AbortSignal,
+    missing: () => void,
+  ): Promise<Result<Variable> | undefined> {
     if (signal.aborted) return Promise.resolve(undefined);
     return new Promise((resolve) => {
-      const end = (variable: Variable | undefined): void => {
+      const end = (variable: Result<Variable> | undefined): void => {
         watch.stop();
         signal.removeEventListener("abort", abort);
         resolve(variable);
       };
       const abort = (): void => end(undefined);
-      const watch = watchVariable(this.#queries, namespace, path, (variable) => (variable ? end(variable) : missing()));
+      const denied = (reason: string): void => end(err("denied", reason));
+      const watch = watchVariable({ queries: this.#queries, task, denied }, path, (variable) =>
+        variable ? end(ok(variable)) : missing(),
+      );
       signal.addEventListener("abort", abort);
     });
   }
 
-  prepare(namespace: string, task: TemplatesOfTask): Result<TaskTemplates> {
+  prepare(reading: ReadingTask, task: TemplatesOfTask): Result<TaskTemplates> {
     return TaskTemplates.prepare({
       ...this.#options,
       ...task,
       addresses: addressesOfInterfaces(networkInterfaces()),
       denied: this.#options.settings.denied ?? deniedByDefault,
-      variableScope: { namespace, region: this.#options.region },
+      variableScope: { namespace: reading.allocation.namespace, region: this.#options.region },
       renderer: this.#renderer,
-      sources: liveSources(this.#queries, namespace, this.#options.region),
+      sources: liveSources(this.#queries, reading, this.#options.region),
     });
   }
 }

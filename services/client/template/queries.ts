@@ -34,6 +34,7 @@ export interface QueryOptions {
 }
 
 type Listener = (rows: unknown) => void;
+export type DenialListener = (reason: string) => void;
 
 const ANSWER_BYTES_MAX = 16 * 1024 * 1024;
 const DEFAULT_WAIT_MS = 300_000;
@@ -56,10 +57,11 @@ export class SharedQueries {
     this.#options = options;
   }
 
-  watch(path: string, listener: Listener): { stop(): void } {
+  /** `denied` is called only before the first answer. A task that loses a permission keeps the values that it has. */
+  watch(path: string, listener: Listener, denied?: DenialListener): { stop(): void } {
     const query = this.#queries.get(path) ?? new Query(path, this.#options, this.#blocking);
     this.#queries.set(path, query);
-    query.add(listener);
+    query.add(listener, denied);
     const stop = (): void => {
       if (!query.listeners.delete(listener) || query.listeners.size > 0) return;
       this.#queries.delete(path);
@@ -72,6 +74,7 @@ export class SharedQueries {
 /** Repeats a request until it is stopped. While no server answers, tasks keep the values that they have. */
 class Query {
   readonly listeners = new Set<Listener>();
+  #unanswered = new WeakMap<Listener, DenialListener>();
   readonly #path: string;
   readonly #options: QueryOptions;
   readonly #blocking: Set<Query>;
@@ -87,7 +90,8 @@ class Query {
     this.#timer = options.timers.after(0, () => void this.#ask());
   }
 
-  add(listener: Listener): void {
+  add(listener: Listener, denied: DenialListener | undefined): void {
+    if (denied && !this.#known) this.#unanswered.set(listener, denied);
     this.listeners.add(listener);
     queueMicrotask(() => {
       if (this.#known && this.listeners.has(listener)) listener(this.#known.rows);
@@ -111,11 +115,23 @@ class Query {
     this.#failures = read.ok ? 0 : this.#failures + 1;
     const pauseMs = Math.min(usualMs * 2 ** this.#failures, PAUSE_MS_MAX) * (1 - random.fraction() / 2);
     this.#timer = timers.after(Math.ceil(pauseMs), () => void this.#ask());
-    if (read.ok) for (const listener of this.listeners) listener(read.value);
-    else if (this.#failures === 2)
+    if (read.ok) return this.#deliver(read.value);
+    if (read.failure.code === "denied") this.#deny(read.failure.message);
+    if (this.#failures === 2)
       logger.log("warn", `templates cannot read ${this.#path}: ${read.failure.message}`, {
         hint: "tasks keep their files, and the agent will try again",
       });
+  }
+
+  #deliver(rows: unknown): void {
+    this.#unanswered = new WeakMap();
+    for (const listener of this.listeners) listener(rows);
+  }
+
+  #deny(reason: string): void {
+    this.#known = undefined;
+    // The first denial may concern only an earlier allocation that shared this query.
+    if (this.#failures > 1) for (const listener of this.listeners) this.#unanswered.get(listener)?.(reason);
   }
 
   async #read(): Promise<Result<unknown>> {

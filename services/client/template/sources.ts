@@ -12,21 +12,22 @@ import {
 import { hashOf } from "./history.ts";
 import type { SharedQueries } from "./queries.ts";
 import type { DependencySources } from "./task-templates.ts";
-import { watchVariable, watchVariables } from "./variables.ts";
+import { type Reader, type ReadingTask, watchVariable, watchVariables } from "./variables.ts";
 
 type NamespaceRows = readonly { readonly Services: readonly RegistrationData[] }[];
 
 /** Provides the services and variables of a task's namespace to its templates. */
-export function liveSources(queries: SharedQueries, namespace: string, region: string): DependencySources {
+export function liveSources(queries: SharedQueries, task: ReadingTask, region: string): DependencySources {
   return {
     watch(dependency, onAnswer) {
-      const message = refusalOf(dependency, namespace, region);
+      const message = refusalOf(dependency, task.allocation.namespace, region);
       if (message !== undefined) {
         queueMicrotask(() => onAnswer({ kind: "error", message }));
         return { stop: () => undefined };
       }
       let known = "";
-      return follow(queries, namespace, dependency, (answer) => {
+      const denied = (reason: string): void => onAnswer({ kind: "error", message: reason });
+      return follow({ queries, task, denied }, dependency, (answer) => {
         const hash = hashOf(encodeAnswer(answer));
         if (hash !== known) onAnswer(answer);
         known = hash;
@@ -35,18 +36,13 @@ export function liveSources(queries: SharedQueries, namespace: string, region: s
   };
 }
 
-function follow(
-  queries: SharedQueries,
-  namespace: string,
-  dependency: Dependency,
-  onAnswer: (answer: Answer) => void,
-): { stop(): void } {
+function follow(reader: Reader, dependency: Dependency, onAnswer: (answer: Answer) => void): { stop(): void } {
   if (dependency.kind === "variable")
-    return watchVariable(queries, namespace, dependency.path, (variable) => onAnswer(variableAnswer(variable)));
+    return watchVariable(reader, dependency.path, (variable) => onAnswer(variableAnswer(variable)));
   if (dependency.kind === "variableList")
-    return watchVariables(queries, namespace, dependency.prefix, (listed) => onAnswer(variableListAnswer(listed)));
+    return watchVariables(reader, dependency.prefix, (listed) => onAnswer(variableListAnswer(listed)));
   const list = dependency.kind === "nomadService" ? `service/${encodeURIComponent(dependency.service)}` : "services";
-  return queries.watch(`/v1/${list}?namespace=${encodeURIComponent(namespace)}`, (rows) =>
+  return reader.queries.watch(`/v1/${list}?namespace=${encodeURIComponent(reader.task.allocation.namespace)}`, (rows) =>
     onAnswer(answerOf(dependency, rows ?? [])),
   );
 }

@@ -1,9 +1,26 @@
-import { Variable } from "#core/model";
+import { type Allocation, Variable } from "#core/model";
 import { empty } from "#core/schema";
 import { isVariablePath } from "#core/variables";
-import type { SharedQueries } from "./queries.ts";
+import type { DenialListener, SharedQueries } from "./queries.ts";
 
 type Watch = ReturnType<SharedQueries["watch"]>;
+
+/** The task on whose behalf the node reads. The servers answer with the permissions of that task. */
+export interface ReadingTask {
+  readonly allocation: Pick<Allocation, "namespace" | "jobId" | "taskGroup">;
+  readonly task: { readonly name: string };
+}
+
+export interface Reader {
+  readonly queries: SharedQueries;
+  readonly task: ReadingTask;
+  readonly denied: DenialListener;
+}
+
+/** The query does not name the allocation, so that all instances of a task can share it. */
+function queryOf({ allocation: { namespace, jobId, taskGroup }, task }: ReadingTask): string {
+  return new URLSearchParams({ namespace, for_job: jobId, for_group: taskGroup, for_task: task.name }).toString();
+}
 
 interface VariableRow {
   readonly Namespace: string;
@@ -17,26 +34,28 @@ interface VariableRow {
 
 /** The listener gets undefined while the variable does not exist. */
 export function watchVariable(
-  queries: SharedQueries,
-  namespace: string,
+  { queries, task, denied }: Reader,
   path: string,
   listener: (variable: Variable | undefined) => void,
 ): Watch {
   if (!isVariablePath(path)) return answerOnce(() => listener(undefined));
-  return queries.watch(`/v1/var/${encodeURIComponent(path)}?namespace=${encodeURIComponent(namespace)}`, (row) =>
-    listener(row === null ? undefined : variableOf(row as VariableRow)),
+  return queries.watch(
+    `/v1/var/${encodeURIComponent(path)}?${queryOf(task)}`,
+    (row) => listener(row === null ? undefined : variableOf(row as VariableRow)),
+    denied,
   );
 }
 
 export function watchVariables(
-  queries: SharedQueries,
-  namespace: string,
+  { queries, task, denied }: Reader,
   prefix: string,
   listener: (variables: Variable[]) => void,
 ): Watch {
   if (prefix !== "" && !isVariablePath(prefix)) return answerOnce(() => listener([]));
-  return queries.watch(`/v1/vars?${new URLSearchParams({ namespace, prefix }).toString()}`, (rows) =>
-    listener((rows as VariableRow[]).map(variableOf)),
+  return queries.watch(
+    `/v1/vars?prefix=${encodeURIComponent(prefix)}&${queryOf(task)}`,
+    (rows) => listener((rows as VariableRow[]).map(variableOf)),
+    denied,
   );
 }
 

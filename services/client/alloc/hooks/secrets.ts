@@ -28,7 +28,8 @@ export const secrets: TaskHook = {
       if (!path.ok) return err("invalid", `secret "${block.name}": ${path.failure.message}`);
       const variable = await awaitVariable(block.name, path.value, context);
       if (!variable) return ABORTED;
-      found.set(block.name, variable.items ?? {});
+      if (!variable.ok) return err("denied", `secret "${block.name}": ${variable.failure.message}`);
+      found.set(block.name, variable.value.items ?? {});
     }
     return ok({ secrets: found });
   },
@@ -47,7 +48,7 @@ function pathOf({ path: written, config }: TaskSecret, context: TaskContext): Re
 }
 
 /** A task must be able to restart while the servers are away, so it then gets the variable that it had before. */
-async function awaitVariable(name: string, path: string, context: TaskContext): Promise<Variable | undefined> {
+async function awaitVariable(name: string, path: string, context: TaskContext): Promise<Result<Variable> | undefined> {
   const { environment, allocation, signal } = context;
   const templates = await environment.templates();
   const known = lastRead.get(signal) ?? new Map<string, Variable>();
@@ -60,18 +61,15 @@ async function awaitVariable(name: string, path: string, context: TaskContext): 
     if (known.has(path)) givenUp.abort();
   });
   let isMissing = false;
-  const variable = await templates.variable(
-    allocation.namespace,
-    path,
-    AbortSignal.any([signal, givenUp.signal]),
-    () => {
-      timer.cancel();
-      known.delete(path);
-      if (!isMissing) context.emit(events.template(`Missing: ${subject}`));
-      isMissing = true;
-    },
-  );
+  const variable = await templates.variable(context, path, AbortSignal.any([signal, givenUp.signal]), () => {
+    timer.cancel();
+    known.delete(path);
+    if (!isMissing) context.emit(events.template(`Missing: ${subject}`));
+    isMissing = true;
+  });
   timer.cancel();
-  if (variable) known.set(path, variable);
-  return signal.aborted ? undefined : known.get(path);
+  if (variable?.ok) known.set(path, variable.value);
+  else if (variable) known.delete(path);
+  const previous = known.get(path);
+  return signal.aborted ? undefined : (variable ?? (previous && ok(previous)));
 }

@@ -87,7 +87,7 @@ class TemplateSession {
   async #prepare(earlier: TemplateMarks | undefined, isRunning: boolean): Promise<Result<TaskTemplates>> {
     const context = this.#context;
     const scope = context.scope();
-    return (await context.environment.templates()).prepare(context.allocation.namespace, {
+    return (await context.environment.templates()).prepare(context, {
       templates: (context.task.templates ?? []).map((block) => ({
         ...block,
         sourcePath: interpolate(block.sourcePath, scope),
