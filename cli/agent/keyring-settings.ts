@@ -13,13 +13,14 @@ export function upkeepRules({ server = {} }: AgentSettings): UpkeepRules {
   };
 }
 
-export function identityOptions({ server = {} }: AgentSettings, region: string): IdentityOptions {
+export function identityOptions({ server = {}, acl }: AgentSettings, region: string): IdentityOptions {
   const { client_introduction: introduction = {} } = server;
   return {
     region,
     issuer: server.oidc_issuer || undefined,
     introduction: {
-      enforcement: introduction.enforcement ?? "warn",
+      // A node receives the jobs and secrets of every team, so strangers must not be able to register one.
+      enforcement: introduction.enforcement ?? (acl?.enabled ? "strict" : "warn"),
       defaultTtlMs: introduction.default_identity_ttl ?? 5 * MINUTE,
       maxTtlMs: introduction.max_identity_ttl ?? 30 * MINUTE,
     },

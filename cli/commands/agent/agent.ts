@@ -140,15 +140,21 @@ async function runUntilSignal(context: Context, options: AgentOptions): Promise<
   return left.ok ? 0 : fail(context, "", left.failure);
 }
 
-function warnOpen(context: Context, { httpAddress, rpcAddress, serverEnabled }: AgentOptions): void {
+function warnOpen(context: Context, { httpAddress, rpcAddress, serverEnabled, settings }: AgentOptions): void {
+  const isEnforced = settings.acl?.enabled === true;
+  if (isEnforced && serverEnabled && (settings.server?.client_introduction?.enforcement ?? "strict") !== "strict")
+    context.io.err(
+      'Warning: client_introduction.enforcement is not "strict": whoever reaches the RPC port can register a node and receive the jobs and secrets of every namespace\n',
+    );
   const open = [
     ...(isLoopback(httpAddress) ? [] : [`API listens on ${httpAddress}`]),
     ...(!serverEnabled || isLoopback(rpcAddress) ? [] : [`RPC listens on ${rpcAddress}`]),
   ];
   if (open.length === 0) return;
-  context.io.err(
-    `Warning: the ${open.join(" and the ")} without access control: whoever reaches it can run commands on this machine (raw_exec means remote code execution)\n`,
-  );
+  const danger = isEnforced
+    ? "without TLS: whoever can read the traffic can steal tokens"
+    : "without access control: whoever reaches it can run commands on this machine (raw_exec means remote code execution)";
+  context.io.err(`Warning: the ${open.join(" and the ")} ${danger}\n`);
 }
 
 function isLoopback(address: string): boolean {
