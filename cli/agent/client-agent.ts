@@ -39,6 +39,7 @@ export async function startClientAgent(
     servers: () => link.servers,
     setServers: (addresses) => link.setServers(addresses.map(withRpcPort)),
     toServer: () => link.http(),
+    aclEnabled: options.settings.acl?.enabled ?? false,
     hostNames: options.hostNames,
     connectionsPerAddress: options.connectionsPerAddress,
     responseHeaders: options.settings.http_api_response_headers ?? {},

@@ -35,6 +35,8 @@ export async function openDns(
   const bound = await server.listen(address, dnsPort);
   if (bound.ok) {
     logger.log("info", `DNS answers for *.service.${domain} at ${address}, port ${dnsPort}`);
+    if (settings.acl?.enabled)
+      logger.log("info", 'DNS answers only for namespaces in which the policy "anonymous" grants read-services');
     return ok(server);
   }
   if (!isDev || settings.ports?.dns !== undefined) return bound;

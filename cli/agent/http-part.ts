@@ -1,3 +1,4 @@
+import { NamespaceIndexes } from "#core/acl";
 import { CallerQuota } from "#core/api";
 import { err, ok, type Result, type Timers } from "#core/base";
 import { answerRequest, type ClientNode } from "#client/node";
@@ -62,11 +63,19 @@ export function httpPorts(
     listLengths: listLengthQuota(),
     yieldQueue: new YieldQueue(),
     aclEnabled: options.settings.acl?.enabled ?? false,
+    clock: machine.clock,
+    namespaceIndexes: namespaceIndexes(options, consensus),
     responseHeaders: options.settings.http_api_response_headers ?? {},
     uiPage: (file) => uiPage(file, { nodeName: options.nodeName, region: options.region, store: consensus.store }),
     report: (reason) =>
       machine.logger.log("error", reason.message, { stack: (reason.cause as Error | undefined)?.stack }),
   };
+}
+
+function namespaceIndexes({ settings }: AgentOptions, consensus: Consensus): NamespaceIndexes {
+  const indexes = new NamespaceIndexes();
+  if (settings.acl?.enabled) consensus.onApplied((changes) => indexes.changed(changes, consensus.store));
+  return indexes;
 }
 
 function current(consensus: Consensus, timers: Timers, limitMs: number): Promise<Result<void>> {

@@ -1,4 +1,4 @@
-import type { Clock, Random, Result } from "#core/base";
+import { type Clock, ok, type Random, type Result } from "#core/base";
 import { DNS_INSTANCES_MAX } from "#core/discovery";
 import { ServiceRegistration } from "#core/model";
 import { jsonReaderOfType, parseJson } from "#core/wire";
@@ -71,6 +71,7 @@ export function loadFrom(readApi: ReadApi, random: Random): Load {
     const query = new URLSearchParams({ namespace, choose, stale: "" });
     const path = `/v1/service/${encodeURIComponent(service)}?${query.toString()}`;
     const body = await readApi(path, ANSWER_BYTES_MAX, AbortSignal.timeout(TIMEOUT_MS));
+    if (!body.ok && body.failure.code === "denied") return ok([]);
     const parsed = body.ok ? parseJson(body.value.text) : body;
     return parsed.ok ? read(parsed.value) : parsed;
   };

@@ -1,4 +1,5 @@
 import { rmSync } from "node:fs";
+import { Callers, uncheckedCaller } from "#core/acl";
 import { ok, type Result } from "#core/base";
 import type { ServerLink } from "#client/link";
 import type { ClientNode } from "#client/node";
@@ -6,7 +7,7 @@ import { HttpServer } from "#server/http";
 import type { HostVolumes } from "#server/volumes";
 import { leaveOptions, openClient } from "./client-part.ts";
 import { type DataDirectory, serverIdentity } from "./data-directory.ts";
-import { type DnsPart, openDns } from "./dns-part.ts";
+import { type DnsPart, type FindInstances, openDns } from "./dns-part.ts";
 import { httpPorts } from "./http-part.ts";
 import { firstKeyWritten } from "./keyring-part.ts";
 import { LocalServices } from "./local-services.ts";
@@ -70,11 +71,7 @@ async function startParts(
   const bound = await http.listen(options.httpAddress, options.ports.http);
   if (!bound.ok) return bound;
   const { consensus } = server;
-  const services = new LocalServices();
-  const dns = await openDns(options, machine, (namespace, service) =>
-    // Before there is a leader, the state may lack what was committed last.
-    consensus.leadership.leader === undefined ? undefined : services.instances(consensus.store, namespace, service),
-  );
+  const dns = await openDns(options, machine, instancesForDns(options, server));
   if (!dns.ok) return dns;
   parts.dns = dns.value;
   consensus.start();
@@ -82,6 +79,19 @@ async function startParts(
   const client = await startClient(options, directory, parts, inProcessLink(server, rpc.value.disks), machine);
   if (!client.ok) return client;
   return ok({ httpPort: bound.value, directory, leave: (hurry) => leaveAll(options, directory, parts, hurry) });
+}
+
+/** A DNS query carries no token, so it gets what the anonymous policy allows. */
+function instancesForDns({ settings }: AgentOptions, { consensus }: ServerPart): FindInstances {
+  const [services, callers] = [new LocalServices(), new Callers()];
+  return (namespace, service) => {
+    // Before there is a leader, the state may lack what was committed last.
+    if (consensus.leadership.leader === undefined) return undefined;
+    const { permissions } = settings.acl?.enabled ? callers.anonymous(consensus.store) : uncheckedCaller;
+    const isAllowed =
+      permissions.inNamespace(namespace, "read-services") || permissions.inNamespace(namespace, "read-job");
+    return isAllowed ? services.instances(consensus.store, namespace, service) : [];
+  };
 }
 
 async function startClient(

@@ -228,6 +228,20 @@ export const clientEndpoints = {
     query: ofNode,
     help: "renews the identity of a node",
   },
+  "agent.access.read": {
+    methods: READ,
+    path: "/v1/agent/access",
+    kind: "local",
+    access: inRegion("agent:read"),
+    help: "tells an agent without a server that its caller may read it",
+  },
+  "agent.access.write": {
+    methods: WRITE,
+    path: "/v1/agent/access",
+    kind: "write",
+    access: inRegion("agent:write"),
+    help: "tells an agent without a server that its caller may change it",
+  },
   "agent.servers": {
     methods: READ,
     path: "/v1/agent/servers",

@@ -14,6 +14,7 @@ import {
 import { clientEndpoints } from "./client-endpoints.ts";
 import { keyringEndpoints } from "./keyring-endpoints.ts";
 import { nodeEndpoints, nodeRead } from "./node-endpoints.ts";
+import { notBuiltEndpoints } from "./not-built-endpoints.ts";
 import { parseBool, type QueryText } from "./query.ts";
 import { regionEndpoints } from "./region-endpoints.ts";
 import { operatorEndpoints } from "./operator-endpoints.ts";
@@ -30,8 +31,9 @@ const registration = { scope: "registration" } as const;
 const isPurge = (query: QueryText): boolean => parseBool(query("purge") ?? "") === true;
 const READ_OR_WRITE: readonly Method[] = ["GET", "PUT", "POST"];
 
-/** Lists every endpoint that is built. Routing, access checks, help and documentation are derived from this table. */
+/** Lists every endpoint. Routing, access checks, help and documentation are derived from this table. */
 export const endpoints = {
+  ...notBuiltEndpoints,
   ...regionEndpoints,
   "jobs.list": {
     methods: READ,
@@ -141,7 +143,7 @@ export const endpoints = {
     methods: READ,
     path: "/v1/job/:id+/why",
     kind: "read",
-    access: readJob,
+    access: byQuery((query) => Boolean(query("node")), allOf(readJob, nodeRead), readJob),
     query: {
       group: { type: "text", help: "explain only this task group" },
       node: { type: "text", help: "the id of a node; explain only this one, even if the job needs no further place" },

@@ -4,6 +4,7 @@ export { type CallerHeaders, callerHeaders, type HostNames, refuseCaller } from 
 export { CallerQuota } from "./caller-quota.ts";
 export { callerOf, Connections } from "./connections.ts";
 export { bodyBytesMax, type EndpointName, endpoints } from "./endpoints.ts";
+export { notBuiltEndpoints } from "./not-built-endpoints.ts";
 export { parseBool, parseQueryOptions, parseUnsigned, queryBool, type QueryOptions, type QueryText } from "./query.ts";
 export { type PathParams, type Route, routeOf } from "./router.ts";
 export { ApiClient, type ApiRequest, type ApiResponse, type ApiTransport, failureOfResponse } from "./client.ts";

@@ -28,9 +28,9 @@ test("a wrong method is told apart from an unknown path", () => {
 });
 
 test("a route that is not built is told apart from a wrong method", () => {
-  expect(named("GET", "/v1/metrics")).toBe("not-built");
+  expect(named("GET", "/v1/metrics")).toBe("metrics.read {}");
   expect(named("PUT", "/v1/metrics")).toBe("wrong-method");
-  expect(named("POST", "/v1/search")).toBe("not-built");
+  expect(named("POST", "/v1/search")).toBe("search.prefix {}");
 });
 
 test("routes of other editions and of access control are recognised", () => {

@@ -1,13 +1,12 @@
 import type { Endpoint, Method } from "./endpoint.ts";
 import { aclRoutes, type EndpointName, endpoints, enterpriseRoutes } from "./endpoints.ts";
-import { notBuiltRoutes } from "./not-built-routes.ts";
 
 export type PathParams = Readonly<Record<string, string>>;
 
 /** The meaning of a method and a path. */
 export type Route =
   | { readonly kind: "endpoint"; readonly name: EndpointName; readonly params: PathParams }
-  | { readonly kind: "wrong-method" | "unknown" | "enterprise" | "acl" | "not-built" };
+  | { readonly kind: "wrong-method" | "unknown" | "enterprise" | "acl" };
 
 interface Pattern {
   readonly expression: RegExp;
@@ -18,9 +17,7 @@ interface Pattern {
    */
   readonly weight: number;
   readonly byMethod: ReadonlyMap<string, EndpointName>;
-  readonly kind: "endpoint" | "enterprise" | "acl" | "not-built";
-  /** The methods of a route that is not built. */
-  readonly methods: readonly string[];
+  readonly kind: "endpoint" | "enterprise" | "acl";
 }
 
 const patterns = compile();
@@ -49,7 +46,6 @@ function match(method: string, path: string): Route {
   for (const pattern of patterns) {
     const found = pattern.expression.exec(path);
     if (!found) continue;
-    if (pattern.kind === "not-built" && !pattern.methods.includes(method)) return { kind: "wrong-method" };
     if (pattern.kind !== "endpoint") return { kind: pattern.kind };
     const name = pattern.byMethod.get(method);
     if (name === undefined) return { kind: "wrong-method" };
@@ -75,9 +71,6 @@ function compile(): readonly Pattern[] {
     ...aclRoutes.map((path) => patternOf(path, none, "acl")),
     // Nomad's API answers unknown routes of the keyring as if the method was wrong.
     patternOf("/v1/operator/keyring/:rest+", none, "endpoint"),
-    ...notBuiltRoutes
-      .filter(([path]) => !byPath.has(path))
-      .map(([path, methods]) => ({ ...patternOf(path, none, "not-built"), methods })),
   ];
   return [...built, ...others].toSorted((left, right) => right.weight - left.weight);
 }
@@ -96,6 +89,5 @@ function patternOf(path: string, byMethod: ReadonlyMap<string, EndpointName>, ki
     weight,
     byMethod,
     kind,
-    methods: [],
   };
 }

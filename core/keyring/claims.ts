@@ -36,8 +36,7 @@ export function workloadToken(
   const task = group.tasks?.find((each) => each.name === taskName);
   const identity = task && shownIdentities(task).find((each) => each.name === name);
   if (!identity) return err("denied", `allocation ${shortId(allocId)} has no such identity with env or file`);
-  if (!mayRunTasks(store, slot) && !isCleaningUp(store, slot, task))
-    return err("denied", `allocation ${shortId(allocId)} has ended`);
+  if (!mayUseIdentity(store, slot, taskName)) return err("denied", `allocation ${shortId(allocId)} has ended`);
   const jobId = familyId(job);
   const claims = {
     sub: [region, job.namespace, jobId, group.name, task.name, name].map(escaped).join(":"),
@@ -51,6 +50,12 @@ export function workloadToken(
   return ok({ claims, ttlMs: identity.ttlNs / 1e6, createIndex: allocations.columns.createIndex.get(slot) });
 }
 
+/** The identity of a task ends with its allocation, even if its token never expires. */
+export function mayUseIdentity(store: Store, slot: number, taskName: string): boolean {
+  const task = store.allocations.versionAt(slot).group.tasks?.find(({ name }) => name === taskName);
+  return task !== undefined && (mayRunTasks(store, slot) || isCleaningUp(store, slot, task));
+}
+
 /** An allocation may count as failed before its poststop tasks have run. */
 function isCleaningUp(store: Store, slot: number, task: Task): boolean {
   if (task.lifecycle?.hook !== "poststop" || store.allocations.clientAt(slot) !== "failed") return false;
@@ -58,7 +63,7 @@ function isCleaningUp(store: Store, slot: number, task: Task): boolean {
 }
 
 /** Launched and dispatched jobs have the identity of their parent, because nobody knows their own ids in advance. */
-function familyId({ id, parentId }: Job): string {
+export function familyId({ id, parentId }: Job): string {
   return parentId !== "" && id.startsWith(`${parentId}/`) ? parentId : id;
 }
 
@@ -107,4 +112,22 @@ export function introductionFault(claims: Claims, node: Node, region: string, no
   if (pool !== node.nodePool) return `its introduction token is for the node pool ${JSON.stringify(pool)}`;
   if (name !== "" && name !== node.name) return `its introduction token is for the node ${JSON.stringify(name)}`;
   return undefined;
+}
+
+type Holder = { readonly slot: number; readonly task: string } | { readonly node: Node };
+
+/** Finds the task or node that may call the API with a correctly signed token. */
+export function holderOf(store: Store, claims: Claims, region: string, nowMs: number): Result<Holder> {
+  const { sub, aud, exp, nomad_allocation_id: allocId, nomad_task: task, nomad_node_id: nodeId } = claims;
+  // Otherwise, any service to which a task proves its identity could act as that task here.
+  if (![aud].flat().includes(OWN_AUDIENCE)) return err("denied", `the audience of the identity is not ${OWN_AUDIENCE}`);
+  if (typeof exp === "number" && exp * 1000 <= nowMs) return err("denied", "the identity has expired");
+  if (typeof allocId === "string" && typeof task === "string") {
+    const slot = store.allocations.slotOf(allocId);
+    const isLive = slot !== undefined && mayUseIdentity(store, slot, task);
+    return isLive ? ok({ slot, task }) : err("denied", "the allocation of the identity has ended");
+  }
+  const node = typeof nodeId === "string" ? store.nodes.get(nodeId) : undefined;
+  if (node && sub === nodeToken(store, node, region).claims["sub"]) return ok({ node });
+  return err("denied", "the identity belongs to no task and no node of this region");
 }

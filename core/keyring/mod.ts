@@ -4,10 +4,13 @@
  */
 export {
   type Claims,
+  familyId,
+  holderOf,
   introductionClaims,
   introductionFault,
+  mayUseIdentity,
   nodeToken,
   type TokenDraft,
   workloadToken,
 } from "./claims.ts";
-export { isExpendable, nextRotationStep, type RotationRules, signingUse } from "./rotation.ts";
+export { isExpendable, mayRunTasks, nextRotationStep, type RotationRules, signingUse } from "./rotation.ts";

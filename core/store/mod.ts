@@ -31,7 +31,7 @@ export { groupUsage, type Usage, withCores, withVolumes } from "./usage.ts";
 export { type FreeShares, UsageChanges } from "./usage-changes.ts";
 export { uuidWordsAt } from "./uuid-index.ts";
 export { volumeUsers } from "./volume-users.ts";
-export { type WatchKey, Watches, watchKey } from "./watch.ts";
+export { watchedTable, type WatchKey, Watches, watchKey } from "./watch.ts";
 export { diskSources, isDiskAwaited, isDiskMoving } from "./disks.ts";
 export { isMigrating, transitionAt } from "./transition.ts";
 export { DEFAULT_HOST_NETWORK, hostNetworkAddresses, type NodeAddresses } from "./node-addresses.ts";

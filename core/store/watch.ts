@@ -20,6 +20,12 @@ export const watchKey = {
   servicesOfJob: (namespace: string, jobId: string): WatchKey => rowKey("services/job", namespace, jobId),
 } as const;
 
+/** Returns the table whose changes wake those who wait for a key. */
+export function watchedTable(key: WatchKey): string {
+  const name = /^\w*/.exec(key)?.[0] ?? "";
+  return name === "services" ? "service_registrations" : name;
+}
+
 /** The tables in which `notify` looks up the job, the node and the evaluation of a changed allocation. */
 export interface WatchedTables {
   readonly allocations: AllocationTable;

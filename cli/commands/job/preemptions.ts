@@ -7,9 +7,9 @@ const LISTED_MAX = 10;
 /** Describes the allocations that a job would evict to get room. Returns an empty text if there are none. */
 export function preemptionsText({ preemptedAllocs, desiredTgUpdates }: PlanAnnotations): string {
   const known = preemptedAllocs ?? [];
-  if (known.length === 0) return "";
   const table = known.length <= LISTED_MAX ? allocationRows(known) : jobRows(known);
   const total = Object.values(desiredTgUpdates ?? {}).reduce((sum, { preemptions }) => sum + preemptions, 0);
+  if (known.length === 0) return total === 0 ? "" : `\nPreemptions: ${total} in namespaces that you may not read\n`;
   const others = total > known.length ? `\nand ${total - known.length} other allocations` : "";
   return `\nPreemptions:\n\n${columns(table)}${others}\n`;
 }

@@ -11,6 +11,7 @@ let port: number;
 beforeAll(async () => {
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   agent = new ClientHttp({
+    aclEnabled: false,
     self: () => "{}",
     health: () => ({ ok: true, message: "ok" }),
     nodeId: () => undefined,

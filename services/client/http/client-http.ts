@@ -11,6 +11,7 @@ import {
 import type { Duplex } from "node:stream";
 import { callerHeaders, Connections, type HostNames, refuseCaller, upgradingOnlyWebSockets } from "#core/api";
 import { err, type Failure, httpStatus, ok, type Result } from "#core/base";
+import { AgentAccess } from "./agent-access.ts";
 
 const HEADER_TIMEOUT_MS = 5_000;
 const REQUEST_TIMEOUT_MS = 60_000;
@@ -28,6 +29,7 @@ export interface ClientHttpPorts {
   readonly setServers: (addresses: readonly string[]) => void;
   /** Opens a connection to a server's HTTP API. Returns undefined if there is none. */
   readonly toServer: () => Duplex | undefined;
+  readonly aclEnabled: boolean;
   readonly responseHeaders: Readonly<Record<string, string>>;
   /** The names under which browsers may call this agent. */
   readonly hostNames: HostNames;
@@ -41,12 +43,14 @@ export interface ClientHttpPorts {
  */
 export class ClientHttp {
   readonly #ports: ClientHttpPorts;
+  readonly #access: AgentAccess;
   readonly #server: Server;
   readonly #connections: Connections;
   readonly #webSockets = new Set<Duplex>();
 
   constructor(ports: ClientHttpPorts) {
     this.#ports = ports;
+    this.#access = new AgentAccess(ports.toServer, ports.aclEnabled);
     this.#server = createServer(
       {
         IncomingMessage: upgradingOnlyWebSockets(class extends IncomingMessage {}),
@@ -91,12 +95,14 @@ export class ClientHttp {
       return refuse(response, httpStatus(unwelcome.code), unwelcome.message, unwelcome.hint ?? "");
     }
     const path = (request.url ?? "/").split("?", 1)[0];
-    if (request.method === "GET" && path === "/v1/agent/self") return this.#json(response, 200, this.#ports.self());
+    if (request.method === "GET" && path === "/v1/agent/self")
+      return void this.#ifAllowed(request, response, () => this.#json(response, 200, this.#ports.self()));
     if (request.method === "GET" && path === "/v1/agent/health") {
       const client = this.#ports.health();
       return this.#json(response, client.ok ? 200 : 500, JSON.stringify({ client }));
     }
-    if (path === "/v1/agent/servers") return this.#servers(request, response);
+    if (path === "/v1/agent/servers")
+      return void this.#ifAllowed(request, response, () => this.#servers(request, response));
     if (!path?.startsWith("/v1/client/")) return this.#forward(request, response, request.url ?? "/");
     // Without the id, the server would answer for its own node.
     const query = queryOf(request);
@@ -104,6 +110,12 @@ export class ClientHttp {
     if (nodeId === undefined) return refuse(response, 503, "the client is starting", "try again in a few seconds");
     query.set("node_id", nodeId);
     this.#forward(request, response, `${path}?${query.toString()}`);
+  }
+
+  async #ifAllowed(request: IncomingMessage, response: ServerResponse, answer: () => void): Promise<void> {
+    const refusal = await this.#access.refusalOf(request);
+    if (refusal) refuse(response, httpStatus(refusal.code), refusal.message, refusal.hint ?? "");
+    else answer();
   }
 
   #servers(request: IncomingMessage, response: ServerResponse): void {

@@ -79,7 +79,7 @@ export class CommandSocket {
     if (this.#stage === "started") return;
     this.#stage = "started";
     void this.#run(terminal).then(
-      (ended) => (ended.ok ? this.#close(NORMAL_CLOSURE, "") : this.#fail(ended.failure)),
+      (ended) => (ended.ok ? this.#close() : this.#fail(ended.failure)),
       (error: unknown) => this.#fail(failureOf(error)),
     );
   }
@@ -128,26 +128,32 @@ export class CommandSocket {
     this.#nextPing = this.#options.timers.after(PING_MS, () => this.#ping());
   }
 
-  /** The reason of a close frame is too short for most errors, so a message that other clients ignore comes first. */
-  #fail({ code, message, hint }: Failure): void {
-    const reason = Buffer.alloc(REASON_BYTES_MAX);
-    this.#socket.send(JSON.stringify({ error: { message, hint } }));
-    this.#close(
-      httpStatus(code) >= 500 ? INTERNAL_ERROR : POLICY_VIOLATION,
-      reason.toString("utf8", 0, reason.write(message)),
-    );
+  #fail(reason: Failure): void {
+    this.#stop();
+    closeWithFailure(this.#socket, reason);
   }
 
-  #close(code: number, reason: string): void {
+  #close(): void {
     this.#stop();
     this.#socket.resume();
-    this.#socket.close(code, reason);
+    this.#socket.close(NORMAL_CLOSURE, "");
   }
 
   #stop(): void {
     this.#nextPing?.cancel();
     this.#closed.abort();
   }
+}
+
+/** The reason of a close frame is too short for most errors, so a message that other clients ignore comes first. */
+export function closeWithFailure(socket: WebSocket, { code, message, hint }: Failure): void {
+  const reason = Buffer.alloc(REASON_BYTES_MAX);
+  socket.send(JSON.stringify({ error: { message, hint } }));
+  socket.resume();
+  socket.close(
+    httpStatus(code) >= 500 ? INTERNAL_ERROR : POLICY_VIOLATION,
+    reason.toString("utf8", 0, reason.write(message)),
+  );
 }
 
 function inputOf({ stdin, tty_size: size }: CallerMessage): CommandInput {

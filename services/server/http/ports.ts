@@ -1,5 +1,6 @@
+import type { NamespaceIndexes } from "#core/acl";
 import type { CallerQuota, HostNames } from "#core/api";
-import type { Failure, Result, Timers } from "#core/base";
+import type { Clock, Failure, Result, Timers } from "#core/base";
 import type { NodeAnswer, OpenRequest } from "#core/rpc";
 import type { Store, Watches } from "#core/store";
 import type { Deployments, Jobs, Maintenance, Namespaces, Services } from "#server/jobs";
@@ -8,6 +9,7 @@ import type { NodeChanges, NodePools } from "#server/nodes";
 import type { Tokens } from "#server/tokens";
 import type { Variables } from "#server/variables";
 import type { HostVolumes } from "#server/volumes";
+import type { AccessEvent } from "./access/access-event.ts";
 import type { YieldQueue } from "./json-list.ts";
 
 /** Asks the clients that run on the nodes. */
@@ -64,6 +66,10 @@ export interface HttpPorts {
   readonly timers: Timers;
   readonly region: string;
   readonly aclEnabled: boolean;
+  readonly clock: Clock;
+  readonly namespaceIndexes: NamespaceIndexes;
+  /** Is called for every denial, and after every write. */
+  readonly audit?: ((event: AccessEvent) => void) | undefined;
   /** The names under which browsers may call this agent. */
   readonly hostNames: HostNames;
   /** The setting `limits.http_max_conns_per_client`. 0 means that there is no limit. */

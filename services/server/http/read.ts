@@ -1,5 +1,5 @@
-import { type Failure, failure, type Result } from "#core/base";
-import type { Store, WatchKey } from "#core/store";
+import { type Failure, failure, ok, type Result } from "#core/base";
+import { type Store, watchedTable, type WatchKey } from "#core/store";
 import type { EncodedList } from "./json-list.ts";
 import type { HttpPorts } from "./ports.ts";
 import { failed, type Headers, json, type Reply, text } from "./reply.ts";
@@ -12,7 +12,7 @@ export interface Found {
    * The answer. It is undefined if nothing was found, and `missing` is then the text of the answer. A function makes
    * the answer only when it is sent. It must begin to read the state before it pauses.
    */
-  readonly json: string | (() => Promise<Result<string | EncodedList>>) | undefined;
+  readonly json: string | ((index: number) => Promise<Result<string | EncodedList>>) | undefined;
   readonly missing?: string;
 }
 
@@ -25,7 +25,7 @@ export interface Query {
 /** Answers a query. If the request names an index, waits until the answer has a higher one or the waiting time is over. */
 export async function answer(query: Query, request: ApiRequest, ports: HttpPorts): Promise<Reply> {
   const { minIndex, waitMs } = request.options;
-  const found = query.find(ports.state.store());
+  const found = findVisible(query, request, ports);
   if (!found.ok) return failed(found.failure);
   if (minIndex === 0 || found.value.index > minIndex) return reply(found.value, ports);
   if (!ports.parked.take(request.address)) return failed(tooManyParked(ports.parked.each));
@@ -41,11 +41,19 @@ export async function answer(query: Query, request: ApiRequest, ports: HttpPorts
 async function answerLater(query: Query, timeout: Timeout, request: ApiRequest, ports: HttpPorts): Promise<Reply> {
   for (;;) {
     await changeOf(query.watch, timeout, request, ports);
-    const found = query.find(ports.state.store());
+    const found = findVisible(query, request, ports);
     if (!found.ok) return failed(found.failure);
     const isNew = found.value.index > request.options.minIndex;
     if (isNew || timeout.isOver || request.signal.aborted) return reply(found.value, ports);
   }
+}
+
+/** Changes in namespaces that the caller may not see neither raise the index nor end the wait. */
+function findVisible(query: Query, { sees }: ApiRequest, { state, namespaceIndexes }: HttpPorts): Result<Found> {
+  const found = query.find(state.store());
+  if (!found.ok || !sees) return found;
+  const latest = namespaceIndexes.latest(state.store(), query.watch.map(watchedTable), sees);
+  return ok({ ...found.value, index: Math.min(found.value.index, latest) });
 }
 
 function tooManyParked(max: number): Failure {
@@ -100,7 +108,7 @@ async function reply(found: Found, ports: HttpPorts): Promise<Reply> {
   const headers = indexHeaders(found.index, ports);
   if (found.json === undefined) return text(found.missing ?? "", 404, headers);
   if (typeof found.json === "string") return json(found.json, headers);
-  const made = await found.json();
+  const made = await found.json(found.index);
   if (!made.ok) return failed(made.failure);
   if (typeof made.value === "string") return json(made.value, headers);
   const { items, nextToken } = made.value;

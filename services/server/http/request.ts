@@ -23,6 +23,8 @@ export interface ApiRequest {
   /** The address that the request comes from. */
   readonly address: string;
   readonly caller: Caller;
+  /** Says whether the answer may reveal anything of a namespace. It is absent if nothing has to be hidden. */
+  readonly sees?: (namespace: string) => boolean;
   /** The id and the secret of the node that asks for its tasks, separated by a colon. */
   readonly nodeCredentials: string | undefined;
   /** Aborts when the caller hangs up or the server stops. */

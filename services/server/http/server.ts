@@ -2,7 +2,7 @@ import { setMaxListeners } from "node:events";
 import { IncomingMessage } from "node:http";
 import { type Duplex, Readable } from "node:stream";
 import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from "fastify";
-import { uncheckedCaller } from "#core/acl";
+import { unknownCaller } from "#core/acl";
 import {
   bodyBytesMax,
   callerHeaders,
@@ -17,10 +17,11 @@ import {
   upgradingOnlyWebSockets,
 } from "#core/api";
 import { assert, err, type Failure, failure, failureOf, ok, type Result } from "#core/base";
+import { credentialsOf } from "./access/authenticator.ts";
+import { Guard } from "./access/guard.ts";
 import { AnswerMemory } from "./answer-memory.ts";
 import { Bodies } from "./body.ts";
 import { redirect } from "./handlers/agent.ts";
-import { handlers } from "./handlers/table.ts";
 import type { HttpPorts } from "./ports.ts";
 import { failed, type Reply, text, type Upgrade } from "./reply.ts";
 import { type ApiRequest, readRequest } from "./request.ts";
@@ -51,6 +52,7 @@ export class HttpServer {
   readonly #stopping = new AbortController();
   readonly #connections: Connections;
   readonly #bodies: Bodies;
+  readonly #guard: Guard;
   readonly #webSockets = new WebSockets();
   #isCurrent = false;
   readonly #targets = new WeakMap<IncomingMessage, Target>();
@@ -61,6 +63,7 @@ export class HttpServer {
     setMaxListeners(0, this.#stopping.signal);
     this.#connections = new Connections(ports.connectionsPerAddress);
     this.#bodies = new Bodies(ports.timers);
+    this.#guard = new Guard(ports);
     this.#app = this.#build();
   }
 
@@ -158,7 +161,7 @@ export class HttpServer {
     const route = routeOf(method, url.rawPath);
     if (route.kind === "unknown" && /^\/v1(?:\/client)?\/allocation\//.test(url.path))
       return text("resource not found", 404);
-    if (route.kind !== "endpoint") return this.#withoutEndpoint(route.kind, `${method} ${url.path}`);
+    if (route.kind !== "endpoint") return this.#withoutEndpoint(route.kind);
     if ("needsAcl" in endpoints[route.name] && !this.#ports.aclEnabled) return failed(ACL_DISABLED);
     if (this.#webSockets.isAskedBy(request.raw) && endpoints[route.name].kind !== "websocket")
       return text(`${url.path} does not offer a WebSocket`, 400);
@@ -166,10 +169,9 @@ export class HttpServer {
     return undefined;
   }
 
-  #withoutEndpoint(kind: Exclude<Route["kind"], "endpoint">, what: string): Reply {
+  #withoutEndpoint(kind: Exclude<Route["kind"], "endpoint">): Reply {
     if (kind === "unknown") return { kind: "empty", status: 404 };
     if (kind === "enterprise") return text("Nomad Enterprise only endpoint", 501);
-    if (kind === "not-built") return text(`this version does not support ${what}`, 501);
     if (kind === "wrong-method") return text("Invalid method", 405);
     return this.#ports.aclEnabled
       ? text("this version does not support access control", 501)
@@ -192,20 +194,21 @@ export class HttpServer {
         bodyBytes: body,
         nodeCredentials: request.headers["x-drover-node"]?.toString(),
         address: callerOf(request.raw.socket),
-        caller: uncheckedCaller,
+        caller: unknownCaller,
         signal: this.#signalOf(request.raw, reply),
         memory: this.#memoryOf(request.raw, reply),
       },
       this.#ports,
     );
     if (!parsed.ok) return failed(parsed.failure);
-    const current = await this.#awaitCurrent(parsed.value);
-    return current.ok ? handlers[endpoint](parsed.value, this.#ports) : failed(current.failure);
+    const credentials = credentialsOf(request.headers);
+    const current = await this.#awaitCurrent(parsed.value, this.#guard.authenticates(parsed.value, credentials));
+    return current.ok ? this.#guard.answer(parsed.value, credentials, reply.raw) : failed(current.failure);
   }
 
   /** Makes requests for the state wait until the server has applied its log after a start. */
-  async #awaitCurrent({ endpoint, options }: ApiRequest): Promise<Result<void>> {
-    if (this.#isCurrent || endpoints[endpoint].kind === "local") return ok(undefined);
+  async #awaitCurrent({ endpoint, options }: ApiRequest, readsTokens: boolean): Promise<Result<void>> {
+    if (this.#isCurrent || (endpoints[endpoint].kind === "local" && !readsTokens)) return ok(undefined);
     const current = await this.#ports.state.current(options.minIndex > 0 ? options.waitMs : STARTING_MS);
     this.#isCurrent ||= current.ok;
     return current;

@@ -71,3 +71,7 @@ export function nodeStub(node: Node, options: { readonly resources: boolean; rea
     reservedResources: options.resources ? node.reservedResources : null,
   });
 }
+
+export function namespaceAt(slot: number, { allocations }: Store): string {
+  return allocations.jobAt(slot).namespace;
+}

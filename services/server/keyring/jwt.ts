@@ -25,7 +25,10 @@ export function verifiedClaims(token: string, keys: readonly RootKey[]): Claims 
   const [key] = publicKeys(keys.filter(({ keyId }) => headerOf(keyId) === header));
   if (!key || rest !== undefined) return undefined;
   const signed = Buffer.from(`${header}.${payload}`);
-  if (!verify("sha256", signed, { key, format: "jwk" }, Buffer.from(signature, "base64url"))) return undefined;
+  const bytes = Buffer.from(signature, "base64url");
+  // Node's decoder skips invalid characters, so one signature would otherwise have many spellings.
+  if (bytes.toString("base64url") !== signature) return undefined;
+  if (!verify("sha256", signed, { key, format: "jwk" }, bytes)) return undefined;
   return JSON.parse(Buffer.from(payload, "base64url").toString()) as Claims;
 }
 

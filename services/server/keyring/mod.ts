@@ -3,5 +3,5 @@ export type { Cipher, KeyUser } from "./cipher.ts";
 export { FileWrapper } from "./file-wrapper.ts";
 export { Keyring } from "./keyring.ts";
 export { Identities, type IdentityOptions } from "./identities.ts";
-export { publicKeys } from "./jwt.ts";
+export { publicKeys, verifiedClaims } from "./jwt.ts";
 export type { UpkeepRules } from "./upkeep.ts";

@@ -10,9 +10,6 @@ import {
 import type { Store } from "#core/store";
 import { proposeWith } from "#server/leader";
 
-/** Stands for the token of the person who drains a node while there is no access control. */
-const NO_TOKEN = "token:acls-disabled";
-
 export interface NodeChangesPorts {
   readonly store: () => Store;
   readonly propose: (command: Command) => Promise<Result<{ readonly index: number }>>;
@@ -70,11 +67,15 @@ export class NodeChanges {
   }
 
   /** Begins a drain, or changes the one that is going on. Without a specification, ends it. */
-  async drain(nodeId: string, { drainSpec: spec, markEligible, meta }: NodeDrainRequest): Promise<Result<NodeChanged>> {
+  async drain(
+    nodeId: string,
+    { drainSpec: spec, markEligible, meta }: NodeDrainRequest,
+    accessorId: string,
+  ): Promise<Result<NodeChanged>> {
     const node = this.#find(nodeId);
     if (!node.ok) return node;
     const missed = this.#evaluationsFor(nodeId, spec === null && markEligible ? "eligible" : "ineligible");
-    const drain = { nodeId, spec, markEligible, meta, accessorId: NO_TOKEN };
+    const drain = { nodeId, spec, markEligible, meta, accessorId };
     return this.#write(missed, (evaluations) => ({ name: "nodeDrain", payload: { ...drain, evaluations } }));
   }
 

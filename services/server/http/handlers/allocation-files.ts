@@ -9,6 +9,7 @@ import { failed, type Reply, text } from "../reply.ts";
 import type { ApiRequest } from "../request.ts";
 import { encodeFrame } from "../stream-frame.ts";
 import { type Handler, type Handlers, required } from "./handler.ts";
+import { keptOn } from "./job-logs.ts";
 
 const TEXT = "text/plain; charset=utf-8";
 
@@ -57,6 +58,9 @@ const logs: Handler = async (request, ports) => {
   if (!plain.ok) return failed(plain.failure);
   // The servers may have forgotten an allocation whose logs are kept, so the caller names its node.
   const [nodeId, nodeRequest] = [request.query("kept_on"), { logs: wanted.value }];
+  const { allocId } = wanted.value;
+  if (nodeId && request.sees && !(await keptOn(nodeId, allocId, request, ports)).some((kept) => kept.ID === allocId))
+    return text(`Unknown allocation ${jsonText(allocId)}`, 404);
   const answer = await (nodeId
     ? ports.clients.ask(nodeId, nodeRequest, request.signal)
     : askAllocation(nodeRequest, request, ports));

@@ -13,7 +13,7 @@ import {
   startByCreation,
 } from "../pages.ts";
 import { ALL_NAMESPACES, type ApiRequest } from "../request.ts";
-import { withJob } from "../stubs.ts";
+import { namespaceAt, withJob } from "../stubs.ts";
 import { filterOn, type Handler, type Handlers, readList, readOne, withFlags } from "./handler.ts";
 
 interface Flags {
@@ -60,6 +60,7 @@ const list = withFlags(flagsOf, (request, ports, flags) =>
       isShown: (slot, { allocations }) =>
         allocations.isUsedAt(slot) &&
         (request.namespace === ALL_NAMESPACES || allocations.jobAt(slot).namespace === request.namespace),
+      namespaceOf: namespaceAt,
       filter,
       token: (slot, store) => (request.options.prefix === "" ? tokenOf(store, slot) : store.allocations.idAt(slot)),
       stub: (slot, store) => readAllocationStub(store, slot, flags),
@@ -100,6 +101,7 @@ export function allocationList(
           return ok(fromToken(ordered, (slot) => tokenOf(store, slot), request));
         },
         isShown: (slot, store) => store.allocations.isUsedAt(slot),
+        namespaceOf: namespaceAt,
         filter,
         token: (slot, store) => tokenOf(store, slot),
         stub: (slot, store) => readAllocationStub(store, slot, { resources: false, taskStates: true }),

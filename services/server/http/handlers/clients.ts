@@ -86,7 +86,12 @@ const updateServers: Handler = (_, { clients }) =>
     ? NO_CLIENT
     : text("this agent runs a server, and its client always uses that one", 400);
 
+/** These requests exist only to be checked, which has happened before their handler runs. */
+const allowed: Handler = () => ({ kind: "empty", status: 204 });
+
 export const clientHandlers = {
+  "agent.access.read": allowed,
+  "agent.access.write": allowed,
   "client.stats": stats,
   "client.gc": collect,
   "client.identity.read": readIdentity,

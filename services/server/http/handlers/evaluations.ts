@@ -77,7 +77,7 @@ function relatedOf(store: Store, start: Evaluation): EvaluationStub[] {
   for (let evaluation = pending.pop(); evaluation !== undefined; evaluation = pending.pop()) {
     for (const id of [evaluation.nextEval, evaluation.previousEval, evaluation.blockedEval]) {
       const next = seen.has(id) ? undefined : store.evaluations.get(id);
-      if (!next) continue;
+      if (next?.namespace !== start.namespace) continue;
       seen.add(id);
       pending.push(next);
       related.push(stubOf(next));

@@ -48,6 +48,8 @@ export interface Listing<R, S> {
   readonly rows: (store: Store, request: ApiRequest) => Result<Iterable<R>>;
   /** Says whether a row belongs to the list. By default all do. */
   readonly isShown?: (row: R, store: Store) => boolean;
+  /** Is needed if the rows belong to namespaces but have no such field. Without it, restricted callers see no rows. */
+  readonly namespaceOf?: (row: R, store: Store) => string;
   /** Lets callers filter by the fields of the complete object if the list shows only its short form. */
   readonly filter?: RowFilter<R>;
   readonly token: (row: R, store: Store) => string;
@@ -56,7 +58,7 @@ export interface Listing<R, S> {
 }
 
 /** Compiles a filter expression into a test for rows. */
-type RowFilter<R> = (expression: string) => Result<(row: R, store: Store) => Result<boolean>>;
+export type RowFilter<R> = (expression: string) => Result<(row: R, store: Store) => Result<boolean>>;
 
 /**
  * Lets callers filter by the fields of an object. `read` gets the names of the fields that the expression uses, so that
@@ -104,8 +106,11 @@ async function walk<R, S>(
   request: ApiRequest,
   ports: HttpPorts,
 ): Promise<Reply> {
-  const { options, signal } = request;
+  const { options, signal, sees } = request;
   const { isShown = () => true, token, filter = filterOn(listing.noun, listing.stub) } = listing;
+  const { namespaceOf = (row: R) => (row as { readonly namespace?: string }).namespace ?? "" } = listing;
+  // Hidden rows must reach neither the filter, whose errors depend on them, nor the token of the next page.
+  const isVisible = (row: R, store: Store): boolean => isShown(row, store) && (!sees || sees(namespaceOf(row, store)));
   const passes = options.filter === "" ? ok(() => ok(true)) : filter(options.filter);
   if (!passes.ok) return failed(passes.failure);
   const encodePage = async (rows: Iterable<R>, store: Store, index: number): Promise<Result<string | EncodedList>> => {
@@ -116,7 +121,7 @@ async function walk<R, S>(
         encode: (row) => encode(row, store),
         yieldQueue: ports.yieldQueue,
         memory: request.memory,
-        isShown: (row) => (isShown(row, store) ? passes.value(row, store) : ok(false)),
+        isShown: (row) => (isVisible(row, store) ? passes.value(row, store) : ok(false)),
         perPage: options.perPage,
         token: (row) => token(row, store),
         signal,
@@ -129,7 +134,7 @@ async function walk<R, S>(
   const find = (store: Store): Result<Found> => {
     const rows = listing.rows(store, request);
     const index = listing.index(store);
-    return rows.ok ? ok({ index, json: () => encodePage(rows.value, store, index) }) : rows;
+    return rows.ok ? ok({ index, json: (shownIndex) => encodePage(rows.value, store, shownIndex) }) : rows;
   };
   return answer({ watch: listing.watch(request), find }, request, ports);
 }

@@ -1,5 +1,6 @@
 import { JobExplanation } from "#core/model";
 import { encodeJson } from "#core/wire";
+import { redactedGroups } from "../access/redaction.ts";
 import { indexHeaders } from "../read.ts";
 import { failed, json } from "../reply.ts";
 import type { Handler, Handlers } from "./handler.ts";
@@ -13,10 +14,12 @@ const why: Handler = async (request, ports) => {
     group: query("group") ?? "",
     nodeId: query("node") ?? "",
   };
-  const index = ports.state.store().lastIndex;
+  const store = ports.state.store();
+  const index = request.sees ? (store.job(namespace, question.jobId)?.modifyIndex ?? 0) : store.lastIndex;
   const explained = await ports.jobs.explain(question, () => ports.yieldQueue.next(), signal);
   if (!explained.ok) return failed(explained.failure);
-  return json(encodeJson(JobExplanation, explained.value), indexHeaders(index, ports));
+  const groups = redactedGroups(explained.value.groups, request.caller);
+  return json(encodeJson(JobExplanation, { ...explained.value, groups }), indexHeaders(index, ports));
 };
 
 export const jobExplanations = { "job.why": why } satisfies Partial<Handlers>;

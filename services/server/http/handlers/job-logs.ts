@@ -2,8 +2,9 @@ import { failure, slicesOf } from "#core/base";
 import { KEEPS_LOGS, LogPagesRequest, LOGS_PER_REQUEST_MAX } from "#core/model";
 import { parseJson } from "#core/wire";
 import { relay, textOf } from "../ask-node.ts";
+import type { HttpPorts } from "../ports.ts";
 import { failed, json } from "../reply.ts";
-import { decodeBody } from "../request.ts";
+import { type ApiRequest, decodeBody } from "../request.ts";
 import type { Handler, Handlers } from "./handler.ts";
 
 const NODES_AT_ONCE_MAX = 64;
@@ -20,12 +21,9 @@ const pages: Handler = ({ body, query, namespace, signal }, { clients }) => {
 };
 
 /** Only the nodes know which logs they have kept. A node that does not answer is left out. */
-const kept: Handler = async ({ query, options, namespace, signal }, { clients, state }) => {
-  const keptLogs = { namespace, idPrefix: options.prefix, jobId: query("job") ?? "" };
-  const ask = async (nodeId: string): Promise<unknown[]> => {
-    const answer = await textOf(await clients.ask(nodeId, { keptLogs }, signal));
-    return answer.ok ? keptIn(answer.value, nodeId) : [];
-  };
+const kept: Handler = async (request, ports) => {
+  const { clients, state } = ports;
+  const ask = (nodeId: string): Promise<Kept[]> => keptOn(nodeId, request.options.prefix, request, ports);
   const keeping = [...state.store().nodes.values()].filter(
     ({ id, attributes }) => attributes?.[KEEPS_LOGS] && clients.isConnected(id),
   );
@@ -41,6 +39,26 @@ const kept: Handler = async ({ query, options, namespace, signal }, { clients, s
   }
   return json(JSON.stringify(found));
 };
+
+interface Kept {
+  readonly ID?: unknown;
+  readonly Namespace?: unknown;
+}
+
+/** Lists the allocations whose logs a node has kept, as far as the caller may see them. */
+export async function keptOn(
+  nodeId: string,
+  idPrefix: string,
+  request: ApiRequest,
+  { clients }: HttpPorts,
+): Promise<Kept[]> {
+  const { namespace, query, signal, sees } = request;
+  const answer = await textOf(
+    await clients.ask(nodeId, { keptLogs: { namespace, idPrefix, jobId: query("job") ?? "" } }, signal),
+  );
+  const all: Kept[] = answer.ok ? keptIn(answer.value, nodeId) : [];
+  return sees ? all.filter(({ Namespace: owner }) => typeof owner === "string" && sees(owner)) : all;
+}
 
 /** Reads the answer of a node. Only objects are copied, because a copy of a long text would have millions of members. */
 export function keptIn(answer: string, nodeId: string): object[] {

@@ -3,6 +3,7 @@ import { err } from "#core/base";
 import { JobPlanResponse, JobValidateResponse } from "#core/model";
 import { any, bool, struct, text as textField } from "#core/schema";
 import { encodeJson } from "#core/wire";
+import { redactedPlan } from "../access/redaction.ts";
 import { failed, json } from "../reply.ts";
 import { decodeBody } from "../request.ts";
 import { type Handler, type Handlers, withFlags } from "./handler.ts";
@@ -64,7 +65,10 @@ const plan: Handler = async (request, ports) => {
   if (!planned.ok) return failed(planned.failure);
   const { plan: found, diff } = planned.value;
   // The diff is already JSON. `"Diff":null` cannot match inside a string, because quotes are escaped there.
-  const text = encodeJson(JobPlanResponse, found).replace('"Diff":null', () => `"Diff":${diff}`);
+  const text = encodeJson(JobPlanResponse, redactedPlan(found, request.caller)).replace(
+    '"Diff":null',
+    () => `"Diff":${diff}`,
+  );
   return json(text, { "X-Nomad-Index": String(found.index) });
 };
 

@@ -16,6 +16,7 @@ const list: Handler = (request, ports) =>
       noun: Namespace,
       watch: () => [watchKey.table("namespaces")],
       rows: (store) => ok(fromToken(namespacesIn(store, request.options.prefix), ({ name }) => name, request)),
+      isShown: ({ name }) => request.caller.permissions.seesNamespace(name),
       token: ({ name }: Namespace) => name,
       stub: (namespace: Namespace) => namespace,
       index: (store) => store.tableIndex("namespaces") || 1,

@@ -21,6 +21,7 @@ const list: Handler = (request, ports) =>
       noun: NodePool,
       watch: () => [watchKey.table("node_pools")],
       rows: (store) => ok(fromToken([...store.nodePools.values(request.options.prefix)], ({ name }) => name, request)),
+      isShown: ({ name }) => request.caller.permissions.onNodePool(name, "read"),
       token: ({ name }: NodePool) => name,
       stub: (pool: NodePool) => pool,
       index: poolIndex,

@@ -61,7 +61,7 @@ const purge: Handler = async (request, ports) => {
 const drain: Handler = async (request, ports) => {
   const body = decodeBody(NodeDrainRequest, request.body);
   if (!body.ok) return failed(body.failure);
-  const changed = await ports.nodes.drain(idOf(request), body.value);
+  const changed = await ports.nodes.drain(idOf(request), body.value, `token:${request.caller.accessorId}`);
   if (!changed.ok) return failed(changed.failure);
   const { index } = changed.value;
   // Making a node eligible may unblock evaluations, which the response does not list.

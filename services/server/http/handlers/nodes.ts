@@ -6,7 +6,7 @@ import { encodeJson } from "#core/wire";
 import { checkId, checkIdPrefix, startById } from "../pages.ts";
 import { answer } from "../read.ts";
 import type { ApiRequest } from "../request.ts";
-import { nodeStub, withJob } from "../stubs.ts";
+import { namespaceAt, nodeStub, withJob } from "../stubs.ts";
 import { filterOn, type Handler, type Handlers, readList, withFlags } from "./handler.ts";
 
 const idOf = (request: ApiRequest): string => request.params["id"] ?? "";
@@ -85,6 +85,7 @@ const allocations: Handler = (request, ports) =>
         return node.ok ? ok(store.allocations.ofNode(store.nodes.slotOf(idOf(request)))) : node;
       },
       isShown: (slot, store) => store.allocations.isUsedAt(slot),
+      namespaceOf: namespaceAt,
       token: String,
       stub: (slot, store) => withJob(store, slot),
       // The index is at least 1, because a blocking query with index 0 would not wait for the first allocation.

@@ -126,6 +126,7 @@ const policies: Handler = (request, ports) => {
           ),
         ),
       isShown: isWanted,
+      namespaceOf: ({ target }) => target?.["Namespace"] ?? "",
       token: (policy: ScalingPolicy) => policy.id,
       stub: ({ id, enabled, type, target, createIndex, modifyIndex }: ScalingPolicy) => ({
         id,
@@ -146,7 +147,8 @@ const policy = readOne(
   ScalingPolicy,
   "policy not found",
   () => [watchKey.table("jobs")],
-  (store, request) => ok(policiesIn(store, ALL_NAMESPACES).find(({ id }) => id === idOf(request))),
+  (store, request) =>
+    ok(policiesIn(store, request.sees ? request.namespace : ALL_NAMESPACES).find(({ id }) => id === idOf(request))),
   (store) => store.tableIndex("jobs"),
 );
 

@@ -1,3 +1,4 @@
+import { refuseJobContent } from "#core/acl";
 import { err, ok, type Result } from "#core/base";
 import type { Admission, AdmissionContext } from "#server/jobs";
 import type { HttpPorts } from "../ports.ts";
@@ -27,7 +28,9 @@ export async function admitSent(
   if (own.id === "") return err("bad_request", "Job ID hasn't been provided", { field: "Job.ID" });
   if (id !== undefined && own.id !== id) return err("bad_request", mismatch, { field: "Job.ID" });
   const context = contextOf(sent, job, request, ports);
-  return context.ok ? ports.jobs.admit(job, context.value, request.body) : context;
+  const admitted = context.ok ? await ports.jobs.admit(job, context.value, request.body) : context;
+  const denial = admitted.ok && refuseJobContent(request.caller, admitted.value.job);
+  return denial ? { ok: false, failure: denial } : admitted;
 }
 
 /** The region and namespace of the job in a body. Regions other than this one cannot be reached. */

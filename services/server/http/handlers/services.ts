@@ -87,7 +87,7 @@ const readService: Handler = (request, ports) => {
   return listInstances(
     {
       watch: namespace === undefined ? watchKey.table(TABLE) : watchKey.row(TABLE, name, namespace),
-      slots: (store) => slotsOf(store, namespace, name),
+      slots: (store) => slotsOf(store, namespace, name, request),
       name,
       choice: choice.value,
       index: (store) => (namespace && store.services.get(namespace, name)?.modifyIndex) || tableIndex(store),
@@ -98,9 +98,16 @@ const readService: Handler = (request, ports) => {
 };
 
 /** The slots of the allocations that offer a service in a namespace, or in any. */
-function slotsOf({ services }: Store, namespace: string | undefined, name: string): Iterable<number> {
+function slotsOf(
+  { services }: Store,
+  namespace: string | undefined,
+  name: string,
+  { sees }: ApiRequest,
+): Iterable<number> {
   if (namespace !== undefined) return services.get(namespace, name)?.slots ?? [];
-  return [...services.all()].filter((service) => service.name === name).flatMap(({ slots }) => [...slots]);
+  return [...services.all()]
+    .filter((service) => service.name === name && sees?.(service.namespace) !== false)
+    .flatMap(({ slots }) => [...slots]);
 }
 
 /** Chooses among the instances that the filter lets pass. */

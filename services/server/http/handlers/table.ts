@@ -22,6 +22,7 @@ import { nodeWrites } from "./node-writes.ts";
 import { maintenanceHandlers } from "./maintenance.ts";
 import { namespaceHandlers } from "./namespaces.ts";
 import { nodeReads } from "./nodes.ts";
+import { notBuiltHandlers } from "./not-built.ts";
 import { operatorHandlers } from "./operator.ts";
 import { scalingHandlers } from "./scaling.ts";
 import { serviceHandlers } from "./services.ts";
@@ -32,6 +33,7 @@ import { volumeHandlers } from "./volumes.ts";
 
 /** The handlers of all endpoints. If one is missing, this does not compile. */
 export const handlers: Handlers = {
+  ...notBuiltHandlers,
   ...jobReads,
   ...jobStatuses,
   ...jobParts,

@@ -1,3 +1,4 @@
+import type { Caller } from "#core/acl";
 import { parseUnsigned } from "#core/api";
 import { err, failure, ok, type Result } from "#core/base";
 import { type StoredVariable, Variable } from "#core/model";
@@ -5,6 +6,7 @@ import { empty } from "#core/schema";
 import { shownVariable } from "#core/variables";
 import { encodeJson } from "#core/wire";
 import type { VariableWrite } from "#server/variables";
+import { redactedVariable } from "../access/redaction.ts";
 import type { HttpPorts } from "../ports.ts";
 import { failed, type Headers, json, type Reply, text } from "../reply.ts";
 import { type ApiRequest, decodeBody } from "../request.ts";
@@ -14,6 +16,7 @@ const LOCK_OPERATIONS = ["lock-acquire", "lock-renew", "lock-release"] as const;
 const LOCKED_HINT = "the variable is locked by somebody else, or your lock has ended";
 
 interface Target {
+  readonly caller: Caller;
   readonly namespace: string;
   readonly path: string;
   readonly checkIndex: number | null;
@@ -41,7 +44,7 @@ function targetOf(request: ApiRequest): Result<Target> {
   const checkIndex = cas ? parseUnsigned(cas) : null;
   if (checkIndex === undefined)
     return err("bad_request", `can not parse cas: strconv.ParseUint: parsing ${JSON.stringify(cas)}: invalid syntax`);
-  return ok({ namespace: request.namespace, path: path.value, checkIndex, lockOperation });
+  return ok({ caller: request.caller, namespace: request.namespace, path: path.value, checkIndex, lockOperation });
 }
 
 export const putVariable = withFlags(targetOf, async (request, ports, named) => {
@@ -82,10 +85,16 @@ async function replyTo(written: Result<VariableWrite>, target: Target, ports: Ht
   if (!variable)
     return kind === "outdated" ? text(blankJson(target), 409, headers) : { kind: "empty", status: 204, headers };
   if (target.lockOperation === "lock-release") return json(metadataJson(variable), headers);
-  // The caller must learn what happened to its write even if the key of the earlier items is lost.
-  const decrypted = await decryptedJson(variable, ports);
-  const body = decrypted.ok ? decrypted.value : metadataJson(variable);
-  return kind === "outdated" ? text(body, 409, headers) : json(body, headers);
+  if (kind === "outdated")
+    return text(await readableJson(redactedVariable(variable, target.caller), target, ports), 409, headers);
+  return json(await readableJson(variable, target, ports), headers);
+}
+
+/** The caller must learn what happened to its write even if it may not read the items, or if their key is lost. */
+async function readableJson(stored: StoredVariable, { caller }: Target, ports: HttpPorts): Promise<string> {
+  if (!caller.permissions.onVariable(stored.namespace, stored.path, "read")) return metadataJson(stored);
+  const decrypted = await decryptedJson(stored, ports);
+  return decrypted.ok ? decrypted.value : metadataJson(stored);
 }
 
 function metadataJson(stored: StoredVariable): string {

@@ -4,10 +4,12 @@ import { ref, struct } from "#core/schema";
 import { type Store, watchKey } from "#core/store";
 import { shownVariable } from "#core/variables";
 import { checkNodeAccess } from "#server/variables";
+import { redactedVariable } from "../access/redaction.ts";
 import { namespacedRows } from "../pages.ts";
 import { answer, type Found } from "../read.ts";
 import { failed } from "../reply.ts";
-import { filterOn, type Handler, type Handlers, readList } from "./handler.ts";
+import type { ApiRequest } from "../request.ts";
+import { filterOn, type Handler, type Handlers, readList, type RowFilter } from "./handler.ts";
 import { decryptedJson, deleteVariable, pathOf, putVariable } from "./variable-writes.ts";
 
 /** With index 0, a caller could not wait for the first variable. */
@@ -15,14 +17,17 @@ const variablesIndex = (store: Store): number => Math.max(1, store.tableIndex("v
 
 /** Nomad's API refuses a filter on `Path`, so the fields of a variable lie below `VariableMetadata`. */
 const Filtered = struct("FilteredVariable", { variableMetadata: ref(1, () => Variable) });
-const compileFilter = filterOn(Filtered, (row: StoredVariable) => ({ variableMetadata: shownVariable(row) }));
 
-const filter: typeof compileFilter = (expression) => {
-  const compiled = compileFilter(expression);
+const shownTo = ({ caller }: ApiRequest, row: StoredVariable): Variable => shownVariable(redactedVariable(row, caller));
+
+function filterFor(request: ApiRequest, expression: string): ReturnType<RowFilter<StoredVariable>> {
+  const compiled = filterOn(Filtered, (row: StoredVariable) => ({ variableMetadata: shownTo(request, row) }))(
+    expression,
+  );
   if (compiled.ok || compiled.failure.hint !== undefined) return compiled;
   const hint = 'write an expression such as VariableMetadata.Path matches "db$"';
   return { ok: false, failure: { ...compiled.failure, hint } };
-};
+}
 
 const list: Handler = (request, ports) =>
   readList(
@@ -33,10 +38,11 @@ const list: Handler = (request, ports) =>
         const allowed = checkNodeAccess(store, request.nodeCredentials, request.namespace);
         return allowed.ok ? namespacedRows(store.variables.rows, request) : allowed;
       },
-      isShown: ({ path }) => path.startsWith(request.options.prefix),
-      filter,
+      isShown: ({ namespace, path }) =>
+        path.startsWith(request.options.prefix) && request.caller.permissions.onVariable(namespace, path, "list"),
+      filter: (expression) => filterFor(request, expression),
       token: ({ namespace, path }) => `${namespace}.${path}`,
-      stub: shownVariable,
+      stub: (row) => shownTo(request, row),
       index: variablesIndex,
     },
     request,
@@ -52,7 +58,10 @@ const read: Handler = (request, ports) => {
     if (!allowed.ok) return allowed;
     const stored = store.variables.get(namespace, path.value);
     if (!stored) return ok({ index: variablesIndex(store), json: undefined, missing: "variable not found" });
-    return ok({ index: stored.modifyIndex, json: () => decryptedJson(stored, ports) });
+    return ok({
+      index: stored.modifyIndex,
+      json: () => decryptedJson(redactedVariable(stored, request.caller), ports),
+    });
   };
   return answer({ watch: [watchKey.row("variables", path.value, namespace)], find }, request, ports);
 };

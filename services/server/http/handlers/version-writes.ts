@@ -1,3 +1,4 @@
+import { refuseJobContent } from "#core/acl";
 import { err, type Result } from "#core/base";
 import { JobVersionTag } from "#core/model";
 import { bool, empty, int, struct, text as textField } from "#core/schema";
@@ -35,6 +36,9 @@ const revert: Handler = async (request, ports) => {
   const { jobId, jobVersion, enforcePriorVersion } = body.value;
   const refusal = refuseOtherId(request, jobId);
   if (refusal) return refusal;
+  const earlier = ports.state.store().jobVersion(request.namespace, jobId, jobVersion);
+  const denial = earlier && refuseJobContent(request.caller, earlier);
+  if (denial) return failed(denial);
   const reverted = await ports.jobs.revert({
     namespace: request.namespace,
     jobId,

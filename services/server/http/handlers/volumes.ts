@@ -7,6 +7,7 @@ import { namespacedRows } from "../pages.ts";
 import { indexHeaders } from "../read.ts";
 import { failed, type Headers, json, text } from "../reply.ts";
 import { type ApiRequest, decodeBody } from "../request.ts";
+import { namespaceAt } from "../stubs.ts";
 import { filterOn, type Handler, type Handlers, readList, readOne, withFlags } from "./handler.ts";
 
 const idOf = (request: ApiRequest): string => (request.params["id"] ?? "").toLowerCase();
@@ -51,9 +52,11 @@ const list: Handler = (request, ports) => {
 function find(store: Store, request: ApiRequest): Result<HostVolume | undefined> {
   const volume = store.volumes.get(request.namespace, idOf(request));
   if (!volume) return ok(undefined);
-  const allocations = volumeUsers(store, volume).map((slot) =>
-    readAllocationStub(store, slot, { resources: false, taskStates: false }),
-  );
+  const isReadable = (slot: number): boolean =>
+    request.caller.permissions.inNamespace(namespaceAt(slot, store), "read-job");
+  const allocations = volumeUsers(store, volume)
+    .filter(isReadable)
+    .map((slot) => readAllocationStub(store, slot, { resources: false, taskStates: false }));
   return ok({ ...volume, allocations });
 }
 
@@ -63,7 +66,8 @@ function put(origin: "create" | "register"): Handler {
     if (!body.ok) return failed(body.failure);
     const { volume } = body.value;
     if (!volume) return failed(failure("bad_request", "the request contains no volume", { field: "Volume" }));
-    const made = await ports.volumes.put({ ...volume, namespace: volume.namespace || request.namespace }, origin);
+    const namespace = request.sees ? request.namespace : volume.namespace || request.namespace;
+    const made = await ports.volumes.put({ ...volume, namespace }, origin);
     if (!made.ok) return failed(made.failure);
     return json(encodeJson(HostVolumeResponse, { ...made.value, warnings: "" }), writeHeaders(made.value));
   };

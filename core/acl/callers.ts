@@ -1,0 +1,103 @@
+import { orThrow } from "#core/base";
+import { familyId, mayRunTasks } from "#core/keyring";
+import type { AclPolicy, Node, StoredAclToken } from "#core/model";
+import type { Store } from "#core/store";
+import { type Caller, unknownCaller } from "./caller.ts";
+import { compileRules, type Grants, Permissions } from "./permissions.ts";
+import { parseRules, type Rules } from "./rules.ts";
+
+/** The limits for the compiled combinations of policies: their number, and the characters of their rules. */
+const COMBINATIONS_MAX = 4096;
+const RULES_LENGTH_MAX = 16 * 1024 * 1024;
+
+interface Combination {
+  readonly grants: Grants;
+  readonly version: string;
+  readonly policyNames: readonly string[];
+}
+
+/** Finds the permissions of callers who have proved who they are. No answer is ever older than the store. */
+export class Callers {
+  /** Rows never change, so entries that are keyed by a row disappear when it is replaced. */
+  readonly #rules = new WeakMap<AclPolicy, Rules>();
+  #ofToken = new WeakMap<StoredAclToken, Caller>();
+  readonly #combinations = new Map<string, Combination>();
+  #rulesLength = 0;
+  #index = 0;
+
+  anonymous({ policies }: Store): Caller {
+    const { grants, version, policyNames } = this.#combine([policies.get("anonymous")]);
+    return { ...unknownCaller, policyNames, permissions: new Permissions(grants, version) };
+  }
+
+  ofToken(store: Store, token: StoredAclToken): Caller {
+    const index = store.tableIndex("acl_policy", "acl_roles");
+    if (index !== this.#index) [this.#index, this.#ofToken] = [index, new WeakMap()];
+    const caller = this.#ofToken.get(token) ?? this.#resolve(store, token);
+    this.#ofToken.set(token, caller);
+    return caller;
+  }
+
+  ofTask({ allocations, policies }: Store, slot: number, task: string): Caller {
+    const { job, group } = allocations.versionAt(slot);
+    const names = [familyId(job), group.name, task];
+    const isBound = ({ jobAcl }: AclPolicy): boolean =>
+      jobAcl !== null &&
+      [jobAcl.jobId, jobAcl.group, jobAcl.task].every((name, at) => name === "" || name === names[at]);
+    const { grants, version, policyNames } = this.#combine(
+      policies.ofJob(job.namespace, familyId(job)).filter(isBound),
+    );
+    const paths = [0, 1, 2, 3].map((depth) => ["nomad/jobs", ...names.slice(0, depth)].join("/"));
+    return {
+      kind: "workload",
+      accessorId: allocations.idAt(slot),
+      name: [job.namespace, ...names].join(":"),
+      roleNames: [],
+      policyNames,
+      permissions: new Permissions(grants, version, { namespaces: [job.namespace], paths }),
+    };
+  }
+
+  ofNode(store: Store, { id, name }: Node): Caller {
+    const { allocations, nodes } = store;
+    const slots = allocations.ofNode(nodes.slotOf(id)).filter((slot) => mayRunTasks(store, slot));
+    const namespaces = [...new Set(slots.map((slot) => allocations.jobAt(slot).namespace))].sort();
+    const permissions = new Permissions(this.#combine([]).grants, namespaces.join(), { namespaces, paths: [] });
+    return { kind: "node", accessorId: id, name, roleNames: [], policyNames: [], permissions };
+  }
+
+  #resolve(store: Store, { accessorId, name, type, policies, roleIds }: StoredAclToken): Caller {
+    const roles = (roleIds ?? []).flatMap((id) => store.roles.get(id) ?? []);
+    const ofRoles = roles.flatMap((role) => role.policies ?? []).map((link) => link.name);
+    const names = [...new Set([...(policies ?? []), ...ofRoles])].sort();
+    const { grants, version, policyNames } = this.#combine(names.map((each) => store.policies.get(each)));
+    const permissions = type === "management" ? Permissions.management : new Permissions(grants, version);
+    return { kind: "token", accessorId, name, roleNames: roles.map((role) => role.name), policyNames, permissions };
+  }
+
+  #combine(named: readonly (AclPolicy | undefined)[]): Combination {
+    const policies = named.filter((policy) => policy !== undefined);
+    const version = policies.map(({ name, modifyIndex }) => `${name}@${modifyIndex}`).join();
+    const known = this.#combinations.get(version);
+    if (known) return known;
+    if (this.#combinations.size >= COMBINATIONS_MAX || this.#rulesLength > RULES_LENGTH_MAX) this.#forget();
+    const grants = compileRules(policies.flatMap((policy) => this.#rulesOf(policy)));
+    const combination = { grants, version, policyNames: policies.map(({ name }) => name) };
+    this.#combinations.set(version, combination);
+    for (const { rules } of policies) this.#rulesLength += rules.length;
+    return combination;
+  }
+
+  /** A stored policy that cannot be read may contain denials, so it fails the request instead of being skipped. */
+  #rulesOf(policy: AclPolicy): Rules {
+    const rules = this.#rules.get(policy) ?? orThrow(parseRules(policy.rules));
+    this.#rules.set(policy, rules);
+    return rules;
+  }
+
+  #forget(): void {
+    this.#combinations.clear();
+    this.#ofToken = new WeakMap();
+    this.#rulesLength = 0;
+  }
+}

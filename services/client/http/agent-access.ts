@@ -1,0 +1,55 @@
+import { once } from "node:events";
+import { type IncomingMessage, request as httpRequest } from "node:http";
+import type { Duplex } from "node:stream";
+import { endpoints } from "#core/api";
+import { type Failure, failure } from "#core/base";
+
+const PATIENCE_MS = 3_000;
+const CREDENTIAL_HEADERS: ReadonlySet<string> = new Set(["x-nomad-token", "authorization", "x-drover-task-api"]);
+
+const UNCHECKED = failure("no_path", "No path to region", {
+  hint: "only a server can check the token, and none answers; correct client.servers and restart this agent",
+});
+
+/** Asks a server whether a caller may read or change this agent, because only servers know the tokens. */
+export class AgentAccess {
+  readonly #toServer: () => Duplex | undefined;
+  /** Whether requests are refused while no server answers. */
+  readonly #isEnforced: boolean;
+
+  constructor(toServer: () => Duplex | undefined, aclEnabled: boolean) {
+    this.#toServer = toServer;
+    this.#isEnforced = aclEnabled;
+  }
+
+  async refusalOf(request: IncomingMessage): Promise<Failure | undefined> {
+    const { statusCode, headers } = (await this.#ask(request).catch(() => undefined)) ?? {};
+    const hint = headers?.["x-drover-hint"]?.toString();
+    if (statusCode === 204) return undefined;
+    if (statusCode === 401) return failure("unauthenticated", "Unauthorized", { hint });
+    if (statusCode === 403) return failure("denied", "Permission denied", { hint });
+    return this.#isEnforced || "x-drover-task-api" in request.headers ? UNCHECKED : undefined;
+  }
+
+  async #ask({ method, headers }: IncomingMessage): Promise<IncomingMessage | undefined> {
+    const socket = this.#toServer();
+    if (!socket) return undefined;
+    const credentials = Object.entries(headers).filter(([name]) => CREDENTIAL_HEADERS.has(name));
+    const sent = httpRequest({
+      createConnection: () => socket,
+      method: method === "GET" ? "GET" : "PUT",
+      path: endpoints["agent.access.read"].path,
+      headers: { ...Object.fromEntries(credentials), host: "localhost", connection: "close" },
+    });
+    sent.on("error", () => undefined).end();
+    try {
+      const [answer] = (await once(sent, "response", { signal: AbortSignal.timeout(PATIENCE_MS) })) as [
+        IncomingMessage,
+      ];
+      return answer;
+    } finally {
+      sent.destroy();
+      socket.destroy();
+    }
+  }
+}

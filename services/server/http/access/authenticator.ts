@@ -1,0 +1,98 @@
+import type { IncomingHttpHeaders } from "node:http";
+import { type Caller, Callers, permissionDenied } from "#core/acl";
+import { type Failure, ok, type Result } from "#core/base";
+import { type Claims, holderOf, mayUseIdentity } from "#core/keyring";
+import type { Node } from "#core/model";
+import type { Store } from "#core/store";
+import { hasExpired } from "#core/tokens";
+import { verifiedClaims } from "#server/keyring";
+import { hashSecret } from "#server/tokens";
+import type { HttpPorts } from "../ports.ts";
+import type { ApiRequest } from "../request.ts";
+
+/** The number of identities whose signatures need not be verified again. */
+const VERIFIED_MAX = 4096;
+
+export const EXPIRED: Failure = permissionDenied(
+  "the token has expired; get a new one, for example with `drover login`",
+);
+
+/** Handlers do not get this part of a request, so they cannot leak a token. */
+export interface Credentials {
+  readonly token: string;
+  /** Requests from the socket of a task need a token even while access control is off. */
+  readonly isFromTask: boolean;
+}
+
+export function credentialsOf(headers: IncomingHttpHeaders): Credentials {
+  const token = headers["x-nomad-token"]?.toString() || /^bearer +(.*)$/i.exec(headers.authorization ?? "")?.[1];
+  return { token: token ?? "", isFromTask: headers["x-drover-task-api"] !== undefined };
+}
+
+/** Finds out who has sent a request. A wrong token is refused, and never treated like a missing one. */
+export class Authenticator {
+  readonly #ports: HttpPorts;
+  readonly #callers = new Callers();
+  readonly #verified = new Map<string, Claims>();
+  #keysIndex = 0;
+
+  constructor(ports: HttpPorts) {
+    this.#ports = ports;
+  }
+
+  callerOf(token: string, { nodeCredentials, query }: Pick<ApiRequest, "nodeCredentials" | "query">): Result<Caller> {
+    const store = this.#ports.state.store();
+    if (token !== "") return token.includes(".") ? this.#ofIdentity(store, token) : this.#ofSecret(store, token);
+    if (nodeCredentials === undefined) return ok(this.#callers.anonymous(store));
+    const [nodeId = "", secret = ""] = nodeCredentials.split(":");
+    const node = store.nodes.get(nodeId);
+    // Comparing hashes takes a time that says nothing about the secret.
+    if (!node || hashSecret(node.secretId.reveal("authenticate")) !== hashSecret(secret))
+      return refuse("node secret ID does not match");
+    return query("for_task") === undefined ? ok(this.#callers.ofNode(store, node)) : this.#ofTaskOn(store, node, query);
+  }
+
+  #ofSecret(store: Store, secret: string): Result<Caller> {
+    const token = store.tokens.withSecretHash(hashSecret(secret));
+    if (!token) return refuse("the token is unknown or was deleted; send its Secret ID, not its Accessor ID");
+    if (hasExpired(token, this.#ports.clock.nowMs())) return { ok: false, failure: EXPIRED };
+    return ok(this.#callers.ofToken(store, token));
+  }
+
+  #ofIdentity(store: Store, token: string): Result<Caller> {
+    const claims = this.#claimsOf(store, token);
+    if (!claims) return refuse("the identity was not signed by a key of this region");
+    const holder = holderOf(store, claims, this.#ports.region, this.#ports.clock.nowMs());
+    if (!holder.ok) return refuse(holder.failure.message);
+    const { value } = holder;
+    return ok(
+      "node" in value ? this.#callers.ofNode(store, value.node) : this.#callers.ofTask(store, value.slot, value.task),
+    );
+  }
+
+  #claimsOf(store: Store, token: string): Claims | undefined {
+    const keysIndex = store.tableIndex("root_keys");
+    if (keysIndex !== this.#keysIndex || this.#verified.size >= VERIFIED_MAX) this.#verified.clear();
+    this.#keysIndex = keysIndex;
+    const hash = hashSecret(token);
+    const claims = this.#verified.get(hash) ?? verifiedClaims(token, store.rootKeys.all);
+    if (claims) this.#verified.set(hash, claims);
+    return claims;
+  }
+
+  /** A node renders the templates of its tasks with their permissions. This saves a signed identity for each task. */
+  #ofTaskOn(store: Store, node: Node, query: ApiRequest["query"]): Result<Caller> {
+    const { allocations, nodes } = store;
+    const [namespace, jobId, groupName, task = ""] = ["namespace", "for_job", "for_group", "for_task"].map(query);
+    const slot = allocations.ofNode(nodes.slotOf(node.id)).find((each) => {
+      const { job, group } = allocations.versionAt(each);
+      const isNamed = job.namespace === namespace && job.id === jobId && group.name === groupName;
+      return isNamed && mayUseIdentity(store, each, task);
+    });
+    return slot === undefined ? refuse("the node does not run this task") : ok(this.#callers.ofTask(store, slot, task));
+  }
+}
+
+function refuse(hint: string): Result<never> {
+  return { ok: false, failure: permissionDenied(hint) };
+}

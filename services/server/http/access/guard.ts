@@ -1,0 +1,195 @@
+import type { WebSocket } from "ws";
+import { type Caller, uncheckedCaller, unknownCaller } from "#core/acl";
+import { type Access, endpoints, parseBool } from "#core/api";
+import { err, type Failure, failure, failureOf, httpStatus, ok, type Result } from "#core/base";
+import { closeWithFailure } from "../command-socket.ts";
+import { handlers } from "../handlers/table.ts";
+import type { HttpPorts } from "../ports.ts";
+import { indexHeaders } from "../read.ts";
+import { failed, type Reply, type Upgrade } from "../reply.ts";
+import type { ApiRequest } from "../request.ts";
+import type { AccessEvent } from "./access-event.ts";
+import { Authenticator, type Credentials, EXPIRED } from "./authenticator.ts";
+import { authorize, type Verdict } from "./authorize.ts";
+import { onHandshake } from "./handshake.ts";
+
+/** The interval at which open streams, commands and blocking queries are checked again. */
+const RECHECK_MS = 700;
+/** The time that a caller gets to read why its WebSocket ends. */
+const CLOSE_MS = 100;
+
+/** The response to a request, as far as a stream needs it. */
+interface Connection {
+  readonly destroyed: boolean;
+  destroy(): void;
+}
+
+/** Checks every request before its handler runs, and again while it stays open. Nothing else calls a handler. */
+export class Guard {
+  readonly #ports: HttpPorts;
+  readonly #authenticator: Authenticator;
+
+  constructor(ports: HttpPorts) {
+    this.#ports = ports;
+    this.#authenticator = new Authenticator(ports);
+  }
+
+  /** Says whether the credentials of a request matter. */
+  authenticates({ endpoint }: ApiRequest, { isFromTask }: Credentials): boolean {
+    return isFromTask || (this.#ports.aclEnabled && endpoints[endpoint].access.scope !== "none");
+  }
+
+  async answer(sent: ApiRequest, credentials: Credentials, connection: Connection): Promise<Reply | Upgrade> {
+    const { kind } = endpoints[sent.endpoint];
+    const mayEnd = this.authenticates(sent, credentials);
+    if (mayEnd && kind === "websocket" && parseBool(sent.query("ws_handshake") ?? ""))
+      return { kind: "upgrade", serve: (socket) => this.#awaitHandshake(socket, sent, credentials) };
+    const check = (): Verdict => this.#check(sent, credentials);
+    const verdict = check();
+    const { request, refusal } = verdict;
+    if (refusal) return this.#refuse(verdict, refusal);
+    if (mayEnd && kind === "read" && request.options.minIndex > 0) return this.#wait(request, check);
+    if (mayEnd && kind === "stream")
+      this.#endOnRefusal(
+        check,
+        () => !connection.destroyed,
+        () => connection.destroy(),
+      );
+    const reply = this.#record(request, await handlers[request.endpoint](request, this.#ports));
+    if (reply.kind !== "upgrade" || !mayEnd) return reply;
+    return { kind: "upgrade", serve: (socket) => this.#serve(socket, reply, check) };
+  }
+
+  #check(sent: ApiRequest, credentials: Credentials): Verdict {
+    const { aclEnabled, audit, state } = this.#ports;
+    const caller = this.#callerOf(sent, credentials);
+    if (!caller.ok) return { request: sent, refusal: caller.failure };
+    const request = { ...sent, caller: caller.value };
+    // Without access control, only the audit log needs to know which namespace a request is about.
+    if (!aclEnabled && !audit) return { request };
+    return authorize(endpoints[sent.endpoint].access satisfies Access, request, state.store());
+  }
+
+  #callerOf(sent: ApiRequest, credentials: Credentials): Result<Caller> {
+    const { aclEnabled } = this.#ports;
+    if (!this.authenticates(sent, credentials)) return ok(aclEnabled ? unknownCaller : uncheckedCaller);
+    if (credentials.isFromTask && credentials.token === "")
+      return err("unauthenticated", "Unauthorized", { hint: "send the identity of the task as a Bearer token" });
+    const caller = this.#authenticator.callerOf(credentials.token, sent);
+    return caller.ok && !aclEnabled ? ok(uncheckedCaller) : caller;
+  }
+
+  /** Runs a blocking query. If the permissions change meanwhile, its answer is dropped and made again without waiting. */
+  async #wait(request: ApiRequest, check: () => Verdict): Promise<Reply | Upgrade> {
+    const isOutdated = (now: Verdict): boolean =>
+      now.refusal !== undefined || now.request.caller.permissions.version !== request.caller.permissions.version;
+    const ended = new AbortController();
+    const signal = AbortSignal.any([request.signal, ended.signal]);
+    let isWaiting = true;
+    this.#repeat(
+      () => isWaiting,
+      () => isOutdated(check()) && ended.abort(),
+      () => ended.abort(),
+    );
+    const handler = handlers[request.endpoint];
+    try {
+      const reply = await handler({ ...request, signal }, this.#ports);
+      const now = check();
+      if (now.refusal) return this.#refuse(now, now.refusal);
+      if (!ended.signal.aborted && !isOutdated(now)) return this.#record(request, reply);
+      const options = { ...request.options, minIndex: 0 };
+      return this.#record(now.request, await handler({ ...now.request, options }, this.#ports));
+    } finally {
+      isWaiting = false;
+    }
+  }
+
+  #awaitHandshake(socket: WebSocket, sent: ApiRequest, credentials: Credentials): void {
+    onHandshake(socket, this.#ports, (token) => {
+      const check = (): Verdict => this.#check(sent, { ...credentials, token: token || credentials.token });
+      const verdict = check();
+      const { request, refusal } = verdict;
+      if (refusal) {
+        this.#recordRefusal(verdict, refusal);
+        return this.#close(socket, refusal);
+      }
+      const reply = this.#record(request, handlers[request.endpoint](request, this.#ports) as Reply | Upgrade);
+      if (reply.kind === "upgrade") this.#serve(socket, reply, check);
+      else this.#close(socket, failure("bad_request", "text" in reply ? reply.text : "the request is invalid"));
+    });
+  }
+
+  #serve(socket: WebSocket, { serve }: Upgrade, check: () => Verdict): void {
+    this.#endOnRefusal(
+      check,
+      () => socket.readyState !== socket.CLOSED,
+      (reason) => this.#close(socket, reason),
+    );
+    serve(socket);
+  }
+
+  /** A caller could ignore the close frame and keep its command, so the connection is cut as well. */
+  #close(socket: WebSocket, reason: Failure): void {
+    closeWithFailure(socket, reason);
+    this.#ports.timers.after(CLOSE_MS, () => socket.terminate());
+  }
+
+  #endOnRefusal(check: () => Verdict, isOpen: () => boolean, end: (reason: Failure) => void): void {
+    const recheck = (): void => {
+      const verdict = check();
+      if (!verdict.refusal) return;
+      this.#recordRefusal(verdict, verdict.refusal);
+      end(verdict.refusal);
+    };
+    this.#repeat(isOpen, recheck, end);
+  }
+
+  /** One timer covers every way to lose a permission: deletion, expiry, changed policies, and the end of a task. */
+  #repeat(isOpen: () => boolean, recheck: () => unknown, fail: (reason: Failure) => void): void {
+    this.#ports.timers.after(RECHECK_MS, () => {
+      if (!isOpen()) return;
+      try {
+        recheck();
+        this.#repeat(isOpen, recheck, fail);
+      } catch (error) {
+        fail(failureOf(error));
+      }
+    });
+  }
+
+  #refuse(verdict: Verdict, refusal: Failure): Reply {
+    this.#recordRefusal(verdict, refusal);
+    return refusalReply(verdict.request, refusal, this.#ports);
+  }
+
+  #recordRefusal({ request, isMissing }: Verdict, { code, hint = "" }: Failure): void {
+    if (!isMissing) this.#audit(request, { outcome: "denied", status: httpStatus(code), reason: hint });
+  }
+
+  /** A handler may still deny a request because of its content. */
+  #record(request: ApiRequest, reply: Reply | Upgrade): Reply | Upgrade {
+    const { kind } = endpoints[request.endpoint];
+    const status = reply.kind === "upgrade" ? 101 : ("status" in reply && reply.status) || 200;
+    if (reply.kind === "text" && status === 403)
+      this.#audit(request, { outcome: "denied", status, reason: reply.headers?.["X-Drover-Hint"] ?? reply.text });
+    else if (kind === "write" || kind === "websocket") this.#audit(request, { outcome: "allowed", status, reason: "" });
+    return reply;
+  }
+
+  #audit(request: ApiRequest, result: Pick<AccessEvent, "outcome" | "status" | "reason">): void {
+    const { caller, address, endpoint, method, params, namespace } = request;
+    this.#ports.audit?.({ caller, address, endpoint, method, params, namespace, ...result });
+  }
+}
+
+/** Some endpoints of Nomad's API have a form of their own for a refusal. */
+function refusalReply({ endpoint }: ApiRequest, refusal: Failure, ports: HttpPorts): Reply {
+  if (endpoint === "acl.token.self" && refusal === EXPIRED)
+    return failed({ ...refusal, code: "invalid", message: "ACL token expired" });
+  const reply = failed(refusal);
+  const withHeaders = (more: Reply["headers"]): Reply => ({ ...reply, headers: { ...reply.headers, ...more } });
+  if (endpoint === "variable.put" || endpoint === "variable.delete") return withHeaders({ "X-Nomad-Index": "0" });
+  if (endpoint === "allocation.read" && refusal.code === "not_found") return withHeaders(indexHeaders(0, ports));
+  if (endpoint !== "events.stream") return reply;
+  return { kind: "json", json: "", headers: { ...reply.headers, "Cache-Control": "no-cache" } };
+}

@@ -1,0 +1,30 @@
+/** Removes what a caller may not read from answers that are about one job but mention other things. */
+import type { Caller } from "#core/acl";
+import type { GroupExplanation, JobPlanResponse, StoredVariable } from "#core/model";
+
+/** The counts of obstacles remain, because the evaluations of the job contain them too. */
+export function redactedGroups(
+  groups: readonly GroupExplanation[] | null,
+  { permissions }: Caller,
+): readonly GroupExplanation[] | null {
+  return groups === null || permissions.inRegion("node:read")
+    ? groups
+    : groups.map((group) => ({ ...group, nodes: [] }));
+}
+
+export function redactedPlan(plan: JobPlanResponse, caller: Caller): JobPlanResponse {
+  const { annotations, explanations } = plan;
+  const readable = annotations?.preemptedAllocs?.filter(({ namespace }) =>
+    caller.permissions.inNamespace(namespace, "read-job"),
+  );
+  return {
+    ...plan,
+    annotations: annotations && { ...annotations, preemptedAllocs: readable ?? null },
+    explanations: redactedGroups(explanations, caller),
+  };
+}
+
+/** Whoever knows the id of a lock can act as its holder. */
+export function redactedVariable(stored: StoredVariable, { permissions }: Caller): StoredVariable {
+  return stored.lock === null || permissions.isManagement ? stored : { ...stored, lock: { ...stored.lock, id: "" } };
+}
