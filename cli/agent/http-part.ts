@@ -66,7 +66,12 @@ export function httpPorts(
     clock: machine.clock,
     namespaceIndexes: namespaceIndexes(options, consensus),
     responseHeaders: options.settings.http_api_response_headers ?? {},
-    uiPage: (file) => uiPage(file, { nodeName: options.nodeName, region: options.region, store: consensus.store }),
+    uiPage: (file) =>
+      uiPage(file, {
+        nodeName: options.nodeName,
+        region: options.region,
+        store: options.settings.acl?.enabled ? undefined : consensus.store,
+      }),
     report: (reason) =>
       machine.logger.log("error", reason.message, { stack: (reason.cause as Error | undefined)?.stack }),
   };

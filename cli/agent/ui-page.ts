@@ -3,20 +3,28 @@ import type { Store } from "#core/store";
 
 /**
  * A simple page until there is a web UI. It shows the agent, the number of jobs and nodes, and the commands for more
- * information.
+ * information. The page needs no token, so it gets no store while access control is on.
  */
 export function uiPage(
   file: string,
-  { nodeName, region, store }: { readonly nodeName: string; readonly region: string; readonly store: Store },
+  {
+    nodeName,
+    region,
+    store,
+  }: { readonly nodeName: string; readonly region: string; readonly store: Store | undefined },
 ): { readonly contentType: string; readonly body: string } | undefined {
   if (file !== "index.html") return undefined;
   const rows = [
     ["Agent", nodeName],
     ["Region", region],
     ["Version", product.version],
-    ["Jobs", String(store.jobs.size)],
-    ["Nodes", String(store.nodes.size)],
-    ["Allocations", String(store.allocations.size)],
+    ...(store
+      ? [
+          ["Jobs", String(store.jobs.size)],
+          ["Nodes", String(store.nodes.size)],
+          ["Allocations", String(store.allocations.size)],
+        ]
+      : []),
   ];
   const commands = ["drover status", "drover node status", "drover job status JOB", "drover alloc logs -f ALLOCATION"];
   const body = `<!doctype html>
