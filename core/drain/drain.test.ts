@@ -60,7 +60,7 @@ class DrainRegion extends ManualLeader {
   async drain(deadlineSeconds: number, known: { ignoreSystemJobs?: boolean } = {}): Promise<void> {
     const drainSpec = { deadlineNs: deadlineSeconds * SECOND_NS, ignoreSystemJobs: false, ...known };
     const asked = { nodeId: "", drainSpec, markEligible: false, meta: { reason: "new disk" } };
-    expect(await this.nodeChanges.drain(sampleNode(1).id, asked)).toMatchObject({ ok: true });
+    expect(await this.nodeChanges.drain(sampleNode(1).id, asked, "token:test")).toMatchObject({ ok: true });
   }
 
   /** Returns the number of live allocations of a job on each node. */
@@ -218,7 +218,7 @@ describe("a drain", () => {
     await region.drain(3600);
     await region.pass(2);
     const ended = { nodeId: "", drainSpec: null, markEligible: true, meta: null };
-    await region.nodeChanges.drain(sampleNode(1).id, ended);
+    await region.nodeChanges.drain(sampleNode(1).id, ended, "token:test");
     await region.pass(20);
     expect(region.on("web")).toEqual([1, 1]);
     expect(region.drained).toBe("canceled");
@@ -232,6 +232,6 @@ describe("a drain", () => {
     expect(await region.nodeChanges.setEligibility(id, "eligible")).toMatchObject({ ok: false });
     const drainSpec = { deadlineNs: 9e18, ignoreSystemJobs: false };
     const asked = { nodeId: "", drainSpec, markEligible: false, meta: null };
-    expect(await region.nodeChanges.drain(id, asked)).toMatchObject({ ok: false });
+    expect(await region.nodeChanges.drain(id, asked, "token:test")).toMatchObject({ ok: false });
   });
 });
