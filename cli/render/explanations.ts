@@ -40,7 +40,7 @@ export function obstaclesText({ group, unplaced, examined, nodes, obstacles }: G
   const title = `Task Group ${JSON.stringify(group)}${missing}`;
   if (examined === 0) return `${title}\n* The region has no further nodes.`;
   const shown = (nodes ?? []).slice(0, NODES_SHOWN).map(closeNodeText);
-  if (examined <= NODES_SHOWN) return [title, ...shown].join("\n");
+  if (examined <= shown.length) return [title, ...shown].join("\n");
   const rows = (obstacles ?? []).map((each) => [each.nodes, each.nodeClass, each.message]);
   const table = columns([["Nodes", "Class", "First Obstacle"], ...rows]);
   return [title, ...shown, "", `All ${examined} Nodes`, table].join("\n");

@@ -16,8 +16,11 @@ export async function findJob(
   context: Context,
   wanted: string,
   { kind, isWanted }: Kind = ANY,
-): Promise<Result<JobListStub>> {
+): Promise<Result<Pick<JobListStub, "id" | "namespace"> & Partial<JobListStub>>> {
   const found = await context.api.list("jobs.list", JobListStub, { query: { prefix: wanted } });
+  // A token may be allowed to dispatch, scale or stop a job although it may not list jobs.
+  if (!found.ok && found.failure.code === "denied" && context.namespace !== "*")
+    return ok({ id: wanted, namespace: context.namespace || "default" });
   if (!found.ok) return found;
   const matching = found.value.filter(isWanted);
   const exact = matching.filter((job) => job.id === wanted);

@@ -61,6 +61,8 @@ class Monitor {
       const evaluation = await untilAnswered(this.#context, () =>
         this.#context.api.read("evaluation.read", Evaluation, { params: { id: this.#evalId } }),
       );
+      if (!evaluation.ok && evaluation.failure.code === "denied")
+        hint(this.#context, "only the progress cannot be shown; -detach submits a change without following it");
       if (!evaluation.ok) return fail(this.#context, "Error reading evaluation: ", evaluation.failure);
       const allocs = await this.#update(evaluation.value);
       if (!isEvaluationOver(evaluation.value)) continue;
