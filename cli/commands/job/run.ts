@@ -66,7 +66,7 @@ async function run(context: Context): Promise<number> {
 async function register(context: Context, read: ReadJob, checkIndex: number | undefined): Promise<number> {
   const { flags, io, api } = context;
   const { job } = read;
-  const completed = canonicalise(job);
+  const completed = canonicalise({ ...job, namespace: job.namespace ?? (context.namespace || "default") });
   const answer = await api.read("jobs.register", JobRegisterResponse, {
     body: registerBody(context, read, checkIndex),
     query: { region: job.region ?? undefined, namespace: job.namespace ?? undefined },
