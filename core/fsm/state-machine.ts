@@ -45,6 +45,7 @@ export interface Applied {
 const namesByNumber = new Map<number, CommandName>(
   (Object.keys(commandTypes) as CommandName[]).map((name) => [commandTypes[name].number, name]),
 );
+assert(namesByNumber.size === Object.keys(commandTypes).length, "two commands of the log share a number");
 
 export function encodeCommand(command: Command, context: Pick<LogEntry, "timeMs" | "seed" | "requestId">): Uint8Array {
   const { number, payload } = commandTypes[command.name];

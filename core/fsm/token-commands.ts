@@ -30,15 +30,15 @@ const TokensReencrypt: Struct<TokensReencrypt, DraftFields<typeof tokensReencryp
 );
 
 export const tokenCommandTypes = {
-  aclBootstrap: { number: 139, payload: AclBootstrap },
-  tokenCreate: { number: 140, payload: StoredAclToken },
-  tokenUpdate: { number: 141, payload: StoredAclToken },
-  tokensDelete: { number: 142, payload: TokensDelete },
-  tokensReencrypt: { number: 143, payload: TokensReencrypt },
-  oneTimeCreate: { number: 144, payload: OneTimeSecret },
-  oneTimeExchange: { number: 145, payload: OneTimeSecret },
-  aclPolicyPut: { number: 146, payload: AclPolicy },
-  aclPolicyDelete: { number: 147, payload: struct("AclPolicyDelete", { name: text(1) }) },
-  rolePut: { number: 148, payload: AclRole },
-  roleDelete: { number: 149, payload: struct("RoleDelete", { id: text(1) }) },
+  aclBootstrap: { number: 239, payload: AclBootstrap },
+  tokenCreate: { number: 240, payload: StoredAclToken },
+  tokenUpdate: { number: 241, payload: StoredAclToken },
+  tokensDelete: { number: 242, payload: TokensDelete },
+  tokensReencrypt: { number: 243, payload: TokensReencrypt },
+  oneTimeCreate: { number: 244, payload: OneTimeSecret },
+  oneTimeExchange: { number: 245, payload: OneTimeSecret },
+  aclPolicyPut: { number: 246, payload: AclPolicy },
+  aclPolicyDelete: { number: 247, payload: struct("AclPolicyDelete", { name: text(1) }) },
+  rolePut: { number: 248, payload: AclRole },
+  roleDelete: { number: 249, payload: struct("RoleDelete", { id: text(1) }) },
 } as const;
