@@ -31,6 +31,7 @@ export function httpPorts(
       contact: () => ({ knownLeader: consensus.leadership.leader !== undefined, lastContactMs: 0 }),
     },
     jobs,
+    admissionPolicies: server.admissionPolicies,
     keyring: server.keyring,
     identities: server.identities,
     deployments,

@@ -2,7 +2,18 @@ import type { Clock, Random, Timers } from "#core/base";
 import type { Evaluation } from "#core/model";
 import type { Store } from "#core/store";
 import type { Consensus } from "#server/consensus";
-import { Deployments, JobChecker, JobComparer, JobParser, Jobs, Maintenance, Namespaces, Services } from "#server/jobs";
+import {
+  AdmissionPolicies,
+  Deployments,
+  JobChecker,
+  JobComparer,
+  JobParser,
+  Jobs,
+  Maintenance,
+  Namespaces,
+  PolicyEvaluator,
+  Services,
+} from "#server/jobs";
 import { NodeChanges, NodePools } from "#server/nodes";
 import type { DiskRoom } from "./disk-room.ts";
 import type { AgentOptions } from "./options.ts";
@@ -10,6 +21,7 @@ import type { AgentOptions } from "./options.ts";
 /** The services that check what users ask for, and write it to the log. */
 export interface UserServices {
   readonly jobs: Jobs;
+  readonly admissionPolicies: AdmissionPolicies;
   readonly deployments: Deployments;
   readonly namespaces: Namespaces;
   readonly maintenance: Maintenance;
@@ -40,12 +52,16 @@ export function createUserServices(
     parser: new JobParser({ timers }),
     checker: new JobChecker(timers),
     comparer: new JobComparer(timers),
+    evaluator: new PolicyEvaluator(timers),
   };
   const common = { store, propose: proposeUnlessFull, clock, random, trackedVersions };
+  const policies = new AdmissionPolicies(common, threads.evaluator);
   return {
+    admissionPolicies: policies,
     jobs: new Jobs({
       ...common,
       ...threads,
+      policies,
       nextTurn: () => new Promise((resolve) => setImmediate(resolve)),
       maxSourceBytes,
     }),

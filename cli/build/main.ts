@@ -28,6 +28,7 @@ const groups: Readonly<Record<string, string>> = {
   mesh: "Run a service mesh with Consul and Envoy",
   node: "Interact with nodes",
   operator: "Provides cluster-level tools for operators",
+  policy: "Interact with admission policies",
   scaling: "Interact with the Nomad scaling endpoint",
   service: "Interact with registered services",
   system: "Interact with the system API",

@@ -1,3 +1,4 @@
+import { admissionEndpoints } from "./admission-endpoints.ts";
 import {
   allOf,
   BODY_BYTES_MAX,
@@ -369,6 +370,7 @@ export const endpoints = {
   },
   ...nodeEndpoints,
   ...serviceEndpoints,
+  ...admissionEndpoints,
   ...variableEndpoints,
   ...volumeEndpoints,
   "agent.self": {

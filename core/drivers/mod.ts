@@ -6,4 +6,4 @@ export { containerPlugin, containerTask, usualCapabilities } from "./containers.
 export { execTask, isolationPlugin, isolationTask, javaTask, qemuPlugin, qemuTask } from "./isolated.ts";
 export { rawExecPlugin, rawExecTask } from "./raw-exec.ts";
 export { type DeclaredSettings, ignoredSettings, readSettings, type SettingValues } from "./settings.ts";
-export { builtInDrivers, refuseTaskSettings } from "./table.ts";
+export { builtInDrivers, refuseTaskSettings, taskSettings } from "./table.ts";

@@ -4,7 +4,7 @@ import { execTask, javaTask, qemuTask } from "./isolated.ts";
 import { rawExecTask } from "./raw-exec.ts";
 import { type DeclaredSettings, unknownSetting } from "./settings.ts";
 
-const taskSettings = new Map<string, DeclaredSettings>([
+export const taskSettings: ReadonlyMap<string, DeclaredSettings> = new Map<string, DeclaredSettings>([
   ["docker", containerTask],
   ["podman", containerTask],
   ["raw_exec", rawExecTask],

@@ -18,7 +18,7 @@ export function applyJobRegister(applying: Applying, command: JobRegister): Resu
   const refusal = refuseByIndex(command, existing) ?? refuseByPlace(store, command.job);
   if (refusal !== undefined) return err("invalid", refusal);
   const sent = existing ? keepPolicyIds(command.job, existing) : command.job;
-  const wanted = existing ? preserve({ ...command, job: sent }, existing) : sent;
+  const wanted = existing ? withPreserved({ ...command, job: sent }, existing) : sent;
   const isUnchanged = existing !== undefined && hasSameSpec(existing, sent) && !existing.stop;
   const job = isUnchanged ? existing : nextVersion(wanted, existing, index, applying.timeMs);
   if (!isUnchanged) storeVersion(applying, command, job, existing);
@@ -59,7 +59,10 @@ function keepPolicyIds(job: Job, existing: Job): Job {
 }
 
 /** Keeps the counts or the resources of the existing job if the registration asks for that. */
-function preserve({ job, preserveCounts, preserveResources }: JobRegister, existing: Job): Job {
+export function withPreserved(
+  { job, preserveCounts, preserveResources }: Pick<JobRegister, "job" | "preserveCounts" | "preserveResources">,
+  existing: Job,
+): Job {
   if (!preserveCounts && !preserveResources) return job;
   const known = new Map((existing.taskGroups ?? []).map((group) => [group.name, group]));
   const groups = (job.taskGroups ?? []).map((group) => {

@@ -74,22 +74,32 @@ function launch(applying: Applying, parent: Job, { launchMs, evaluationId }: Due
 }
 
 export function applyJobDispatch(applying: Applying, command: JobDispatch): Result<Outcome> {
-  const { namespace, jobId, suffix, payload, idempotencyToken: token, evaluationId } = command;
+  const { namespace, jobId, suffix, idempotencyToken: token, evaluationId } = command;
   const parent = applying.store.job(namespace, jobId);
   const fault = dispatchFault(parent, command);
   if (!parent || fault !== undefined) return err("invalid", fault ?? "parameterized job not found");
   const known = token === "" ? undefined : applying.store.dispatchedJob(namespace, jobId, token);
   if (known) return ok({ child: known });
-  const meta = { ...parent.meta, ...command.meta };
   const job = {
+    ...dispatchedFields(parent, command),
     id: `${jobId}/dispatch-${suffix}`,
-    dispatched: true,
     dispatchIdempotencyToken: token,
-    payload,
-    meta: Object.keys(meta).length === 0 ? null : meta,
-    priority: command.priority || parent.priority,
   };
   return ok({ child: createChild(applying, parent, { job, triggeredBy: "job-register", evaluationId }) });
+}
+
+/** Returns what the caller of a dispatch changes in the job. */
+export function dispatchedFields(
+  parent: Job,
+  { payload, meta: given, priority }: Pick<JobDispatch, "payload" | "meta" | "priority">,
+): Pick<Job, "dispatched" | "payload" | "meta" | "priority"> {
+  const meta = { ...parent.meta, ...given };
+  return {
+    dispatched: true,
+    payload,
+    meta: Object.keys(meta).length === 0 ? null : meta,
+    priority: priority || parent.priority,
+  };
 }
 
 /** Says why a job cannot be dispatched with these values. The result is undefined if it can. */

@@ -36,9 +36,15 @@ export function applyJobScale(applying: Applying, command: JobScale): Result<Out
   return ok({ jobModifyIndex: applying.store.job(job.namespace, job.id)?.jobModifyIndex ?? 0 });
 }
 
+export function withCount(job: Job, group: string, count: number): Job {
+  return {
+    ...job,
+    taskGroups: (job.taskGroups ?? []).map((each) => (each.name === group ? { ...each, count } : each)),
+  };
+}
+
 function scale(applying: Applying, command: JobScale, job: Job, count: number): void {
-  const taskGroups = (job.taskGroups ?? []).map((each) => (each.name === command.group ? { ...each, count } : each));
-  storeChange(applying, { ...job, taskGroups }, command.trackedVersions);
+  storeChange(applying, withCount(job, command.group, count), command.trackedVersions);
   if (!isParent(job)) putEvaluation(applying, command.evaluation, applying.index);
   applying.touchJob(job.namespace, job.id);
 }

@@ -27,6 +27,7 @@ import {
   word,
 } from "#core/schema";
 import { PlacementBatch } from "#core/store";
+import { admissionCommandTypes } from "./admission-policies.ts";
 import {
   DeploymentHealth,
   DeploymentPromotion,
@@ -403,6 +404,7 @@ export const commandTypes = {
   allocationReplace: { number: 78, payload: AllocationReplace },
   ...keyringCommandTypes,
   ...tokenCommandTypes,
+  ...admissionCommandTypes,
   ...variableCommandTypes,
   ...volumeCommandTypes,
 } as const;

@@ -3,12 +3,13 @@
  * command, and snapshots of the state.
  */
 export { healthyCanaries } from "./apply-deployments.ts";
-export { dispatchFault, forceFault } from "./apply-launches.ts";
+export { dispatchedFields, dispatchFault, forceFault } from "./apply-launches.ts";
 export { isBuiltInPool } from "./apply-pools.ts";
 export { checkPaused, repairedSummary } from "./apply-maintenance.ts";
 export type { SummarizedJob } from "./maintenance-commands.ts";
 export { checkNamespace } from "./apply-namespaces.ts";
-export { checkScale } from "./apply-scale.ts";
+export { withPreserved } from "./apply-jobs.ts";
+export { checkScale, withCount } from "./apply-scale.ts";
 export { hasVolumeNamed, NODE_VOLUMES_MAX, unknownVolume } from "./apply-volumes.ts";
 export {
   type Command,

@@ -2,6 +2,7 @@ import { err, FailureError, failureOf, ok, orThrow, type Result } from "#core/ba
 import {
   AclPolicy,
   AclRole,
+  AdmissionPolicy,
   Deployment,
   Evaluation,
   HostVolume,
@@ -124,6 +125,12 @@ const sections: readonly Section[] = [
     HostVolumeClaim,
     (store) => store.volumes.claims.values(),
     (store, row) => store.volumes.putClaim(row),
+  ),
+  section(
+    44,
+    AdmissionPolicy,
+    (store) => store.admissionPolicies.values(),
+    (store, row) => store.admissionPolicies.put(row),
   ),
   section(
     45,

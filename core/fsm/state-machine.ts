@@ -2,6 +2,7 @@ import { assert, ok, type Result } from "#core/base";
 import type { ClientStatus } from "#core/model";
 import { type ChangeSet, type GroupVersion, type JobCounts, rowKey, type Store } from "#core/store";
 import { readBinary, writeBinary } from "#core/wire";
+import { admissionRules } from "./admission-policies.ts";
 import { applyNodeReports, applyPlanResult } from "./apply-allocations.ts";
 import { putEvaluations } from "./apply-evaluations.ts";
 import { applyDeploymentHealth, applyDeploymentPromotion, applyDeploymentStatus } from "./apply-deployments.ts";
@@ -194,6 +195,7 @@ const rules: { readonly [N in CommandName]: Rule<N> } = {
   summariesRepair: applySummariesRepair,
   ...keyringRules,
   ...tokenRules,
+  ...admissionRules,
   ...variableRules,
   ...volumeRules,
 };

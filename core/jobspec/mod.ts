@@ -13,6 +13,7 @@ export { canonicalise } from "./canonicalise.ts";
 export { serverForm } from "./mutate.ts";
 export { nameFaults } from "./names.ts";
 export { type ParsedJob, parseJobFile, type ParseOptions } from "./parse-job.ts";
+export { listed } from "./problems.ts";
 export { job as jobBlock } from "./schema-job.ts";
 export { JOB_COUNT_MAX, type JobValidation, validateJob, type ValidateOptions } from "./validate.ts";
 export { warningText } from "./warnings.ts";

@@ -31,6 +31,7 @@ const jobDispatchResponseFields = {
   evalCreateIndex: int(3),
   jobCreateIndex: int(4),
   index: int(5),
+  warnings: text(6, { omitEmpty: true }),
 };
 export interface JobDispatchResponse extends InferFields<typeof jobDispatchResponseFields> {}
 export const JobDispatchResponse: Struct<JobDispatchResponse, DraftFields<typeof jobDispatchResponseFields>> = struct(

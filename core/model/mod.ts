@@ -1,4 +1,5 @@
 /** Declares the nouns of the orchestrator, such as jobs and nodes. Each file holds one noun and its parts. */
+export { AdmissionPolicy, AdmissionPolicyStub, type EnforcementLevel, enforcementLevels } from "./admission-policy.ts";
 export {
   Affinity,
   Constraint,

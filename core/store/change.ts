@@ -22,6 +22,7 @@ export const tableNames = [
   "host_volumes",
   "host_volume_claims",
   "variables",
+  "admission_policies",
 ] as const;
 
 export type TableName = (typeof tableNames)[number];

@@ -1,6 +1,7 @@
 import type {
   AclPolicy,
   AclRole,
+  AdmissionPolicy,
   Deployment,
   Evaluation,
   Job,
@@ -53,6 +54,7 @@ export interface FrozenStore extends Disposable {
   readonly submissions: RowTable<JobSubmission>;
   readonly evaluations: RowTable<Evaluation>;
   readonly deployments: RowTable<Deployment>;
+  readonly admissionPolicies: RowTable<AdmissionPolicy>;
   readonly nodePools: RowTable<NodePool>;
   readonly namespaces: RowTable<Namespace>;
   readonly rootKeys: readonly RootKey[];

@@ -17,6 +17,7 @@ import {
   type SchedulerConfiguration,
 } from "#core/model";
 import { decodeBinary, encodeBinary } from "#core/wire";
+import { AdmissionTable } from "./admission-table.ts";
 import { AllocationTable, type Health, healths, type NewAllocation } from "./allocation-table.ts";
 import type { AllocationChange, AllocationEvent, ChangeSet, RowChange, TableName } from "./change.ts";
 import { tableNames } from "./change.ts";
@@ -54,6 +55,7 @@ export class Store {
   readonly submissions = new RowTable<JobSubmission>();
   readonly evaluations = new SequencedTable<Evaluation>((row) => row.createIndex);
   readonly deployments = new SequencedTable<Deployment>((row) => row.createIndex);
+  readonly admissionPolicies = new AdmissionTable((change) => this.#note(change));
   readonly nodePools = new RowTable<NodePool>();
   readonly namespaces = new RowTable<Namespace>();
   readonly periodicLaunches = new RowTable<PeriodicLaunch>();
@@ -136,6 +138,7 @@ export class Store {
       submissions: this.submissions.clone(),
       evaluations: this.evaluations.clone(),
       deployments: this.deployments.clone(),
+      admissionPolicies: this.admissionPolicies.rows.clone(),
       nodePools: this.nodePools.clone(),
       namespaces: this.namespaces.clone(),
       rootKeys: this.rootKeys.all,

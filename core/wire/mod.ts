@@ -16,5 +16,5 @@ export {
 } from "./json-encode.ts";
 export { parseJson } from "./json-parse.ts";
 export { indentJson } from "./json-indent.ts";
-export { wireName } from "./names.ts";
+export { fieldsOf, wireName, wireNameIn } from "./names.ts";
 export { formatTime, INSTANT_MAX_MS, parseTime } from "./time.ts";

@@ -7,6 +7,7 @@ import { idShower, keyValues } from "#cli/render";
 import { type Command, type Context, fail, failUsage, uiHint } from "#cli/shell";
 import { findJob, jobPage } from "./find.ts";
 import { monitorEvaluation } from "./monitor.ts";
+import { overrideQuery, policyOverrideFlag } from "./policies.ts";
 
 export const command: Command = {
   path: ["job", "dispatch"],
@@ -30,6 +31,7 @@ export const command: Command = {
     },
     { name: "meta", type: "list", value: "key=value", help: "Sets a metadata key of the new job." },
     { name: "priority", type: "int", value: "priority", help: "The priority of the new job, from 1 to 100." },
+    policyOverrideFlag,
     { name: "verbose", type: "bool", help: "Shows ids in full." },
   ],
   run,
@@ -50,7 +52,7 @@ async function run(context: Context): Promise<number> {
   const { id, namespace } = found.value;
   const answer = await context.api.read("job.dispatch", JobDispatchResponse, {
     params: { id },
-    query: { namespace, idempotency_token: flags.text("idempotency-token") },
+    query: { namespace, ...overrideQuery(context), idempotency_token: flags.text("idempotency-token") },
     body: encodeValue({
       JobID: id,
       Payload: payload.value?.toString("base64") ?? null,
@@ -63,7 +65,8 @@ async function run(context: Context): Promise<number> {
     const hint = answer.failure.hint || (await usageOf(context, id, namespace));
     return fail(context, "Failed to dispatch job: ", { ...answer.failure, hint });
   }
-  const { dispatchedJobId, evalId } = answer.value;
+  const { dispatchedJobId, evalId, warnings } = answer.value;
+  if (warnings !== "") io.out(`Job Warnings:\n${warnings}\n\n`);
   const evaluation = evalId === "" ? [] : [["Evaluation ID", idShower(flags.bool("verbose"))(evalId)] as const];
   io.out(`${keyValues([["Dispatched Job ID", dispatchedJobId], ...evaluation])}\n`);
   if (flags.bool("detach") || evalId === "") return 0;

@@ -2,6 +2,7 @@ import { PeriodicForceResponse } from "#core/model";
 import { type Command, type Context, fail, failUsage } from "#cli/shell";
 import { findJob } from "./find.ts";
 import { monitorEvaluation } from "./monitor.ts";
+import { overrideQuery, policyOverrideFlag } from "./policies.ts";
 
 export const command: Command = {
   path: ["job", "periodic", "force"],
@@ -11,6 +12,7 @@ export const command: Command = {
   usesApi: true,
   flags: [
     { name: "detach", type: "bool", help: "Returns at once instead of following the evaluation." },
+    policyOverrideFlag,
     { name: "verbose", type: "bool", help: "Shows ids in full." },
   ],
   run,
@@ -25,7 +27,7 @@ async function run(context: Context): Promise<number> {
   const { id, namespace } = found.value;
   const answer = await context.api.read("job.periodic.force", PeriodicForceResponse, {
     params: { id },
-    query: { namespace },
+    query: { namespace, ...overrideQuery(context) },
   });
   if (!answer.ok) return fail(context, `Error forcing periodic job ${JSON.stringify(id)}: `, answer.failure);
   const { evalId } = answer.value;

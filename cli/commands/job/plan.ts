@@ -8,6 +8,7 @@ import { type Command, type Context, fail, failUsage } from "#cli/shell";
 import { jobFileFlags, type ReadJob, readJob, vaultNamespaceFlag } from "./job-file.ts";
 import { preemptionsText } from "./preemptions.ts";
 import { explainUnsupported, warnOfIgnored } from "./unsupported.ts";
+import { located, locatedFailure, policyOverrideFlag } from "./policies.ts";
 
 const EXIT_CHANGES = 1;
 const EXIT_ERROR = 255;
@@ -24,7 +25,7 @@ export const command: Command = {
     ...jobFileFlags,
     vaultNamespaceFlag,
     { name: "json-output", type: "bool", help: "Prints the response of the API." },
-    { name: "policy-override", type: "bool", help: "Overrides soft-mandatory policies." },
+    policyOverrideFlag,
     { name: "t", type: "text", value: "template", help: "Formats the response with a Go template." },
     { name: "verbose", type: "bool", help: "Shows the fields of added and deleted groups and tasks." },
   ],
@@ -44,12 +45,12 @@ async function run(context: Context): Promise<number> {
   if (unsupported !== "") return refuse(context, "", { code: "invalid", message: unsupported });
   warnOfIgnored(context, read.value);
   const answer = await context.api.read("job.plan", JobPlanResponse, planRequest(context, read.value));
-  if (!answer.ok) return refuse(context, "Error during plan: ", answer.failure);
+  if (!answer.ok) return refuse(context, "Error during plan: ", locatedFailure(answer.failure, read.value));
   if (flags.bool("json-output") || flags.has("t")) {
     const pretty = await answerText(encodeJson(JobPlanResponse, answer.value), flags.text("t"));
     if (!pretty.ok) return refuse(context, "Error during plan: ", pretty.failure);
     io.out(`${pretty.value}\n`);
-  } else show(context, path, answer.value, read.value.job.type === "system");
+  } else show(context, path, answer.value, read.value);
   return exitCode(answer.value);
 }
 
@@ -80,13 +81,13 @@ function planRequest(
   };
 }
 
-function show(context: Context, path: string, plan: JobPlanResponse, isSystem: boolean): void {
+function show(context: Context, path: string, plan: JobPlanResponse, read: ReadJob): void {
   const { io, flags } = context;
   if (wantsDiff(context) && plan.diff !== null)
     io.out(`${renderJobDiff(plan.diff, { verbose: flags.bool("verbose"), paint: painter(context) }).trimEnd()}\n\n`);
-  io.out(`Scheduler dry-run:\n${dryRun(context, plan, isSystem)}\n`);
+  io.out(`Scheduler dry-run:\n${dryRun(context, plan, read.job.type === "system")}\n`);
   for (const group of plan.explanations ?? []) io.out(`${obstaclesText(group)}\n\n`);
-  if (plan.warnings !== "") io.out(`Job Warnings:\n${plan.warnings}\n\n`);
+  if (plan.warnings !== "") io.out(`Job Warnings:\n${located(plan.warnings, read)}\n\n`);
   io.out(advice(context, path, plan.jobModifyIndex));
 }
 

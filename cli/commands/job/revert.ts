@@ -4,6 +4,7 @@ import { type Command, type Context, fail, failUsage } from "#cli/shell";
 import { findJob } from "./find.ts";
 import { monitorEvaluation } from "./monitor.ts";
 import { versionNumber } from "./versions.ts";
+import { overrideQuery, policyOverrideFlag } from "./policies.ts";
 
 export const command: Command = {
   path: ["job", "revert"],
@@ -13,6 +14,7 @@ export const command: Command = {
   usesApi: true,
   flags: [
     { name: "detach", type: "bool", help: "Returns at once instead of following the evaluation." },
+    policyOverrideFlag,
     { name: "verbose", type: "bool", help: "Shows ids in full." },
   ],
   run,
@@ -30,11 +32,12 @@ async function run(context: Context): Promise<number> {
   if (!number.ok) return fail(context, "Error retrieving job versions: ", number.failure);
   const answer = await api.read("job.revert", JobRegisterResponse, {
     params: { id },
-    query: { namespace },
+    query: { namespace, ...overrideQuery(context) },
     body: encodeValue({ JobID: id, JobVersion: number.value }),
   });
   if (!answer.ok) return fail(context, "Error retrieving job versions: ", answer.failure);
-  const { evalId } = answer.value;
+  const { evalId, warnings } = answer.value;
+  if (warnings !== "") io.out(`Job Warnings:\n${warnings}\n\n`);
   if (evalId === "") return 0;
   if (!flags.bool("detach")) return monitorEvaluation(context, evalId, flags.bool("verbose"));
   io.out(`Evaluation ID: ${evalId}\n`);

@@ -17,6 +17,7 @@ import { latestDeployment } from "./latest-deployment.ts";
 import { EXIT_NOT_PLACED, monitorEvaluation } from "./monitor.ts";
 import { whyCommand } from "./why-hint.ts";
 import { explainUnsupported, warnOfIgnored } from "./unsupported.ts";
+import { located, locatedFailure, policyOverrideFlag } from "./policies.ts";
 
 export const command: Command = {
   path: ["job", "run"],
@@ -38,7 +39,7 @@ export const command: Command = {
     { name: "consul-namespace", type: "text", value: "namespace", help: "The Consul namespace of the job." },
     vaultNamespaceFlag,
     { name: "output", type: "bool", help: "Prints the job as JSON and registers nothing." },
-    { name: "policy-override", type: "bool", help: "Overrides soft-mandatory policies." },
+    policyOverrideFlag,
     { name: "preserve-counts", type: "bool", help: "Keeps the group counts of the running job." },
     { name: "preserve-resources", type: "bool", help: "Keeps the task resources of the running job." },
     { name: "verbose", type: "bool", help: "Shows ids in full." },
@@ -73,12 +74,12 @@ async function register(context: Context, read: ReadJob, checkIndex: number | un
   });
   if (!answer.ok) {
     if (!answer.failure.message.includes("Enforcing job modify index"))
-      return fail(context, "Error submitting job: ", answer.failure);
+      return fail(context, "Error submitting job: ", locatedFailure(answer.failure, read));
     const text = /\((Enforcing[\s\S]*)\)$/.exec(answer.failure.message)?.[1] ?? answer.failure.message;
     io.err(`${text}\nJob not updated\n`);
     return 1;
   }
-  if (answer.value.warnings !== "") io.out(`Job Warnings:\n${answer.value.warnings}\n\n`);
+  if (answer.value.warnings !== "") io.out(`Job Warnings:\n${located(answer.value.warnings, read)}\n\n`);
   const page = `jobs/${encodeURIComponent(completed.id ?? "")}@${completed.namespace ?? "default"}`;
   if (flags.bool("detach") || answer.value.evalId === "") {
     io.out("Job registration successful\n");

@@ -5,6 +5,7 @@ import { type Command, type Context, fail } from "#cli/shell";
 import { parseCheckIndex } from "./check-index.ts";
 import { findJob } from "./find.ts";
 import { monitorEvaluation } from "./monitor.ts";
+import { policyOverrideFlag } from "./policies.ts";
 
 export const command: Command = {
   path: ["job", "scale"],
@@ -20,6 +21,7 @@ export const command: Command = {
       help: "Scales the job only if it still has this modify index.",
     },
     { name: "detach", type: "bool", help: "Returns at once instead of following the evaluation." },
+    policyOverrideFlag,
     { name: "verbose", type: "bool", help: "Shows ids in full." },
   ],
   run,
@@ -48,6 +50,7 @@ async function run(context: Context): Promise<number> {
     body: encodeValue({
       Target: { Namespace: namespace, Job: id, Group: group.value },
       Count: count.value,
+      PolicyOverride: flags.bool("policy-override"),
       Message: `submitted using the ${context.program === product.compatibleName ? "Nomad" : product.displayName} CLI`,
       JobModifyIndex: checkIndex.value ?? 0,
     }),

@@ -5,6 +5,7 @@ import { type Command, type Context, fail, failUsage } from "#cli/shell";
 import { nextLaunch } from "./children.ts";
 import { findJob } from "./find.ts";
 import { monitorEvaluation } from "./monitor.ts";
+import { overrideQuery, policyOverrideFlag } from "./policies.ts";
 
 export const command: Command = {
   path: ["job", "start"],
@@ -15,6 +16,7 @@ export const command: Command = {
   usesApi: true,
   flags: [
     { name: "detach", type: "bool", help: "Returns at once instead of following the evaluation." },
+    policyOverrideFlag,
     { name: "verbose", type: "bool", help: "Shows ids in full." },
   ],
   run,
@@ -36,11 +38,12 @@ async function run(context: Context): Promise<number> {
     return fail(context, "", err("invalid", `Job ${JSON.stringify(id)} has not been stopped`, { hint }).failure);
   }
   const answer = await api.read("jobs.register", JobRegisterResponse, {
-    query: { namespace },
+    query: { namespace, ...overrideQuery(context) },
     body: await registration(context, job),
   });
   if (!answer.ok) return fail(context, "Error starting job: ", answer.failure);
-  const { evalId } = answer.value;
+  const { evalId, warnings } = answer.value;
+  if (warnings !== "") io.out(`Job Warnings:\n${warnings}\n\n`);
   if (evalId === "" || flags.bool("detach")) {
     io.out("Job start successful\n");
     const next = nextLaunch({ ...job, stop: false }, context.nowMs());

@@ -6,12 +6,13 @@ import { Job, JobValidateResponse } from "#core/model";
 import { encodeJsonDraft } from "#core/wire";
 import type { Context } from "#cli/shell";
 import type { ReadJob } from "./job-file.ts";
+import { overrideQuery } from "./policies.ts";
 
 /** Asks a server to check a job without registering it. */
-export function validateOnServer({ api }: Context, { job }: ReadJob): Promise<Result<JobValidateResponse>> {
-  return api.read("job.validate", JobValidateResponse, {
+export function validateOnServer(context: Context, { job }: ReadJob): Promise<Result<JobValidateResponse>> {
+  return context.api.read("job.validate", JobValidateResponse, {
     body: `{"Job":${encodeJsonDraft(Job, job)}}`,
-    query: { region: job.region ?? undefined, namespace: job.namespace ?? undefined },
+    query: { region: job.region ?? undefined, namespace: job.namespace ?? undefined, ...overrideQuery(context) },
   });
 }
 

@@ -5,6 +5,7 @@ import type { JobDraft, JobValidateResponse } from "#core/model";
 import { type Command, type Context, fail, failUsage } from "#cli/shell";
 import { jobFileFlags, readJob, vaultNamespaceFlag } from "./job-file.ts";
 import { explainUnsupported, validateOnServer, warnOfIgnored } from "./unsupported.ts";
+import { located, policyOverrideFlag } from "./policies.ts";
 
 export const command: Command = {
   path: ["job", "validate"],
@@ -13,7 +14,7 @@ export const command: Command = {
   usage: "[options] <path>",
   help: "Asks a server to list all problems of a job file. Nothing is registered.\nThe path - stands for standard input.",
   usesApi: true,
-  flags: [...jobFileFlags, vaultNamespaceFlag],
+  flags: [...jobFileFlags, policyOverrideFlag, vaultNamespaceFlag],
   run,
 };
 
@@ -29,7 +30,7 @@ async function run(context: Context): Promise<number> {
   if (unsupported !== "") context.io.err(`${unsupported}\n`);
   else warnOfIgnored(context, read.value);
   const { error, warnings } = answer.ok ? answer.value : validateHere(context, read.value.job);
-  return show(context, error, warnings, unsupported !== "");
+  return show(context, located(error, read.value), located(warnings, read.value), unsupported !== "");
 }
 
 /** Checks a job when no server answers. Unlike a server, it does not know which namespaces and node pools exist. */

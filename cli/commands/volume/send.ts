@@ -6,7 +6,7 @@ import { type Context, type Flag, readTextFile } from "#cli/shell";
 
 export const sendFlags: readonly Flag[] = [
   { name: "id", type: "text", value: "id", help: "Changes the volume with this id instead of making a new one." },
-  { name: "policy-override", type: "bool", help: "Has no effect, because Drover has no Sentinel policies." },
+  { name: "policy-override", type: "bool", help: "Has no effect, because admission policies apply only to jobs." },
 ];
 
 /** Reads a volume file, and sends it to the servers. */

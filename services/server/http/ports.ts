@@ -3,7 +3,7 @@ import type { CallerQuota, HostNames } from "#core/api";
 import type { Clock, Failure, Result, Timers } from "#core/base";
 import type { NodeAnswer, OpenRequest } from "#core/rpc";
 import type { Store, Watches } from "#core/store";
-import type { Deployments, Jobs, Maintenance, Namespaces, Services } from "#server/jobs";
+import type { AdmissionPolicies, Deployments, Jobs, Maintenance, Namespaces, Services } from "#server/jobs";
 import type { Identities, Keyring } from "#server/keyring";
 import type { NodeChanges, NodePools } from "#server/nodes";
 import type { Tokens } from "#server/tokens";
@@ -49,6 +49,7 @@ export interface StatePort {
 export interface HttpPorts {
   readonly state: StatePort;
   readonly jobs: Jobs;
+  readonly admissionPolicies: AdmissionPolicies;
   readonly keyring: Keyring;
   readonly identities: Identities;
   readonly deployments: Deployments;

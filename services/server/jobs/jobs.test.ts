@@ -1,11 +1,24 @@
 import { expect, test } from "vitest";
 import { JobSubmission } from "#core/model";
 import { empty } from "#core/schema";
-import { JobChecker, JobComparer, JobParser, Jobs } from "#server/jobs";
+import {
+  AdmissionPolicies,
+  JobChecker,
+  JobComparer,
+  JobParser,
+  Jobs,
+  PolicyEvaluator,
+  type Submitter,
+} from "#server/jobs";
 import { ManualLeader, sampleJob } from "#test/support";
 
 const task = { Name: "web", Driver: "raw_exec", Config: { command: "/bin/true" } };
 const minimalJob = { ID: "web", Name: "web", Datacenters: ["*"], TaskGroups: [{ Name: "web", Tasks: [task] }] };
+const submitter: Submitter = {
+  requester: { kind: "unchecked", name: "", roles: [], policies: [], isManagement: true },
+  overridesIn: () => ({ ok: true, value: false }),
+  onVerdict: () => {},
+};
 
 function jobsOf(region: ManualLeader): Jobs {
   const timers = region.clock;
@@ -18,6 +31,10 @@ function jobsOf(region: ManualLeader): Jobs {
     parser: new JobParser({ timers }),
     checker: new JobChecker(timers),
     comparer: new JobComparer(timers),
+    policies: new AdmissionPolicies(
+      { store: () => region.store, propose: (command) => region.propose(command) },
+      new PolicyEvaluator(timers),
+    ),
     maxSourceBytes: 10,
     trackedVersions: 6,
   });
@@ -28,6 +45,7 @@ test("the source of a job is measured in bytes and dropped with a warning if it 
   const warnings = async (source: string): Promise<readonly string[] | undefined> => {
     const registered = await jobs.register({
       job: sampleJob(),
+      submitter,
       warnings: [],
       submission: empty(JobSubmission, { source }),
       enforceIndex: false,

@@ -1,6 +1,6 @@
 import { err, ok, type Result, uuidFrom } from "#core/base";
 import type { JobVersionTagging, SchedulerConfigure } from "#core/fsm";
-import { type ParseRequest, warningText } from "#core/jobspec";
+import { listed, type ParseRequest, warningText } from "#core/jobspec";
 import {
   type Evaluation,
   type EvaluationTrigger,
@@ -18,6 +18,7 @@ import { allowsOversubscription } from "#core/scheduler";
 import type { Store } from "#core/store";
 import { decodeBinary } from "#core/wire";
 import { type Admission, type AdmissionContext, check, type KnownNames } from "./admission.ts";
+import { dispatchChange, launchChange, registrationChange, scalingChange, stabilityChange } from "./changes.ts";
 import type { CheckedJob } from "./check-text.ts";
 import type { JobChecker } from "./checker.ts";
 import type { JobComparer } from "./comparer.ts";
@@ -27,6 +28,7 @@ import { refuseForbidden } from "./namespaces.ts";
 import type { ParseOutcome } from "./parse-text.ts";
 import type { JobParser } from "./parser.ts";
 import { planJob } from "./plan.ts";
+import { type AdmissionPolicies, refusalOf, type Submitter } from "./policies.ts";
 import { type Registered, scale, type Scaling } from "./scale.ts";
 
 /**
@@ -41,6 +43,7 @@ export interface JobsPorts extends StatePorts {
   readonly parser: JobParser;
   readonly checker: JobChecker;
   readonly comparer: JobComparer;
+  readonly policies: AdmissionPolicies;
   /** Resolves in the next turn of the event loop, so that other work can be done in between. */
   readonly nextTurn: () => Promise<void>;
   /** The setting `server.job_max_source_size`, in bytes. */
@@ -49,8 +52,12 @@ export interface JobsPorts extends StatePorts {
   readonly trackedVersions: number;
 }
 
+interface Submitted {
+  readonly submitter: Submitter;
+}
+
 /** A job in its stored form, with the options of its registration. */
-export interface Registration {
+export interface Registration extends Submitted {
   readonly job: Job;
   readonly warnings: readonly string[];
   readonly submission: JobSubmission | null;
@@ -61,7 +68,7 @@ export interface Registration {
   readonly evalPriority: number;
 }
 
-export interface Reversion {
+export interface Reversion extends Submitted {
   readonly namespace: string;
   readonly jobId: string;
   readonly version: number;
@@ -126,18 +133,26 @@ export class Jobs {
   }
 
   async #complete(sent: unknown, context: AdmissionContext, body: string): Promise<Result<Admission>> {
-    if (body.length < LARGE_LENGTH) {
-      const checked = check(sent, context, this.#known());
-      if (!checked.ok) return checked;
-      const { job, errorText, warnings } = checked.value;
-      return errorText === "" ? ok({ job: this.#withOrigin(job), warnings }) : err("invalid", errorText);
-    }
-    const checked = await this.#checkLarge(context, body, true);
+    const checked = await this.#check(sent, context, body, true);
     if (!checked.ok) return checked;
     const { job, errorText, warnings } = checked.value;
-    if (job === undefined) return err("invalid", errorText);
-    const decoded = decodeBinary(Job, job);
-    return decoded.ok ? ok({ job: this.#withOrigin(decoded.value), warnings }) : decoded;
+    return job ? ok({ job, warnings }) : err("invalid", errorText);
+  }
+
+  /** The result contains the job only if it is valid. */
+  async #check(
+    sent: unknown,
+    context: AdmissionContext,
+    body: string,
+    wantsJob: boolean,
+  ): Promise<Result<Omit<CheckedJob, "job"> & { readonly job: Job | undefined }>> {
+    const isLarge = body.length >= LARGE_LENGTH;
+    const checked = isLarge ? await this.#checkLarge(context, body, wantsJob) : check(sent, context, this.#known());
+    if (!checked.ok) return checked;
+    const { job, errorText } = checked.value;
+    if (job === undefined || errorText !== "") return ok({ ...checked.value, job: undefined });
+    const decoded = job instanceof Uint8Array ? decodeBinary(Job, job) : ok(job);
+    return decoded.ok ? ok({ ...checked.value, job: this.#withOrigin(decoded.value) }) : decoded;
   }
 
   /**
@@ -180,27 +195,41 @@ export class Jobs {
    * Returns the problems of a job. The configuration of drivers is not checked here; each driver does that when a task
    * starts. Nomad sets `driverConfigValidated` to true in every answer, so this does too.
    */
-  async validate(job: unknown, context: AdmissionContext, body: string): Promise<Result<JobValidateResponse>> {
-    const isLarge = body.length >= LARGE_LENGTH;
-    const checked = isLarge ? await this.#checkLarge(context, body, false) : check(job, context, this.#known());
+  async validate(
+    job: unknown,
+    context: AdmissionContext,
+    body: string,
+    submitter: Submitter,
+  ): Promise<Result<JobValidateResponse>> {
+    const { store, policies } = this.#ports;
+    const checked = await this.#check(job, context, body, store().admissionPolicies.rows.size > 0);
     if (!checked.ok) return checked;
-    const { errors, errorText, warnings } = checked.value;
+    const verdict = checked.value.job
+      ? await policies.preview(checked.value.job, submitter)
+      : ok({ errors: [], warnings: [] });
+    if (!verdict.ok) return verdict;
+    const errors = [...checked.value.errors, ...verdict.value.errors];
     return ok({
       driverConfigValidated: true,
-      validationErrors: errors.length === 0 ? null : [...errors],
-      error: errorText,
-      warnings: warningText(warnings),
+      validationErrors: errors.length === 0 ? null : errors,
+      error: errors.length === 0 ? "" : listed(errors),
+      warnings: warningText([...checked.value.warnings, ...verdict.value.warnings]),
     });
   }
 
   /** Predicts the changes that registering the job would cause. */
   async plan(
-    { job, warnings }: Admission,
+    { job, warnings: own }: Admission,
     wants: Readonly<Record<"diff" | "explain", boolean>>,
+    submitter: Submitter,
   ): Promise<Result<Planned>> {
-    const { store, comparer } = this.#ports;
+    const { store, comparer, policies } = this.#ports;
+    const verdict = await policies.preview(job, submitter);
+    if (!verdict.ok) return verdict;
+    const warnings = [...own, ...verdict.value.warnings];
     const existing = store().job(job.namespace, job.id);
-    const refusal = existing?.type === job.type ? undefined : refuseKindChange(existing, job);
+    const refusal =
+      refusalOf(verdict.value) ?? (existing?.type === job.type ? undefined : refuseKindChange(existing, job));
     if (refusal) return refusal;
     const plan = await planJob(job, { ...this.#ports, store: store(), warnings, explain: wants.explain });
     if (!wants.diff) return ok({ plan, diff: "null" });
@@ -223,7 +252,7 @@ export class Jobs {
   }
 
   /** Registers an earlier version of a job again, as a new version. */
-  async revert({ namespace, jobId, version, priorVersion }: Reversion): Promise<Result<Registered>> {
+  async revert({ namespace, jobId, version, priorVersion, submitter }: Reversion): Promise<Result<Registered>> {
     const store = this.#ports.store();
     const current = store.job(namespace, jobId);
     const place = `job ${JSON.stringify(jobId)} in namespace ${JSON.stringify(namespace)}`;
@@ -233,7 +262,8 @@ export class Jobs {
     const wanted = store.jobVersion(namespace, jobId, version);
     if (!wanted) return err("invalid", `${place} at version ${version} not found`);
     if (version === current.version) return err("invalid", "can't revert to current version");
-    return this.register({
+    const registration = {
+      submitter,
       job: { ...wanted, stop: false, stable: false, submitTimeMs: 0, versionTag: null },
       warnings: [],
       submission: store.submission(namespace, jobId, version) ?? null,
@@ -242,13 +272,18 @@ export class Jobs {
       preserveCounts: false,
       preserveResources: false,
       evalPriority: 0,
-    });
+    };
+    return this.register(registration, "revert");
   }
 
   /** Marks a version as stable or not. Returns the index of the write. */
-  async setStable(mark: VersionMark & { readonly stable: boolean }): Promise<Result<{ readonly index: number }>> {
-    const written = await this.#ports.propose({ name: "jobStability", payload: mark });
-    return written.ok ? ok({ index: written.value.index }) : written;
+  setStable(
+    mark: VersionMark & { readonly stable: boolean },
+    submitter: Submitter,
+  ): Promise<Result<{ readonly index: number }>> {
+    const { store, policies, propose } = this.#ports;
+    const change = () => stabilityChange(store().versionsOf(mark.namespace, mark.jobId), mark);
+    return policies.enforce(mark.namespace, submitter, change, () => propose({ name: "jobStability", payload: mark }));
   }
 
   /** Gives a version of a job a name. Without `version`, it is the newest one. */
@@ -282,7 +317,16 @@ export class Jobs {
     return this.#ports.propose({ name: "schedulerConfigure", payload: change });
   }
 
-  async register(registration: Registration): Promise<Result<Registered>> {
+  register(registration: Registration, operation: "register" | "revert" = "register"): Promise<Result<Registered>> {
+    const { job: sent, submitter } = registration;
+    const change = () => registrationChange(this.#ports.store().job(sent.namespace, sent.id), registration, operation);
+    // The job that the rules saw is written, because a purge may remove the preserved values in the meantime.
+    return this.#ports.policies.enforce(sent.namespace, submitter, change, ({ job = sent, warnings }) =>
+      this.#register({ ...registration, job, warnings: [...registration.warnings, ...warnings] }),
+    );
+  }
+
+  async #register(registration: Registration): Promise<Result<Registered>> {
     const { job } = registration;
     const refusal =
       this.#refusePriority(registration.evalPriority) ??
@@ -348,18 +392,26 @@ export class Jobs {
   }
 
   /** Changes the count of a group. */
-  scale(scaling: Scaling): Promise<Result<Registered>> {
-    return scale(this.#ports, scaling, this.#ports.trackedVersions);
+  scale({ submitter, ...scaling }: Scaling & Submitted): Promise<Result<Registered>> {
+    const { store, policies, trackedVersions } = this.#ports;
+    const change = () => scalingChange(store().job(scaling.namespace, scaling.jobId), scaling);
+    return policies.enforce(scaling.namespace, submitter, change, async ({ warnings }) =>
+      withWarnings(await scale(this.#ports, scaling, trackedVersions), warnings),
+    );
   }
 
   /** Launches a periodic job now, whatever its schedule says. */
-  forceLaunch(namespace: string, jobId: string): Promise<Result<Launched>> {
-    return forceLaunch(this.#ports, namespace, jobId);
+  forceLaunch(namespace: string, jobId: string, submitter: Submitter): Promise<Result<Launched>> {
+    const change = () => launchChange(this.#ports.store().job(namespace, jobId));
+    return this.#ports.policies.enforce(namespace, submitter, change, () => forceLaunch(this.#ports, namespace, jobId));
   }
 
   /** Creates a job from a parameterized one. */
-  dispatch(request: Dispatch): Promise<Result<Launched>> {
-    return dispatch(this.#ports, request);
+  dispatch(request: Dispatch & Submitted): Promise<Result<Launched & Pick<Registered, "warnings">>> {
+    const change = () => dispatchChange(this.#ports.store().job(request.namespace, request.jobId), request);
+    return this.#ports.policies.enforce(request.namespace, request.submitter, change, async ({ warnings }) =>
+      withWarnings(await dispatch(this.#ports, request), warnings),
+    );
   }
 
   #evaluation(job: Job, triggeredBy: EvaluationTrigger, evalPriority: number): Evaluation {
@@ -382,6 +434,10 @@ export class Jobs {
       ? undefined
       : err("bad_request", "Eval priority must be between 1 and 100 inclusively", { field: "EvalPriority" });
   }
+}
+
+function withWarnings<T>(result: Result<T>, warnings: readonly string[]): Result<T & Pick<Registered, "warnings">> {
+  return result.ok ? ok({ ...result.value, warnings }) : result;
 }
 
 /** The drivers that at least one node has detected. */

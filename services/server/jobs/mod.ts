@@ -5,6 +5,8 @@
 export { Deployments, type DeploymentUpdated } from "./deployments.ts";
 export { JobChecker } from "./checker.ts";
 export { JobComparer } from "./comparer.ts";
+export { AdmissionPolicies, type Submitter } from "./policies.ts";
+export { PolicyEvaluator } from "./policy-evaluator.ts";
 export { JobParser, parseLimits } from "./parser.ts";
 export type { Admission, AdmissionContext } from "./admission.ts";
 export type { Registered } from "./scale.ts";

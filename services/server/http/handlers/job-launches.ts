@@ -1,4 +1,5 @@
 import { err, type Result } from "#core/base";
+import { warningText } from "#core/jobspec";
 import { JobDispatchRequest, JobDispatchResponse, PeriodicForceResponse } from "#core/model";
 import { empty } from "#core/schema";
 import { encodeJson } from "#core/wire";
@@ -7,11 +8,12 @@ import type { HttpPorts } from "../ports.ts";
 import { failed, json, type Reply } from "../reply.ts";
 import { type ApiRequest, decodeBody } from "../request.ts";
 import type { Handler, Handlers } from "./handler.ts";
+import { submitterOf } from "./submitter.ts";
 
 const idOf = (request: ApiRequest): string => request.params["id"] ?? "";
 
 const force: Handler = async (request, ports) => {
-  const launched = await ports.jobs.forceLaunch(request.namespace, idOf(request));
+  const launched = await ports.jobs.forceLaunch(request.namespace, idOf(request), submitterOf(request));
   if (!launched.ok) return failed(launched.failure);
   const { evalId, index } = launched.value;
   const body = { evalId, evalCreateIndex: index, index };
@@ -39,14 +41,22 @@ async function runDispatch(request: ApiRequest, ports: HttpPorts, body: JobDispa
     priority,
     idPrefix,
     idempotencyToken: request.query("idempotency_token") ?? "",
+    submitter: submitterOf(request),
   });
   return dispatchReply(launched);
 }
 
-function dispatchReply(launched: Result<Launched>): Reply {
+function dispatchReply(launched: Result<Launched & { readonly warnings: readonly string[] }>): Reply {
   if (!launched.ok) return failed(launched.failure);
   const { jobId: dispatchedJobId, jobCreateIndex, index, evalId } = launched.value;
-  const body = { dispatchedJobId, evalId, evalCreateIndex: evalId === "" ? 0 : index, jobCreateIndex, index };
+  const body = {
+    dispatchedJobId,
+    evalId,
+    evalCreateIndex: evalId === "" ? 0 : index,
+    jobCreateIndex,
+    index,
+    warnings: warningText(launched.value.warnings),
+  };
   return json(encodeJson(JobDispatchResponse, body), { "X-Nomad-Index": String(index) });
 }
 

@@ -8,6 +8,7 @@ import { failed, json } from "../reply.ts";
 import { decodeBody } from "../request.ts";
 import { type Handler, type Handlers, withFlags } from "./handler.ts";
 import { admitSent, contextOf } from "./sent-job.ts";
+import { submitterOf } from "./submitter.ts";
 
 const BAD_REQUEST = 400;
 
@@ -52,7 +53,7 @@ const validate: Handler = async (request, ports) => {
     return failed(err("bad_request", "Job must be specified", { field: "Job" }).failure);
   const context = contextOf(body.value, job, request, ports);
   if (!context.ok) return failed(context.failure);
-  const validated = await ports.jobs.validate(job, context.value, request.body);
+  const validated = await ports.jobs.validate(job, context.value, request.body, submitterOf(request));
   return validated.ok ? json(encodeJson(JobValidateResponse, validated.value)) : failed(validated.failure);
 };
 
@@ -61,7 +62,7 @@ const plan: Handler = async (request, ports) => {
   if (!body.ok) return failed(body.failure);
   const admitted = await admitSent(body.value, request, ports, request.params["id"], "Job ID does not match");
   if (!admitted.ok) return failed(admitted.failure);
-  const planned = await ports.jobs.plan(admitted.value, body.value);
+  const planned = await ports.jobs.plan(admitted.value, body.value, submitterOf(request, body.value.policyOverride));
   if (!planned.ok) return failed(planned.failure);
   const { plan: found, diff } = planned.value;
   // The diff is already JSON. `"Diff":null` cannot match inside a string, because quotes are escaped there.

@@ -10,6 +10,7 @@ import { failed, type Headers, json, type Reply } from "../reply.ts";
 import { type ApiRequest, decodeBody } from "../request.ts";
 import type { Handler, Handlers } from "./handler.ts";
 import { admitSent } from "./sent-job.ts";
+import { submitterOf } from "./submitter.ts";
 
 /** The body of a registration. The job stays undecoded here: `admitSent` decodes and checks it. */
 const RegisterBody = struct("JobRegisterRequest", {
@@ -22,6 +23,7 @@ const RegisterBody = struct("JobRegisterRequest", {
   evalPriority: int(7),
   region: textField(8),
   namespace: textField(9),
+  policyOverride: bool(10),
 });
 
 const register: Handler = (request, ports) => registerAs(request, ports, undefined);
@@ -40,6 +42,7 @@ async function runRegister(request: ApiRequest, ports: HttpPorts, id: string | u
   const { enforceIndex, jobModifyIndex, preserveCounts, preserveResources, evalPriority, submission } = body.value;
   return ports.jobs.register({
     ...admitted.value,
+    submitter: submitterOf(request, body.value.policyOverride),
     submission,
     enforceIndex,
     jobModifyIndex,

@@ -47,7 +47,7 @@ const put: Handler = async (request, ports) => {
 const remove: Handler = async (request, ports) =>
   nameOf(request) === "" ? missingName() : written(await ports.namespaces.delete(nameOf(request)));
 
-function written(result: Result<{ readonly index: number }>): Reply {
+export function written(result: Result<{ readonly index: number }>): Reply {
   if (!result.ok) return failed(result.failure);
   return { kind: "empty", status: 200, headers: { "X-Nomad-Index": String(result.value.index) } };
 }

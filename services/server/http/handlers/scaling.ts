@@ -15,6 +15,7 @@ import { failed } from "../reply.ts";
 import { ALL_NAMESPACES, type ApiRequest, decodeBody } from "../request.ts";
 import { type Handler, type Handlers, readList, readOne } from "./handler.ts";
 import { registerReply } from "./job-writes.ts";
+import { submitterOf } from "./submitter.ts";
 
 const idOf = (request: ApiRequest): string => request.params["id"] ?? "";
 
@@ -33,6 +34,7 @@ const scale: Handler = async (request, ports) => {
     error,
     meta,
     jobModifyIndex,
+    submitter: submitterOf(request, body.value.policyOverride),
   });
   return scaled.ok ? registerReply(scaled.value, {}, true) : failed(scaled.failure);
 };

@@ -1,4 +1,5 @@
 import { aclPolicyHandlers } from "./acl-policies.ts";
+import { admissionHandlers } from "./admission-policies.ts";
 import { agentHandlers } from "./agent.ts";
 import { allocationActions } from "./allocation-actions.ts";
 import { allocationFiles } from "./allocation-files.ts";
@@ -41,6 +42,7 @@ export const handlers: Handlers = {
   ...jobWrites,
   ...jobLaunches,
   ...jobPlans,
+  ...admissionHandlers,
   ...jobExplanations,
   ...scalingHandlers,
   ...versionWrites,

@@ -8,6 +8,7 @@ import { failed, json, type Reply } from "../reply.ts";
 import { type ApiRequest, decodeBody } from "../request.ts";
 import type { Handler, Handlers } from "./handler.ts";
 import { registerReply } from "./job-writes.ts";
+import { submitterOf } from "./submitter.ts";
 
 const RevertBody = struct("JobRevertRequest", {
   jobId: textField(1),
@@ -44,6 +45,7 @@ const revert: Handler = async (request, ports) => {
     jobId,
     version: jobVersion,
     priorVersion: enforcePriorVersion ?? undefined,
+    submitter: submitterOf(request),
   });
   if (!reverted.ok) return failed(reverted.failure);
   // Nomad sends these headers with fixed values, and only for this write.
@@ -56,7 +58,10 @@ const stable: Handler = async (request, ports) => {
   const { jobId, jobVersion: version, stable: isStable } = body.value;
   const refusal = refuseOtherId(request, jobId);
   if (refusal) return refusal;
-  const marked = await ports.jobs.setStable({ namespace: request.namespace, jobId, version, stable: isStable });
+  const marked = await ports.jobs.setStable(
+    { namespace: request.namespace, jobId, version, stable: isStable },
+    submitterOf(request),
+  );
   if (!marked.ok) return failed(marked.failure);
   const { index } = marked.value;
   return json(encodeValue({ Index: index }), { "X-Nomad-Index": String(index) });

@@ -1,0 +1,49 @@
+import { enforcementLevels } from "#core/model";
+import { encodeValue } from "#core/wire";
+import { type Command, type Context, fail, failUsage } from "#cli/shell";
+import { readPolicyFile } from "./policy-file.ts";
+
+export const command: Command = {
+  path: ["policy", "apply"],
+  summary: "Create or update an admission policy",
+  usage: "[options] <name> <file>",
+  help: `Stores rules that jobs must meet from now on. Jobs that already run are checked when they next change.
+The file - stands for standard input. \`policy init\` writes an example.`,
+  usesApi: true,
+  takesLateOptions: true,
+  flags: [
+    { name: "description", type: "text", value: "text", help: "Describes the policy." },
+    {
+      name: "level",
+      type: "text",
+      value: "level",
+      help: "Required. advisory warns, soft-mandatory refuses unless it is overridden, and hard-mandatory always refuses.",
+    },
+    { name: "namespaces", type: "list", value: "names", help: "Limits the policy to namespaces, such as prod,team-*." },
+  ],
+  run,
+};
+
+async function run(context: Context): Promise<number> {
+  const { args, api, flags, io } = context;
+  const [name, path] = args;
+  if (name === undefined || path === undefined || args.length > 2)
+    return failUsage(context, "This command takes two arguments: <name> <file>");
+  const level = enforcementLevels.find((each) => each === flags.text("level"));
+  if (level === undefined) return failUsage(context, `Set -level to one of ${enforcementLevels.join(", ")}`);
+  if (flags.has("namespace"))
+    return failUsage(context, "A policy belongs to no namespace. To limit it, use -namespaces");
+  const file = await readPolicyFile(context, path);
+  if (!file.ok) return fail(context, "", file.failure);
+  const namespaces = flags.list("namespaces").flatMap((names) => names.split(","));
+  const body = encodeValue({
+    Description: flags.text("description") ?? "",
+    EnforcementLevel: level,
+    Namespaces: namespaces,
+    Policy: file.value.text,
+  });
+  const answer = await api.call("admission.policy.put", { params: { name }, body });
+  if (!answer.ok) return fail(context, "Error applying policy: ", answer.failure);
+  io.out(`Policy ${JSON.stringify(name)} is now ${level} in ${namespaces.join(", ") || "all namespaces"}\n`);
+  return 0;
+}

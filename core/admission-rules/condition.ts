@@ -1,0 +1,68 @@
+import { celEnv, type CelInput, celType, isCelError, parse, plan } from "@bufbuild/cel";
+import { strings } from "@bufbuild/cel/ext";
+import { err, failureOf, ok, type Result } from "#core/base";
+
+type Expression = ReturnType<typeof parse>["expr"];
+
+/** Evaluates a condition. It asks only for the variables that the condition mentions. */
+export type Condition = (valueOf: (variable: string) => CelInput) => Result<boolean>;
+
+const environment = celEnv({ funcs: strings });
+const TYPE_NAMES = ["bool", "bytes", "double", "int", "list", "map", "null_type", "string", "type", "uint"];
+
+/** Refuses unknown variables and functions, which CEL would notice only when a job reaches them. */
+export function compileCondition(text: string, variables: readonly string[]): Result<Condition> {
+  try {
+    const parsed = parse(text);
+    const used = [...new Set(variablesIn(parsed.expr))].filter((name) => !TYPE_NAMES.includes(name));
+    const unknown = used.find((name) => !variables.includes(name));
+    if (unknown !== undefined)
+      return err("invalid", `There is no variable "${unknown}". This rule can use ${variables.join(", ")}.`);
+    const program = plan(environment, parsed);
+    return ok((valueOf) => truthOf(() => program(Object.fromEntries(used.map((name) => [name, valueOf(name)])))));
+  } catch (error) {
+    return err(
+      "invalid",
+      failureOf(error).message.replace(/^<input>:(\d+):(\d+)/, "Line $1, column $2 of the condition"),
+    );
+  }
+}
+
+function truthOf(evaluate: () => ReturnType<ReturnType<typeof plan>>): Result<boolean> {
+  try {
+    const value = evaluate();
+    if (typeof value === "boolean") return ok(value);
+    return err(
+      "invalid",
+      isCelError(value) ? value.message : `the result has the type ${celType(value).name}, not bool`,
+    );
+  } catch (error) {
+    return err("invalid", failureOf(error).message);
+  }
+}
+
+/** Lists the variables that an expression does not define itself. Throws if it calls an unknown function. */
+function variablesIn(expression: Expression | undefined): string[] {
+  if (expression === undefined) return [];
+  const { case: kind, value } = expression.exprKind;
+  if (kind === "identExpr") return [value.name];
+  if (kind === "selectExpr") return variablesIn(value.operand);
+  if (kind === "listExpr") return value.elements.flatMap(variablesIn);
+  if (kind === "callExpr") return [receiverOf(value.function, value.target), ...value.args].flatMap(variablesIn);
+  if (kind === "structExpr")
+    return value.entries
+      .flatMap((entry) => [entry.keyKind.case === "mapKey" ? entry.keyKind.value : undefined, entry.value])
+      .flatMap(variablesIn);
+  if (kind !== "comprehensionExpr") return [];
+  const own = [value.iterVar, value.iterVar2, value.accuVar];
+  return [...variablesIn(value.iterRange), ...variablesIn(value.loopStep).filter((name) => !own.includes(name))];
+}
+
+/** In a call such as `strings.quote(x)`, the first word belongs to the name of the function and is no variable. */
+function receiverOf(name: string, target: Expression | undefined): Expression | undefined {
+  if (target?.exprKind.case === "identExpr" && environment.funcs.find(`${target.exprKind.value.name}.${name}`))
+    return undefined;
+  const isOperator = !/^[a-z]/i.test(name);
+  if (isOperator || environment.funcs.find(name)) return target;
+  throw new Error(`There is no function "${name}".`);
+}

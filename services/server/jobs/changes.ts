@@ -1,0 +1,45 @@
+/** Describes to admission policies what a request would make of a stored job. */
+import type { JobChange } from "#core/admission";
+import { dispatchedFields, withCount, withPreserved } from "#core/fsm";
+import type { Job } from "#core/model";
+import type { Dispatch } from "./launch.ts";
+import type { Scaling } from "./scale.ts";
+
+export function registrationChange(
+  previous: Job | undefined,
+  sent: Parameters<typeof withPreserved>[0],
+  operation: "register" | "revert",
+): JobChange {
+  return { operation, job: previous ? withPreserved(sent, previous) : sent.job, previous };
+}
+
+export function scalingChange(previous: Job | undefined, { group, count }: Scaling): JobChange | undefined {
+  if (previous === undefined || count === null) return undefined;
+  return { operation: "scale", job: withCount(previous, group, count), previous };
+}
+
+/** The id of the child is not chosen yet, so the rules see the id of its parent. */
+export function dispatchChange(previous: Job | undefined, request: Dispatch): JobChange | undefined {
+  if (previous === undefined) return undefined;
+  return {
+    operation: "dispatch",
+    job: { ...previous, ...dispatchedFields(previous, request), parentId: previous.id },
+    previous,
+  };
+}
+
+export function launchChange(previous: Job | undefined): JobChange | undefined {
+  return previous && { operation: "launch", job: { ...previous, parentId: previous.id }, previous };
+}
+
+/**
+ * A failed rollout reverts to the newest stable version without asking the policies. Changing a mark therefore counts
+ * as a revert to the version that it puts forward. `versions` begins with the newest.
+ */
+export function stabilityChange(
+  versions: readonly Job[],
+  { version, stable }: Pick<Job, "version" | "stable">,
+): JobChange | undefined {
+  const job = versions.find((each) => (stable ? each.version === version : each.stable && each.version < version));
+  return job && { operation: "revert", job, previous: versions[0] };
+}
