@@ -1,3 +1,4 @@
+import { parseDuration } from "#core/values";
 import { deploymentText } from "#cli/render";
 import { explainWaiting, followDeployment } from "#cli/commands/job";
 import {
@@ -12,6 +13,8 @@ import {
 } from "#cli/shell";
 import { findDeployment } from "./find.ts";
 
+const POLL_MS_MAX = 3_600_000;
+
 export const command: Command = {
   path: ["deployment", "status"],
   summary: "Display the status of a deployment",
@@ -22,6 +25,12 @@ export const command: Command = {
     ...jsonAndTemplateFlags,
     { name: "monitor", type: "bool", help: "Follows the deployment until it ends. The exit code is 1 if it fails." },
     { name: "verbose", type: "bool", help: "Shows ids in full." },
+    {
+      name: "wait",
+      type: "text",
+      value: "duration",
+      help: "The time between two updates with -monitor. The default is 1s.",
+    },
   ],
   run,
 };
@@ -31,6 +40,9 @@ async function run(context: Context): Promise<number> {
   const wanted = args[0];
   if (wanted === undefined || args.length > 1)
     return failUsage(context, "This command takes one argument: <deployment id>");
+  const pollMs = Number(parseDuration(flags.text("wait") ?? "1s") ?? 0) / 1e6;
+  if (pollMs < 1 || pollMs > POLL_MS_MAX)
+    return failUsage(context, "-wait needs a duration from 1ms to 1h, such as 2s");
   const found = await findDeployment(context, wanted);
   if (!found.ok) return fail(context, "", found.failure);
   const { id, jobId, namespace } = found.value;
@@ -39,7 +51,7 @@ async function run(context: Context): Promise<number> {
     const prefix = "Error retrieving deployment: ";
     return answer.ok ? showFormatted(context, answer.value.body, prefix) : fail(context, prefix, answer.failure);
   }
-  if (flags.bool("monitor")) return followDeployment(context, id, flags.bool("verbose"));
+  if (flags.bool("monitor")) return followDeployment(context, id, flags.bool("verbose"), pollMs);
   io.out(`${deploymentText(found.value, flags.bool("verbose"))}\n`);
   if (found.value.status === "running") await explainWaiting(context, found.value);
   const page = `jobs/${encodeURIComponent(jobId)}${namespace === "default" ? "" : `@${namespace}`}/deployments`;

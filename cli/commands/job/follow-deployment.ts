@@ -16,13 +16,18 @@ const REVERT_MS = 15_000;
  * `drover`, the command also ends with 0 if the canaries await manual promotion, because a CI pipeline must not wait
  * for that.
  */
-export async function followDeployment(context: Context, id: string, verbose: boolean): Promise<number> {
+export async function followDeployment(
+  context: Context,
+  id: string,
+  verbose: boolean,
+  pollMs = POLL_MS,
+): Promise<number> {
   const { io, api } = context;
   const title = `Monitoring deployment ${JSON.stringify(idShower(verbose)(id))}`;
   io.out(`==> ${timestamp(context.nowMs())}: ${title}\n`);
   let unhealthy = 0;
   let changedAtMs = context.nowMs();
-  for (let shown = ""; ; await context.sleep(POLL_MS)) {
+  for (let shown = ""; ; await context.sleep(pollMs)) {
     if (context.signal.aborted) return interrupted(context);
     const read = await untilAnswered(context, () => api.read("deployment.read", Deployment, { params: { id } }));
     if (!read.ok) return fail(context, "Error reading deployment: ", read.failure);
