@@ -5,6 +5,7 @@ import { Job, JobDispatchResponse } from "#core/model";
 import { encodeValue } from "#core/wire";
 import { idShower, keyValues } from "#cli/render";
 import { type Command, type Context, fail, failUsage, uiHint } from "#cli/shell";
+import { awaitEnd } from "./await-end.ts";
 import { findJob, jobPage } from "./find.ts";
 import { monitorEvaluation } from "./monitor.ts";
 import { overrideQuery, policyOverrideFlag } from "./policies.ts";
@@ -33,6 +34,7 @@ export const command: Command = {
     { name: "priority", type: "int", value: "priority", help: "The priority of the new job, from 1 to 100." },
     policyOverrideFlag,
     { name: "verbose", type: "bool", help: "Shows ids in full." },
+    { name: "wait", type: "bool", help: "Waits until the new job has ended. The exit code is 1 if it has failed." },
   ],
   run,
 };
@@ -42,6 +44,7 @@ async function run(context: Context): Promise<number> {
   const [wanted, source] = args;
   if (wanted === undefined || args.length > 2)
     return failUsage(context, "This command takes one or two argument: <parameterized job> [input source]");
+  if (flags.bool("detach") && flags.bool("wait")) return failUsage(context, "-detach and -wait exclude each other");
   const payload = source === undefined ? ok(undefined) : await readPayload(source);
   if (!payload.ok) return fail(context, "Error reading input data: ", payload.failure);
   const meta = readMeta(flags.list("meta"));
@@ -69,9 +72,18 @@ async function run(context: Context): Promise<number> {
   if (warnings !== "") io.out(`Job Warnings:\n${warnings}\n\n`);
   const evaluation = evalId === "" ? [] : [["Evaluation ID", idShower(flags.bool("verbose"))(evalId)] as const];
   io.out(`${keyValues([["Dispatched Job ID", dispatchedJobId], ...evaluation])}\n`);
-  if (flags.bool("detach") || evalId === "") return 0;
-  io.out("\n");
-  const code = await monitorEvaluation(context, evalId, flags.bool("verbose"));
+  const code = flags.bool("detach") || evalId === "" ? 0 : await follow(context, answer.value, namespace);
+  // An allocation that has failed or found no room may still be replaced, so only the end of the job decides.
+  return flags.bool("wait") ? awaitEnd(context, dispatchedJobId, namespace) : code;
+}
+
+async function follow(
+  context: Context,
+  { dispatchedJobId, evalId }: JobDispatchResponse,
+  namespace: string,
+): Promise<number> {
+  context.io.out("\n");
+  const code = await monitorEvaluation(context, evalId, context.flags.bool("verbose"));
   uiHint(context, "View this job", jobPage({ id: dispatchedJobId, namespace }), "\n");
   return code;
 }

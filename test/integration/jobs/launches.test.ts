@@ -94,6 +94,20 @@ test("garbage collection removes dispatched jobs that have ended, and keeps thei
   expect(Children).toEqual({ Pending: 0, Running: 0, Dead: 0 });
 });
 
+test("a dispatch with -wait reports how the job ends after it was rescheduled", async () => {
+  const script = `mkdir "${folder}/tried-$NOMAD_META_code" && exit 9; exit "$NOMAD_META_code"`;
+  const ReschedulePolicy = { Attempts: 1, Interval: 3600e9, Delay: 5e9, DelayFunction: "constant", Unlimited: false };
+  const group = { RestartPolicy: { Attempts: 0, Mode: "fail" }, ReschedulePolicy };
+  const { Job } = scriptJob("retried", script, { type: "batch", group }) as { Job: object };
+  await agent.call("/v1/jobs", { Job: { ...Job, ParameterizedJob: { MetaRequired: ["code"] } } });
+  const dispatch = (code: number) =>
+    drover(["job", "dispatch", "-wait", "-meta", `code=${code}`, "retried"], folder, agent.address);
+  expect(await Promise.all([dispatch(0), dispatch(3)])).toMatchObject([
+    { code: 0, out: expect.stringContaining("is complete") as string },
+    { code: 1, out: expect.stringMatching(/has failed\n.*Exit Code: 3/) as string },
+  ]);
+});
+
 test("a group is scaled up and down within the limits of its policy", async () => {
   const more = { type: "batch", group: { Scaling: { Enabled: true, Min: 1, Max: 3 } } };
   await agent.call("/v1/jobs", scriptJob("crew", "exec sleep 900", more));
