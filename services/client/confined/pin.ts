@@ -16,8 +16,8 @@ import { err, ok, type Result } from "#core/base";
 import { codeOf, systemFailure } from "./failure.ts";
 
 const IS_LINUX = process.platform === "linux";
-/** The flag O_PATH, which Node has no name for. Unlike a real open, it has no side effects on devices and pipes. */
-const PATH_ONLY = 0o10000000;
+/** The flag O_PATH, which Node has no name for. It needs no read permission, and has no side effects on devices and pipes. */
+export const PATH_ONLY = 0o10000000;
 const PIN_FLAGS = IS_LINUX ? PATH_ONLY : constants.O_RDONLY | constants.O_NONBLOCK;
 const FOLDER_MODE = 0o755;
 const LINKS_MAX = 40;

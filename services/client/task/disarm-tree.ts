@@ -1,7 +1,8 @@
 import { chmodSync, closeSync, constants, fstatSync, openSync, type PathLike, unlinkSync } from "node:fs";
 import { readdir } from "node:fs/promises";
 import { setImmediate as nextIteration } from "node:timers/promises";
-import { PATH_ONLY, pathIn } from "./remove-tree.ts";
+import { PATH_ONLY } from "#client/confined";
+import { pathIn } from "./remove-tree.ts";
 
 const DEPTH_MAX = 500;
 const ENTRIES_AT_ONCE = 200;

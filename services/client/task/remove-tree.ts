@@ -1,14 +1,13 @@
 import { constants, type PathLike } from "node:fs";
 import { chmod, type FileHandle, open, readdir, rename, rm, rmdir, unlink } from "node:fs/promises";
 import { platform } from "node:os";
+import { PATH_ONLY } from "#client/confined";
 
 /**
  * The depth of the deepest tree that can be removed. The limit also ends the removal if a task goes on writing there.
  */
 const PASSES_MAX = 1000;
 const FOLDER_FLAGS = constants.O_RDONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW;
-/** The flag O_PATH, which Node has no name for. It opens a folder that its owner may not read. */
-export const PATH_ONLY = 0o10000000;
 const OWNER_MODE = 0o700;
 
 /**
