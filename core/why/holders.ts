@@ -31,11 +31,20 @@ export function volumeHolder(place: Place, use: VolumeUse): Holder | undefined {
   return holdersOf(place, ({ volumes }) => (volumes?.some((other) => areRivalUses(use, other)) ? 1 : 0))[0];
 }
 
-/** Says which job or allocation has to end before the node has enough of a resource. */
+/** The caller may not be allowed to see other namespaces, so explanations never name their jobs. */
+export function holderName({ job }: Place, holder: Holder): string {
+  return holder.job.namespace === job.namespace ? `${holder.job.id}/${holder.id}` : "a job of another namespace";
+}
+
+export function holderRemedy({ job }: Place, holder: Holder): string {
+  return `free after ${holder.job.namespace === job.namespace ? `job ${holder.job.id}` : "that job"} stops`;
+}
+
+/** Says which job or allocation of the same namespace has to end before the node has enough of a resource. */
 export function roomRemedy(place: Place, { kind, missing }: Shortage): string {
   const { job, store } = place;
   const priorityMax = evictablePriority(store, job);
-  const isOther = (other: Job): boolean => other.id !== job.id || other.namespace !== job.namespace;
+  const isOther = (other: Job): boolean => other.id !== job.id && other.namespace === job.namespace;
   // The shortage remains even after evicting everything that the job may evict.
   const holders = holdersOf(place, (usage) => amountOf(usage, kind)).filter(
     (holder) => isOther(holder.job) && !mayEvict(job, priorityMax, holder.job),

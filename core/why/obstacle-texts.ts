@@ -1,7 +1,7 @@
 import { shortId } from "#core/base";
 import type { Node, NodeObstacle } from "#core/model";
 import { constraintText, type Obstacle, type Shortage } from "#core/scheduler";
-import { portHolder, roomRemedy } from "./holders.ts";
+import { holderName, holderRemedy, portHolder, roomRemedy } from "./holders.ts";
 import { networkMessage, networkRemedy } from "./network-texts.ts";
 import { clipped, type Place } from "./situation.ts";
 import { describeBusyVolume, describeVolumeFault, volumeTitle } from "./volume-texts.ts";
@@ -149,8 +149,8 @@ function describePort(place: Place, port: number): Omit<NodeObstacle, "kind"> {
     const message = `port ${port} is reserved in the configuration of the node`;
     return { message, remedy: "use another port, or one without `static`" };
   }
-  const { job, id } = holder;
-  const message = `port ${port} is taken by ${job.id}/${id}`;
+  const { job } = holder;
+  const message = `port ${port} is taken by ${holderName(place, holder)}`;
   const isOwn = job.id === place.job.id && job.namespace === place.job.namespace;
-  return { message, remedy: isOwn ? "use a port without `static`, or add a node" : `free after job ${job.id} stops` };
+  return { message, remedy: isOwn ? "use a port without `static`, or add a node" : holderRemedy(place, holder) };
 }

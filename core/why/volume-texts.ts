@@ -1,7 +1,7 @@
 import { shortId } from "#core/base";
 import type { NodeObstacle, VolumeUse } from "#core/model";
 import type { VolumeFault } from "#core/scheduler";
-import { volumeHolder } from "./holders.ts";
+import { holderName, holderRemedy, volumeHolder } from "./holders.ts";
 import { clipped, type Place } from "./situation.ts";
 
 type Description = Omit<NodeObstacle, "kind">;
@@ -47,12 +47,10 @@ export function describeVolumeFault({ job }: Pick<Place, "job">, fault: VolumeFa
 
 export function describeBusyVolume(place: Place, use: VolumeUse): Description {
   const holder = volumeHolder(place, use);
-  const writer = holder ? `${holder.job.id}/${holder.id}` : "another allocation of this job";
+  const writer = holder ? holderName(place, holder) : "another allocation of this job";
   const isOwn = !holder || (holder.job.id === place.job.id && holder.job.namespace === place.job.namespace);
   return {
     message: `${volumeTitle(use)} may have only one writer, and ${writer} writes to it`,
-    remedy: isOwn
-      ? "create the volume on another node too, or use `per_alloc`"
-      : `free after job ${holder.job.id} stops`,
+    remedy: isOwn ? "create the volume on another node too, or use `per_alloc`" : holderRemedy(place, holder),
   };
 }
