@@ -17,4 +17,18 @@ export const operatorEndpoints = {
     query: { cas: { type: "text", help: "change the settings only if they have this modify index" } },
     help: "changes the settings of the schedulers",
   },
+  "operator.license.read": {
+    methods: READ,
+    path: "/v1/operator/license",
+    kind: "local",
+    access: { scope: "none" },
+    help: "answers that there is no licence key, because Drover needs none",
+  },
+  "operator.license.write": {
+    methods: WRITE,
+    path: "/v1/operator/license",
+    kind: "local",
+    access: { scope: "none" },
+    help: "refuses a licence key",
+  },
 } as const satisfies Readonly<Record<string, Endpoint>>;

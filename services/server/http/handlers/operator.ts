@@ -58,4 +58,7 @@ function readConfiguration({ body }: ApiRequest): Result<SchedulerConfiguration>
 export const operatorHandlers = {
   "operator.scheduler.read": read,
   "operator.scheduler.write": write,
+  "operator.license.read": () => ({ kind: "empty", status: 204 }),
+  "operator.license.write": () =>
+    failed(err("not_built", "Nomad Enterprise only endpoint", { hint: "Drover needs no licence key" }).failure),
 } satisfies Partial<Handlers>;
