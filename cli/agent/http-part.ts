@@ -38,6 +38,7 @@ export function httpPorts(
     nodes: nodeChanges,
     nodePools,
     namespaces: server.namespaces,
+    quotas: server.quotas,
     tokens: server.tokens,
     variables: server.variables,
     maintenance: server.maintenance,

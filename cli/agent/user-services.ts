@@ -12,6 +12,7 @@ import {
   Maintenance,
   Namespaces,
   PolicyEvaluator,
+  Quotas,
   Services,
 } from "#server/jobs";
 import { NodeChanges, NodePools } from "#server/nodes";
@@ -24,6 +25,7 @@ export interface UserServices {
   readonly admissionPolicies: AdmissionPolicies;
   readonly deployments: Deployments;
   readonly namespaces: Namespaces;
+  readonly quotas: Quotas;
   readonly maintenance: Maintenance;
   readonly services: Services;
   readonly nodeChanges: NodeChanges;
@@ -70,6 +72,7 @@ export function createUserServices(
     nodeChanges: new NodeChanges({ store, propose, nodeEvaluations }),
     nodePools: new NodePools({ propose: proposeUnlessFull, region }),
     namespaces: new Namespaces({ store, propose: proposeUnlessFull }, region),
+    quotas: new Quotas(proposeUnlessFull, region),
     maintenance: new Maintenance({ ...common, propose }),
     services: new Services({ propose }),
     close: async () => {

@@ -17,6 +17,7 @@ import { keyringEndpoints } from "./keyring-endpoints.ts";
 import { nodeEndpoints, nodeRead } from "./node-endpoints.ts";
 import { notBuiltEndpoints } from "./not-built-endpoints.ts";
 import { parseBool, type QueryText } from "./query.ts";
+import { quotaEndpoints } from "./quota-endpoints.ts";
 import { regionEndpoints } from "./region-endpoints.ts";
 import { operatorEndpoints } from "./operator-endpoints.ts";
 import { serviceEndpoints } from "./service-endpoints.ts";
@@ -418,6 +419,7 @@ export const endpoints = {
     help: "removes jobs, evaluations, allocations and nodes that have ended",
   },
   ...keyringEndpoints,
+  ...quotaEndpoints,
   ...operatorEndpoints,
   ...clientEndpoints,
   ...tokenEndpoints,
@@ -449,10 +451,6 @@ export function bodyBytesMax(name: EndpointName): number {
 
 /** Drover refuses these routes, like the community edition of Nomad. */
 export const enterpriseRoutes: readonly string[] = [
-  "/v1/quotas",
-  "/v1/quota-usages",
-  "/v1/quota",
-  "/v1/quota/:name+",
   "/v1/sentinel/policies",
   "/v1/sentinel/policy/:name",
   "/v1/recommendations",

@@ -34,8 +34,8 @@ test("a route that is not built is told apart from a wrong method", () => {
 });
 
 test("routes of other editions and of access control are recognised", () => {
-  expect(named("GET", "/v1/quota/usage/small")).toBe("enterprise");
   expect(named("POST", "/v1/acl/bootstrap")).toBe("acl.bootstrap {}");
+  expect(named("GET", "/v1/recommendations")).toBe("enterprise");
   expect(named("GET", "/v1/acl/token/self")).toBe("acl.token.self {}");
 });
 

@@ -8,29 +8,37 @@ const NAME = /^[a-zA-Z0-9-]{1,128}$/;
 const DESCRIPTION_MAX = 256;
 
 /** Returns a failure if a namespace cannot be stored as it is. */
-export function checkNamespace(namespace: Namespace): Result<void> {
+export function checkNamespace(store: Store, namespace: Namespace): Result<void> {
   const { name, description, quota, nodePoolConfiguration, vaultConfiguration, consulConfiguration } = namespace;
   const problems = [
     ...(NAME.test(name) ? [] : [`invalid name ${JSON.stringify(name)}. Must match regex ${NAME.source}`]),
     ...(description.length > DESCRIPTION_MAX ? [`description longer than ${DESCRIPTION_MAX}`] : []),
-    // Nomad says the same unless it has a licence. Storing these rules without obeying them would be
-    // worse.
-    ...(nodePoolConfiguration ? ["invalid node pool configuration: Node Pools Governance is unlicensed."] : []),
-    ...(vaultConfiguration
-      ? ["invalid vault configuration: Drover does not restrict the clusters of a namespace"]
-      : []),
-    ...(consulConfiguration
-      ? ["invalid consul configuration: Drover does not restrict the clusters of a namespace"]
-      : []),
+    ...choiceProblems(nodePoolConfiguration).map((problem) => `invalid node pool configuration: ${problem}`),
+    ...clusterProblems(vaultConfiguration).map((problem) => `invalid vault configuration: ${problem}`),
+    ...clusterProblems(consulConfiguration).map((problem) => `invalid consul configuration: ${problem}`),
   ];
   if (problems.length > 0) return err("invalid", `Invalid namespace ${JSON.stringify(name)}: ${listed(problems)}`);
-  return quota === ""
-    ? ok(undefined)
-    : err("invalid", `namespace ${JSON.stringify(name)} using non-existent quota ${JSON.stringify(quota)}`);
+  if (quota === "" || store.quotas.named(quota)) return ok(undefined);
+  return err("invalid", `namespace ${JSON.stringify(name)} using non-existent quota ${JSON.stringify(quota)}`, {
+    hint: "create the quota first with `drover quota apply`",
+  });
+}
+
+function choiceProblems(choice: Namespace["nodePoolConfiguration"]): string[] {
+  if (choice?.allowed && choice.denied?.length) return ["allowed and denied cannot be used together"];
+  const fallback = choice?.default || "default";
+  return choice?.denied?.includes(fallback) ? [`the default ${JSON.stringify(fallback)} cannot be denied`] : [];
+}
+
+/** Jobs can use only the cluster "default". Every rule with that default allows it, and is therefore obeyed. */
+function clusterProblems(choice: Namespace["vaultConfiguration"]): string[] {
+  return (choice?.default || "default") === "default"
+    ? choiceProblems(choice)
+    : ['Drover has only the cluster "default"'];
 }
 
 export function applyNamespacePut({ store, index }: Applying, namespace: Namespace): Result<Outcome> {
-  const checked = checkNamespace(namespace);
+  const checked = checkNamespace(store, namespace);
   if (!checked.ok) return checked;
   const createIndex = store.namespaces.get(namespace.name)?.createIndex ?? index;
   store.putNamespace({ ...namespace, createIndex, modifyIndex: index });

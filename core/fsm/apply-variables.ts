@@ -2,6 +2,7 @@ import { err, ok, type Result } from "#core/base";
 import type { StoredVariable, VariableChange } from "#core/model";
 import type { Store } from "#core/store";
 import { decideChange } from "#core/variables";
+import { refuseVariable } from "./apply-quotas.ts";
 import type { Applying, Outcome } from "./outcome.ts";
 import type { VariablesReencrypt } from "./variable-commands.ts";
 
@@ -18,6 +19,8 @@ function variableChange(applying: Applying, change: VariableChange): Result<Outc
   if (!decided.ok) return decided;
   const decision = decided.value;
   if (decision.kind !== "changed") return ok({ decision });
+  const refusal = decision.variable && refuseVariable(applying.store, decision.variable);
+  if (refusal) return refusal;
   if (decision.variable) variables.put(decision.variable);
   else variables.delete(change.namespace, change.path);
   return ok({ decision });

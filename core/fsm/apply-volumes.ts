@@ -1,7 +1,8 @@
 import { crc32c, err, ok, ownMember, type Result, shortId, utf8Encode } from "#core/base";
 import { type HostVolume, hostVolumeRequests, isSystemJob, type Node } from "#core/model";
-import { rowKey, type Store, volumeUsers } from "#core/store";
+import { rowKey, type Store, volumeSizeMib, volumeUsers } from "#core/store";
 import { putEvaluations } from "./apply-evaluations.ts";
+import { refuseVolume } from "./apply-quotas.ts";
 import type { Applying, Outcome } from "./outcome.ts";
 import type { VolumeKey, VolumePut } from "./volume-commands.ts";
 
@@ -11,6 +12,7 @@ const USERS_NAMED_MAX = 20;
 
 export const volumeRules = {
   volumeReserve: reserve,
+  volumeGrow: grow,
   volumeConfirm: confirm,
   volumeRetire: retire,
   volumeRemove: remove,
@@ -41,7 +43,19 @@ function reserve(applying: Applying, { volume }: VolumePut): Result<Outcome> {
     return err("invalid", `node ${shortId(nodeId)} already has ${NODE_VOLUMES_MAX} volumes`, {
       hint: "delete one of them, or choose another node",
     });
+  const refusal = refuseVolume(store, volume, volumeSizeMib(volume));
+  if (refusal) return refusal;
   put(applying, { ...volume, operation: "create", state: "pending", createIndex: index, createTimeMs: timeMs });
+  return ok({});
+}
+
+/** Charges the new size to the quota before the node is asked, so that simultaneous requests cannot use the same space. */
+function grow(applying: Applying, { volume }: VolumePut): Result<Outcome> {
+  const known = applying.store.volumes.get(volume.namespace, volume.id);
+  if (!known) return unknownVolume(volume.id);
+  const refusal = refuseVolume(applying.store, volume, volumeSizeMib(volume) - volumeSizeMib(known));
+  if (refusal) return refusal;
+  put(applying, { ...known, requestedCapacityMaxBytes: volumeSizeMib(volume) * 2 ** 20 });
   return ok({});
 }
 

@@ -49,6 +49,7 @@ import { AllocationReplace, EvaluationsDelete, SummariesRepair } from "./mainten
 import { NamespaceDelete, NamespacePut } from "./namespace-commands.ts";
 import { ServiceDelete } from "./service-commands.ts";
 import { tokenCommandTypes } from "./token-commands.ts";
+import { quotaCommandTypes } from "./quota-commands.ts";
 import { variableCommandTypes } from "./variable-commands.ts";
 import { volumeCommandTypes } from "./volume-commands.ts";
 
@@ -405,6 +406,7 @@ export const commandTypes = {
   ...keyringCommandTypes,
   ...tokenCommandTypes,
   ...admissionCommandTypes,
+  ...quotaCommandTypes,
   ...variableCommandTypes,
   ...volumeCommandTypes,
 } as const;

@@ -18,6 +18,7 @@ import {
   RootKey,
   SchedulerConfiguration,
   StoredAclToken,
+  StoredQuota,
   StoredVariable,
 } from "#core/model";
 import type { Struct } from "#core/schema";
@@ -95,6 +96,12 @@ const sections: readonly Section[] = [
     Namespace,
     (store) => store.namespaces.values(),
     (store, row) => store.putNamespace(row),
+  ),
+  section(
+    58,
+    StoredQuota,
+    (store) => store.quotas.values(),
+    (store, row) => store.quotas.put(row),
   ),
   section(
     10,

@@ -20,6 +20,7 @@ import {
 import { applyNodePoolDelete, applyNodePoolPut, ensurePools } from "./apply-pools.ts";
 import { applyEvaluationsDelete, applySummariesRepair } from "./apply-maintenance.ts";
 import { applyNamespaceDelete, applyNamespacePut } from "./apply-namespaces.ts";
+import { quotaRules } from "./apply-quotas.ts";
 import { applyReap } from "./apply-reap.ts";
 import { applyForcedRetry } from "./apply-retry.ts";
 import { applyJobScale } from "./apply-scale.ts";
@@ -196,6 +197,7 @@ const rules: { readonly [N in CommandName]: Rule<N> } = {
   ...keyringRules,
   ...tokenRules,
   ...admissionRules,
+  ...quotaRules,
   ...variableRules,
   ...volumeRules,
 };

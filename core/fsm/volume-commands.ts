@@ -26,4 +26,5 @@ export const volumeCommandTypes = {
   volumeRetire: { number: 82, payload: VolumeKey },
   volumeRemove: { number: 83, payload: VolumeKey },
   volumeClaimDelete: { number: 84, payload: VolumeKey },
+  volumeGrow: { number: 85, payload: VolumePut },
 } as const;

@@ -12,6 +12,8 @@ export type { BlockSpec, NestedSpec } from "./block.ts";
 export { canonicalise } from "./canonicalise.ts";
 export { serverForm } from "./mutate.ts";
 export { nameFaults } from "./names.ts";
+export { parseNamespaceFile } from "./namespace-spec.ts";
+export { parseQuotaFile } from "./quota-spec.ts";
 export { type ParsedJob, parseJobFile, type ParseOptions } from "./parse-job.ts";
 export { listed } from "./problems.ts";
 export { job as jobBlock } from "./schema-job.ts";

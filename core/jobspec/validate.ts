@@ -14,6 +14,8 @@ export const JOB_COUNT_MAX = 50_000;
 /** Tells the validation about the region. If a function is missing, every name counts as existing. */
 export interface ValidateOptions extends StoreOptions {
   readonly namespaceExists?: (name: string) => boolean;
+  /** Lists what a job uses although its namespace forbids it. */
+  readonly namespaceProblems?: (job: Job) => Problems;
   readonly nodePoolExists?: (name: string) => boolean;
   /** Lists the Vault and Consul clusters that the agents know, apart from "default". */
   readonly vaultClusters?: readonly string[];
@@ -49,6 +51,7 @@ export function validateJob(draft: JobDraft, options: ValidateOptions): JobValid
     ...exposeProblems(job),
     ...integrationProblems(job, options),
     ...placeProblems(job, options),
+    ...(options.namespaceProblems?.(job) ?? []),
     ...nameProblems(job),
     ...jobProblems(job),
     ...limitProblems(job, options),

@@ -77,6 +77,8 @@ const evaluationFields = {
   planAnnotations: ref(20, () => PlanAnnotations, { nullable: true, omitEmpty: true }),
   classEligibility: map(21, bool, { omitEmpty: true }),
   quotaLimitReached: text(22, { omitEmpty: true }),
+  /** Another attempt is worthwhile when the quota has this much left of any one of these resources. */
+  quotaNeeded: map(40, int, { omitEmpty: true }),
   missingNonNodeResources: list(23, text, { omitEmpty: true }),
   escapedComputedClass: bool(24, { omitEmpty: true }),
   annotatePlan: bool(25, { omitEmpty: true }),

@@ -22,6 +22,7 @@ import { GroupExplanation } from "./job-explanation.ts";
 import { JobSubmission } from "./job-submission.ts";
 import { JobSummary } from "./job-summary.ts";
 import { AllocMetric } from "./metric.ts";
+import { QuotaEffect } from "./quota.ts";
 import { PlanAnnotations } from "./plan-annotations.ts";
 
 const jobListStubFields = {
@@ -123,6 +124,12 @@ const jobPlanResponseFields = {
   explanations: list(
     9,
     ref.of(() => GroupExplanation),
+    { omitEmpty: true },
+  ),
+  /** Only a request with `Explain` gets the effects on the quota of the namespace. */
+  quotaEffects: list(
+    15,
+    ref.of(() => QuotaEffect),
     { omitEmpty: true },
   ),
 };

@@ -354,6 +354,18 @@ export {
   type NamespaceVaultConfigurationDraft,
 } from "./namespace.ts";
 export {
+  isHeldByQuotaAlone,
+  NodePoolLimit,
+  type QuotaAmounts,
+  type QuotaEffect,
+  QuotaLimit,
+  QuotaResources,
+  QuotaSpec,
+  QuotaStorageResources,
+  QuotaUsage,
+  StoredQuota,
+} from "./quota.ts";
+export {
   defaultSchedulerConfiguration,
   PreemptionConfig,
   SchedulerConfiguration,

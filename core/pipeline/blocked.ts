@@ -1,5 +1,6 @@
 import type { Evaluation } from "#core/model";
-import { type JobCounts, rowKey, type Store } from "#core/store";
+import { type ChangeSet, type JobCounts, rowKey, type Store } from "#core/store";
+import { QuotaWaiters } from "./quota-waiters.ts";
 import { NewRoom, type RoomGain } from "./room.ts";
 
 /** `BlockedEvaluations` tracks the latest end of an allocation for at most this many jobs. */
@@ -22,6 +23,7 @@ export interface Blocking {
  */
 export class BlockedEvaluations {
   readonly #byJob = new Map<string, Evaluation>();
+  readonly #quotaWaiters = new QuotaWaiters();
   /**
    * The index at which each node last gained room. Evaluations that were being processed at that time may have missed
    * it.
@@ -41,7 +43,9 @@ export class BlockedEvaluations {
     const known = this.#byJob.get(key);
     if (this.#missedRoom(evaluation, store)) return { duplicates: [], missedRoom: true };
     if (known && known.snapshotIndex > evaluation.snapshotIndex) return { duplicates: [evaluation], missedRoom: false };
+    this.#remove(key);
     this.#byJob.set(key, evaluation);
+    this.#quotaWaiters.add(evaluation);
     return { duplicates: known && known.id !== evaluation.id ? [known] : [], missedRoom: false };
   }
 
@@ -52,7 +56,7 @@ export class BlockedEvaluations {
     const woken: Evaluation[] = [];
     for (const [key, evaluation] of this.#byJob) {
       if (!room.mayHelp(evaluation)) continue;
-      this.#byJob.delete(key);
+      this.#remove(key);
       woken.push(evaluation);
     }
     return woken;
@@ -64,18 +68,43 @@ export class BlockedEvaluations {
    */
   unblockConflicts(): Evaluation[] {
     const woken = [...this.#byJob].filter(([, evaluation]) => evaluation.triggeredBy === "max-plan-attempts");
-    for (const [key] of woken) this.#byJob.delete(key);
+    for (const [key] of woken) this.#remove(key);
     return woken.map(([, evaluation]) => evaluation);
+  }
+
+  /** Removes and returns the evaluations for which a log entry has made room in their quotas. */
+  unblockByQuota({ rows }: ChangeSet, store: Store): Evaluation[] {
+    const quotas = rows.filter(({ table }) => table === "quota_usage");
+    return this.#removeAll(quotas.flatMap(({ id }) => this.#quotaWaiters.choose(store, id)));
+  }
+
+  /**
+   * Repeats `unblockByQuota` for unused room. With `isThorough`, it does so even if the usage has not changed, because a
+   * plan that was counted against a quota may never have been written.
+   */
+  unblockUnusedQuota(store: Store, isThorough: boolean): Evaluation[] {
+    return this.#removeAll(this.#quotaWaiters.chooseAgain(store, isThorough));
   }
 
   /** Removes the evaluation of a job that was deregistered or has a newer evaluation. */
   untrack(namespace: string, jobId: string): void {
-    this.#byJob.delete(rowKey(namespace, jobId));
+    this.#remove(rowKey(namespace, jobId));
   }
 
   /** Removes an evaluation that was deleted. */
   forget({ id, namespace, jobId }: Pick<Evaluation, "id" | "namespace" | "jobId">): void {
     if (this.#byJob.get(rowKey(namespace, jobId))?.id === id) this.untrack(namespace, jobId);
+  }
+
+  #removeAll(evaluations: Evaluation[]): Evaluation[] {
+    for (const { namespace, jobId } of evaluations) this.untrack(namespace, jobId);
+    return evaluations;
+  }
+
+  #remove(key: string): void {
+    const known = this.#byJob.get(key);
+    if (known) this.#quotaWaiters.delete(known);
+    this.#byJob.delete(key);
   }
 
   #remember({ index, nodes, jobs }: RoomGain): void {

@@ -1,6 +1,7 @@
 import { codeOf, nodeEligibilities, nodeStatuses } from "#core/model";
 import {
   type Decision,
+  exceededQuota,
   type GroupPlacements,
   MISSING_VOLUMES,
   type PlannedPlacement,
@@ -16,13 +17,15 @@ export interface PlanVerdict {
   readonly taken: readonly { readonly node: number; readonly usage: Usage }[];
   /** The reason for refusing the placements on a node, by the slot of the node. */
   readonly refused: ReadonlyMap<number, string>;
+  /** The name of the quota that the plan would exceed. No part of such a plan may be written, not even its stops. */
+  readonly exceededQuota?: string;
 }
 
 const READY = codeOf(nodeStatuses, "ready");
 const ELIGIBLE = codeOf(nodeEligibilities, "eligible");
 const CHANGES_PER_STEP = 200;
 
-type Plan = Pick<Decision, "job" | "placed" | "stopped">;
+type Plan = Pick<Decision, "job" | "placed" | "stopped"> & Partial<Pick<Decision, "moved">>;
 
 /** All stops and placements of a plan on some of its nodes. */
 interface PlanPart {
@@ -47,7 +50,7 @@ export function checkPlan(store: Store, plan: Plan, inFlight?: UsageChanges): Pl
  */
 export function* checkPlanInSteps(
   store: Store,
-  { job, placed, stopped }: Plan,
+  { job, placed, stopped, moved = [] }: Plan,
   inFlight?: UsageChanges,
 ): Generator<undefined, PlanVerdict, undefined> {
   const placements: PlannedPlacement[] = [];
@@ -58,6 +61,8 @@ export function* checkPlanInSteps(
     checkPart(store, part, new UsageChanges(store.nodes, inFlight), refused);
   }
   yield;
+  const quota = exceededQuota(store, { job, placed, stopped, moved }, inFlight);
+  if (quota !== undefined) return { accepted: [], taken: [], refused, exceededQuota: quota };
   if (refused.size === 0) return { accepted: placed, taken: placements, refused };
   const accepted = placed.map((group) => ({
     ...group,

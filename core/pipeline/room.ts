@@ -1,6 +1,7 @@
 import {
   codeOf,
   type Evaluation,
+  isHeldByQuotaAlone,
   isSameVersion,
   type Job,
   nodeEligibilities,
@@ -98,8 +99,11 @@ export class NewRoom {
 
   mayHelp(evaluation: Evaluation): boolean {
     const { namespace, jobId, failedTgAllocs: failed } = evaluation;
+    if (evaluation.quotaLimitReached !== "" && failed && Object.values(failed).every(isHeldByQuotaAlone)) return false;
     const job = this.#store.job(namespace, jobId);
-    const waiting = (job?.taskGroups ?? []).filter(({ name }) => failed && Object.hasOwn(failed, name));
+    const waiting = (job?.taskGroups ?? []).filter(
+      ({ name }) => failed && Object.hasOwn(failed, name) && !isHeldByQuotaAlone(failed[name]),
+    );
     // Because of constraints between a job's allocations, the end of one may also open up nodes other than its own.
     const isConstrained = waiting.some(({ name }) => (failed?.[name]?.nodesFiltered ?? 0) > 0);
     const counts = isConstrained ? this.#store.allocations.countsOf(namespace, jobId) : undefined;

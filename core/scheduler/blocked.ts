@@ -26,6 +26,8 @@ export function blockedEvaluation(
     previousEval: evaluation.id,
     classEligibility: Object.fromEntries(decision.classEligibility),
     escapedComputedClass: decision.escapesClass,
+    quotaLimitReached: decision.quotaShortage?.quota ?? "",
+    quotaNeeded: decision.quotaShortage?.needed ?? null,
     failedTgAllocs: explained(decision.failures),
     snapshotIndex: made.snapshotIndex,
   });

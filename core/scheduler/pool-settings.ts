@@ -1,5 +1,6 @@
-import type { Job, TaskGroup } from "#core/model";
+import type { Job, Namespace, TaskGroup } from "#core/model";
 import type { Store } from "#core/store";
+import { matchesAny } from "./candidates.ts";
 import type { Algorithm } from "./score.ts";
 
 /** Returns the algorithm for the jobs of a node pool. The pool's own setting overrides that of the region. */
@@ -17,4 +18,15 @@ export function allowsOversubscription({ nodePools, schedulerConfiguration: regi
 export function isMemoryMaxDenied(store: Store, { nodePool }: Job, { tasks }: TaskGroup): boolean {
   const isAsked = (tasks ?? []).some(({ resources }) => (resources?.memoryMaxMb ?? 0) !== 0);
   return isAsked && !allowsOversubscription(store, nodePool);
+}
+
+/** The default pool of a namespace is always allowed. Denying any pool also denies `all`, which contains its nodes. */
+export function allowsPool(namespace: Namespace | undefined, pool: string): boolean {
+  const rules = namespace?.nodePoolConfiguration;
+  if (!rules || pool === (rules.default || "default")) return true;
+  if (rules.allowed)
+    return pool === "all"
+      ? rules.allowed.some((name) => name === "all" || name === "*")
+      : matchesAny(pool, rules.allowed);
+  return !rules.denied?.length || (pool !== "all" && !matchesAny(pool, rules.denied));
 }

@@ -29,6 +29,7 @@ import { algorithmOf } from "./pool-settings.ts";
 import { placeSticky } from "./sticky.ts";
 import { type EvictingPlace, EvictingPlacer, Preemptions } from "./preemption.ts";
 import { type GroupPlan, type Place, reconcileGroup } from "./reconcile.ts";
+import { QuotaBudget, type QuotaShortage } from "./quota-budget.ts";
 import { Residence } from "./residence.ts";
 import { type FollowUps, planFollowUps, type Postponement, trackerAfter } from "./reschedule.ts";
 import {
@@ -79,6 +80,7 @@ export interface Decision {
   readonly failures: ReadonlyMap<string, AllocMetric>;
   /** The number of allocations of each group that wait for room. */
   readonly queued: ReadonlyMap<string, number>;
+  readonly quotaShortage?: QuotaShortage | undefined;
   readonly classEligibility: ReadonlyMap<string, boolean>;
   readonly escapesClass: boolean;
   /** The deployment that begins with this plan, if any. */
@@ -175,6 +177,7 @@ class Scheduling {
   readonly #changes: UsageChanges;
   /** Undefined if the job may not preempt others. */
   readonly #preemptions: Preemptions | undefined;
+  readonly #quota: QuotaBudget | undefined;
   readonly #search: TextSearch;
   readonly #residence: Residence;
   readonly #slotsOfGroup = new Map<string, number[]>();
@@ -199,6 +202,7 @@ class Scheduling {
     this.#changes = new UsageChanges(input.store.nodes, input.inFlight);
     const priorityMax = evictablePriority(input.store, job);
     if (priorityMax > 0) this.#preemptions = new Preemptions(input.store, job, priorityMax, this.#changes);
+    this.#quota = QuotaBudget.of(input.store, job, input.inFlight);
     this.#search = new TextSearch(input.store.nodes.size);
     this.#residence = new Residence(input.store, job, this.#search);
     this.#rollout = isRolledOut(job) ? rolloutOf(input.store, job, slots) : undefined;
@@ -214,18 +218,20 @@ class Scheduling {
   *decide(): Steps<Decision> {
     const candidates = candidateSlots(this.#store, this.#job);
     const plans = yield* this.#planGroups(candidates);
+    const affordable = this.#quota ? yield* this.#quota.limitUpdates(plans, this.#slots) : plans;
     // Stops come first, because placements in the same plan may use the resources that they free.
-    for (const plan of plans) yield* this.#stopGroup(plan);
+    for (const plan of affordable) yield* this.#stopGroup(plan);
     const strays = this.#stopStrays();
     yield;
     const jobNodes = this.#jobNodes();
     const targets: GroupTarget[] = [];
-    for (const plan of yield* placingOrder(this.#store, this.#job, plans, candidates)) {
+    for (const plan of yield* placingOrder(this.#store, this.#job, affordable, candidates)) {
       const { group, desiredCanaries } = plan;
       const desiredTotal = yield* this.#placeGroup(plan, candidates, jobNodes);
       if (hasRollout(this.#job, group)) targets.push({ group: group.name, desiredTotal, desiredCanaries });
     }
     yield;
+    const quotaShortage = this.#quota?.reportRefusals(this.#failures, this.#queued);
     const deployment = this.#newDeployment(plans, targets);
     const followUps = followUpsOf(this.#evaluation, this.#input, this.#slots, plans);
     const updates = plans.map((plan): [string, DesiredUpdates] => [
@@ -237,7 +243,7 @@ class Scheduling {
       placed: this.#placed.filter(({ placements }) => placements.length > 0),
       stopped: [...this.#stopped.values()],
       kept: this.#kept,
-      moved: plans.flatMap((plan) => plan.inPlace),
+      moved: affordable.flatMap((plan) => plan.inPlace),
       absent: plans.flatMap((plan) => plan.absent),
       resumed: plans.flatMap((plan) => plan.resumed),
       annotations: annotationsOf(
@@ -246,6 +252,7 @@ class Scheduling {
       ),
       failures: this.#failures,
       queued: this.#queued,
+      quotaShortage,
       classEligibility: this.#classes,
       escapesClass: this.#escapes,
       deployment,
@@ -334,8 +341,10 @@ class Scheduling {
     for (const batch of batchesOf(this.#store, plan)) {
       const all = batch.job ? candidateSlots(this.#store, batch.job) : candidates;
       let fit: Fit | undefined;
-      for (const [part, nodes] of splitByVolumes(this.#store, this.#job, batch, all))
-        fit = yield* this.#placeAnywhere(part, nodes, jobNodes, fit);
+      for (const [part, nodes] of splitByVolumes(this.#store, this.#job, batch, all)) {
+        const affordable = this.#quota ? yield* this.#quota.limitBatch(part) : part;
+        if (affordable.places.length > 0) fit = yield* this.#placeAnywhere(affordable, nodes, jobNodes, fit);
+      }
     }
     return plan.group.count;
   }
@@ -345,6 +354,7 @@ class Scheduling {
     return new SystemPlacer(this.#job, plan, {
       context,
       preemptions: this.#preemptions,
+      quota: this.#quota,
       replace: (slot) => this.#stop(stopOf(this.#store, slot, reasons.updated)),
       keep: (slot, fit) => this.#keep(slot, fit, context),
       fail: (metricNow) => this.#fail(plan.group.name, metricNow),
@@ -362,7 +372,7 @@ class Scheduling {
     const { allocations } = this.#store;
     const stop = slot === undefined ? undefined : this.#stopped.get(slot);
     if (slot === undefined || stop?.description !== reasons.updated || stop.clientStatus !== null) return;
-    if (!allocations.isLiveAt(slot) || !canStay(slot, fit, context)) return;
+    if (!allocations.isLiveAt(slot) || !canStay(slot, fit, context) || this.#quota?.keep(slot) === false) return;
     const [node, usage] = [allocations.columns.node.get(slot), allocations.usageAt(slot)];
     this.#changes.take(node, usage);
     fit.count(node, 1);
@@ -415,6 +425,7 @@ class Scheduling {
       if (found) placements.push(planned(found, nameIndex, this.#placementOf(fit, found, previous, tracker)));
       else {
         this.#fail(group.name, () => placer.metric());
+        this.#quota?.refund(batch);
         this.#keep(previous, fit, context);
       }
     }

@@ -5,6 +5,7 @@ import { Fit, type FitContext, type Given, type Refusal } from "./fit.ts";
 import { MetricBuilder } from "./metric.ts";
 import type { Preemptions } from "./preemption.ts";
 import type { GroupPlacements, PlannedPlacement } from "./placements.ts";
+import type { QuotaBudget } from "./quota-budget.ts";
 import type { Steps } from "./steps.ts";
 import type { NodePlace, SystemGroupPlan } from "./system.ts";
 
@@ -15,6 +16,7 @@ const OUT_OF_REACH: Refusal = { kind: "filtered", reason: "node pool or datacent
 export interface PlanDraft {
   readonly context: FitContext;
   readonly preemptions: Preemptions | undefined;
+  readonly quota: QuotaBudget | undefined;
   /** Stops an allocation because the new version replaces it. */
   readonly replace: (slot: number) => void;
   /** Lets such an allocation continue after all, if that is possible. */
@@ -43,7 +45,7 @@ export class SystemPlacer {
   readonly #draft: PlanDraft;
   /** The number of nodes that `distinct_hosts` or `distinct_property` has ruled out. */
   #skipped = 0;
-  /** The number of nodes that do not run the group and have no room for it. */
+  /** The number of nodes that do not run the group and have no room or no quota for it. */
   #full = 0;
 
   constructor(job: Job, plan: SystemGroupPlan, draft: PlanDraft) {
@@ -74,12 +76,17 @@ export class SystemPlacer {
     const [queue, placements]: [NodePlace[], PlannedPlacement[]] = [[...places], []];
     for (const [at, { node, previous }] of queue.entries()) {
       if (at % NODES_PER_STEP === 0) yield;
+      if (draft.quota?.reserve(batch, previous) === false) {
+        this.#full++;
+        continue;
+      }
       const isInReach = candidacy.isInPool(node) && candidacy.isInDatacenter(node);
       const found = isInReach ? yield* this.#placeOn(fit, node, previous) : OUT_OF_REACH;
       if (!("kind" in found)) {
         placements.push(found);
         continue;
       }
+      draft.quota?.refund(batch);
       if (found.kind === "exhausted" || this.#plan.isStranded) {
         draft.fail(() => this.#metricOf(fit, node, found));
         draft.keep(previous, fit);
@@ -87,7 +94,7 @@ export class SystemPlacer {
       } else if (!batch.job) this.#skipped++;
       // One node that is full must not keep the new version from all the others.
       const next = spare[queue.length - places.length];
-      if (next !== undefined) queue.push(this.#vacate(fit, next));
+      if (next !== undefined && draft.quota?.exchange(next, batch.group) !== false) queue.push(this.#vacate(fit, next));
     }
     if (placements[0]) draft.add({ ...batch, metric: this.#metricOf(fit, placements[0].node), placements });
     draft.noteFeasibility(fit);

@@ -10,6 +10,8 @@ export const tableNames = [
   "deployments",
   "node_pools",
   "namespaces",
+  "quota_spec",
+  "quota_usage",
   "scheduler_config",
   "periodic_launch",
   "scaling_event",

@@ -15,6 +15,7 @@ import type {
   RootKey,
   SchedulerConfiguration,
   StoredAclToken,
+  StoredQuota,
   StoredVariable,
 } from "#core/model";
 import { type AllocationColumns, type AllocationTable } from "./allocation-table.ts";
@@ -57,6 +58,7 @@ export interface FrozenStore extends Disposable {
   readonly admissionPolicies: RowTable<AdmissionPolicy>;
   readonly nodePools: RowTable<NodePool>;
   readonly namespaces: RowTable<Namespace>;
+  readonly quotas: RowTable<StoredQuota>;
   readonly rootKeys: readonly RootKey[];
   readonly tokens: RowTable<StoredAclToken>;
   readonly policies: RowTable<AclPolicy>;

@@ -18,6 +18,8 @@ export interface GroupVersion {
   readonly jobNumber: number;
   readonly jobCounts: JobCounts;
   readonly counts: GroupCounts;
+  /** With this count, a new quota finds its usage without visiting allocations. */
+  liveAllocations: number;
 }
 
 export function groupOf(job: Job, name: string): TaskGroup | undefined {
@@ -35,5 +37,6 @@ export function groupVersion(job: Job, group: TaskGroup, jobNumber: number, jobC
     jobNumber,
     jobCounts,
     counts: jobCounts.group(group.name),
+    liveAllocations: 0,
   };
 }

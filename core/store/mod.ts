@@ -20,6 +20,9 @@ export {
 } from "./placement-batch.ts";
 export { wouldOverlap } from "./overlap.ts";
 export { type HostPort } from "./port-set.ts";
+export type { QuotaAccount } from "./quota-account.ts";
+export { addCharge, type Charge, QUOTA_AMOUNT_MAX } from "./quota-meters.ts";
+export { variableSizeBytes, volumeSizeMib } from "./storage-sizes.ts";
 export { jobOf, readAllocation, readAllocationStub } from "./read-allocation.ts";
 export { partsOfServiceId, serviceInstances } from "./read-services.ts";
 export { servicesAt } from "./service-table.ts";

@@ -24,6 +24,11 @@ export class SharedValues<T> {
     return this.#values[number] as T;
   }
 
+  /** Returns the values that have keys. */
+  *values(): Generator<T> {
+    for (const number of this.#numbers.values()) yield this.at(number);
+  }
+
   isUsed(number: number): boolean {
     return (this.#uses[number] ?? 0) > 0;
   }

@@ -27,6 +27,7 @@ import { JobIndexes } from "./job-indexes.ts";
 import { NodeTable } from "./node-table.ts";
 import { PolicyTable, RoleTable } from "./policy-tables.ts";
 import { Readers } from "./readers.ts";
+import { QuotaTable } from "./quota-table.ts";
 import type { RestoredColumns } from "./restored-columns.ts";
 import { RootKeyTable } from "./root-key-table.ts";
 import { RowTable, rowKey, versionKey } from "./row-table.ts";
@@ -58,6 +59,7 @@ export class Store {
   readonly admissionPolicies = new AdmissionTable((change) => this.#note(change));
   readonly nodePools = new RowTable<NodePool>();
   readonly namespaces = new RowTable<Namespace>();
+  readonly quotas: QuotaTable = new QuotaTable(this, (change) => this.#note(change));
   readonly periodicLaunches = new RowTable<PeriodicLaunch>();
   readonly scalingEvents = new RowTable<JobScalingEvents>();
   readonly rootKeys = new RootKeyTable((change) => this.#note(change));
@@ -141,6 +143,7 @@ export class Store {
       admissionPolicies: this.admissionPolicies.rows.clone(),
       nodePools: this.nodePools.clone(),
       namespaces: this.namespaces.clone(),
+      quotas: this.quotas.rows.clone(),
       rootKeys: this.rootKeys.all,
       tokens: this.tokens.rows.clone(),
       policies: this.policies.rows.clone(),
@@ -377,8 +380,9 @@ export class Store {
   /** Adds the resources of an allocation to the sums of its node (`sign` 1) or subtracts them (-1). */
   #account(slot: number, sign: 1 | -1): void {
     const { allocations, nodes } = this;
-    const { priority } = allocations.jobAt(slot);
-    nodes.account(allocations.columns.node.get(slot), allocations.usageAt(slot), priority, sign);
+    const version = allocations.versionAt(slot);
+    nodes.account(allocations.columns.node.get(slot), allocations.usageAt(slot), version.job.priority, sign);
+    this.quotas.countAllocation(version, sign);
   }
 
   /** Changes decisions of the servers about an allocation, apart from its desired status. */
@@ -484,5 +488,6 @@ export class Store {
   #note(change: RowChange): void {
     this.#indexes.set(change.table, this.#index);
     this.#rowChanges.push(change);
+    this.quotas.follow(change);
   }
 }

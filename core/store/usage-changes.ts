@@ -1,6 +1,8 @@
 import { rivalUses, type VolumeUse } from "#core/model";
 import type { NodeTable } from "./node-table.ts";
 import { type HostPort, PORTS } from "./port-set.ts";
+import type { QuotaAccount } from "./quota-account.ts";
+import type { Charge } from "./quota-meters.ts";
 import type { Usage } from "./usage.ts";
 import { VolumeCounts } from "./volume-counts.ts";
 
@@ -28,6 +30,8 @@ export type Dimension = "cpu" | "memory" | "disk" | "single-writer host volume";
  */
 export class UsageChanges {
   readonly nodes: NodeTable;
+  /** Returns what each of the plans that are being written will still add to the usage of a quota. */
+  pendingCharges: ((quota: QuotaAccount) => Charge[]) | undefined;
   readonly #beneath: UsageChanges | undefined;
   readonly #changes = new Map<number, NodeChange>();
   readonly #taken = new Claims();

@@ -1,7 +1,7 @@
 import {
   type AllocatedPortMapping,
   hostVolumeRequests,
-  type Task,
+  type Resources,
   type TaskCores,
   type TaskGroup,
   type VolumeUse,
@@ -20,29 +20,29 @@ export interface Usage {
   readonly volumes?: readonly VolumeUse[];
 }
 
-interface Sum {
-  cpu: number;
-  memory: number;
-}
-
-/**
- * Returns the most that an allocation of the group uses at any one time, without its ports. Prestart tasks run before
- * the main tasks, poststop tasks after them, and sidecars all the time, so the largest of these three phases counts.
- */
+/** Returns the most that an allocation of the group uses at any one time, without its ports. */
 export function groupUsage(group: TaskGroup): Usage {
-  const [before, during, after]: [Sum, Sum, Sum] = [emptySum(), emptySum(), emptySum()];
-  for (const task of group.tasks ?? []) {
-    const { lifecycle } = task;
-    if (lifecycle?.hook === "prestart") add(before, task);
-    if (lifecycle?.hook === "poststop") add(after, task);
-    else if (lifecycle?.hook !== "prestart" || lifecycle.sidecar) add(during, task);
-  }
   return {
-    cpuMhz: Math.max(before.cpu, during.cpu, after.cpu),
-    memoryMib: Math.max(before.memory, during.memory, after.memory),
+    cpuMhz: peakOf(group, ({ cpu }) => cpu),
+    memoryMib: peakOf(group, ({ memoryMb, secretsMb }) => memoryMb + secretsMb),
     diskMib: group.ephemeralDisk?.sizeMb ?? 0,
     ports: [],
   };
+}
+
+/**
+ * Prestart tasks run before the main tasks, poststop tasks after them, and sidecars all the time, so the largest of these
+ * three phases counts.
+ */
+export function peakOf({ tasks }: TaskGroup, amountOf: (resources: Resources) => number): number {
+  let [before, during, after] = [0, 0, 0];
+  for (const { lifecycle, resources } of tasks ?? []) {
+    const amount = resources ? amountOf(resources) : 0;
+    if (lifecycle?.hook === "prestart") before += amount;
+    if (lifecycle?.hook === "poststop") after += amount;
+    else if (lifecycle?.hook !== "prestart" || lifecycle.sidecar) during += amount;
+  }
+  return Math.max(before, during, after);
 }
 
 /** Adds the cores that the tasks of an allocation got to what it uses. */
@@ -61,13 +61,4 @@ export function withVolumes(usage: Usage, group: TaskGroup, nameIndex: number | 
 /** Returns the ports that an allocation uses on its node. */
 export function hostPorts(ports: readonly AllocatedPortMapping[] | null): HostPort[] {
   return (ports ?? []).filter(({ value }) => value > 0).map(({ hostIp, value }) => ({ hostIp, value }));
-}
-
-function emptySum(): Sum {
-  return { cpu: 0, memory: 0 };
-}
-
-function add(sum: Sum, { resources }: Task): void {
-  sum.cpu += resources?.cpu ?? 0;
-  sum.memory += (resources?.memoryMb ?? 0) + (resources?.secretsMb ?? 0);
 }

@@ -1,11 +1,14 @@
 import type { StoredVariable } from "#core/model";
 import type { RowChange } from "./change.ts";
 import { RowTable, rowKey } from "./row-table.ts";
+import { Sums, variableSizeBytes } from "./storage-sizes.ts";
 
 /** The variables of a region. Their items stay encrypted here. */
 export class VariableTable {
   /** The rows are ordered by namespace and path. */
   readonly rows = new RowTable<StoredVariable>();
+  /** The keys are namespaces. */
+  readonly sizesBytes = new Sums();
   readonly #byKey = new RowTable<StoredVariable>();
   readonly #locked = new RowTable<StoredVariable>();
   readonly #note: (change: RowChange) => void;
@@ -41,6 +44,7 @@ export class VariableTable {
     const key = rowKey(variable.namespace, variable.path);
     this.#removeFromIndexes(key);
     this.rows.set(key, variable);
+    this.sizesBytes.add(variable.namespace, variableSizeBytes(variable));
     if (variable.encrypted) this.#byKey.set(rowKey(variable.encrypted.keyId, key), variable);
     if (variable.lock) this.#locked.set(key, variable);
   }
@@ -53,6 +57,7 @@ export class VariableTable {
 
   #removeFromIndexes(key: string): void {
     const known = this.rows.get(key);
+    if (known) this.sizesBytes.add(known.namespace, -variableSizeBytes(known));
     if (known?.encrypted) this.#byKey.delete(rowKey(known.encrypted.keyId, key));
     if (known?.lock) this.#locked.delete(key);
   }

@@ -1,6 +1,7 @@
 import type { HostVolume, HostVolumeClaim } from "#core/model";
 import type { RowChange } from "./change.ts";
 import { RowTable, rowKey } from "./row-table.ts";
+import { Sums, volumeSizeMib } from "./storage-sizes.ts";
 
 /** Both tables are ordered by namespace and id. */
 export interface VolumeRows {
@@ -14,6 +15,7 @@ type ClaimOwner = Pick<HostVolumeClaim, "namespace" | "jobId" | "taskGroupName" 
 export class VolumeTable implements VolumeRows {
   readonly rows = new RowTable<HostVolume>();
   readonly claims = new RowTable<HostVolumeClaim>();
+  readonly #sizesMib = new Sums();
   readonly #byNode = new RowTable<HostVolume>();
   readonly #unfinished = new Map<string, HostVolume>();
   readonly #claimsByOwner = new RowTable<HostVolumeClaim>();
@@ -48,6 +50,8 @@ export class VolumeTable implements VolumeRows {
   /** The node and the name of a volume never change. */
   put(volume: HostVolume): void {
     const { namespace, id, nodeId, name } = volume;
+    this.#count(this.get(namespace, id), -1);
+    this.#count(volume, 1);
     this.rows.set(rowKey(namespace, id), volume);
     this.#byNode.set(rowKey(nodeId, name), volume);
     if (volume.operation === "") this.#unfinished.delete(id);
@@ -57,11 +61,24 @@ export class VolumeTable implements VolumeRows {
 
   /** Removes a volume together with the claims on it. */
   delete({ namespace, id, nodeId, name }: HostVolume): void {
+    this.#count(this.get(namespace, id), -1);
     this.rows.delete(rowKey(namespace, id));
     this.#byNode.delete(rowKey(nodeId, name));
     this.#unfinished.delete(id);
     for (const claim of this.claimsOn(nodeId, name)) this.deleteClaim(claim);
     this.#note({ table: "host_volumes", id, namespace, kind: "delete" });
+  }
+
+  /** An empty `pool` means the whole region. A registered volume that names no pool counts in each of them. */
+  sizeMib(namespace: string, pool: string): number {
+    const sizes = this.#sizesMib;
+    return pool === "" ? sizes.get(namespace) : sizes.get(rowKey(namespace, pool)) + sizes.get(rowKey(namespace, ""));
+  }
+
+  #count(volume: HostVolume | undefined, sign: 1 | -1): void {
+    if (!volume) return;
+    for (const key of [volume.namespace, rowKey(volume.namespace, volume.nodePool)])
+      this.#sizesMib.add(key, sign * volumeSizeMib(volume));
   }
 
   claimOf(owner: ClaimOwner): HostVolumeClaim | undefined {

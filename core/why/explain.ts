@@ -1,6 +1,7 @@
 import { Prng } from "#core/base";
 import {
   type GroupExplanation,
+  isHeldByQuotaAlone,
   isSystemJob,
   type Job,
   JobExplanation,
@@ -51,7 +52,9 @@ export function* explainJob(store: Store, job: Job, scope: ExplainScope, nowMs: 
 
 /** Explains the groups for which a dry run has found no place. The job need not be registered. */
 export function* explainPlan(store: Store, job: Job, decision: Decision): Steps<GroupExplanation[]> {
-  const groups = (job.taskGroups ?? []).filter(({ name }) => decision.failures.has(name)).slice(0, GROUPS_MAX);
+  const groups = (job.taskGroups ?? [])
+    .filter(({ name }) => decision.failures.has(name) && !isHeldByQuotaAlone(decision.failures.get(name)))
+    .slice(0, GROUPS_MAX);
   if (groups.length === 0) return [];
   return yield* explainGroups({ store, job, decision }, groups, { group: undefined, node: undefined });
 }
@@ -88,6 +91,7 @@ function* situationOf(store: Store, job: Job, { group }: ExplainScope, nowMs: nu
 /** Nodes are examined if a group lacks a place, if the caller names a node, or if a system job runs on no node. */
 function isExplained(situation: Situation, { name, count }: TaskGroup, { node }: ExplainScope): boolean {
   const { store, job, decision, slotsOfGroup } = situation;
+  if (node === undefined && isHeldByQuotaAlone(decision.failures.get(name))) return false;
   if (node !== undefined || (decision.queued.get(name) ?? 0) > 0) return true;
   if (!isSystemJob(job) || count === 0 || decision.placed.some(({ group }) => group.name === name)) return false;
   return !slotsOfGroup.get(name)?.some((slot) => store.allocations.desiredAt(slot) === "run");

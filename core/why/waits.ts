@@ -45,7 +45,15 @@ export function idleWaitOf(store: Store, job: Job, nowMs: number): JobWait | und
  */
 export function* waitsOf(situation: Situation): Generator<undefined, JobWait[], undefined> {
   const waits: JobWait[] = [];
-  for (const find of [emptyGroups, schedulerWaits, brokenWaits, deploymentWaits, startingWaits, pausedTaskWaits]) {
+  for (const find of [
+    emptyGroups,
+    quotaWaits,
+    schedulerWaits,
+    brokenWaits,
+    deploymentWaits,
+    startingWaits,
+    pausedTaskWaits,
+  ]) {
     yield;
     waits.push(...find(situation));
   }
@@ -60,6 +68,21 @@ function emptyGroups({ job, groups }: Situation): JobWait[] {
       const remedy = `Start an allocation with ${jobCommand("job scale", job, ` ${name} 1`)}.`;
       return empty(JobWait, { kind: "count", group: name, message, remedy });
     });
+}
+
+function quotaWaits({ groups, decision: { quotaShortage, failures, annotations } }: Situation): JobWait[] {
+  if (!quotaShortage) return [];
+  const { quota } = quotaShortage;
+  return groups.flatMap(({ name }) => {
+    const reasons = failures.get(name)?.quotaExhausted;
+    if (!reasons) return [];
+    const message = `Quota ${JSON.stringify(quota)} holds back task group ${JSON.stringify(name)}: ${reasons.join(", ")}.`;
+    const advice = annotations.desiredTgUpdates?.[name]?.canary
+      ? "Canaries need quota beside the old allocations. Update without canaries"
+      : "Ask for less";
+    const remedy = `${advice}, stop another job, or have the quota raised. See its usage with \`drover quota status ${quota}\`.`;
+    return [empty(JobWait, { kind: "quota", group: name, message, remedy })];
+  });
 }
 
 /** Explains why the scheduler has not made changes that it could make. */

@@ -4,6 +4,7 @@
 export { AgentProcess, type AgentPorts, freePorts, until } from "./agent-process.ts";
 export { conformanceFolder, isConformancePresent } from "./conformance.ts";
 export { applyAll, type LogBook, logBook } from "./log-book.ts";
+export { attachQuota, putQuota, sizedJob } from "./quotas.ts";
 export { PlanFault } from "./plan-checker.ts";
 export { type RegionBook, regionBook } from "./region-book.ts";
 export { type Fate, RolloutWorld } from "./rollout-world.ts";

@@ -3,7 +3,7 @@ import type { CallerQuota, HostNames } from "#core/api";
 import type { Clock, Failure, Result, Timers } from "#core/base";
 import type { NodeAnswer, OpenRequest } from "#core/rpc";
 import type { Store, Watches } from "#core/store";
-import type { AdmissionPolicies, Deployments, Jobs, Maintenance, Namespaces, Services } from "#server/jobs";
+import type { AdmissionPolicies, Deployments, Jobs, Maintenance, Namespaces, Quotas, Services } from "#server/jobs";
 import type { Identities, Keyring } from "#server/keyring";
 import type { NodeChanges, NodePools } from "#server/nodes";
 import type { Tokens } from "#server/tokens";
@@ -59,6 +59,7 @@ export interface HttpPorts {
   readonly tokens: Tokens;
   readonly variables: Variables;
   readonly namespaces: Namespaces;
+  readonly quotas: Quotas;
   readonly maintenance: Maintenance;
   readonly services: Services;
   readonly clients: ClientsPort;

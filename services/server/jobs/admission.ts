@@ -1,8 +1,9 @@
 import { err, ok, type Result } from "#core/base";
 import { explainMissing, missingFeatures } from "#core/features";
 import { type JobValidation, validateJob } from "#core/jobspec";
-import { Job, type JobDraft } from "#core/model";
+import { Job, type JobDraft, type Namespace } from "#core/model";
 import { jsonReader } from "#core/wire";
+import { forbiddenUses } from "./namespace-rules.ts";
 
 const readDraft = jsonReader(Job, "draft");
 
@@ -22,7 +23,7 @@ export interface AdmissionContext {
 /** Looks up the names that a job may refer to. */
 export interface KnownNames {
   readonly newId: () => string;
-  readonly hasNamespace: (name: string) => boolean;
+  readonly namespace: (name: string) => Namespace | undefined;
   readonly hasNodePool: (name: string) => boolean;
   readonly allowsOversubscription: (nodePool: string) => boolean;
   /** Whether any node has the driver. Called only for drivers that this version of Drover does not include. */
@@ -36,11 +37,14 @@ export function check(job: unknown, context: AdmissionContext, known: KnownNames
   const draft = readDraft(job);
   if (!draft.ok) return draft;
   const namespace = context.namespace ?? (draft.value.namespace || "default");
+  const rules = known.namespace(namespace);
+  const nodePool = draft.value.nodePool || (rules?.nodePoolConfiguration?.default ?? "");
   const checked = validateJob(
-    { ...draft.value, region: context.region, namespace },
+    { ...draft.value, region: context.region, namespace, nodePool },
     {
       newId: known.newId,
-      namespaceExists: (name) => name === "default" || known.hasNamespace(name),
+      namespaceExists: (name) => name === "default" || known.namespace(name) !== undefined,
+      namespaceProblems: (stored) => forbiddenUses(rules, stored),
       nodePoolExists: (name) => BUILT_IN_POOLS.has(name) || known.hasNodePool(name),
       allowsOversubscription: known.allowsOversubscription,
       allowsMultiregion: false,

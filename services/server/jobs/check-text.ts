@@ -1,6 +1,6 @@
 import { err, ok, type Result } from "#core/base";
 import type { JobValidation } from "#core/jobspec";
-import { Job } from "#core/model";
+import { Job, type Namespace } from "#core/model";
 import { any, struct } from "#core/schema";
 import { decodeJson, encodeBinary, parseJson } from "#core/wire";
 import { type AdmissionContext, check } from "./admission.ts";
@@ -14,7 +14,7 @@ const Body = struct("JobBody", { job: any(1) });
 export interface CheckRequest {
   readonly body: string;
   readonly context: AdmissionContext;
-  readonly namespaces: readonly string[];
+  readonly namespaces: readonly Namespace[];
   readonly nodePools: readonly string[];
   /** The node pools whose jobs may use `memory_max`. */
   readonly oversubscribedPools: readonly string[];
@@ -36,7 +36,7 @@ export function checkText(request: CheckRequest, newId: () => string): Result<Ch
   if (!decoded.ok) return decoded;
   const checked = check(decoded.value.job, context, {
     newId,
-    hasNamespace: (name) => namespaces.includes(name),
+    namespace: (name) => namespaces.find((each) => each.name === name),
     hasNodePool: (name) => nodePools.includes(name),
     allowsOversubscription: (pool) => oversubscribedPools.includes(pool),
     hasDriver: (name) => drivers.includes(name),

@@ -24,7 +24,7 @@ import type { JobChecker } from "./checker.ts";
 import type { JobComparer } from "./comparer.ts";
 import { explain, type ExplainRequest } from "./explain.ts";
 import { type Dispatch, dispatch, forceLaunch, type Launched, type StatePorts } from "./launch.ts";
-import { refuseForbidden } from "./namespaces.ts";
+import { refuseForbidden } from "./namespace-rules.ts";
 import type { ParseOutcome } from "./parse-text.ts";
 import type { JobParser } from "./parser.ts";
 import { planJob } from "./plan.ts";
@@ -127,9 +127,7 @@ export class Jobs {
     const admitted = await this.#complete(sent, context, body);
     if (!admitted.ok) return admitted;
     const { job } = admitted.value;
-    return (
-      refuseForbidden(this.#ports.store().namespaces.get(job.namespace), job) ?? refuseSystemScaling(job) ?? admitted
-    );
+    return refuseSystemScaling(job) ?? admitted;
   }
 
   async #complete(sent: unknown, context: AdmissionContext, body: string): Promise<Result<Admission>> {
@@ -170,7 +168,7 @@ export class Jobs {
     let drivers: ReadonlySet<string> | undefined;
     return {
       newId: () => uuidFrom(random),
-      hasNamespace: (name) => store().namespaces.get(name) !== undefined,
+      namespace: (name) => store().namespaces.get(name),
       hasNodePool: (name) => store().nodePools.get(name) !== undefined,
       allowsOversubscription: (pool) => allowsOversubscription(store(), pool),
       // Finding the drivers scans all nodes, so it is done on demand and only once.
@@ -184,7 +182,7 @@ export class Jobs {
    */
   #checkLarge(context: AdmissionContext, body: string, wantsJob: boolean): Promise<Result<CheckedJob>> {
     const { store, checker } = this.#ports;
-    const namespaces = [...store().namespaces.values()].map(({ name }) => name);
+    const namespaces = [...store().namespaces.values()];
     const nodePools = [...store().nodePools.values()].map(({ name }) => name);
     const oversubscribedPools = nodePools.filter((pool) => allowsOversubscription(store(), pool));
     const drivers = [...driversOf(store())];
@@ -330,6 +328,8 @@ export class Jobs {
     const { job } = registration;
     const refusal =
       this.#refusePriority(registration.evalPriority) ??
+      // A reverted version was checked against the rules that the namespace had at its time.
+      refuseForbidden(this.#ports.store().namespaces.get(job.namespace), job) ??
       refuseKindChange(this.#ports.store().job(job.namespace, job.id), job);
     if (refusal) return refusal;
     const { submission, warnings } = this.#keepSource(registration);

@@ -12,6 +12,7 @@ export type { Admission, AdmissionContext } from "./admission.ts";
 export type { Registered } from "./scale.ts";
 export type { Launched } from "./launch.ts";
 export { namespaceNamed, Namespaces, namespacesIn } from "./namespaces.ts";
+export { Quotas } from "./quotas.ts";
 export { Maintenance } from "./maintenance.ts";
 export { Services } from "./services.ts";
 export { Jobs, type Tagged } from "./jobs.ts";

@@ -1,9 +1,10 @@
 import { expect, test } from "vitest";
-import { Namespace, NamespaceCapabilities, NetworkResource } from "#core/model";
+import { Namespace, NamespaceCapabilities, NamespaceNodePoolConfiguration, NetworkResource } from "#core/model";
 import { empty } from "#core/schema";
 import { Store } from "#core/store";
-import { sampleGroup, sampleJob } from "#test/support";
-import { namespacesIn, refuseForbidden } from "./namespaces.ts";
+import { sampleGroup, sampleJob, sampleTask } from "#test/support";
+import { refuseForbidden } from "./namespace-rules.ts";
+import { namespacesIn } from "./namespaces.ts";
 
 test("the default namespace exists although nobody has written it", () => {
   const store = new Store();
@@ -27,4 +28,26 @@ test("a job may use only what its namespace allows", () => {
     '1 error occurred:\n\t* used task driver "raw_exec" is not allowed in namespace "web"\n\n',
   );
   expect(refusal({ enabledTaskDrivers: ["docker"], enabledNetworkModes: ["host"] })).toContain("2 errors occurred:");
+});
+
+test("a job cannot reach the network of the host by leaving out its network block or through its driver", () => {
+  const namespace = empty(Namespace, {
+    capabilities: empty(NamespaceCapabilities, { disabledNetworkModes: ["host"] }),
+  });
+  const tasks = [sampleTask({ driver: "docker", config: { network_mode: "${meta.mode}" } })];
+  for (const group of [sampleGroup(), sampleGroup({ tasks, networks: [empty(NetworkResource, { mode: "bridge" })] })])
+    expect(refuseForbidden(namespace, sampleJob({ taskGroups: [group] }))).toMatchObject({
+      failure: { message: expect.stringContaining('network mode "host"') },
+    });
+});
+
+test.each([
+  [{ default: "arm" }, ["all", "arm", "default", "gpu-1"]],
+  [{ default: "arm", allowed: [] }, ["arm"]],
+  [{ allowed: ["a*"] }, ["arm", "default"]],
+  [{ denied: ["gpu-*"] }, ["arm", "default"]],
+])("the node pool configuration %j allows %j", (rules, expected) => {
+  const namespace = empty(Namespace, { nodePoolConfiguration: empty(NamespaceNodePoolConfiguration, rules) });
+  const pools = ["all", "arm", "default", "gpu-1"];
+  expect(pools.filter((nodePool) => !refuseForbidden(namespace, sampleJob({ nodePool })))).toEqual(expected);
 });

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
-import { err, type Result } from "#core/base";
+import type { Result } from "#core/base";
 import { checkNamespace } from "#core/fsm";
-import { type Job, Namespace } from "#core/model";
+import { Namespace } from "#core/model";
 import { empty } from "#core/schema";
 import type { Store } from "#core/store";
 import { encodeBinary } from "#core/wire";
@@ -18,7 +18,7 @@ export class Namespaces {
   }
 
   async put(namespace: Namespace): Promise<Result<{ readonly index: number }>> {
-    const checked = checkNamespace(namespace);
+    const checked = checkNamespace(this.#ports.store(), namespace);
     if (!checked.ok) return checked;
     return this.#ports.propose({ name: "namespacePut", payload: { namespace: hashed(namespace) } });
   }
@@ -47,37 +47,4 @@ export function namespacesIn(store: Store, prefix: string): Namespace[] {
 function hashed(namespace: Namespace): Namespace {
   const content = { ...namespace, hash: new Uint8Array(0), createIndex: 0, modifyIndex: 0 };
   return { ...namespace, hash: createHash("sha256").update(encodeBinary(Namespace, content)).digest() };
-}
-
-/** Refuses a job whose namespace forbids one of its drivers or network modes. */
-export function refuseForbidden(namespace: Namespace | undefined, job: Job): Result<never> | undefined {
-  const capabilities = namespace?.capabilities;
-  if (!capabilities) return undefined;
-  const groups = job.taskGroups ?? [];
-  const drivers = groups.flatMap(({ tasks }) => (tasks ?? []).map(({ driver }) => driver));
-  const modes = groups.flatMap(({ networks }) => (networks ?? []).map(({ mode }) => mode || "host"));
-  const { enabledTaskDrivers, disabledTaskDrivers, enabledNetworkModes, disabledNetworkModes } = capabilities;
-  const problems = [
-    ...forbidden(drivers, enabledTaskDrivers, disabledTaskDrivers).map((name) => `task driver ${JSON.stringify(name)}`),
-    ...forbidden(modes, enabledNetworkModes, disabledNetworkModes).map(
-      (name) => `network mode ${JSON.stringify(name)}`,
-    ),
-  ].map((what) => `used ${what} is not allowed in namespace ${JSON.stringify(job.namespace)}`);
-  if (problems.length === 0) return undefined;
-  const title = `${problems.length} error${problems.length === 1 ? "" : "s"} occurred:`;
-  return err("invalid", `${title}\n\t* ${problems.join("\n\t* ")}\n\n`);
-}
-
-/**
- * Returns the names that are not enabled or are disabled, each once. Without a list of enabled names, every name counts
- * as enabled.
- */
-function forbidden(
-  used: readonly string[],
-  enabled: readonly string[] | null,
-  disabled: readonly string[] | null,
-): string[] {
-  const isForbidden = (name: string): boolean =>
-    (enabled !== null && enabled.length > 0 && !enabled.includes(name)) || (disabled ?? []).includes(name);
-  return [...new Set(used)].filter(isForbidden);
 }

@@ -2,7 +2,7 @@ import { type Clock, type Random, uuidFrom } from "#core/base";
 import { hasSameSpec } from "#core/fsm";
 import { warningText } from "#core/jobspec";
 import { type Evaluation, type Job, type JobPlanResponse, newEvaluation, nextPeriodicLaunchMs } from "#core/model";
-import { blockedEvaluation, scheduleInSteps } from "#core/scheduler";
+import { blockedEvaluation, quotaEffects, scheduleInSteps } from "#core/scheduler";
 import type { Store } from "#core/store";
 import { explainPlan } from "#core/why";
 import { inTurns } from "#server/worker";
@@ -37,6 +37,7 @@ function* planning(wanted: Job, input: PlanInput): Generator<undefined, JobPlanR
     failedTgAllocs: blocked?.failedTgAllocs ?? null,
     jobModifyIndex: existing?.jobModifyIndex ?? 0,
     createdEvals: blocked ? [blocked] : null,
+    quotaEffects: input.explain ? quotaEffects(store, decision) : null,
     explanations: input.explain ? yield* explainPlan(store, job, decision) : null,
     diff: null,
     nextPeriodicLaunchMs: nextPeriodicLaunchMs(job.periodic, nowMs) ?? null,

@@ -216,6 +216,7 @@ class Duties {
     const store = this.#ports.store();
     const gain = roomGainOf(store, changes);
     if (gain) this.#retry(this.#blocked.unblock(gain, store));
+    this.#retry(this.#blocked.unblockByQuota(changes, store));
     this.#ports.workReady();
   }
 
@@ -302,6 +303,7 @@ class Duties {
     void this.#launchDue();
     this.#attempt("continuing rollouts", () => this.#continueDeployments());
     this.#attempt("continuing drains", () => this.#continueDrains());
+    this.#retry(this.#blocked.unblockUnusedQuota(this.#ports.store(), nowMs >= this.#nextConflictsMs));
     if (nowMs >= this.#nextConflictsMs) {
       this.#nextConflictsMs = nowMs + MINUTE_MS;
       this.#retry(this.#blocked.unblockConflicts());

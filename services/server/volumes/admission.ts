@@ -1,7 +1,7 @@
 import { err, isUuid, ok, pick, type Result } from "#core/base";
 import { volumeSpecFaults } from "#core/jobspec";
 import { HostVolume, hostVolumeRequests, volumeUse } from "#core/model";
-import { allowsAccess } from "#core/scheduler";
+import { allowsAccess, allowsPool } from "#core/scheduler";
 import { empty } from "#core/schema";
 import { type Store, volumeUsers } from "#core/store";
 
@@ -45,11 +45,16 @@ function completed(sent: HostVolume, known: HostVolume | undefined, origin: Orig
   };
 }
 
-function placeFault({ nodes, nodePools }: Store, { nodeId, nodePool }: HostVolume): string | undefined {
+function placeFault(
+  { nodes, nodePools, namespaces }: Store,
+  { namespace, nodeId, nodePool }: HostVolume,
+): string | undefined {
   if (nodePool !== "" && !nodePools.get(nodePool)) return `node pool ${JSON.stringify(nodePool)} does not exist`;
   if (nodeId === "") return undefined;
   const node = nodes.get(nodeId);
   if (!node) return `node ${JSON.stringify(nodeId)} does not exist`;
+  if (!allowsPool(namespaces.get(namespace), node.nodePool))
+    return `namespace ${JSON.stringify(namespace)} does not allow the node pool of node ${JSON.stringify(nodeId)}`;
   if (nodePool === "" || node.nodePool === nodePool) return undefined;
   return `node ${JSON.stringify(nodeId)} is not in node pool ${JSON.stringify(nodePool)}`;
 }

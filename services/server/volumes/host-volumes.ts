@@ -14,7 +14,7 @@ import {
 } from "#core/base";
 import { type Command, unknownVolume } from "#core/fsm";
 import { type Evaluation, type HostVolume, hostVolumeRequests, newEvaluation } from "#core/model";
-import type { Store } from "#core/store";
+import { type Store, volumeSizeMib } from "#core/store";
 import { proposeWith } from "#server/leader";
 import { admitVolume, type Origin } from "./admission.ts";
 import { placeVolume } from "./placement.ts";
@@ -132,8 +132,17 @@ export class HostVolumes {
   }
 
   async #change(volume: HostVolume): Promise<Result<Made>> {
-    const answer = await this.#ports.askNode({ ...volume, operation: "create" });
-    return answer.ok ? this.#confirm(volume, answer.value) : answer;
+    const { store, propose, askNode } = this.#ports;
+    const known = store().volumes.get(volume.namespace, volume.id) ?? volume;
+    const isCharged = volumeSizeMib(volume) > volumeSizeMib(known) && store().quotas.of(volume.namespace) !== undefined;
+    const charged = isCharged
+      ? await propose({ name: "volumeGrow", payload: { volume, evaluations: null } })
+      : undefined;
+    if (charged?.ok === false) return charged;
+    const answer = await askNode({ ...volume, operation: "create" });
+    if (answer.ok) return this.#confirm(volume, answer.value);
+    if (isCharged && answer.failure.code === "invalid") await this.#confirm(known, known);
+    return answer;
   }
 
   async #finishDeletion(volume: HostVolume, isForced: boolean): Promise<Result<Written>> {

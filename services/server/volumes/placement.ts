@@ -1,10 +1,11 @@
 import { err, ok, ownMember, type Result, shortId } from "#core/base";
 import { hasVolumeNamed, NODE_VOLUMES_MAX } from "#core/fsm";
 import { type HostVolume, type Node, volumePluginAttribute } from "#core/model";
-import { constraintText, meets, TextSearch } from "#core/scheduler";
+import { allowsPool, constraintText, meets, TextSearch } from "#core/scheduler";
 import type { Store } from "#core/store";
 
 const NAME_TAKEN = "already has a volume of this name";
+const POOL_FORBIDDEN = "is in a node pool that the namespace does not allow";
 const NODES_NAMED_MAX = 3;
 
 /**
@@ -19,6 +20,8 @@ export function placeVolume(store: Store, volume: HostVolume): Result<Node> {
     : [...store.nodes.values()].filter(({ nodePool }) => ["", nodePool].includes(volume.nodePool));
   const judged = pool.map((node): Judged => {
     const count = store.volumes.ofNode(node.id).length;
+    if (!allowsPool(store.namespaces.get(volume.namespace), node.nodePool))
+      return { node, count, fault: POOL_FORBIDDEN };
     // A node that is named explicitly may be ineligible, so that operators can prepare it before it gets work.
     const fault = unsuitable(node, volume, search) ?? (chosen ? undefined : closed(store, node, volume, count));
     return { node, count, fault };
@@ -50,7 +53,8 @@ function closed(store: Store, node: Node, { name }: HostVolume, count: number): 
 
 function noPlace({ name }: HostVolume, judged: readonly Judged[]): Result<never> {
   const taken = judged.filter(({ fault }) => fault === NAME_TAKEN).length;
-  const counts = `${taken} nodes had existing volume, 0 nodes filtered by node pool governance, ${judged.length - taken} nodes were infeasible`;
+  const forbidden = judged.filter(({ fault }) => fault === POOL_FORBIDDEN).length;
+  const counts = `${taken} nodes had existing volume, ${forbidden} nodes filtered by node pool governance, ${judged.length - taken - forbidden} nodes were infeasible`;
   const examples = judged.slice(0, NODES_NAMED_MAX).map(({ node, fault }) => `node ${shortId(node.id)} ${fault}`);
   return err("invalid", `could not place volume ${JSON.stringify(name)}: no node meets constraints: ${counts}`, {
     hint: examples.join("; ") || "there is no node to choose from; start a client in the node pool",

@@ -3,8 +3,8 @@ import { ok } from "#core/base";
 import type { Command, Outcome, PlanResult } from "#core/fsm";
 import type { Evaluation } from "#core/model";
 import { planEntries, type PlanVerdict } from "#core/pipeline";
-import type { Decision } from "#core/scheduler";
-import { type ChangeSet, type Store, type Usage, UsageChanges } from "#core/store";
+import { type Decision, pendingCharge } from "#core/scheduler";
+import { type ChangeSet, type Charge, type QuotaAccount, type Store, type Usage, UsageChanges } from "#core/store";
 
 export interface PlanApplierPorts {
   readonly store: () => Store;
@@ -50,6 +50,7 @@ export class PlanApplier {
     if (this.#inFlight === undefined || this.#store !== store) {
       this.#store = store;
       this.#inFlight = new UsageChanges(store.nodes);
+      this.#inFlight.pendingCharges = (quota) => [...this.#plans.values()].map((plan) => plan.chargeTo(quota));
     }
     return this.#inFlight;
   }
@@ -61,9 +62,12 @@ export class PlanApplier {
   async submit({ evaluation, decision, verdict, finished }: SubmittedPlan): Promise<Result<PlanOutcome>> {
     const store = this.#ports.store();
     const { accepted, taken, refused } = verdict;
+    if (verdict.exceededQuota !== undefined) return ok("stuck");
     if (refused.size > 0) this.#logRefusals(evaluation, refused);
     const entries = planEntries(store, { evaluation, decision, accepted }, this.#ports.random);
-    const plan = new PlanInFlight(this.inFlight(), taken);
+    const plan = new PlanInFlight(this.inFlight(), taken, (quota, applied) =>
+      pendingCharge(store, quota, { ...decision, placed: accepted }, applied),
+    );
     this.#plans.set(evaluation.id, plan);
     try {
       const late = await this.#write(plan, entries, refused.size === 0 ? finished : []);
@@ -119,18 +123,30 @@ export class PlanApplier {
   }
 }
 
+type PendingCharge = (quota: QuotaAccount, appliedPlacements: number) => Charge;
+
 /** The resources that one plan takes from nodes until its entries have been applied. */
 class PlanInFlight {
   readonly #changes: UsageChanges;
   readonly #takes: readonly { readonly node: number; readonly usage: Usage }[];
+  readonly #pendingCharge: PendingCharge;
   #released = 0;
   /** The number of placements in entries that have been written. */
   #written = 0;
 
-  constructor(changes: UsageChanges, takes: readonly { readonly node: number; readonly usage: Usage }[]) {
+  constructor(
+    changes: UsageChanges,
+    takes: readonly { readonly node: number; readonly usage: Usage }[],
+    charge: PendingCharge,
+  ) {
+    this.#pendingCharge = charge;
     this.#changes = changes;
     this.#takes = takes;
     for (const { node, usage } of takes) changes.take(node, usage);
+  }
+
+  chargeTo(quota: QuotaAccount): Charge {
+    return this.#pendingCharge(quota, this.#released);
   }
 
   write({ placed }: PlanResult): void {

@@ -25,6 +25,7 @@ import { namespaceHandlers } from "./namespaces.ts";
 import { nodeReads } from "./nodes.ts";
 import { notBuiltHandlers } from "./not-built.ts";
 import { operatorHandlers } from "./operator.ts";
+import { quotaHandlers } from "./quotas.ts";
 import { scalingHandlers } from "./scaling.ts";
 import { serviceHandlers } from "./services.ts";
 import { tokenHandlers } from "./tokens.ts";
@@ -57,6 +58,7 @@ export const handlers: Handlers = {
   ...nodeWrites,
   ...nodePools,
   ...namespaceHandlers,
+  ...quotaHandlers,
   ...maintenanceHandlers,
   ...keyringHandlers,
   ...operatorHandlers,

@@ -1,0 +1,81 @@
+import type { Job, QuotaAmounts, QuotaResources, Resources, TaskGroup } from "#core/model";
+import { peakOf } from "./usage.ts";
+
+/** Every limit is below this amount, and no allocation is charged more, so the sums stay exact whatever a job asks for. */
+export const QUOTA_AMOUNT_MAX = 2 ** 31;
+
+/** Measures one resource that allocations use, in the whole region or in one node pool. */
+export interface Meter {
+  readonly name: string;
+  /** This is empty for the whole region. */
+  readonly pool: string;
+  /** This is `Infinity` for an unlimited resource, and 0 for a forbidden one. */
+  readonly limit: number;
+  readonly amountOf: (resources: Resources) => number;
+}
+
+/** One amount for each meter of a quota, in the order of the meters. */
+export type Charge = readonly number[];
+
+export function metersOf(limits: QuotaResources): Meter[] {
+  return [...metersIn("", limits), ...(limits.nodePools ?? []).flatMap((pool) => metersIn(pool.nodePool, pool))];
+}
+
+export function meterName(resource: string, pool: string): string {
+  return pool === "" ? resource : `${resource} in node pool ${pool}`;
+}
+
+/** Converts a limit as users write it into the largest amount that it allows. */
+export function allowedBy(limit = 0): number {
+  return limit === 0 ? Infinity : Math.max(0, limit);
+}
+
+/** A job in the pool `all` may run on the nodes of any pool, so it counts in each of them. */
+export function measure({ pool, amountOf }: Meter, { nodePool }: Job, group: TaskGroup): number {
+  if (pool !== "" && nodePool !== pool && nodePool !== "all") return 0;
+  return Math.min(
+    QUOTA_AMOUNT_MAX,
+    peakOf(group, (resources) => Math.max(0, amountOf(resources))),
+  );
+}
+
+function metersIn(pool: string, limits: QuotaAmounts): Meter[] {
+  const meter = (resource: string, limit: number, amountOf: Meter["amountOf"]): Meter => ({
+    name: meterName(resource, pool),
+    pool,
+    limit: allowedBy(limit),
+    amountOf,
+  });
+  return [
+    meter("cpu", limits.cpu, ({ cpu }) => cpu),
+    meter("cores", limits.cores, ({ cores }) => cores),
+    meter("memory", limits.memoryMb, ({ memoryMb, secretsMb }) => memoryMb + secretsMb),
+    meter("memory_max", limits.memoryMaxMb, memoryMaxOf),
+    meter("secrets", limits.secretsMb, ({ secretsMb }) => secretsMb),
+    ...(limits.devices ?? []).map(({ name, count }) =>
+      meter(`device ${name}`, count, (resources) => deviceCount(resources, name)),
+    ),
+  ];
+}
+
+/** With `memory_max = -1`, a task may use any amount of memory. */
+function memoryMaxOf({ memoryMb, memoryMaxMb, secretsMb }: Resources): number {
+  return memoryMaxMb < 0 ? Infinity : Math.max(memoryMb + secretsMb, memoryMaxMb);
+}
+
+/** Counts every request that could get the limited device. Otherwise, asking for any `gpu` would avoid the limit of a model. */
+function deviceCount({ devices }: Resources, limited: string): number {
+  const parts = deviceParts(limited);
+  return (devices ?? [])
+    .filter(({ name }) => deviceParts(name).every((part, at) => !part || !parts[at] || part === parts[at]))
+    .reduce((sum, { count }) => sum + Math.max(0, count), 0);
+}
+
+/** Returns the vendor, the type and the model. A name of one word is a type. */
+function deviceParts(name: string): string[] {
+  return name.includes("/") ? name.split("/") : ["", name];
+}
+
+export function addCharge(sum: number[], charge: Charge, times: number): void {
+  for (let at = 0; at < charge.length; at++) sum[at] = (sum[at] ?? 0) + times * (charge[at] ?? 0);
+}

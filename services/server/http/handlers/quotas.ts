@@ -1,0 +1,106 @@
+import { lacking } from "#core/acl";
+import { failure, ok, type Result } from "#core/base";
+import { QuotaSpec, QuotaUsage } from "#core/model";
+import type { Struct } from "#core/schema";
+import { type QuotaAccount, type Store, watchKey } from "#core/store";
+import { fromToken } from "../pages.ts";
+import { failed } from "../reply.ts";
+import { type ApiRequest, decodeBody } from "../request.ts";
+import { type Handler, type Handlers, readList, readOne } from "./handler.ts";
+import { written } from "./namespaces.ts";
+
+/** The API shows either the limits of a quota or its usage. */
+interface View<T> {
+  readonly table: "quota_spec" | "quota_usage";
+  readonly noun: Struct<T>;
+  readonly show: (quota: QuotaAccount) => T;
+  readonly indexOf: (quota: QuotaAccount) => number;
+}
+
+const limits: View<QuotaSpec> = {
+  table: "quota_spec",
+  noun: QuotaSpec,
+  show: ({ spec }) => spec,
+  indexOf: ({ spec }) => spec.modifyIndex,
+};
+const usage: View<QuotaUsage> = {
+  table: "quota_usage",
+  noun: QuotaUsage,
+  show: (quota) => quota.usage(),
+  indexOf: ({ modifyIndex }) => modifyIndex,
+};
+
+const nameOf = (request: ApiRequest): string => request.params["name"] ?? "";
+const seesAll = ({ caller }: ApiRequest): boolean => caller.permissions.inRegion("quota:read");
+
+function isVisible(request: ApiRequest, quota: QuotaAccount | undefined): boolean {
+  return (
+    seesAll(request) || [...(quota?.namespaces ?? [])].some((name) => request.caller.permissions.seesNamespace(name))
+  );
+}
+
+function visibleQuotas({ quotas }: Store, request: ApiRequest): QuotaAccount[] {
+  const all = [...quotas.rows.values(request.options.prefix)].flatMap(({ spec }) => quotas.named(spec.name) ?? []);
+  return all.filter((quota) => isVisible(request, quota));
+}
+
+/** The index of the whole table would show a team when the others are active. */
+function listIndex<T>({ table, indexOf }: View<T>, store: Store, request: ApiRequest): number {
+  if (seesAll(request)) return store.tableIndex(table) || 1;
+  const namespaces = [...store.namespaces.values()].filter(({ name }) =>
+    request.caller.permissions.seesNamespace(name),
+  );
+  const attachedIndex = namespaces.reduce((latest, { modifyIndex }) => Math.max(latest, modifyIndex), 1);
+  return Math.max(attachedIndex, ...visibleQuotas(store, request).map(indexOf));
+}
+
+function list<T>(view: View<T>): Handler {
+  const token = ({ spec }: QuotaAccount): string => spec.name;
+  return (request, ports) =>
+    readList(
+      {
+        noun: view.noun,
+        watch: () => [watchKey.table(view.table), watchKey.table("namespaces")],
+        rows: (store) => ok(fromToken(visibleQuotas(store, request), token, request)),
+        token,
+        stub: view.show,
+        index: (store) => listIndex(view, store, request),
+      },
+      request,
+      ports,
+    );
+}
+
+/** The quota of another team gets the same refusal as one that does not exist. */
+function read<T extends { readonly modifyIndex: number }>({ table, noun, show }: View<T>): Handler {
+  const find = ({ quotas }: Store, request: ApiRequest): Result<T | undefined> => {
+    const quota = quotas.named(nameOf(request));
+    if (isVisible(request, quota)) return ok(quota && show(quota));
+    return { ok: false, failure: lacking(request.caller, '"quota:read", or access to a namespace that has the quota') };
+  };
+  return readOne(
+    noun,
+    "Quota not found",
+    (request) => [watchKey.row(table, nameOf(request))],
+    find,
+    (store) => store.tableIndex(table) || 1,
+  );
+}
+
+const put: Handler = async (request, ports) => {
+  const body = decodeBody(QuotaSpec, request.body);
+  if (!body.ok) return failed(body.failure);
+  if (nameOf(request) !== "" && nameOf(request) !== body.value.name)
+    return failed(failure("bad_request", "Quota name does not match request path", { field: "Name" }));
+  return written(await ports.quotas.put(body.value));
+};
+
+export const quotaHandlers = {
+  "quotas.list": list(limits),
+  "quotas.usages": list(usage),
+  "quota.read": read(limits),
+  "quota.usage": read(usage),
+  "quota.create": put,
+  "quota.update": put,
+  "quota.delete": async (request, ports) => written(await ports.quotas.delete(nameOf(request))),
+} satisfies Partial<Handlers>;

@@ -1,0 +1,51 @@
+import { err, type Result } from "#core/base";
+import type { Job, Namespace, Task, TaskGroup } from "#core/model";
+import { allowsPool } from "#core/scheduler";
+
+const CONTAINER_DRIVERS = new Set(["docker", "podman"]);
+
+/** Refuses a job that uses something which its namespace forbids. */
+export function refuseForbidden(namespace: Namespace | undefined, job: Job): Result<never> | undefined {
+  const problems = forbiddenUses(namespace, job);
+  if (problems.length === 0) return undefined;
+  const title = `${problems.length} error${problems.length === 1 ? "" : "s"} occurred:`;
+  return err("invalid", `${title}\n\t* ${problems.join("\n\t* ")}\n\n`);
+}
+
+export function forbiddenUses(namespace: Namespace | undefined, job: Job): string[] {
+  const uses = namespace?.capabilities ? lackingCapabilities(namespace.capabilities, job.taskGroups ?? []) : [];
+  if (!allowsPool(namespace, job.nodePool)) uses.push(`node pool ${JSON.stringify(job.nodePool)}`);
+  return uses.map((what) => `used ${what} is not allowed in namespace ${JSON.stringify(job.namespace)}`);
+}
+
+function lackingCapabilities(rules: NonNullable<Namespace["capabilities"]>, groups: readonly TaskGroup[]): string[] {
+  const drivers = groups.flatMap(({ tasks }) => (tasks ?? []).map(({ driver }) => driver));
+  return [
+    ...forbidden("task driver", drivers, rules.enabledTaskDrivers, rules.disabledTaskDrivers),
+    ...forbidden("network mode", groups.flatMap(networkModesOf), rules.enabledNetworkModes, rules.disabledNetworkModes),
+  ];
+}
+
+/** A group without a `network` block has the mode `host`. */
+function networkModesOf({ networks, tasks }: TaskGroup): string[] {
+  const modes = (networks ?? []).map(({ mode }) => mode || "host");
+  return modes.length === 0 || tasks?.some(mayLeaveGroupNetwork) ? [...modes, "host"] : modes;
+}
+
+/** The node interpolates `network_mode`, and it may name another container, so any value may lead to the host's network. */
+function mayLeaveGroupNetwork({ driver, config }: Task): boolean {
+  const mode = config?.["network_mode"];
+  return CONTAINER_DRIVERS.has(driver) && Boolean(mode) && mode !== "none";
+}
+
+/** Without a list of enabled names, every name counts as enabled. */
+function forbidden(
+  kind: string,
+  used: readonly string[],
+  enabled: readonly string[] | null,
+  disabled: readonly string[] | null,
+): string[] {
+  const isForbidden = (name: string): boolean =>
+    (enabled !== null && enabled.length > 0 && !enabled.includes(name)) || (disabled ?? []).includes(name);
+  return [...new Set(used)].filter(isForbidden).map((name) => `${kind} ${JSON.stringify(name)}`);
+}
