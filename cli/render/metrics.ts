@@ -1,4 +1,4 @@
-import type { AllocMetric } from "#core/model";
+import { type AllocMetric, isHeldByQuotaAlone } from "#core/model";
 
 /** Explains why a group could not be placed, with one line for each reason. */
 export function failureLines(metric: AllocMetric, prefix = "  "): string[] {
@@ -6,7 +6,7 @@ export function failureLines(metric: AllocMetric, prefix = "  "): string[] {
   const say = (text: string): void => void lines.push(`${prefix}* ${text}`);
   const each = (counts: Readonly<Record<string, number>> | null): [string, number][] =>
     Object.entries(counts ?? {}).sort(([left], [right]) => (left < right ? -1 : 1));
-  if (metric.nodesEvaluated === 0) say("No nodes were eligible for evaluation");
+  if (metric.nodesEvaluated === 0 && !isHeldByQuotaAlone(metric)) say("No nodes were eligible for evaluation");
   for (const [datacenter, count] of each(metric.nodesAvailable)) {
     if (count === 0) say(`No nodes are available in datacenter ${JSON.stringify(datacenter)}`);
   }

@@ -7,6 +7,7 @@ export { failureText, lastFailure, lastTrouble } from "./failures.ts";
 export { canBeginId, idShower, searchablePrefix } from "./ids.ts";
 export { answerText } from "./json.ts";
 export { failureLines, failureTitle } from "./metrics.ts";
+export { quotaEffectsText, quotaLimitsText } from "./quotas.ts";
 export { futureReschedules, rescheduleState } from "./reschedule.ts";
 export { ago, timestamp } from "./times.ts";
 export { percentText, sizeText } from "./sizes.ts";

@@ -1,5 +1,7 @@
 /** Provides what all commands need: options, help, input and output, the API client and exit codes. */
 export { jsonAndTemplateFlags, showAnswer, showFormatted, wantsFormatted } from "./answer.ts";
+export { chooseByName, nameTable } from "./by-name.ts";
+export { readSpecification } from "./specification.ts";
 export { type Command } from "./command.ts";
 export { type Context, fail, failUsage, hint, uiHint } from "./context.ts";
 export { type Flag, Flags } from "./flags.ts";

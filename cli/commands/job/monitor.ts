@@ -1,5 +1,12 @@
 import { ok, type Result } from "#core/base";
-import { AllocListStub, type AllocMetric, type ClientStatus, Evaluation, isEvaluationOver } from "#core/model";
+import {
+  AllocListStub,
+  type AllocMetric,
+  type ClientStatus,
+  Evaluation,
+  isEvaluationOver,
+  isHeldByQuotaAlone,
+} from "#core/model";
 import { type Context, fail, hint, untilAnswered } from "#cli/shell";
 import { explainFailure } from "./failed-allocation.ts";
 import { followDeployment } from "./follow-deployment.ts";
@@ -192,7 +199,8 @@ class Monitor {
         `Evaluation ${this.#quoted(evaluation.blockedEval)} waiting for additional capacity to place remainder`,
       );
     }
-    if (failures.some(([, metric]) => metric.nodesEvaluated === 0)) hint(this.#context, NO_NODE_HINT);
+    if (failures.some(([, metric]) => metric.nodesEvaluated === 0 && !isHeldByQuotaAlone(metric)))
+      hint(this.#context, NO_NODE_HINT);
     if (failures.some(([, metric]) => lacksDriver(metric))) hint(this.#context, NO_DRIVER_HINT);
     hintAtWhy(this.#context, { id: evaluation.jobId, namespace: evaluation.namespace });
     return EXIT_NOT_PLACED;

@@ -3,7 +3,7 @@ import { type Paint, renderJobDiff } from "#core/diff";
 import { Job, JobPlanResponse } from "#core/model";
 import { formatDuration } from "#core/values";
 import { encodeJson, encodeJsonDraft, encodeValue } from "#core/wire";
-import { answerText, failureLines, failureTitle, obstaclesText, timestamp } from "#cli/render";
+import { answerText, failureLines, failureTitle, obstaclesText, quotaEffectsText, timestamp } from "#cli/render";
 import { type Command, type Context, fail, failUsage } from "#cli/shell";
 import { jobFileFlags, type ReadJob, readJob, vaultNamespaceFlag } from "./job-file.ts";
 import { preemptionsText } from "./preemptions.ts";
@@ -87,6 +87,7 @@ function show(context: Context, path: string, plan: JobPlanResponse, read: ReadJ
     io.out(`${renderJobDiff(plan.diff, { verbose: flags.bool("verbose"), paint: painter(context) }).trimEnd()}\n\n`);
   io.out(`Scheduler dry-run:\n${dryRun(context, plan, read.job.type === "system")}\n`);
   for (const group of plan.explanations ?? []) io.out(`${obstaclesText(group)}\n\n`);
+  if (plan.quotaEffects?.length) io.out(`${quotaEffectsText(plan.quotaEffects)}\n\n`);
   if (plan.warnings !== "") io.out(`Job Warnings:\n${located(plan.warnings, read)}\n\n`);
   io.out(advice(context, path, plan.jobModifyIndex));
 }

@@ -22,6 +22,8 @@ export async function showObstacles(context: Context, job: JobName): Promise<voi
     query: { namespace: job.namespace },
   });
   if (!explained.ok) return hintAtWhy(context, job);
+  for (const { kind, message, remedy } of explained.value.waits ?? [])
+    if (kind === "quota") io.err(`\n${message}\n${remedy}\n`);
   for (const group of explained.value.groups ?? []) io.err(`\n${obstaclesText(group)}\n`);
 }
 
