@@ -12,9 +12,9 @@ export class NamespaceIndexes {
 
   changed({ index, rows, allocations }: ChangeSet, store: Store): void {
     if (store !== this.#store) this.#restart(store, index - 1);
-    for (const { table, namespace, kind } of rows) {
+    for (const { table, id, namespace, kind } of rows) {
       if (table === "namespaces" && kind === "delete") this.#restart(store, index);
-      this.#of(table).set(namespace, index);
+      this.#of(table).set(table === "namespaces" ? id : namespace, index);
     }
     const ofAllocations = this.#of("allocs");
     for (const { slot } of allocations) ofAllocations.set(store.allocations.jobAt(slot).namespace, index);

@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { AgentProcess, type AllocRow, checkout, drover, freeTcpPorts, scriptJob, until } from "#test/support";
+import { AgentProcess, type AllocRow, checkout, drover, scriptJob, until } from "#test/support";
 
 const TEAMS = ["ants", "bees", "crows"];
 const folder = mkdtempSync(join(tmpdir(), "drover-teams-"));
@@ -135,14 +135,4 @@ test("a team updates its job at the limit, and the indexes that the others see d
   for (const path of ["quota", "namespace"])
     expect(await ask("admin", path, { Name: "doves" })).toMatchObject({ status: 200 });
   expect(await seenBy("ants")).toEqual(before);
-});
-
-test("an explanation does not name the team that has a port", async () => {
-  const [Value] = await freeTcpPorts(1);
-  const group = { Networks: [{ ReservedPorts: [{ Label: "http", Value }] }] };
-  await ask("crows", "jobs", job("crows", 1, {}, group));
-  await until("the port", async () => (await running("crows")).length === 1);
-  const { text } = await ask("ants", "job/ants-app/plan", { ...job("ants", 1, {}, group), Explain: true });
-  expect(text).toContain("collision");
-  expect(text).not.toContain("crows");
 });

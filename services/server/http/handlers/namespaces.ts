@@ -1,14 +1,23 @@
 import { err, ok, type Result } from "#core/base";
 import { Namespace } from "#core/model";
-import { watchKey } from "#core/store";
+import { type Store, watchKey } from "#core/store";
 import { namespaceNamed, namespacesIn } from "#server/jobs";
 import { fromToken } from "../pages.ts";
+import type { HttpPorts } from "../ports.ts";
 import { failed, type Reply } from "../reply.ts";
 import { type ApiRequest, decodeBody } from "../request.ts";
 import { type Handler, type Handlers, readList, readOne } from "./handler.ts";
 
 const nameOf = (request: ApiRequest): string => request.params["name"] ?? "";
 const missingName = (): Reply => failed(err("bad_request", "Missing Namespace Name").failure);
+
+/** Returns the index of the last change to a namespace that the caller may see. */
+export function visibleNamespacesIndex(store: Store, { caller }: ApiRequest, { namespaceIndexes }: HttpPorts): number {
+  const index = store.tableIndex("namespaces") || 1;
+  if (caller.permissions.isManagement) return index;
+  const latest = namespaceIndexes.latest(store, ["namespaces"], (name) => caller.permissions.seesNamespace(name));
+  return Math.min(index, latest);
+}
 
 const list: Handler = (request, ports) =>
   readList(
@@ -19,7 +28,7 @@ const list: Handler = (request, ports) =>
       isShown: ({ name }) => request.caller.permissions.seesNamespace(name),
       token: ({ name }: Namespace) => name,
       stub: (namespace: Namespace) => namespace,
-      index: (store) => store.tableIndex("namespaces") || 1,
+      index: (store) => visibleNamespacesIndex(store, request, ports),
     },
     request,
     ports,

@@ -4,10 +4,11 @@ import { QuotaSpec, QuotaUsage } from "#core/model";
 import type { Struct } from "#core/schema";
 import { type QuotaAccount, type Store, watchKey } from "#core/store";
 import { fromToken } from "../pages.ts";
+import type { HttpPorts } from "../ports.ts";
 import { failed } from "../reply.ts";
 import { type ApiRequest, decodeBody } from "../request.ts";
 import { type Handler, type Handlers, readList, readOne } from "./handler.ts";
-import { written } from "./namespaces.ts";
+import { visibleNamespacesIndex, written } from "./namespaces.ts";
 
 /** The API shows either the limits of a quota or its usage. */
 interface View<T> {
@@ -45,13 +46,9 @@ function visibleQuotas({ quotas }: Store, request: ApiRequest): QuotaAccount[] {
 }
 
 /** The index of the whole table would show a team when the others are active. */
-function listIndex<T>({ table, indexOf }: View<T>, store: Store, request: ApiRequest): number {
+function listIndex<T>({ table, indexOf }: View<T>, store: Store, request: ApiRequest, ports: HttpPorts): number {
   if (seesAll(request)) return store.tableIndex(table) || 1;
-  const namespaces = [...store.namespaces.values()].filter(({ name }) =>
-    request.caller.permissions.seesNamespace(name),
-  );
-  const attachedIndex = namespaces.reduce((latest, { modifyIndex }) => Math.max(latest, modifyIndex), 1);
-  return Math.max(attachedIndex, ...visibleQuotas(store, request).map(indexOf));
+  return Math.max(visibleNamespacesIndex(store, request, ports), ...visibleQuotas(store, request).map(indexOf));
 }
 
 function list<T>(view: View<T>): Handler {
@@ -64,7 +61,7 @@ function list<T>(view: View<T>): Handler {
         rows: (store) => ok(fromToken(visibleQuotas(store, request), token, request)),
         token,
         stub: view.show,
-        index: (store) => listIndex(view, store, request),
+        index: (store) => listIndex(view, store, request, ports),
       },
       request,
       ports,
