@@ -3,8 +3,10 @@ import { Callers, uncheckedCaller } from "#core/acl";
 import { ok, type Result } from "#core/base";
 import type { ServerLink } from "#client/link";
 import type { ClientNode } from "#client/node";
+import type { AuditLog } from "#server/audit";
 import { HttpServer } from "#server/http";
 import type { HostVolumes } from "#server/volumes";
+import { openAudit } from "./audit-part.ts";
 import { leaveOptions, openClient } from "./client-part.ts";
 import { type DataDirectory, serverIdentity } from "./data-directory.ts";
 import { type DnsPart, type FindInstances, openDns } from "./dns-part.ts";
@@ -24,6 +26,7 @@ const LEADER_WAIT_MS = 5000;
 
 interface Parts {
   readonly server: ServerPart;
+  audit?: AuditLog | undefined;
   rpc?: RpcPart;
   http?: HttpServer;
   volumes?: HostVolumes;
@@ -54,6 +57,9 @@ async function startParts(
   machine: Machine,
 ): Promise<Result<Agent>> {
   const { server } = parts;
+  const audit = await openAudit(options.settings, directory, machine);
+  if (!audit.ok) return audit;
+  parts.audit = audit.value;
   const self = new SelfReport(options, { server, client: () => parts.client });
   const rpc = await openRpc(
     options,
@@ -66,7 +72,7 @@ async function startParts(
   parts.rpc = rpc.value;
   const ports = httpPorts(options, server, rpc.value.streams, () => parts.client, self, machine);
   parts.volumes = openVolumes(server, ports.clients, machine);
-  const http = new HttpServer({ ...ports, volumes: parts.volumes });
+  const http = new HttpServer({ ...ports, volumes: parts.volumes, audit: parts.audit });
   parts.http = http;
   const bound = await http.listen(options.httpAddress, options.ports.http);
   if (!bound.ok) return bound;
@@ -142,5 +148,6 @@ async function closeParts(options: AgentOptions, directory: DataDirectory, parts
   parts.rpc?.close();
   await parts.http?.close();
   await parts.server.close();
+  await parts.audit?.close();
   if (options.isDev && options.dataDir === "") rmSync(directory.root, { recursive: true, force: true });
 }

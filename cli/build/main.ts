@@ -22,6 +22,7 @@ const groups: Readonly<Record<string, string>> = {
   "acl role": "Interact with ACL roles",
   "acl token": "Interact with ACL tokens",
   alloc: "Interact with allocations",
+  audit: "Check the audit log",
   deployment: "Interact with deployments",
   eval: "Interact with evaluations",
   job: "Interact with jobs",

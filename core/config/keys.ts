@@ -1,3 +1,4 @@
+import { auditKeys } from "./audit-keys.ts";
 import type { Keys } from "./key.ts";
 
 /**
@@ -224,12 +225,6 @@ const limitsKeys = {
   http_max_conns_per_client: { kind: "int" },
   rpc_handshake_timeout: { kind: "duration" },
   rpc_max_conns_per_client: { kind: "int" },
-} as const satisfies Keys;
-
-const auditKeys = {
-  enabled: { kind: "bool" },
-  sink: { kind: "any" },
-  filter: { kind: "any" },
 } as const satisfies Keys;
 
 const reportingKeys = {

@@ -3,13 +3,13 @@ import type { CallerQuota, HostNames } from "#core/api";
 import type { Clock, Failure, Result, Timers } from "#core/base";
 import type { NodeAnswer, OpenRequest } from "#core/rpc";
 import type { Store, Watches } from "#core/store";
+import type { AuditLog } from "#server/audit";
 import type { AdmissionPolicies, Deployments, Jobs, Maintenance, Namespaces, Quotas, Services } from "#server/jobs";
 import type { Identities, Keyring } from "#server/keyring";
 import type { NodeChanges, NodePools } from "#server/nodes";
 import type { Tokens } from "#server/tokens";
 import type { Variables } from "#server/variables";
 import type { HostVolumes } from "#server/volumes";
-import type { AccessEvent } from "./access/access-event.ts";
 import type { YieldQueue } from "./json-list.ts";
 
 /** Asks the clients that run on the nodes. */
@@ -70,8 +70,7 @@ export interface HttpPorts {
   readonly aclEnabled: boolean;
   readonly clock: Clock;
   readonly namespaceIndexes: NamespaceIndexes;
-  /** Is called for every denial, and after every write. */
-  readonly audit?: ((event: AccessEvent) => void) | undefined;
+  readonly audit?: AuditLog | undefined;
   /** The names under which browsers may call this agent. */
   readonly hostNames: HostNames;
   /** The setting `limits.http_max_conns_per_client`. 0 means that there is no limit. */

@@ -27,6 +27,8 @@ export interface ApiRequest {
   readonly sees?: (namespace: string) => boolean;
   /** The id and the secret of the node that asks for its tasks, separated by a colon. */
   readonly nodeCredentials: string | undefined;
+  /** A handler may add to what the audit log says about its action. It must add no secret. */
+  readonly auditDetails?: Record<string, string>;
   /** Aborts when the caller hangs up or the server stops. */
   readonly signal: AbortSignal;
   /** The memory that a list in the answer uses. */

@@ -22,7 +22,7 @@ export interface Submitter {
   readonly requester: Requester;
   /** Says whether the caller overrides soft-mandatory policies. Fails if the caller wants to and may not. */
   readonly overridesIn: (namespace: string) => Result<boolean>;
-  readonly onVerdict: (job: Job, verdict: AdmissionVerdict) => void;
+  readonly onVerdict: (verdict: AdmissionVerdict) => void;
 }
 
 /** Describes a change from the current state. The result is undefined if the request will not change any job. */
@@ -80,7 +80,7 @@ export class AdmissionPolicies {
       if (change === undefined) return write({ warnings: [] });
       const verdict = await this.#verdict(change, submitter.requester, overrides.value);
       if (!verdict.ok) return verdict;
-      submitter.onVerdict(change.job, verdict.value);
+      submitter.onVerdict(verdict.value);
       return refusalOf(verdict.value) ?? write({ warnings: verdict.value.warnings, job: change.job });
     });
   }

@@ -1,14 +1,13 @@
 import type { WebSocket } from "ws";
 import { type Caller, uncheckedCaller, unknownCaller } from "#core/acl";
 import { type Access, endpoints, parseBool } from "#core/api";
-import { err, type Failure, failure, failureOf, httpStatus, ok, type Result } from "#core/base";
+import { err, type Failure, failure, failureOf, ok, type Result } from "#core/base";
 import { closeWithFailure } from "../command-socket.ts";
-import { handlers } from "../handlers/table.ts";
 import type { HttpPorts } from "../ports.ts";
 import { indexHeaders } from "../read.ts";
 import { failed, type Reply, type Upgrade } from "../reply.ts";
 import type { ApiRequest } from "../request.ts";
-import type { AccessEvent } from "./access-event.ts";
+import { auditDenial, runAudited } from "./audited.ts";
 import { Authenticator, type Credentials, EXPIRED } from "./authenticator.ts";
 import { authorize, type Verdict } from "./authorize.ts";
 import { onHandshake } from "./handshake.ts";
@@ -55,7 +54,7 @@ export class Guard {
         () => !connection.destroyed,
         () => connection.destroy(),
       );
-    const reply = this.#record(request, await handlers[request.endpoint](request, this.#ports));
+    const reply = await runAudited(request, this.#ports);
     if (reply.kind !== "upgrade" || !mayEnd) return reply;
     return { kind: "upgrade", serve: (socket) => this.#serve(socket, reply, check) };
   }
@@ -91,14 +90,13 @@ export class Guard {
       () => isOutdated(check()) && ended.abort(),
       () => ended.abort(),
     );
-    const handler = handlers[request.endpoint];
     try {
-      const reply = await handler({ ...request, signal }, this.#ports);
+      const reply = await runAudited({ ...request, signal }, this.#ports);
       const now = check();
       if (now.refusal) return this.#refuse(now, now.refusal);
-      if (!ended.signal.aborted && !isOutdated(now)) return this.#record(request, reply);
+      if (!ended.signal.aborted && !isOutdated(now)) return reply;
       const options = { ...request.options, minIndex: 0 };
-      return this.#record(now.request, await handler({ ...now.request, options }, this.#ports));
+      return await runAudited({ ...now.request, options }, this.#ports);
     } finally {
       isWaiting = false;
     }
@@ -113,7 +111,7 @@ export class Guard {
         this.#recordRefusal(verdict, refusal);
         return this.#close(socket, refusal);
       }
-      const reply = this.#record(request, handlers[request.endpoint](request, this.#ports) as Reply | Upgrade);
+      const reply = runAudited(request, this.#ports) as Reply | Upgrade;
       if (reply.kind === "upgrade") this.#serve(socket, reply, check);
       else this.#close(socket, failure("bad_request", "text" in reply ? reply.text : "the request is invalid"));
     });
@@ -162,23 +160,8 @@ export class Guard {
     return refusalReply(verdict.request, refusal, this.#ports);
   }
 
-  #recordRefusal({ request, isMissing }: Verdict, { code, hint = "" }: Failure): void {
-    if (!isMissing) this.#audit(request, { outcome: "denied", status: httpStatus(code), reason: hint });
-  }
-
-  /** A handler may still deny a request because of its content. */
-  #record(request: ApiRequest, reply: Reply | Upgrade): Reply | Upgrade {
-    const { kind } = endpoints[request.endpoint];
-    const status = reply.kind === "upgrade" ? 101 : ("status" in reply && reply.status) || 200;
-    if (reply.kind === "text" && status === 403)
-      this.#audit(request, { outcome: "denied", status, reason: reply.headers?.["X-Drover-Hint"] ?? reply.text });
-    else if (kind === "write" || kind === "websocket") this.#audit(request, { outcome: "allowed", status, reason: "" });
-    return reply;
-  }
-
-  #audit(request: ApiRequest, result: Pick<AccessEvent, "outcome" | "status" | "reason">): void {
-    const { caller, address, endpoint, method, params, namespace } = request;
-    this.#ports.audit?.({ caller, address, endpoint, method, params, namespace, ...result });
+  #recordRefusal({ request, isMissing }: Verdict, refusal: Failure): void {
+    if (!isMissing) auditDenial(request, refusal, this.#ports);
   }
 }
 

@@ -25,6 +25,7 @@ export async function admitSent(
   const { job } = sent;
   if (typeof job !== "object" || job === null) return err("bad_request", "Job must be specified", { field: "Job" });
   const own = fieldsOf(job);
+  if (request.auditDetails) request.auditDetails["job"] = own.id;
   if (own.id === "") return err("bad_request", "Job ID hasn't been provided", { field: "Job.ID" });
   if (id !== undefined && own.id !== id) return err("bad_request", mismatch, { field: "Job.ID" });
   const context = contextOf(sent, job, request, ports);

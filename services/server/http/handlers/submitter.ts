@@ -1,4 +1,5 @@
 import { lacking } from "#core/acl";
+import type { AdmissionVerdict } from "#core/admission";
 import { queryBool } from "#core/api";
 import { ok, type Result } from "#core/base";
 import type { Submitter } from "#server/jobs";
@@ -10,8 +11,14 @@ export function submitterOf(request: ApiRequest, isOverrideInBody = false): Subm
   return {
     requester: { kind, name, roles: roleNames, policies: policyNames, isManagement: permissions.isManagement },
     overridesIn: (namespace) => overrides(request, namespace, isOverrideInBody),
-    onVerdict: () => {},
+    onVerdict: (verdict) => noteVerdict(request, verdict),
   };
+}
+
+function noteVerdict({ auditDetails }: ApiRequest, { refusing, overridden }: AdmissionVerdict): void {
+  const [key, violations] = refusing.length > 0 ? ["refusedBy", refusing] : ["overridden", overridden];
+  if (auditDetails && violations.length > 0)
+    auditDetails[key] = [...new Set(violations.map(({ policy }) => policy))].join(",");
 }
 
 function overrides({ caller, query }: ApiRequest, namespace: string, isOverrideInBody: boolean): Result<boolean> {

@@ -1,0 +1,2 @@
+/** Writes the audit log of a server to rotated files. */
+export { AuditLog, type AuditOptions } from "./audit-log.ts";

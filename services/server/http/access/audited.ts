@@ -1,0 +1,94 @@
+import { type EndpointName, endpoints } from "#core/api";
+import { type Failure, httpStatus } from "#core/base";
+import type { AuditLog } from "#server/audit";
+import { handlers } from "../handlers/table.ts";
+import type { HttpPorts } from "../ports.ts";
+import { failed, type Reply, type Upgrade } from "../reply.ts";
+import type { ApiRequest } from "../request.ts";
+import { auditEvent, type AuditOutcome, type Details, namesIn, queryDetails } from "./audit-event.ts";
+
+type Answer = Reply | Upgrade;
+
+/** These endpoints take a body and change nothing. */
+const QUESTIONS: ReadonlySet<EndpointName> = new Set(["job.plan", "jobs.parse", "search.prefix", "search.fuzzy"]);
+
+/** Runs the handler of a request that the guard has let through. The answer is a promise only if the handler's is. */
+export function runAudited(request: ApiRequest, ports: HttpPorts): Answer | Promise<Answer> {
+  const { audit } = ports;
+  if (audit === undefined) return handlers[request.endpoint](request, ports);
+  if (isAction(request)) return runAction(request, ports, audit);
+  return observed(handlers[request.endpoint](request, ports), (answer) => {
+    if (statusOf(answer) === 403) audit.record(auditEvent(request, outcomeOf(answer, {}), ports.state.store()), true);
+  });
+}
+
+export function auditDenial(request: ApiRequest, { code, hint = "" }: Failure, { audit, state }: HttpPorts): void {
+  audit?.record(
+    auditEvent(request, { event: "denied", status: httpStatus(code), details: { reason: hint } }, state.store()),
+    true,
+  );
+}
+
+function isAction({ endpoint, method }: ApiRequest): boolean {
+  const { kind } = endpoints[endpoint];
+  return (
+    !QUESTIONS.has(endpoint) && (kind === "write" || kind === "websocket" || (kind === "local" && method !== "GET"))
+  );
+}
+
+function runAction(request: ApiRequest, ports: HttpPorts, audit: AuditLog): Answer | Promise<Answer> {
+  const { scope } = endpoints[request.endpoint].access;
+  const needsNoPermission = scope === "none" || scope === "caller";
+  const details = needsNoPermission ? loginDetails(request) : requestDetails(request);
+  const received = audit.announce(
+    auditEvent(request, { event: "received", details }, ports.state.store()),
+    needsNoPermission,
+  );
+  if (!received.ok) return failed(received.failure);
+  return observed(handlers[request.endpoint]({ ...request, auditDetails: details }, ports), (answer) => {
+    const outcome = { ...outcomeOf(answer, details), received: received.value };
+    const issuesToken = "AccessorID" in outcome.details;
+    const isBudgeted = received.value === undefined && (needsNoPermission ? !issuesToken : outcome.event === "denied");
+    audit.record(auditEvent(request, outcome, ports.state.store()), isBudgeted);
+  });
+}
+
+/** A stranger must not be able to pose as the receiver of a token, so other fields are left out. */
+function loginDetails({ body }: ApiRequest): Details {
+  const { AuthMethodName } = namesIn(body);
+  return AuthMethodName === undefined ? {} : { AuthMethodName };
+}
+
+function requestDetails(request: ApiRequest): Details {
+  const isPayload = request.endpoint === "job.dispatch.payload";
+  return { ...queryDetails(request), ...(!isPayload && namesIn(request.body)) };
+}
+
+/** The text of an error is left out, because it may quote the body. */
+function outcomeOf(answer: Answer, details: Details): AuditOutcome {
+  const status = statusOf(answer);
+  if (status < 400)
+    return { event: "succeeded", status, details: { ...details, ...(answer.kind === "json" && namesIn(answer.json)) } };
+  if (status !== 403 || answer.kind !== "text")
+    return { event: "refusedBy" in details ? "denied" : "failed", status, details };
+  return { event: "denied", status, details: { ...details, reason: answer.headers?.["X-Drover-Hint"] ?? "" } };
+}
+
+function statusOf(answer: Answer): number {
+  if (answer.kind === "upgrade") return 101;
+  return ("status" in answer && answer.status) || 200;
+}
+
+function observed(answer: Answer | Promise<Answer>, observe: (answer: Answer) => void): Answer | Promise<Answer> {
+  if (!(answer instanceof Promise)) {
+    observe(answer);
+    return answer;
+  }
+  return answer.then(
+    (settled) => observed(settled, observe),
+    (error: unknown) => {
+      observe({ kind: "empty", status: 500 });
+      throw error;
+    },
+  );
+}
