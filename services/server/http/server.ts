@@ -34,6 +34,9 @@ const KEEP_ALIVE_MS = 72_000;
 const CONNECTIONS_MAX = 4096;
 /** The time that a request waits for a server that is still starting. */
 const STARTING_MS = 5000;
+const NO_SENTINEL = failure("enterprise_only", "Nomad Enterprise only endpoint", {
+  hint: "Drover's admission policies are written in CEL; `drover policy init` writes an example",
+});
 const ACL_DISABLED = failure("bad_request", "ACL support disabled", {
   hint: "set acl { enabled = true } in the configuration of the agents, or start them with -acl-enabled",
 });
@@ -161,6 +164,7 @@ export class HttpServer {
     const route = routeOf(method, url.rawPath);
     if (route.kind === "unknown" && /^\/v1(?:\/client)?\/allocation\//.test(url.path))
       return text("resource not found", 404);
+    if (route.kind === "enterprise" && url.path.startsWith("/v1/sentinel/")) return failed(NO_SENTINEL);
     if (route.kind !== "endpoint") return this.#withoutEndpoint(route.kind);
     if ("needsAcl" in endpoints[route.name] && !this.#ports.aclEnabled) return failed(ACL_DISABLED);
     if (this.#webSockets.isAskedBy(request.raw) && endpoints[route.name].kind !== "websocket")
