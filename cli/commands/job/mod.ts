@@ -14,3 +14,5 @@ export { command as runJob } from "./run.ts";
 export { explainWaiting } from "./placement-failure.ts";
 export { runStatus } from "./status.ts";
 export { showObstacles } from "./why-hint.ts";
+export { jobFileFlags, type ReadJob, readJob } from "./job-file.ts";
+export { located } from "./policies.ts";

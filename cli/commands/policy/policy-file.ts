@@ -1,16 +1,13 @@
 import { type AdmissionRule, readAdmissionRules } from "#core/admission-rules";
-import { err, failureOf, ok, type Result } from "#core/base";
-import { type Context, readTextFile } from "#cli/shell";
+import { ok, type Result } from "#core/base";
+import { type Context, readInput } from "#cli/shell";
 
 export async function readPolicyFile(
-  { io }: Context,
+  context: Context,
   path: string,
 ): Promise<Result<{ readonly text: string; readonly rules: readonly AdmissionRule[] }>> {
-  try {
-    const text = path === "-" ? await io.readAll() : readTextFile(path);
-    const rules = readAdmissionRules(text, path === "-" ? "stdin" : path);
-    return rules.ok ? ok({ text, rules: rules.value }) : rules;
-  } catch (error) {
-    return err("io", `Failed to read ${JSON.stringify(path)}: ${failureOf(error).message}`);
-  }
+  const text = await readInput(context, path);
+  if (!text.ok) return text;
+  const rules = readAdmissionRules(text.value, path === "-" ? "stdin" : path);
+  return rules.ok ? ok({ text: text.value, rules: rules.value }) : rules;
 }

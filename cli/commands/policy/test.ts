@@ -6,8 +6,7 @@ import { validateJob } from "#core/jobspec";
 import { type Job, Namespace } from "#core/model";
 import { empty } from "#core/schema";
 import { type Command, type Context, fail, failUsage } from "#cli/shell";
-import { jobFileFlags, type ReadJob, readJob } from "../job/job-file.ts";
-import { located } from "../job/policies.ts";
+import { jobFileFlags, located, type ReadJob, readJob } from "#cli/commands/job";
 import { readPolicyFile } from "./policy-file.ts";
 
 const EXIT_VIOLATED = 2;
