@@ -15,6 +15,7 @@ import {
   type ServerPart,
 } from "#cli/agent";
 import { systemClock, systemRandom, systemTimers } from "#cli/platform";
+import { FileWrapper } from "#server/keyring";
 import { report } from "../ratio.ts";
 import { CpuParts } from "./cpu-parts.ts";
 import { LoopTurns } from "./loop-turns.ts";
@@ -188,7 +189,8 @@ async function open(directory: DataDirectory): Promise<ServerPart> {
     throw new Error(reason.message);
   };
   const machine = { clock: systemClock, timers: systemTimers, random: systemRandom, logger, stop };
-  const server = orThrow(await openServer(options(directory.root), directory, identity, machine as never));
+  const wrapper = new FileWrapper(directory.keystore);
+  const server = orThrow(await openServer(options(directory.root), directory, identity, wrapper, machine as never));
   server.consensus.start();
   await server.consensus.current();
   return server;

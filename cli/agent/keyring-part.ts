@@ -1,6 +1,6 @@
 import type { Clock, Logger, Random, Timers } from "#core/base";
 import type { Consensus } from "#server/consensus";
-import { FileWrapper, Identities, Keyring } from "#server/keyring";
+import { Identities, Keyring, type KeyWrapper } from "#server/keyring";
 import type { Nodes } from "#server/nodes";
 import { identityOptions, upkeepRules } from "./keyring-settings.ts";
 import type { AgentOptions } from "./options.ts";
@@ -14,8 +14,13 @@ interface Machine {
   readonly logger: Logger;
 }
 
-export function openKeyring(options: AgentOptions, keystore: string, consensus: Consensus, machine: Machine): Keyring {
-  const ports = { ...statePorts(consensus, machine), wrapper: new FileWrapper(keystore) };
+export function openKeyring(
+  options: AgentOptions,
+  wrapper: KeyWrapper,
+  consensus: Consensus,
+  machine: Machine,
+): Keyring {
+  const ports = { ...statePorts(consensus, machine), wrapper };
   const keyring = new Keyring(ports, upkeepRules(options.settings));
   consensus.onLeadership(({ isEstablished }) => keyring.lead(isEstablished));
   return keyring;

@@ -11,6 +11,7 @@ import { leaveOptions, openClient } from "./client-part.ts";
 import { type DataDirectory, serverIdentity } from "./data-directory.ts";
 import { type DnsPart, type FindInstances, openDns } from "./dns-part.ts";
 import { httpPorts } from "./http-part.ts";
+import { openKeyWrapper, type OpenWrapper } from "./key-wrapper.ts";
 import { firstKeyWritten } from "./keyring-part.ts";
 import { LocalServices } from "./local-services.ts";
 import type { AgentOptions } from "./options.ts";
@@ -27,6 +28,7 @@ const LEADER_WAIT_MS = 5000;
 interface Parts {
   readonly server: ServerPart;
   audit?: AuditLog | undefined;
+  readonly wrapping: OpenWrapper;
   rpc?: RpcPart;
   http?: HttpServer;
   volumes?: HostVolumes;
@@ -42,9 +44,14 @@ export async function startServerAgent(
 ): Promise<Result<Agent>> {
   const identity = serverIdentity(directory, machine.random);
   if (!identity.ok) return identity;
-  const server = await openServer(options, directory, identity.value, machine);
-  if (!server.ok) return server;
-  const parts: Parts = { server: server.value };
+  const wrapping = await openKeyWrapper(options.settings, directory.keystore, machine);
+  if (!wrapping.ok) return wrapping;
+  const server = await openServer(options, directory, identity.value, wrapping.value.wrapper, machine);
+  if (!server.ok) {
+    wrapping.value.close();
+    return server;
+  }
+  const parts: Parts = { server: server.value, wrapping: wrapping.value };
   const started = await startParts(options, directory, parts, machine);
   if (!started.ok) await closeParts(options, directory, parts);
   return started;
@@ -149,5 +156,6 @@ async function closeParts(options: AgentOptions, directory: DataDirectory, parts
   await parts.http?.close();
   await parts.server.close();
   await parts.audit?.close();
+  parts.wrapping.close();
   if (options.isDev && options.dataDir === "") rmSync(directory.root, { recursive: true, force: true });
 }

@@ -12,7 +12,7 @@ import {
 } from "#core/raft";
 import { type Store, Watches } from "#core/store";
 import { Consensus, restoreNewest } from "#server/consensus";
-import type { Identities, Keyring } from "#server/keyring";
+import type { Identities, Keyring, KeyWrapper } from "#server/keyring";
 import { defaultGarbageRules, Leader, type LeaderOptions, type NodeChange, nodeEvaluations } from "#server/leader";
 import {
   bootstrapBatch,
@@ -73,6 +73,7 @@ export async function openServer(
   options: AgentOptions,
   directory: DataDirectory,
   identity: ServerIdentity,
+  wrapper: KeyWrapper,
   machine: Machine,
 ): Promise<Result<ServerPart>> {
   const snapshots = new SnapshotFolder(directory.snapshots, machine.clock);
@@ -103,7 +104,7 @@ export async function openServer(
   const recovered = await bootstrapIfNew(opened.value, identity, options, snapshot, bootstrapWrite.promise);
   const consensus = consensusOf(options, identity, machine, { recovered, store, snapshots, opened: opened.value });
   link.consensus = consensus;
-  const keyring = openKeyring(options, directory.keystore, consensus, machine);
+  const keyring = openKeyring(options, wrapper, consensus, machine);
   const tokens = openTokens(options, directory.root, { consensus, keyring, disk }, machine);
   return ok(assemble(options, identity, machine, { consensus, log: opened.value.log, disk, keyring, tokens }));
 }

@@ -1,5 +1,6 @@
 import { auditKeys } from "./audit-keys.ts";
 import type { Keys } from "./key.ts";
+import { keyringKeys } from "./keyring-keys.ts";
 
 /**
  * This file lists every key of the agent's configuration, block by block. The keys are those of Nomad
@@ -462,7 +463,7 @@ export const agentKeys = {
   limits: { kind: "block", keys: limitsKeys },
   audit: { kind: "block", keys: auditKeys },
   reporting: { kind: "block", keys: reportingKeys },
-  keyring: { kind: "labelled", keys: {} },
+  keyring: { kind: "labelled", keys: keyringKeys },
   eventlog: { kind: "any" },
   consul: { kind: "block", keys: consulKeys },
   vault: { kind: "block", keys: vaultKeys },

@@ -8,6 +8,7 @@ import type {
   RootKeyAdd,
   RootKeyName,
   RootKeyRemove,
+  RootKeyRewrap,
   RootKeySigner,
   RootKeyUse,
 } from "./keyring-commands.ts";
@@ -57,6 +58,10 @@ function encryptedData(store: Store, keyId: string): string | undefined {
 /** A signing key is never replaced, because the tokens that it has signed would become invalid. */
 function addSigner(applying: Applying, { keyId, signer }: RootKeySigner): Result<Outcome> {
   return applying.store.rootKeys.get(keyId)?.signer ? ok({}) : change(applying, keyId, { signer });
+}
+
+function rewrap(applying: Applying, { keyId, dataKey }: RootKeyRewrap): Result<Outcome> {
+  return change(applying, keyId, { dataKey });
 }
 
 function recordUse(applying: Applying, use: RootKeyUse): Result<Outcome> {
@@ -115,6 +120,7 @@ export const keyringRules = {
   rootKeyActivate: activateRootKey,
   rootKeyRekeyed: finishRekeying,
   rootKeySigner: addSigner,
+  rootKeyRewrap: rewrap,
   rootKeyUse: recordUse,
   rootKeyRemove: removeRootKey,
   nodeKeyChange: changeNodeKey,

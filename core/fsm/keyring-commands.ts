@@ -1,4 +1,4 @@
-import { RootKey, SigningKey } from "#core/model";
+import { RootKey, SigningKey, WrappedKey } from "#core/model";
 import { bool, type DraftFields, type InferFields, int, ref, type Struct, struct, text } from "#core/schema";
 
 const rootKeyAddFields = { key: ref(1, () => RootKey), isFull: bool(2) };
@@ -19,6 +19,14 @@ export interface RootKeySigner extends InferFields<typeof rootKeySignerFields> {
 const RootKeySigner: Struct<RootKeySigner, DraftFields<typeof rootKeySignerFields>> = struct(
   "RootKeySigner",
   rootKeySignerFields,
+);
+
+const rootKeyRewrapFields = { keyId: text(1), dataKey: ref(2, () => WrappedKey) };
+/** Stores a root key as another wrapping key has encrypted it. */
+export interface RootKeyRewrap extends InferFields<typeof rootKeyRewrapFields> {}
+const RootKeyRewrap: Struct<RootKeyRewrap, DraftFields<typeof rootKeyRewrapFields>> = struct(
+  "RootKeyRewrap",
+  rootKeyRewrapFields,
 );
 
 const rootKeyUseFields = { keyId: text(1), signedUntilMs: int(2), signsFromIndex: int(3) };
@@ -49,4 +57,5 @@ export const keyringCommandTypes = {
   rootKeyUse: { number: 144, payload: RootKeyUse },
   rootKeyRemove: { number: 145, payload: RootKeyRemove },
   nodeKeyChange: { number: 146, payload: NodeKeyChange },
+  rootKeyRewrap: { number: 147, payload: RootKeyRewrap },
 } as const;

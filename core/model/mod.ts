@@ -484,5 +484,5 @@ export {
   OneTimeToken,
   StoredAclToken,
 } from "./acl.ts";
-export { RootKey, RootKeyMeta, SigningKey, type WrappedKey } from "./root-key.ts";
+export { RootKey, RootKeyMeta, SigningKey, WrappedKey } from "./root-key.ts";
 export { shownIdentities } from "./shown-identities.ts";

@@ -16,10 +16,15 @@ const RECOVERY =
  * detectable, and lets a restored file coexist with the one that has replaced it.
  */
 export class FileWrapper implements KeyWrapper {
+  readonly provider = "aead";
   readonly #folder: string;
 
   constructor(folder: string) {
     this.#folder = folder;
+  }
+
+  isCurrent({ provider }: WrappedKey): boolean {
+    return provider === this.provider;
   }
 
   async wrap(key: Uint8Array, context: string): Promise<Result<WrappedKey>> {
@@ -29,7 +34,7 @@ export class FileWrapper implements KeyWrapper {
       const wrappingKeyId = fingerprint(wrappingKey);
       // An existing file is synced too, because the agent that wrote it may have been killed before this step.
       await Promise.all([this.#pathOf(wrappingKeyId), this.#folder, dirname(this.#folder)].map(sync));
-      return ok({ provider: "aead", wrappingKeyId, data: seal(wrappingKey, key, context) });
+      return ok({ provider: this.provider, wrappingKeyId, data: seal(wrappingKey, key, context) });
     } catch (error) {
       return err("io", `cannot store the wrapping key in ${this.#folder}: ${failureOf(error).message}`, {
         hint: "make sure that the agent may write there and that the disk has room",

@@ -12,6 +12,7 @@ const SIGNER_CONTEXT = "signing key";
 export class KeyMaterial {
   readonly #wrapper: KeyWrapper;
   readonly #dataKeys = new WeakMap<RootKey["dataKey"], Uint8Array>();
+  readonly #pending = new Map<string, Promise<Result<Uint8Array>>>();
   readonly #privateKeys = new WeakMap<SigningKey, KeyObject>();
 
   constructor(wrapper: KeyWrapper) {
@@ -24,7 +25,14 @@ export class KeyMaterial {
   }
 
   /** Asks the wrapper even if the key is in memory, which shows whether the next agent could read it. */
-  async unwrap({ keyId, dataKey }: RootKey): Promise<Result<Uint8Array>> {
+  unwrap(key: RootKey): Promise<Result<Uint8Array>> {
+    // Callers share one request, so that thousands of tasks do not flood a key service after a restart.
+    const pending = this.#pending.get(key.keyId) ?? this.#unwrap(key).finally(() => this.#pending.delete(key.keyId));
+    this.#pending.set(key.keyId, pending);
+    return pending;
+  }
+
+  async #unwrap({ keyId, dataKey }: RootKey): Promise<Result<Uint8Array>> {
     const unwrapped = await this.#wrapper.unwrap(dataKey, keyId);
     if (!unwrapped.ok) {
       const { code, message, hint } = unwrapped.failure;

@@ -5,3 +5,5 @@ export { Keyring } from "./keyring.ts";
 export { Identities, type IdentityOptions } from "./identities.ts";
 export { publicKeys, verifiedClaims } from "./jwt.ts";
 export type { UpkeepRules } from "./upkeep.ts";
+export type { KeyWrapper } from "./ports.ts";
+export { wrapperSet } from "./wrapper-set.ts";

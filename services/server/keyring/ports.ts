@@ -5,6 +5,10 @@ import type { Store } from "#core/store";
 
 /** Encrypts root keys with a key that is kept outside the state, for example in a file or by a key service. */
 export interface KeyWrapper {
+  /** The label of the provider's `keyring` block. */
+  readonly provider: string;
+  /** Returns false for a key that should be wrapped again, because the configuration names another wrapping key. */
+  isCurrent(wrapped: WrappedKey): boolean;
   /** Resolves only when the result could also be unwrapped after a power failure. */
   wrap(key: Uint8Array, context: string): Promise<Result<WrappedKey>>;
   /** Fails with `corrupt` if the wrapping key is lost. Other failures are taken to be temporary. */

@@ -24,6 +24,7 @@ export class RootKeys {
   readonly material: KeyMaterial;
   readonly #ports: KeyringPorts;
   #lastWrite: Promise<unknown> = Promise.resolve();
+  #firstKey: Promise<Result<RootKey>> | undefined;
   #rotations = 0;
 
   constructor(ports: KeyringPorts) {
@@ -35,11 +36,13 @@ export class RootKeys {
   async active(): Promise<Result<RootKey>> {
     const { rootKeys } = this.#ports.store();
     if (rootKeys.active) return ok(rootKeys.active);
-    return this.#inTurn(async () => {
+    // Callers share one attempt, because each may take seconds while a key service does not answer.
+    this.#firstKey ??= this.#inTurn(async () => {
       if (rootKeys.active) return ok(rootKeys.active);
       const added = await this.#add({});
       return added.ok ? this.find(added.value.key.keyId) : added;
-    });
+    }).finally(() => (this.#firstKey = undefined));
+    return this.#firstKey;
   }
 
   find(keyId: string): Result<RootKey> {
@@ -82,6 +85,17 @@ export class RootKeys {
       if (!current.ok || isRecorded(current.value)) return current;
       return this.#ports.propose({ name: "rootKeyUse", payload: { keyId, signedUntilMs, signsFromIndex } });
     });
+  }
+
+  /** Wraps a key with the active provider. The key itself stays the same, so no data is encrypted again. */
+  async rewrap(key: RootKey): Promise<Result<unknown>> {
+    const { keyId } = key;
+    const clear = await this.material.dataKey(key);
+    const wrapped = clear.ok ? await this.#ports.wrapper.wrap(clear.value, keyId) : clear;
+    if (!wrapped.ok) return wrapped;
+    const written = await this.#ports.propose({ name: "rootKeyRewrap", payload: { keyId, dataKey: wrapped.value } });
+    const stored = written.ok ? this.find(keyId) : written;
+    return stored.ok ? this.material.dataKey(stored.value) : stored;
   }
 
   async #add({ isFull = false, publishTimeMs = 0 }: Rotation): Promise<Result<Rotated>> {

@@ -43,7 +43,7 @@ export class Upkeep {
     this.#timer?.cancel();
     if (!this.#isLeader) return;
     const { store, clock, timers } = this.#ports;
-    const results = [await this.#ensureReadableKey(), await this.#rotateIfDue()];
+    const results = [await this.#ensureReadableKey(), await this.#rotateIfDue(), ...(await this.#moveKeys())];
     for (const key of store().rootKeys.all)
       results.push(await this.#keys.material.unwrap(key), await this.#retire(key));
     if (!this.#isLeader) return;
@@ -68,6 +68,16 @@ export class Upkeep {
         hint: "back up the new wrapping key",
       });
     return rotated;
+  }
+
+  async #moveKeys(): Promise<Result<unknown>[]> {
+    const { store, wrapper, logger } = this.#ports;
+    const results: Result<unknown>[] = [];
+    for (const key of store().rootKeys.all)
+      if (!wrapper.isCurrent(key.dataKey)) results.push(await this.#keys.rewrap(key));
+    if (results.length > 0 && results.every((result) => result.ok))
+      logger.log("info", `all root keys have moved to the provider ${wrapper.provider}`);
+    return results;
   }
 
   async #rotateIfDue(): Promise<Result<unknown>> {
