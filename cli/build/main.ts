@@ -34,6 +34,7 @@ const groups: Readonly<Record<string, string>> = {
   quota: "Interact with quotas",
   scaling: "Interact with the Nomad scaling endpoint",
   service: "Interact with registered services",
+  setup: "Prepare Consul and Vault for workload identities",
   system: "Interact with the system API",
   template: "Render and check templates",
   var: "Interact with variables",

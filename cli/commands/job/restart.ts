@@ -1,9 +1,8 @@
-import { createInterface } from "node:readline/promises";
 import { err, ok, type Result, shortId } from "#core/base";
 import { Allocation, AllocListStub } from "#core/model";
 import { encodeValue } from "#core/wire";
 import { timestamp } from "#cli/render";
-import { type Command, type Context, fail, failUsage, untilAnswered } from "#cli/shell";
+import { type Command, confirm, type Context, fail, failUsage, untilAnswered } from "#cli/shell";
 import { findJob } from "./find.ts";
 import { readRestartOptions, type RestartOptions } from "./restart-options.ts";
 
@@ -124,15 +123,7 @@ class Restart {
   }
 
   async #ask(question: string): Promise<boolean> {
-    const prompt = createInterface({ input: process.stdin, output: process.stderr });
-    try {
-      const answer = await prompt.question(`${question} [y/N] `, { signal: this.#context.signal });
-      return /^y(es)?$/i.test(answer.trim());
-    } catch {
-      return false;
-    } finally {
-      prompt.close();
-    }
+    return confirm(this.#context, question);
   }
 
   async #restart({ id, taskStates }: AllocListStub): Promise<Result<Allocation>> {

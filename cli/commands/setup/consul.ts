@@ -1,0 +1,21 @@
+import { consulSetup } from "#cli/setup";
+import { type Command, failUsage } from "#cli/shell";
+import { runSetup, setupFlags } from "./run-setup.ts";
+
+export const command: Command = {
+  path: ["setup", "consul"],
+  summary: "Setup a Consul cluster for Nomad integration",
+  usage: "[options]",
+  help: `Lets tasks log in to Consul with an identity for the audience consul.io. Tasks of the
+default namespace may then read all keys, nodes and services. Existing objects are
+not changed. The command reads CONSUL_HTTP_ADDR and CONSUL_HTTP_TOKEN.`,
+  usesApi: true,
+  flags: [
+    ...setupFlags,
+    { name: "check", type: "bool", help: "Only lists what is missing, and exits with 1 if anything is." },
+  ],
+  async run(context) {
+    if (context.args.length > 0) return failUsage(context, "This command takes no arguments");
+    return runSetup(context, (keys) => consulSetup(context.env, keys));
+  },
+};

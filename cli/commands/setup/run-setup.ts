@@ -1,0 +1,57 @@
+import { err, failure, failureOf, ok, type Result } from "#core/base";
+import type { KeySource, Resource, Setup } from "#cli/setup";
+import { confirm, type Context, fail, type Flag, readTextFile } from "#cli/shell";
+
+export const setupFlags: readonly Flag[] = [
+  {
+    name: "jwks-url",
+    type: "text",
+    value: "url",
+    help: "The address of the region's public keys. Default /.well-known/jwks.json of the agent.",
+  },
+  { name: "jwks-ca-file", type: "text", value: "path", help: "The CA certificate that verifies -jwks-url." },
+  { name: "destroy", type: "bool", help: "Removes everything that this command creates." },
+  { name: "y", type: "bool", help: "Does not ask for confirmation." },
+];
+
+/** Creates the resources that are missing, or removes those that exist. After a failure, another run continues the work. */
+export async function runSetup(context: Context, open: (keys: KeySource) => Result<Setup>): Promise<number> {
+  const keys = keySourceOf(context);
+  const setup = keys.ok ? open(keys.value) : keys;
+  if (!setup.ok) return fail(context, "Error: ", setup.failure);
+  return change(context, setup.value).finally(() => setup.value.close());
+}
+
+function keySourceOf({ flags, address }: Context): Result<KeySource> {
+  const [url = `${address}/.well-known/jwks.json`, caFile] = [flags.text("jwks-url"), flags.text("jwks-ca-file")];
+  try {
+    return ok({ url, caPem: caFile ? readTextFile(caFile) : "" });
+  } catch (error) {
+    return err("io", `cannot read -jwks-ca-file: ${failureOf(error).message}`);
+  }
+}
+
+async function change(context: Context, { address, resources }: Setup): Promise<number> {
+  const { flags, io } = context;
+  const action = flags.bool("destroy") ? "remove" : "create";
+  const pending: Resource[] = [];
+  for (const resource of action === "remove" ? resources.toReversed() : resources) {
+    const exists = await resource.exists();
+    if (!exists.ok) return fail(context, `Error reading the ${resource.name}: `, exists.failure);
+    if (exists.value === (action === "remove")) pending.push(resource);
+  }
+  if (pending.length === 0) {
+    io.out(`There is nothing to ${action} at ${address}.\n`);
+    return 0;
+  }
+  io.out(`To ${action} at ${address}:\n${pending.map(({ name }) => `  ${name}\n`).join("")}`);
+  if (flags.bool("check")) return 1;
+  if (!flags.bool("y") && !(process.stdin.isTTY && (await confirm(context, "Continue?"))))
+    return fail(context, "", failure("cancelled", "Nothing was changed.", { hint: "confirm with -y" }));
+  for (const resource of pending) {
+    const done = await resource[action]();
+    if (!done.ok) return fail(context, `Error: cannot ${action} the ${resource.name}: `, done.failure);
+  }
+  io.out("Done.\n");
+  return 0;
+}
