@@ -21,7 +21,7 @@ export function httpPorts(
   client: () => ClientNode | undefined,
   self: SelfReport,
   machine: Machine,
-): Omit<HttpPorts, "volumes"> {
+): Omit<HttpPorts, "gossipKeys" | "volumes"> {
   const { consensus, watches, jobs, deployments, nodeChanges, nodePools } = server;
   return {
     state: {

@@ -11,7 +11,6 @@ it.each<[string, AgentSettings]>([
   ["tls.rpc", { tls: { rpc: true, ca_file: "ca.pem" } }],
   ["tls.verify_https_client", { tls: { verify_https_client: true } }],
   ["tls.verify_server_hostname", { tls: { verify_server_hostname: true } }],
-  ["server.encrypt", { server: { encrypt: "c2VjcmV0" } }],
 ])("refuses to start without the protection that %s asks for", (field, settings) => {
   expect(resolved(settings)).toMatchObject({ ok: false, failure: { code: "not_built", field } });
 });

@@ -195,7 +195,7 @@ function check(options: AgentOptions): Result<AgentOptions> {
 const TLS_SWITCHES = ["http", "rpc", "verify_https_client", "verify_server_hostname"] as const;
 
 /** Refuses settings that ask for protection which this version lacks, instead of running without it. */
-function refuseUnprotected({ tls, server }: AgentSettings): Result<never> | undefined {
+function refuseUnprotected({ tls }: AgentSettings): Result<never> | undefined {
   const tlsSwitch = TLS_SWITCHES.find((name) => tls?.[name]);
   if (tlsSwitch !== undefined)
     return err(
@@ -206,10 +206,5 @@ function refuseUnprotected({ tls, server }: AgentSettings): Result<never> | unde
         hint: "remove the tls block and bind to loopback or to a network that you trust",
       },
     );
-  if (server?.encrypt)
-    return err("not_built", "server.encrypt: this version does not support encrypted gossip", {
-      field: "server.encrypt",
-      hint: "remove server.encrypt and bind to loopback or to a network that you trust",
-    });
   return undefined;
 }

@@ -12,7 +12,7 @@ import { type DataDirectory, serverIdentity } from "./data-directory.ts";
 import { type DnsPart, type FindInstances, openDns } from "./dns-part.ts";
 import { httpPorts } from "./http-part.ts";
 import { openKeyWrapper, type OpenWrapper } from "./key-wrapper.ts";
-import { firstKeyWritten } from "./keyring-part.ts";
+import { firstKeyWritten, openGossipKeys } from "./keyring-part.ts";
 import { LocalServices } from "./local-services.ts";
 import type { AgentOptions } from "./options.ts";
 import { openRpc, type RpcPart } from "./rpc-part.ts";
@@ -67,6 +67,8 @@ async function startParts(
   const audit = await openAudit(options.settings, directory, machine);
   if (!audit.ok) return audit;
   parts.audit = audit.value;
+  const gossipKeys = openGossipKeys(options, directory.root, machine.logger);
+  if (!gossipKeys.ok) return gossipKeys;
   const self = new SelfReport(options, { server, client: () => parts.client });
   const rpc = await openRpc(
     options,
@@ -79,7 +81,7 @@ async function startParts(
   parts.rpc = rpc.value;
   const ports = httpPorts(options, server, rpc.value.streams, () => parts.client, self, machine);
   parts.volumes = openVolumes(server, ports.clients, machine);
-  const http = new HttpServer({ ...ports, volumes: parts.volumes, audit: parts.audit });
+  const http = new HttpServer({ ...ports, gossipKeys: gossipKeys.value, volumes: parts.volumes, audit: parts.audit });
   parts.http = http;
   const bound = await http.listen(options.httpAddress, options.ports.http);
   if (!bound.ok) return bound;

@@ -1,6 +1,6 @@
 import { type Endpoint, inRegion, READ, WRITE } from "./endpoint.ts";
 
-/** The endpoints for root keys and the tokens that they sign. */
+/** The endpoints for root keys, the tokens that they sign, and gossip keys. */
 export const keyringEndpoints = {
   "keyring.list": {
     methods: READ,
@@ -27,6 +27,34 @@ export const keyringEndpoints = {
     access: inRegion("operator:keyring-delete"),
     query: { force: { type: "bool", help: "remove the key even if it is in use" } },
     help: "removes a root key",
+  },
+  "agent.keyring.list": {
+    methods: [...READ, ...WRITE],
+    path: "/v1/agent/keyring/list",
+    kind: "local",
+    access: inRegion("agent:write"),
+    help: "lists the gossip encryption keys",
+  },
+  "agent.keyring.install": {
+    methods: WRITE,
+    path: "/v1/agent/keyring/install",
+    kind: "local",
+    access: inRegion("agent:write"),
+    help: "installs a gossip encryption key",
+  },
+  "agent.keyring.use": {
+    methods: WRITE,
+    path: "/v1/agent/keyring/use",
+    kind: "local",
+    access: inRegion("agent:write"),
+    help: "changes the primary gossip encryption key",
+  },
+  "agent.keyring.remove": {
+    methods: WRITE,
+    path: "/v1/agent/keyring/remove",
+    kind: "local",
+    access: inRegion("agent:write"),
+    help: "removes a gossip encryption key",
   },
   "openid.keys": {
     methods: READ,

@@ -10,6 +10,7 @@
 export type { GossipEffect, GossipEvent } from "./effect.ts";
 export { decodePacket, decodePushPull, encodeMessage, encodePacket, encodePushPull } from "./codec.ts";
 export { Gossip } from "./gossip.ts";
+export { KeyRing } from "./key-ring.ts";
 export { isReachable, type Member } from "./member.ts";
 export type { GossipMessage } from "./message.ts";
 export {

@@ -5,7 +5,7 @@ import type { NodeAnswer, OpenRequest } from "#core/rpc";
 import type { Store, Watches } from "#core/store";
 import type { AuditLog } from "#server/audit";
 import type { AdmissionPolicies, Deployments, Jobs, Maintenance, Namespaces, Quotas, Services } from "#server/jobs";
-import type { Identities, Keyring } from "#server/keyring";
+import type { GossipKeys, Identities, Keyring } from "#server/keyring";
 import type { NodeChanges, NodePools } from "#server/nodes";
 import type { Tokens } from "#server/tokens";
 import type { Variables } from "#server/variables";
@@ -51,6 +51,7 @@ export interface HttpPorts {
   readonly jobs: Jobs;
   readonly admissionPolicies: AdmissionPolicies;
   readonly keyring: Keyring;
+  readonly gossipKeys: GossipKeys;
   readonly identities: Identities;
   readonly deployments: Deployments;
   readonly nodes: NodeChanges;

@@ -7,3 +7,4 @@ export { publicKeys, verifiedClaims } from "./jwt.ts";
 export type { UpkeepRules } from "./upkeep.ts";
 export type { KeyWrapper } from "./ports.ts";
 export { wrapperSet } from "./wrapper-set.ts";
+export { type GossipKeyChange, GossipKeys, parseGossipKey } from "./gossip-keys.ts";

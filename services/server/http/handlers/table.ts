@@ -8,6 +8,7 @@ import { clientHandlers } from "./clients.ts";
 import { commandHandlers } from "./commands.ts";
 import { deploymentWrites } from "./deployments.ts";
 import { evaluationReads } from "./evaluations.ts";
+import { gossipKeyHandlers } from "./gossip-keys.ts";
 import type { Handlers } from "./handler.ts";
 import { jobLaunches } from "./job-launches.ts";
 import { jobLogs } from "./job-logs.ts";
@@ -61,6 +62,7 @@ export const handlers: Handlers = {
   ...quotaHandlers,
   ...maintenanceHandlers,
   ...keyringHandlers,
+  ...gossipKeyHandlers,
   ...operatorHandlers,
   ...serviceHandlers,
   ...tokenHandlers,
