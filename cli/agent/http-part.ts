@@ -33,6 +33,7 @@ export function httpPorts(
     jobs,
     admissionPolicies: server.admissionPolicies,
     keyring: server.keyring,
+    signIn: server.signIn,
     identities: server.identities,
     deployments,
     nodes: nodeChanges,

@@ -26,6 +26,7 @@ import {
   SEGMENT_BYTES,
 } from "#server/log";
 import { Nodes } from "#server/nodes";
+import type { SignIn } from "#server/sign-in";
 import { SnapshotFolder } from "#server/snapshot";
 import type { Tokens } from "#server/tokens";
 import type { Variables } from "#server/variables";
@@ -35,6 +36,7 @@ import { DiskRoom } from "./disk-room.ts";
 import { openIdentities, openKeyring } from "./keyring-part.ts";
 import type { AgentOptions } from "./options.ts";
 import { schedulerDefaults } from "./scheduler-defaults.ts";
+import { openSignIn } from "./sign-in-part.ts";
 import { openTokens } from "./tokens-part.ts";
 import { createUserServices, type UserServices } from "./user-services.ts";
 import { openVariables } from "./variables-part.ts";
@@ -63,6 +65,7 @@ export interface ServerPart extends UserServices {
   readonly identities: Identities;
   readonly leader: Leader;
   readonly nodes: Nodes;
+  readonly signIn: SignIn;
   readonly tokens: Tokens;
   readonly variables: Variables;
   readonly watches: Watches;
@@ -228,6 +231,7 @@ function assemble(
     identities,
     leader,
     nodes,
+    signIn: openSignIn(options, { consensus, keyring, tokens }, machine),
     tokens,
     variables,
     watches,

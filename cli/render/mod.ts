@@ -12,4 +12,4 @@ export { futureReschedules, rescheduleState } from "./reschedule.ts";
 export { ago, timestamp } from "./times.ts";
 export { percentText, sizeText } from "./sizes.ts";
 export { nodeVolumeParts, taskVolumeParts } from "./volumes.ts";
-export { tokenText } from "./tokens.ts";
+export { exactTime, tokenText } from "./tokens.ts";

@@ -21,6 +21,6 @@ export function tokenText(token: AclToken): string {
 }
 
 /** Formats a time as `2006-01-02 15:04:05.123 +0000 UTC`, which is how Nomad shows the times of tokens. */
-function exactTime(timeMs: number | null): string {
+export function exactTime(timeMs: number | null): string {
   return timeMs ? new Date(timeMs).toISOString().replace("T", " ").replace("Z", " +0000 UTC") : "";
 }

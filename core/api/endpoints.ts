@@ -21,6 +21,7 @@ import { quotaEndpoints } from "./quota-endpoints.ts";
 import { regionEndpoints } from "./region-endpoints.ts";
 import { operatorEndpoints } from "./operator-endpoints.ts";
 import { serviceEndpoints } from "./service-endpoints.ts";
+import { signInEndpoints } from "./sign-in-endpoints.ts";
 import { tokenEndpoints } from "./token-endpoints.ts";
 import { variableEndpoints } from "./variable-endpoints.ts";
 import { volumeEndpoints } from "./volume-endpoints.ts";
@@ -422,6 +423,7 @@ export const endpoints = {
   ...quotaEndpoints,
   ...operatorEndpoints,
   ...clientEndpoints,
+  ...signInEndpoints,
   ...tokenEndpoints,
   "acl.token.self": {
     methods: READ,
@@ -458,17 +460,4 @@ export const enterpriseRoutes: readonly string[] = [
   "/v1/recommendation/:id",
   "/v1/recommendations/apply",
   "/v1/operator/utilization",
-];
-
-/** These routes exist only while access control is on. */
-export const aclRoutes: readonly string[] = [
-  "/v1/acl/auth-methods",
-  "/v1/acl/auth-method",
-  "/v1/acl/auth-method/:name",
-  "/v1/acl/binding-rules",
-  "/v1/acl/binding-rule",
-  "/v1/acl/binding-rule/:id",
-  "/v1/acl/oidc/auth-url",
-  "/v1/acl/oidc/complete-auth",
-  "/v1/acl/login",
 ];

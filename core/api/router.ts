@@ -1,12 +1,12 @@
 import type { Endpoint, Method } from "./endpoint.ts";
-import { aclRoutes, type EndpointName, endpoints, enterpriseRoutes } from "./endpoints.ts";
+import { type EndpointName, endpoints, enterpriseRoutes } from "./endpoints.ts";
 
 export type PathParams = Readonly<Record<string, string>>;
 
 /** The meaning of a method and a path. */
 export type Route =
   | { readonly kind: "endpoint"; readonly name: EndpointName; readonly params: PathParams }
-  | { readonly kind: "wrong-method" | "unknown" | "enterprise" | "acl" };
+  | { readonly kind: "wrong-method" | "unknown" | "enterprise" };
 
 interface Pattern {
   readonly expression: RegExp;
@@ -17,7 +17,7 @@ interface Pattern {
    */
   readonly weight: number;
   readonly byMethod: ReadonlyMap<string, EndpointName>;
-  readonly kind: "endpoint" | "enterprise" | "acl";
+  readonly kind: "endpoint" | "enterprise";
 }
 
 const patterns = compile();
@@ -68,7 +68,6 @@ function compile(): readonly Pattern[] {
   const none = new Map<string, EndpointName>();
   const others = [
     ...enterpriseRoutes.map((path) => patternOf(path, none, "enterprise")),
-    ...aclRoutes.map((path) => patternOf(path, none, "acl")),
     // Nomad's API answers unknown routes of the keyring as if the method was wrong.
     patternOf("/v1/operator/keyring/:rest+", none, "endpoint"),
   ];

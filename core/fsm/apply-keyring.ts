@@ -52,6 +52,7 @@ function finishRekeying(applying: Applying, { keyId }: RootKeyName): Result<Outc
 function encryptedData(store: Store, keyId: string): string | undefined {
   if (store.variables.usesKey(keyId)) return "variables";
   if (store.tokens.usesKey(keyId)) return "ACL tokens";
+  if (store.signIn.encryptedWith(keyId).length > 0) return "auth methods";
   return undefined;
 }
 

@@ -48,6 +48,7 @@ import { keyringCommandTypes } from "./keyring-commands.ts";
 import { AllocationReplace, EvaluationsDelete, SummariesRepair } from "./maintenance-commands.ts";
 import { NamespaceDelete, NamespacePut } from "./namespace-commands.ts";
 import { ServiceDelete } from "./service-commands.ts";
+import { signInCommandTypes } from "./sign-in-commands.ts";
 import { tokenCommandTypes } from "./token-commands.ts";
 import { quotaCommandTypes } from "./quota-commands.ts";
 import { variableCommandTypes } from "./variable-commands.ts";
@@ -404,6 +405,7 @@ export const commandTypes = {
   summariesRepair: { number: 73, payload: SummariesRepair },
   allocationReplace: { number: 78, payload: AllocationReplace },
   ...keyringCommandTypes,
+  ...signInCommandTypes,
   ...tokenCommandTypes,
   ...admissionCommandTypes,
   ...quotaCommandTypes,

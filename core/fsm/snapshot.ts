@@ -3,6 +3,7 @@ import {
   AclPolicy,
   AclRole,
   AdmissionPolicy,
+  BindingRule,
   Deployment,
   Evaluation,
   HostVolume,
@@ -19,6 +20,7 @@ import {
   SchedulerConfiguration,
   StoredAclToken,
   StoredQuota,
+  StoredAuthMethod,
   StoredVariable,
 } from "#core/model";
 import type { Struct } from "#core/schema";
@@ -168,6 +170,18 @@ const sections: readonly Section[] = [
     StoredAclToken,
     (store) => store.tokens.values(),
     (store, row) => store.tokens.put(row),
+  ),
+  section(
+    90,
+    StoredAuthMethod,
+    (store) => store.authMethods.values(),
+    (store, row) => store.signIn.putMethod(row),
+  ),
+  section(
+    91,
+    BindingRule,
+    (store) => store.bindingRules.values(),
+    (store, row) => store.signIn.putRule(row),
   ),
 ];
 

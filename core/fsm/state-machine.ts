@@ -26,6 +26,7 @@ import { applyForcedRetry } from "./apply-retry.ts";
 import { applyJobScale } from "./apply-scale.ts";
 import { applySchedulerConfigure } from "./apply-scheduler.ts";
 import { applyServiceDelete } from "./apply-services.ts";
+import { signInRules } from "./apply-sign-in.ts";
 import { tokenRules } from "./apply-tokens.ts";
 import { variableRules } from "./apply-variables.ts";
 import { applyJobStability, applyVersionTagging } from "./apply-versions.ts";
@@ -195,6 +196,7 @@ const rules: { readonly [N in CommandName]: Rule<N> } = {
   evaluationsDelete: applyEvaluationsDelete,
   summariesRepair: applySummariesRepair,
   ...keyringRules,
+  ...signInRules,
   ...tokenRules,
   ...admissionRules,
   ...quotaRules,

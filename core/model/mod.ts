@@ -486,3 +486,4 @@ export {
 } from "./acl.ts";
 export { RootKey, RootKeyMeta, SigningKey, WrappedKey } from "./root-key.ts";
 export { shownIdentities } from "./shown-identities.ts";
+export * from "./sign-in.ts";

@@ -21,6 +21,8 @@ export const tableNames = [
   "acl_token_bootstrap",
   "acl_policy",
   "acl_roles",
+  "acl_auth_methods",
+  "acl_binding_rules",
   "host_volumes",
   "host_volume_claims",
   "variables",

@@ -2,6 +2,7 @@ import type {
   AclPolicy,
   AclRole,
   AdmissionPolicy,
+  BindingRule,
   Deployment,
   Evaluation,
   Job,
@@ -16,6 +17,7 @@ import type {
   SchedulerConfiguration,
   StoredAclToken,
   StoredQuota,
+  StoredAuthMethod,
   StoredVariable,
 } from "#core/model";
 import { type AllocationColumns, type AllocationTable } from "./allocation-table.ts";
@@ -63,6 +65,8 @@ export interface FrozenStore extends Disposable {
   readonly tokens: RowTable<StoredAclToken>;
   readonly policies: RowTable<AclPolicy>;
   readonly roles: RowTable<AclRole>;
+  readonly authMethods: RowTable<StoredAuthMethod>;
+  readonly bindingRules: RowTable<BindingRule>;
   readonly periodicLaunches: RowTable<PeriodicLaunch>;
   readonly scalingEvents: RowTable<JobScalingEvents>;
   readonly variables: RowTable<StoredVariable>;

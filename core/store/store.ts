@@ -33,6 +33,7 @@ import { RootKeyTable } from "./root-key-table.ts";
 import { RowTable, rowKey, versionKey } from "./row-table.ts";
 import { SequencedTable } from "./sequenced-table.ts";
 import { ServiceTable } from "./service-table.ts";
+import { SignInTables } from "./sign-in-tables.ts";
 import { TokenTable } from "./token-table.ts";
 import { VariableTable } from "./variable-table.ts";
 import { VolumeTable } from "./volume-table.ts";
@@ -66,6 +67,7 @@ export class Store {
   readonly tokens = new TokenTable((change) => this.#note(change));
   readonly policies = new PolicyTable((change) => this.#note(change));
   readonly roles = new RoleTable((change) => this.#note(change));
+  readonly signIn = new SignInTables((change) => this.#note(change));
   readonly services = new ServiceTable(this.allocations, (change) => this.#note(change));
   readonly variables = new VariableTable((change) => this.#note(change));
   readonly volumes = new VolumeTable((change) => this.#note(change));
@@ -148,6 +150,8 @@ export class Store {
       tokens: this.tokens.rows.clone(),
       policies: this.policies.rows.clone(),
       roles: this.roles.rows.clone(),
+      authMethods: this.signIn.methods.clone(),
+      bindingRules: this.signIn.rules.clone(),
       periodicLaunches: this.periodicLaunches.clone(),
       scalingEvents: this.scalingEvents.clone(),
       variables: this.variables.rows.clone(),

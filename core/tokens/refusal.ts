@@ -6,7 +6,7 @@ export const LABEL_LENGTH_MAX = 256;
 export const NAME_FORM = /^[a-zA-Z0-9-]{1,128}$/;
 export const NAME_HINT = "a name consists of 1 to 128 letters, digits and hyphens";
 
-type Subject = "token" | "policy" | "role";
+type Subject = "token" | "policy" | "role" | "auth method" | "binding rule";
 export type Check = readonly [isWrong: boolean, problem: string, hint?: string];
 
 /** Refuses a request in the words of Nomad's API. */

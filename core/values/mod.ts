@@ -28,3 +28,4 @@ export {
 export { chooseInstances } from "./rendezvous.ts";
 export { RunningHours } from "./running-hours.ts";
 export { parseBytes } from "./sizes.ts";
+export { addressScope } from "./address-scope.ts";

@@ -2,7 +2,7 @@ import type { Field, Struct } from "#core/schema";
 
 /** Go spells these words in capitals. */
 const initialisms = new Set(
-  "acl ca cidr cni cpu csi db dc dns fs gc grpc hcl http id iops ip mb numa rpc rss sds sni tg tls ttl ui uid url".split(
+  "acl ca cidr cni cpu csi db dc dns fs gc grpc hcl http id iops ip jwks jwt mb numa oidc pkce rpc rss sds sni tg tls ttl ui uid uri url".split(
     " ",
   ),
 );
@@ -13,6 +13,7 @@ const exceptions: ReadonlyMap<string, string> = new Map(
     "AclPolicyWithRules.rulesJson": "RulesJSON",
     "AllocatedCpuResources.cpuShares": "CpuShares",
     "AllocatedTaskResources.cpu": "Cpu",
+    "AuthMethodConfig.discoveryCaPem": "DiscoveryCaPem",
     "ConsulSidecarService.disableDefaultTcpCheck": "DisableDefaultTCPCheck",
     "JobUILink.url": "Url",
     "LegacyNodeCpuResources.cpuShares": "CpuShares",
@@ -23,6 +24,8 @@ const exceptions: ReadonlyMap<string, string> = new Map(
     "NodeReservedResources.cpu": "Cpu",
     "NodeResources.cpu": "Cpu",
     "ResourceUsage.cpuStats": "CpuStats",
+    "SelectorInput.list": "list",
+    "SelectorInput.value": "value",
     "Template.uid": "Uid",
     "VolumeMount.seLinuxLabel": "SELinuxLabel",
   }),

@@ -7,6 +7,7 @@ import type { AuditLog } from "#server/audit";
 import type { AdmissionPolicies, Deployments, Jobs, Maintenance, Namespaces, Quotas, Services } from "#server/jobs";
 import type { GossipKeys, Identities, Keyring } from "#server/keyring";
 import type { NodeChanges, NodePools } from "#server/nodes";
+import type { SignIn } from "#server/sign-in";
 import type { Tokens } from "#server/tokens";
 import type { Variables } from "#server/variables";
 import type { HostVolumes } from "#server/volumes";
@@ -57,6 +58,7 @@ export interface HttpPorts {
   readonly nodes: NodeChanges;
   readonly nodePools: NodePools;
   readonly volumes: HostVolumes;
+  readonly signIn: SignIn;
   readonly tokens: Tokens;
   readonly variables: Variables;
   readonly namespaces: Namespaces;

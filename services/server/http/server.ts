@@ -162,7 +162,7 @@ export class HttpServer {
     const url = splitUrl(request.originalUrl);
     if (url.rawPath.includes("//")) return redirect(url.rawPath.replace(/\/{2,}/g, "/") + url.search);
     const route = routeOf(method, url.rawPath);
-    if (route.kind === "unknown" && /^\/v1(?:\/client)?\/allocation\//.test(url.path))
+    if (route.kind === "unknown" && /^\/v1\/(?:(?:client\/)?allocation|agent\/keyring)\//.test(url.path))
       return text("resource not found", 404);
     if (route.kind === "enterprise" && url.path.startsWith("/v1/sentinel/")) return failed(NO_SENTINEL);
     if (route.kind !== "endpoint") return this.#withoutEndpoint(route.kind);
@@ -176,10 +176,7 @@ export class HttpServer {
   #withoutEndpoint(kind: Exclude<Route["kind"], "endpoint">): Reply {
     if (kind === "unknown") return { kind: "empty", status: 404 };
     if (kind === "enterprise") return text("Nomad Enterprise only endpoint", 501);
-    if (kind === "wrong-method") return text("Invalid method", 405);
-    return this.#ports.aclEnabled
-      ? text("this version does not support access control", 501)
-      : text("ACL support disabled", 400);
+    return text("Invalid method", 405);
   }
 
   async #handle(request: FastifyRequest, reply: FastifyReply): Promise<Reply | Upgrade> {

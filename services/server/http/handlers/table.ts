@@ -29,6 +29,7 @@ import { operatorHandlers } from "./operator.ts";
 import { quotaHandlers } from "./quotas.ts";
 import { scalingHandlers } from "./scaling.ts";
 import { serviceHandlers } from "./services.ts";
+import { signInHandlers } from "./sign-in.ts";
 import { tokenHandlers } from "./tokens.ts";
 import { variableHandlers } from "./variables.ts";
 import { versionWrites } from "./version-writes.ts";
@@ -65,6 +66,7 @@ export const handlers: Handlers = {
   ...gossipKeyHandlers,
   ...operatorHandlers,
   ...serviceHandlers,
+  ...signInHandlers,
   ...tokenHandlers,
   ...aclPolicyHandlers,
   ...variableHandlers,

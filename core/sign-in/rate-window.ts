@@ -1,0 +1,25 @@
+const COUNTED_KEYS_MAX = 100_000;
+
+/** Allows each key a number of events in each period. All counts are dropped together, so no timer is needed. */
+export class RateWindow {
+  readonly #eventsMax: number;
+  readonly #periodMs: number;
+  readonly #counts = new Map<string, number>();
+  #endMs = -Infinity;
+
+  constructor(eventsMax: number, periodMs: number) {
+    this.#eventsMax = eventsMax;
+    this.#periodMs = periodMs;
+  }
+
+  take(key: string, nowMs: number): boolean {
+    // A full table starts a new period, because refusing new keys would let an attacker lock everybody out.
+    if (nowMs >= this.#endMs || this.#counts.size >= COUNTED_KEYS_MAX) {
+      this.#counts.clear();
+      this.#endMs = nowMs + this.#periodMs;
+    }
+    const count = (this.#counts.get(key) ?? 0) + 1;
+    this.#counts.set(key, count);
+    return count <= this.#eventsMax;
+  }
+}

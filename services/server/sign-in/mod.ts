@@ -1,0 +1,2 @@
+/** Stores auth methods and binding rules, and exchanges JWTs and OIDC sign-ins for ACL tokens. */
+export { SignIn } from "./sign-in.ts";
