@@ -2,6 +2,7 @@
  * Runs `npm run bench -- [name …]`. Most results are ratios of two measurements from the same run, so that the speed of
  * the machine matters little. Each is printed with its median, its range and its goal.
  */
+import { access } from "./access.ts";
 import { c2mCore, c2mGoals } from "./c2m/core.ts";
 import { commits } from "./commits.ts";
 import { jobspec } from "./jobspec.ts";
@@ -24,6 +25,7 @@ const benches = new Map<string, () => Promise<boolean>>(
     // CI runs this on a machine that is busy with other work, so only processor times have goals. Compiling the code
     // takes the same time in a run of any length, so without a warm-up it would count twenty times as much here.
     "c2m-core-short": () => c2mCore({ jobs: 100, nodes: 305, warmUpJobs: 20, goals: { cpuMs: 0.1, turnMs: 100 } }),
+    access,
     commits,
     "scheduler-rates": async () => schedulerRates(),
     "scheduler-steps": async () => schedulerSteps(),
