@@ -1,6 +1,7 @@
 import { NamespaceIndexes } from "#core/acl";
 import { CallerQuota } from "#core/api";
 import { err, ok, type Result, type Timers } from "#core/base";
+import { EventBroker } from "#core/events";
 import { answerRequest, type ClientNode } from "#client/node";
 import type { Consensus } from "#server/consensus";
 import { type ClientsPort, type HttpPorts, listLengthQuota, YieldQueue } from "#server/http";
@@ -67,6 +68,8 @@ export function httpPorts(
     yieldQueue: new YieldQueue(),
     aclEnabled: options.settings.acl?.enabled ?? false,
     clock: machine.clock,
+    events: eventBroker(options, consensus, machine),
+    search: options.settings.server?.search ?? {},
     namespaceIndexes: namespaceIndexes(options, consensus),
     responseHeaders: options.settings.http_api_response_headers ?? {},
     uiPage: (file) =>
@@ -78,6 +81,17 @@ export function httpPorts(
     report: (reason) =>
       machine.logger.log("error", reason.message, { stack: (reason.cause as Error | undefined)?.stack }),
   };
+}
+
+function eventBroker(
+  { settings: { server = {} } }: AgentOptions,
+  consensus: Consensus,
+  { clock }: Machine,
+): EventBroker | undefined {
+  if (server.enable_event_broker === false) return undefined;
+  const broker = new EventBroker(clock, Math.max(0, server.event_buffer_size ?? 100));
+  consensus.onApplied((changes) => broker.changed(changes, consensus.store));
+  return broker;
 }
 
 function namespaceIndexes({ settings }: AgentOptions, consensus: Consensus): NamespaceIndexes {

@@ -36,6 +36,8 @@ export type Access =
   | { readonly scope: "registration" }
   /** The caller needs `alloc-node-exec` if the task that the query names is not isolated from its node. */
   | { readonly scope: "task-isolation" }
+  /** The caller must be allowed to read each topic of the event stream that the query names. */
+  | { readonly scope: "topics" }
   | NamespaceAccess
   | { readonly scope: "region"; readonly capability: RegionCapability }
   | { readonly scope: "node_pool"; readonly capability: PoolCapability }

@@ -1,13 +1,7 @@
 import type { Access } from "./access.ts";
-import { byQuery, type Endpoint, inNamespace, inNamespaceOf, inRegion, type Method, READ, WRITE } from "./endpoint.ts";
+import { type Endpoint, inNamespace, inRegion, type Method, READ, WRITE } from "./endpoint.ts";
 
 const ANY_METHOD: readonly Method[] = [...READ, ...WRITE, "DELETE"];
-const search = inNamespaceOf("list", "list-jobs", "read-job");
-const events = byQuery(
-  (query) => /^Node(:|$)/.test(query("topic") ?? ""),
-  inRegion("node:read"),
-  inNamespaceOf("list", "read-job"),
-);
 
 function notBuilt(methods: readonly Method[], path: string, access: Access): Endpoint & { readonly kind: "local" } {
   return { methods, path, kind: "local", access, help: "is not built yet" };
@@ -18,13 +12,10 @@ function notBuilt(methods: readonly Method[], path: string, access: Access): End
  * writes names only the permission to read, so it must be split when it is built.
  */
 export const notBuiltEndpoints = {
-  "search.prefix": notBuilt(WRITE, "/v1/search", search),
-  "search.fuzzy": notBuilt(WRITE, "/v1/search/fuzzy", search),
   "plugins.list": notBuilt(READ, "/v1/plugins", inRegion("plugin:list")),
   "csi.volume": notBuilt(ANY_METHOD, "/v1/volume/csi/:id+", inNamespace("csi-read-volume")),
   "csi.external": notBuilt(READ, "/v1/volumes/external", inNamespace("csi-list-volume")),
   "csi.snapshots": notBuilt(ANY_METHOD, "/v1/volumes/snapshot", inNamespace("csi-list-volume")),
-  "events.stream": notBuilt(READ, "/v1/event/stream", events),
   "metrics.read": notBuilt(READ, "/v1/metrics", { scope: "none" }),
   "agent.schedulers": notBuilt(READ, "/v1/agent/schedulers", inRegion("agent:read")),
   "agent.host": notBuilt(READ, "/v1/agent/host", inRegion("agent:read")),

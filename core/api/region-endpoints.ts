@@ -12,6 +12,28 @@ export const regionEndpoints = {
     query: { include_children: { type: "bool", help: "include launched and dispatched jobs" } },
     help: "shows jobs with their allocations, the most recently changed first",
   },
+  "search.prefix": {
+    methods: WRITE,
+    path: "/v1/search",
+    kind: "read",
+    access: { scope: "caller" },
+    help: "finds objects by the beginning of their ids",
+  },
+  "search.fuzzy": {
+    methods: WRITE,
+    path: "/v1/search/fuzzy",
+    kind: "read",
+    access: { scope: "caller" },
+    help: "finds objects by a part of their names",
+  },
+  "events.stream": {
+    methods: READ,
+    path: "/v1/event/stream",
+    kind: "stream",
+    access: { scope: "topics" },
+    query: { topic: { type: "text", help: "`Topic` or `Topic:key`; may be repeated" } },
+    help: "follows the changes of the region",
+  },
   "job.actions": {
     methods: READ,
     path: "/v1/job/:id+/actions",

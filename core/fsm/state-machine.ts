@@ -102,7 +102,7 @@ export class StateMachine {
     const applying = new AppliedEntry(this.store, index, entry.timeMs);
     const outcome = rules[name](applying, payload.value as never);
     applying.settle();
-    return { changes: this.store.finish(), outcome };
+    return { changes: { ...this.store.finish(), command: name }, outcome };
   }
 }
 

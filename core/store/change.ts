@@ -1,3 +1,5 @@
+import type { RegisteredService } from "#core/model";
+
 /** The tables of a region's state. Their names appear in the API and are the same as in Nomad. */
 export const tableNames = [
   "nodes",
@@ -40,6 +42,8 @@ export interface RowChange {
   readonly kind: "upsert" | "delete";
   /** The job that an evaluation, a deployment or an instance of a service belongs to. Undefined for other rows. */
   readonly jobId?: string | undefined;
+  /** For a service, these are all services of the allocation that has changed. */
+  readonly services?: { readonly slot: number } & Readonly<Record<"before" | "after", readonly RegisteredService[]>>;
 }
 
 /**
@@ -62,6 +66,8 @@ export interface AllocationChange {
 /** Everything that an applied log entry changed. Other parts learn about writes only from change sets. */
 export interface ChangeSet {
   readonly index: number;
+  /** The name of the command in the log entry. */
+  readonly command?: string;
   readonly rows: readonly RowChange[];
   readonly allocations: readonly AllocationChange[];
 }

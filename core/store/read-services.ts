@@ -1,12 +1,15 @@
-import type { ServiceRegistration } from "#core/model";
+import type { RegisteredService, ServiceRegistration } from "#core/model";
 import { servicesAt } from "./service-table.ts";
 import type { Store } from "./store.ts";
 import { uuidWords } from "./uuid-index.ts";
 import type { Walk } from "./walk.ts";
 
 /** Creates the complete objects for the services that the allocation at a slot offers. */
-export function readServices({ allocations, nodes }: Store, slot: number): ServiceRegistration[] {
-  const services = servicesAt(allocations, slot);
+export function readServices(
+  { allocations, nodes }: Store,
+  slot: number,
+  services: readonly RegisteredService[] = servicesAt(allocations, slot),
+): ServiceRegistration[] {
   if (services.length === 0) return [];
   const { namespace, id: jobId } = allocations.jobAt(slot);
   const allocId = allocations.idAt(slot);

@@ -85,7 +85,15 @@ export class ServiceTable {
     const { namespace, id: jobId } = this.#allocations.jobAt(slot);
     const names = this.#replace(namespace, slot, before, services, index);
     if (names.length > 0) this.#allocations.setPart("services", slot, bytes);
-    for (const id of names) this.#note({ table: "service_registrations", id, namespace, kind: "upsert", jobId });
+    for (const id of names)
+      this.#note({
+        table: "service_registrations",
+        id,
+        namespace,
+        kind: "upsert",
+        jobId,
+        services: { slot, before, after: services },
+      });
   }
 
   /** Updates the summaries, and returns the names of the services that have changed. */

@@ -38,6 +38,7 @@ export const coreLayers: Readonly<Record<string, readonly string[]>> = {
   why: [...nounsOnWire, "store", "scheduler"],
   deployment: [...nounsOnWire, "store", "fsm"],
   drain: [...nounsOnWire, "store", "fsm"],
+  events: [...nounsOnWire, "store", "fsm", "acl", "variables"],
   canary: ["base"],
   raft: ["base"],
   log: ["base"],

@@ -1,6 +1,8 @@
 import type { NamespaceIndexes } from "#core/acl";
 import type { CallerQuota, HostNames } from "#core/api";
 import type { Clock, Failure, Result, Timers } from "#core/base";
+import type { AgentSettings } from "#core/config";
+import type { EventBroker } from "#core/events";
 import type { NodeAnswer, OpenRequest } from "#core/rpc";
 import type { Store, Watches } from "#core/store";
 import type { AuditLog } from "#server/audit";
@@ -72,6 +74,9 @@ export interface HttpPorts {
   readonly region: string;
   readonly aclEnabled: boolean;
   readonly clock: Clock;
+  /** Is undefined if the configuration turns the event stream off. */
+  readonly events: EventBroker | undefined;
+  readonly search: NonNullable<NonNullable<AgentSettings["server"]>["search"]>;
   readonly namespaceIndexes: NamespaceIndexes;
   readonly audit?: AuditLog | undefined;
   /** The names under which browsers may call this agent. */

@@ -12,6 +12,8 @@ export interface ApiRequest {
   readonly method: string;
   readonly params: PathParams;
   readonly query: QueryText;
+  /** Returns all values of a parameter that may be repeated. */
+  readonly queryAll: (name: string) => readonly string[];
   readonly options: QueryOptions;
   /** The namespace in the query, or `default` if there is none. Lists also accept `*` for all namespaces. */
   readonly namespace: string;
@@ -44,6 +46,11 @@ export function readRequest(
   const region = parts.query("region");
   if (region !== undefined && region !== "" && region !== ports.region) return noPath(region, ports);
   const options = parseQueryOptions(parts.query);
+  if (!options.ok && options.failure.field === "index" && parts.endpoint === "events.stream")
+    return err(
+      "bad_request",
+      `Unable to parse index: strconv.Atoi: parsing ${JSON.stringify(parts.query("index"))}: invalid syntax`,
+    );
   if (!options.ok) return options;
   const namedNamespace = parts.query("namespace") || undefined;
   return ok({ ...parts, options: options.value, namespace: namedNamespace ?? "default", namedNamespace });

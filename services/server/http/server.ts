@@ -191,6 +191,7 @@ export class HttpServer {
         method: request.method,
         params,
         query: (name) => url.query.get(name) ?? undefined,
+        queryAll: (name) => url.query.getAll(name),
         body: body.toString("utf8"),
         bodyBytes: body,
         nodeCredentials: request.headers["x-drover-node"]?.toString(),

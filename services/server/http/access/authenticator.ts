@@ -42,6 +42,7 @@ export class Authenticator {
 
   callerOf(token: string, { nodeCredentials, query }: Pick<ApiRequest, "nodeCredentials" | "query">): Result<Caller> {
     const store = this.#ports.state.store();
+    if (token !== "" && nodeCredentials !== undefined) return refuse("send either a token or the secret of a node");
     if (token !== "") return token.includes(".") ? this.#ofIdentity(store, token) : this.#ofSecret(store, token);
     if (nodeCredentials === undefined) return ok(this.#callers.anonymous(store));
     const [nodeId = "", secret = ""] = nodeCredentials.split(":");

@@ -8,6 +8,7 @@ import {
 } from "#core/acl";
 import type { Access, NamespaceAccess, OwnedKind } from "#core/api";
 import { type Failure, failure } from "#core/base";
+import { forbiddenTopic, parseTopics } from "#core/events";
 import type { Store } from "#core/store";
 import { ALL_NAMESPACES, type ApiRequest } from "../request.ts";
 import { missingText, namespaceInBody, ownerOf, poolOf, runsOnHost } from "./targets.ts";
@@ -51,6 +52,8 @@ export function authorize(access: Access, request: ApiRequest, store: Store): Ve
     }
     case "task-isolation":
       return runsOnHost(request, store) ? inOneNamespace(["alloc-node-exec"], request) : { request };
+    case "topics":
+      return onTopics(request);
     case "namespace":
       return inNamespaces(access, request, store);
     case "node_pool":
@@ -111,6 +114,16 @@ function onOwnedObject(kind: OwnedKind, anyOf: Alternatives, request: ApiRequest
   if (kind !== "allocation" && !isAllowedAnywhere(anyOf, request)) return { request, refusal: denial };
   const refusal = failure("not_found", missingText(kind, request), { hint: `if it exists, ${denial.hint}` });
   return { request, refusal, isMissing: owner === undefined };
+}
+
+/** The handler reports topics that cannot be parsed. */
+function onTopics(request: ApiRequest): Verdict {
+  const { queryAll, namespace, caller } = request;
+  const topics = parseTopics(queryAll("topic"));
+  const forbidden = topics.ok
+    ? forbiddenTopic({ topics: topics.value, namespace, permissions: caller.permissions })
+    : undefined;
+  return verdict(request, forbidden === undefined, () => `the permission to read the topic ${forbidden}`);
 }
 
 function onNodePool(capability: PoolCapability, request: ApiRequest): Verdict {

@@ -1,5 +1,5 @@
 import type { WebSocket } from "ws";
-import { type Caller, uncheckedCaller, unknownCaller } from "#core/acl";
+import { type Caller, permissionDenied, uncheckedCaller, unknownCaller } from "#core/acl";
 import { type Access, endpoints, parseBool } from "#core/api";
 import { err, type Failure, failure, failureOf, ok, type Result } from "#core/base";
 import { closeWithFailure } from "../command-socket.ts";
@@ -50,7 +50,7 @@ export class Guard {
     if (mayEnd && kind === "read" && request.options.minIndex > 0) return this.#wait(request, check);
     if (mayEnd && kind === "stream")
       this.#endOnRefusal(
-        check,
+        request.endpoint === "events.stream" ? () => unlessChanged(request, check()) : check,
         () => !connection.destroyed,
         () => connection.destroy(),
       );
@@ -80,14 +80,15 @@ export class Guard {
 
   /** Runs a blocking query. If the permissions change meanwhile, its answer is dropped and made again without waiting. */
   async #wait(request: ApiRequest, check: () => Verdict): Promise<Reply | Upgrade> {
-    const isOutdated = (now: Verdict): boolean =>
-      now.refusal !== undefined || now.request.caller.permissions.version !== request.caller.permissions.version;
+    const isOutdated = (now: Verdict): boolean => unlessChanged(request, now).refusal !== undefined;
+    // Thousands of nodes wait all the time, and checking one reads its allocations. They end their own queries with their tasks.
+    const isDue = request.nodeCredentials === undefined ? () => true : policyChanges(this.#ports);
     const ended = new AbortController();
     const signal = AbortSignal.any([request.signal, ended.signal]);
     let isWaiting = true;
     this.#repeat(
       () => isWaiting,
-      () => isOutdated(check()) && ended.abort(),
+      () => isDue() && isOutdated(check()) && ended.abort(),
       () => ended.abort(),
     );
     try {
@@ -165,6 +166,22 @@ export class Guard {
   }
 }
 
+/** An answer that is filtered with the permissions of its start must not outlive them. */
+function unlessChanged({ caller }: ApiRequest, now: Verdict): Verdict {
+  if (now.refusal || now.request.caller.permissions.version === caller.permissions.version) return now;
+  return { ...now, refusal: permissionDenied("the permissions of the token have changed; send the request again") };
+}
+
+/** Returns a function that says whether a policy has changed since its previous call. */
+function policyChanges({ state }: HttpPorts): () => boolean {
+  let index = state.store().tableIndex("acl_policy");
+  return () => {
+    const previous = index;
+    index = state.store().tableIndex("acl_policy");
+    return index !== previous;
+  };
+}
+
 /** Some endpoints of Nomad's API have a form of their own for a refusal. */
 function refusalReply({ endpoint }: ApiRequest, refusal: Failure, ports: HttpPorts): Reply {
   if (endpoint === "acl.token.self" && refusal === EXPIRED)
@@ -173,6 +190,6 @@ function refusalReply({ endpoint }: ApiRequest, refusal: Failure, ports: HttpPor
   const withHeaders = (more: Reply["headers"]): Reply => ({ ...reply, headers: { ...reply.headers, ...more } });
   if (endpoint === "variable.put" || endpoint === "variable.delete") return withHeaders({ "X-Nomad-Index": "0" });
   if (endpoint === "allocation.read" && refusal.code === "not_found") return withHeaders(indexHeaders(0, ports));
-  if (endpoint !== "events.stream") return reply;
+  if (endpoint !== "events.stream" || refusal.code !== "denied") return reply;
   return { kind: "json", json: "", headers: { ...reply.headers, "Cache-Control": "no-cache" } };
 }

@@ -9,6 +9,7 @@ import { commandHandlers } from "./commands.ts";
 import { deploymentWrites } from "./deployments.ts";
 import { evaluationReads } from "./evaluations.ts";
 import { gossipKeyHandlers } from "./gossip-keys.ts";
+import { eventHandlers } from "./events.ts";
 import type { Handlers } from "./handler.ts";
 import { jobLaunches } from "./job-launches.ts";
 import { jobLogs } from "./job-logs.ts";
@@ -28,6 +29,7 @@ import { notBuiltHandlers } from "./not-built.ts";
 import { operatorHandlers } from "./operator.ts";
 import { quotaHandlers } from "./quotas.ts";
 import { scalingHandlers } from "./scaling.ts";
+import { searchHandlers } from "./search.ts";
 import { serviceHandlers } from "./services.ts";
 import { signInHandlers } from "./sign-in.ts";
 import { tokenHandlers } from "./tokens.ts";
@@ -47,6 +49,8 @@ export const handlers: Handlers = {
   ...jobPlans,
   ...admissionHandlers,
   ...jobExplanations,
+  ...searchHandlers,
+  ...eventHandlers,
   ...scalingHandlers,
   ...versionWrites,
   ...allocationReads,

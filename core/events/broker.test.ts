@@ -1,0 +1,54 @@
+import { expect, test } from "vitest";
+import { Permissions } from "#core/acl";
+import { orThrow } from "#core/base";
+import { regionBook, sampleJob, sampleNode } from "#test/support";
+import { EventBroker, type Subscription } from "./broker.ts";
+import { parseTopics } from "./interest.ts";
+
+const region = regionBook([sampleNode(1)], [sampleJob()]);
+region.run({ jobId: "web" });
+const [slot = 0] = region.store.allocations.ofJob("default", "web");
+
+function world(batchesMax = 100) {
+  const broker = new EventBroker({ monotonicMs: () => 0 }, batchesMax);
+  let index = 0;
+  const rows = [{ table: "jobs", id: "web", namespace: "default", kind: "upsert" }] as const;
+  return {
+    change: (allocations: number) =>
+      broker.changed(
+        { index: ++index, rows, allocations: Array.from({ length: allocations }, () => ({ slot, event: "client" })) },
+        region.store,
+      ),
+    subscribe(topic: string, from: number): Subscription {
+      const interest = { topics: orThrow(parseTopics([topic])), namespace: "*", permissions: Permissions.management };
+      return orThrow(broker.subscribe(interest, from, () => undefined));
+    },
+  };
+}
+
+const indexesOf = (subscription: Subscription): number[] => orThrow(subscription.take()).map(({ index }) => index);
+
+test("a subscriber resumes at its index, or at the oldest one that is kept", () => {
+  const { change, subscribe } = world(3);
+  for (let count = 0; count < 5; count++) change(0);
+  expect([0, 1, 4].map((from) => indexesOf(subscribe("Job:web", from)))).toEqual([[], [3, 4, 5], [4, 5]]);
+});
+
+test("large changes of allocations are copied only for subscribers, and leave no gap in a stream", () => {
+  const { change, subscribe } = world();
+  for (const allocations of [1, 1000, 1]) change(allocations);
+  expect(indexesOf(subscribe("Job", 1))).toEqual([1, 2, 3]);
+  const late = subscribe("Allocation", 1);
+  change(1000);
+  expect(indexesOf(late)).toEqual([3, 4]);
+});
+
+test("only the subscriber who does not read is cut off", () => {
+  const { change, subscribe } = world();
+  const [slow, quick] = [subscribe("Job", 0), subscribe("Job", 0)];
+  for (let count = 0; count <= 20_000; count++) {
+    change(0);
+    orThrow(quick.take());
+  }
+  expect(slow.take()).toMatchObject({ failure: { code: "too_many" } });
+});

@@ -1,0 +1,109 @@
+import { type Clock, err, ok, type Result } from "#core/base";
+import type { ChangeSet, Store } from "#core/store";
+import type { EventBatch } from "./event.ts";
+import { allocationEvents, rowEvents } from "./from-changes.ts";
+import { type Interest, isOfInterest, wantsAllocations } from "./interest.ts";
+
+const SUBSCRIBERS_MAX = 1024;
+/** The limit applies to the history, and to the unread events of each subscriber. */
+const EVENTS_MAX = 20_000;
+/** While nobody subscribes to allocations, only so many of their changes in each minute are copied for the history. */
+const UNWATCHED_COPIES_MAX = 200;
+const MINUTE_MS = 60_000;
+
+/** The events that one subscriber has not read yet. */
+export class Subscription {
+  readonly interest: Interest;
+  readonly #fromIndex: number;
+  readonly #wake: () => void;
+  #unread: EventBatch[] = [];
+  #count = 0;
+
+  constructor(interest: Interest, fromIndex: number, wake: () => void) {
+    this.interest = interest;
+    this.#fromIndex = fromIndex;
+    this.#wake = wake;
+  }
+
+  offer({ index, events: all }: EventBatch): void {
+    if (index < this.#fromIndex) return;
+    const events = all.filter((event) => isOfInterest(this.interest, event));
+    if (events.length === 0) return;
+    this.#count += events.length;
+    if (this.#count > EVENTS_MAX) this.#unread = [];
+    else this.#unread.push({ index, events });
+    this.#wake();
+  }
+
+  take(): Result<readonly EventBatch[]> {
+    if (this.#count > EVENTS_MAX)
+      return err("too_many", `more than ${EVENTS_MAX} events were not read in time; subscribe again with fewer topics`);
+    this.#count = 0;
+    return ok(this.#unread.splice(0));
+  }
+}
+
+/** Passes events to subscribers, and keeps the latest ones for subscribers who resume at an index. */
+export class EventBroker {
+  readonly #clock: Pick<Clock, "monotonicMs">;
+  readonly #batchesMax: number;
+  readonly #subscriptions = new Set<Subscription>();
+  readonly #history: EventBatch[] = [];
+  #historyCount = 0;
+  #allocationReaders = 0;
+  #copiesLeft = 0;
+  #refillMs = -Infinity;
+  /** The last index whose allocations were not copied. */
+  #gapIndex = 0;
+
+  constructor(clock: Pick<Clock, "monotonicMs">, batchesMax: number) {
+    this.#clock = clock;
+    this.#batchesMax = batchesMax;
+  }
+
+  changed(changes: ChangeSet, store: Store): void {
+    const isCopied = this.#allocationReaders > 0 || this.#mayCopy(changes.allocations.length);
+    if (!isCopied) this.#gapIndex = changes.index;
+    const events = rowEvents(changes, store).concat(isCopied ? allocationEvents(changes, store) : []);
+    if (events.length === 0) return;
+    const batch = { index: changes.index, events };
+    for (const subscription of this.#subscriptions) subscription.offer(batch);
+    this.#history.push(batch);
+    this.#historyCount += events.length;
+    while (this.#history.length > this.#batchesMax || this.#historyCount > EVENTS_MAX)
+      this.#historyCount -= this.#history.shift()?.events.length ?? 0;
+  }
+
+  /** With index 0, only later events are delivered. A stream may begin later than asked, but it never has a gap. */
+  subscribe(interest: Interest, index: number, wake: () => void): Result<Subscription> {
+    if (this.#subscriptions.size >= SUBSCRIBERS_MAX)
+      return err("too_many", `this server already has ${SUBSCRIBERS_MAX} event streams`, {
+        hint: "close some of them",
+      });
+    const needsCopies = wantsAllocations(interest);
+    const subscription = new Subscription(interest, needsCopies ? Math.max(index, this.#gapIndex + 1) : index, wake);
+    if (index > 0) for (const batch of this.#history) subscription.offer(batch);
+    this.#subscriptions.add(subscription);
+    if (needsCopies) this.#allocationReaders++;
+    return ok(subscription);
+  }
+
+  unsubscribe(subscription: Subscription): void {
+    if (!this.#subscriptions.delete(subscription) || !wantsAllocations(subscription.interest)) return;
+    this.#allocationReaders--;
+    // The subscriber may be about to resume after a broken connection.
+    this.#refill(EVENTS_MAX);
+  }
+
+  #mayCopy(count: number): boolean {
+    if (this.#clock.monotonicMs() >= this.#refillMs) this.#refill(UNWATCHED_COPIES_MAX);
+    if (count > this.#copiesLeft) return false;
+    this.#copiesLeft -= count;
+    return true;
+  }
+
+  #refill(copies: number): void {
+    this.#copiesLeft = copies;
+    this.#refillMs = this.#clock.monotonicMs() + MINUTE_MS;
+  }
+}

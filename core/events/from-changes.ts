@@ -1,0 +1,208 @@
+import type { Command } from "#core/fsm";
+import {
+  AclPolicy,
+  AclRole,
+  AclTokenStub,
+  Allocation,
+  Deployment,
+  Evaluation,
+  HostVolume,
+  Job,
+  Node,
+  NodePool,
+  ServiceRegistration,
+  type StoredAclToken,
+  Variable,
+} from "#core/model";
+import type { Struct } from "#core/schema";
+import { type ChangeSet, readAllocation, readServices, rowKey, type Store, type TableName } from "#core/store";
+import { shownVariable } from "#core/variables";
+import { encodeJson } from "#core/wire";
+import type { RegionEvent } from "./event.ts";
+
+type Change = ChangeSet["rows"][number];
+
+/** As in Nomad, the type of most events names the log entry that caused them, and not the object. */
+const typeOfCommand: ReadonlyMap<string | undefined, string> = new Map<Command["name"], string>([
+  ["jobRegister", "JobRegistered"],
+  ["jobDispatch", "JobRegistered"],
+  ["jobScale", "JobRegistered"],
+  ["periodicLaunches", "JobRegistered"],
+  ["jobDeregister", "JobDeregistered"],
+  ["evaluationUpdate", "EvaluationUpdated"],
+  ["planResult", "PlanResult"],
+  ["nodeReports", "AllocationUpdated"],
+  ["deploymentStatus", "DeploymentStatusUpdate"],
+  ["deploymentPromotion", "DeploymentPromotion"],
+  ["deploymentHealth", "DeploymentAllocHealth"],
+  ["nodeRegister", "NodeRegistration"],
+  ["nodeDeregister", "NodeDeregistration"],
+  ["nodeEligibility", "NodeEligibility"],
+  ["nodeDrain", "NodeDrain"],
+  ["drainCompletion", "NodeDrain"],
+]);
+
+interface Topic<T> {
+  readonly topic: string;
+  /** The name of the object in the payload, if it is not that of the topic. */
+  readonly member?: string;
+  readonly find: (store: Store, change: Change) => T | undefined;
+  readonly encode: (row: T) => string;
+  readonly filterKeys?: (row: T) => readonly string[];
+  /** The type of the event if the log entry has none. */
+  readonly changed: string;
+  /** The type of a deletion, and the field that names the object. Without them, deletions are not reported. */
+  readonly deleted?: readonly [type: string, field: string];
+}
+
+type Describe = (store: Store, change: Change, type: string | undefined) => RegionEvent | undefined;
+
+function describing<T>({ topic, member = topic, find, encode, filterKeys, changed, deleted }: Topic<T>): Describe {
+  return (store, change, type) => {
+    const { id: key, namespace } = change;
+    const row = find(store, change);
+    if (row !== undefined) {
+      const payload = (): string => `{"${member}":${encode(row)}${topic === "Variable" ? ',"Deleted":false' : ""}}`;
+      return { topic, type: type ?? changed, key, namespace, filterKeys: filterKeys?.(row) ?? null, payload };
+    }
+    if (!deleted) return undefined;
+    const payload = (): string =>
+      JSON.stringify({ [member]: { [deleted[1]]: key, Namespace: namespace || undefined }, Deleted: true });
+    return { topic, type: type ?? deleted[0], key, namespace, filterKeys: null, payload };
+  };
+}
+
+function encoding<T>(noun: Struct<T>): (row: T) => string {
+  return (row) => encodeJson(noun, row);
+}
+
+function tokenJson(token: StoredAclToken): string {
+  const roles = token.roleIds?.map((id) => ({ id, name: "" })) ?? null;
+  return encodeJson(AclTokenStub, { ...token, roles, hash: null, expirationTimeMs: token.expirationTimeMs || null });
+}
+
+const topics: Readonly<Partial<Record<TableName, Describe>>> = {
+  jobs: describing({
+    topic: "Job",
+    find: (store, { namespace, id }) => store.job(namespace, id),
+    encode: encoding<Job>(Job),
+    changed: "JobRegistered",
+    deleted: ["JobBatchDeregistered", "ID"],
+  }),
+  evals: describing({
+    topic: "Evaluation",
+    find: (store, { id }) => store.evaluations.get(id),
+    encode: encoding<Evaluation>(Evaluation),
+    filterKeys: ({ jobId, deploymentId }) => [jobId, deploymentId],
+    changed: "EvaluationUpdated",
+  }),
+  deployments: describing({
+    topic: "Deployment",
+    find: (store, { id }) => store.deployments.get(id),
+    encode: encoding<Deployment>(Deployment),
+    filterKeys: ({ jobId }) => [jobId],
+    changed: "DeploymentStatusUpdate",
+  }),
+  nodes: describing({
+    topic: "Node",
+    find: (store, { id }) => store.nodes.get(id),
+    encode: (node) => `${encodeJson(Node, node).slice(0, -1)},"Drain":${node.drainStrategy !== null}}`,
+    changed: "NodeStreamEvent",
+    deleted: ["NodeDeregistration", "ID"],
+  }),
+  node_pools: describing({
+    topic: "NodePool",
+    find: (store, { id }) => store.nodePools.get(id),
+    encode: encoding<NodePool>(NodePool),
+    changed: "NodePoolUpserted",
+    deleted: ["NodePoolDeleted", "Name"],
+  }),
+  host_volumes: describing({
+    topic: "HostVolume",
+    member: "Volume",
+    find: (store, { namespace, id }) => store.volumes.get(namespace, id),
+    encode: encoding<HostVolume>(HostVolume),
+    filterKeys: ({ id, name, pluginId }) => [id, name, pluginId],
+    changed: "HostVolumeRegistered",
+    deleted: ["HostVolumeDeleted", "ID"],
+  }),
+  variables: describing({
+    topic: "Variable",
+    member: "Metadata",
+    find: (store, { namespace, id }) => store.variables.get(namespace, id),
+    encode: (variable) => encodeJson(Variable, shownVariable({ ...variable, lock: null })),
+    changed: "VariableUpdated",
+    deleted: ["VariableUpdated", "Path"],
+  }),
+  acl_token: describing({
+    topic: "ACLToken",
+    find: (store, { id }) => store.tokens.get(id),
+    encode: tokenJson,
+    changed: "ACLTokenUpserted",
+    deleted: ["ACLTokenDeleted", "AccessorID"],
+  }),
+  acl_policy: describing({
+    topic: "ACLPolicy",
+    find: (store, { id }) => store.policies.get(id),
+    encode: encoding<AclPolicy>(AclPolicy),
+    changed: "ACLPolicyUpserted",
+    deleted: ["ACLPolicyDeleted", "Name"],
+  }),
+  acl_roles: describing({
+    topic: "ACLRole",
+    find: (store, { id }) => store.roles.get(id),
+    encode: encoding<AclRole>(AclRole),
+    filterKeys: ({ name }) => [name],
+    changed: "ACLRoleUpserted",
+    deleted: ["ACLRoleDeleted", "ID"],
+  }),
+};
+
+/** These events only refer to rows, which never change. An entry may write a row twice, which makes one event. */
+export function rowEvents({ rows, command }: ChangeSet, store: Store): RegionEvent[] {
+  const events = new Map<string, RegionEvent>();
+  for (const change of rows) {
+    const event = topics[change.table]?.(store, change, typeOfCommand.get(command));
+    if (event) events.set(rowKey(event.topic, event.namespace, event.key), event);
+  }
+  return [...events.values()];
+}
+
+/** Allocations and their services are changed in place, so these events need copies. */
+export function allocationEvents({ rows, allocations, command }: ChangeSet, store: Store): RegionEvent[] {
+  const type = typeOfCommand.get(command) ?? "AllocationUpdateDesiredStatus";
+  const slots = [...new Set(allocations.map(({ slot }) => slot))].filter((slot) => store.allocations.isUsedAt(slot));
+  const events = slots.map((slot): RegionEvent => {
+    const { alloc } = readAllocation(store, slot);
+    const payload = (): string => `{"Allocation":${encodeJson(Allocation, { ...alloc, job: null })}}`;
+    return {
+      topic: "Allocation",
+      type,
+      key: alloc.id,
+      namespace: alloc.namespace,
+      filterKeys: [alloc.jobId, alloc.deploymentId],
+      payload,
+    };
+  });
+  return [...events, ...rows.flatMap((change) => serviceEvents(change, store))];
+}
+
+function serviceEvents({ id: name, services }: Change, store: Store): RegionEvent[] {
+  if (!services) return [];
+  const [before = [], after = []] = [services.before, services.after].map((stored) =>
+    readServices(
+      store,
+      services.slot,
+      stored.filter((service) => service.name === name),
+    ),
+  );
+  const gone = before.filter(({ id }) => !after.some((service) => service.id === id));
+  return [...gone, ...after].map((service, at) => ({
+    topic: "Service",
+    type: at < gone.length ? "ServiceDeregistration" : "ServiceRegistration",
+    key: service.id,
+    namespace: service.namespace,
+    filterKeys: [service.jobId, name],
+    payload: () => `{"Service":${encodeJson(ServiceRegistration, service)}}`,
+  }));
+}

@@ -1,0 +1,70 @@
+import type { NamespaceCapability, Permissions } from "#core/acl";
+import { err, ok, type Result } from "#core/base";
+import type { RegionEvent } from "./event.ts";
+
+const ANY = "*";
+const TOPICS_MAX = 64;
+
+/** The events that a subscriber asks for. */
+export interface Interest {
+  readonly topics: readonly { readonly topic: string; readonly key: string }[];
+  readonly namespace: string;
+  readonly permissions: Permissions;
+}
+
+const capabilityOfTopic: ReadonlyMap<string, NamespaceCapability> = new Map([
+  ["Job", "read-job"],
+  ["Evaluation", "read-job"],
+  ["Allocation", "read-job"],
+  ["Deployment", "read-job"],
+  ["Service", "read-job"],
+  ["HostVolume", "host-volume-read"],
+]);
+
+/** Reads the values of the parameter `topic`, which have the form `Topic` or `Topic:key`. */
+export function parseTopics(values: readonly string[]): Result<Interest["topics"]> {
+  if (values.length > TOPICS_MAX) return err("bad_request", `a stream may have at most ${TOPICS_MAX} topics`);
+  const parts = (values.length === 0 ? [ANY] : values).map((value) => value.split(":"));
+  const wrong = parts.find(({ length }) => length > 2)?.join(":");
+  if (wrong === undefined) return ok(parts.map(([topic = ANY, key = ANY]) => ({ topic, key })));
+  return err(
+    "bad_request",
+    `Invalid topic query: error parsing topics: Invalid key value pair for topic, topic: ${wrong}`,
+  );
+}
+
+/** Returns a topic of which the subscriber could never read an event. */
+export function forbiddenTopic({ topics, namespace, permissions }: Interest): string | undefined {
+  const isOpen = (topic: string): boolean => {
+    if (topic === ANY) return ["Node", ...capabilityOfTopic.keys()].some(isOpen);
+    if (topic === "Variable") return namespace === ANY || permissions.seesNamespace(namespace);
+    const capability = capabilityOfTopic.get(topic);
+    if (capability && namespace === ANY) return permissions.inAnyNamespace(capability);
+    return mayRead(permissions, { topic, namespace, key: "" });
+  };
+  return topics.find(({ topic }) => !isOpen(topic))?.topic;
+}
+
+/** Each event is checked on its own, so no wildcard widens what a token may read (CVE-2025-0937). */
+export function isOfInterest({ topics, namespace, permissions }: Interest, event: RegionEvent): boolean {
+  if (namespace !== ANY && event.namespace !== "" && event.namespace !== namespace) return false;
+  const hasKey = (key: string): boolean => key === ANY || key === event.key || event.filterKeys?.includes(key) === true;
+  return (
+    topics.some(({ topic, key }) => (topic === ANY || topic === event.topic) && hasKey(key)) &&
+    mayRead(permissions, event)
+  );
+}
+
+export function wantsAllocations({ topics }: Interest): boolean {
+  return topics.some(({ topic }) => topic === ANY || topic === "Allocation" || topic === "Service");
+}
+
+function mayRead(
+  permissions: Permissions,
+  { topic, namespace, key }: Pick<RegionEvent, "topic" | "namespace" | "key">,
+): boolean {
+  const capability = capabilityOfTopic.get(topic);
+  if (capability) return permissions.inNamespace(namespace, capability);
+  if (topic === "Variable") return permissions.onVariable(namespace, key, "list");
+  return topic === "Node" ? permissions.inRegion("node:read") : permissions.isManagement;
+}

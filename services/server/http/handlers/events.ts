@@ -1,0 +1,76 @@
+import { failure } from "#core/base";
+import { batchParts, parseTopics, type Subscription } from "#core/events";
+import type { HttpPorts } from "../ports.ts";
+import { failed } from "../reply.ts";
+import type { Handler, Handlers } from "./handler.ts";
+
+const HEARTBEAT_MS = 10_000;
+const HEARTBEAT = "{}\n";
+const EVENTS_PER_TURN = 100;
+
+interface Reader {
+  wake?: () => void;
+}
+
+const stream: Handler = ({ queryAll, namespace, caller, options, signal }, ports) => {
+  const { events } = ports;
+  if (!events)
+    return failed(failure("invalid", "the event stream is off", { hint: "set server.enable_event_broker = true" }));
+  const topics = parseTopics(queryAll("topic"));
+  if (!topics.ok) return failed(topics.failure);
+  if (signal.aborted) return failed(failure("cancelled", "the caller has hung up"));
+  const reader: Reader = {};
+  const interest = { topics: topics.value, namespace, permissions: caller.permissions };
+  const subscription = events.subscribe(interest, options.minIndex, () => reader.wake?.());
+  if (!subscription.ok) return failed(subscription.failure);
+  const leave = (): void => {
+    events.unsubscribe(subscription.value);
+    reader.wake?.();
+  };
+  signal.addEventListener("abort", leave, { once: true });
+  async function* chunks(from: Subscription): AsyncGenerator<string> {
+    try {
+      yield* lines(from, reader, signal, ports);
+    } finally {
+      leave();
+    }
+  }
+  return {
+    kind: "stream",
+    contentType: "application/json",
+    chunks: chunks(subscription.value),
+    headers: { "Cache-Control": "no-cache" },
+  };
+};
+
+async function* lines(
+  subscription: Subscription,
+  reader: Reader,
+  signal: AbortSignal,
+  ports: HttpPorts,
+): AsyncGenerator<string> {
+  yield HEARTBEAT;
+  let sent = 0;
+  while (!signal.aborted) {
+    const batches = subscription.take();
+    if (!batches.ok) return yield `${JSON.stringify({ Error: batches.failure.message })}\n`;
+    if (batches.value.length === 0 && !(await isWoken(reader, ports))) yield HEARTBEAT;
+    for (const batch of batches.value)
+      for (const part of batchParts(batch)) {
+        yield part;
+        if (++sent % EVENTS_PER_TURN === 0) await ports.yieldQueue.next();
+      }
+  }
+}
+
+function isWoken(reader: Reader, { timers }: HttpPorts): Promise<boolean> {
+  return new Promise((resolve) => {
+    const heartbeat = timers.after(HEARTBEAT_MS, () => resolve(false));
+    reader.wake = () => {
+      heartbeat.cancel();
+      resolve(true);
+    };
+  });
+}
+
+export const eventHandlers = { "events.stream": stream } satisfies Partial<Handlers>;

@@ -1,0 +1,164 @@
+/** Says what a search can find in each context, and who may find it. */
+import type { NamespaceCapability, Permissions } from "#core/acl";
+import type { Job } from "#core/model";
+import { rowKey, type RowTable, type Store, type TableName } from "#core/store";
+import { namespacesIn } from "#server/jobs";
+import { ALL_NAMESPACES } from "../request.ts";
+
+/** A text in which a fuzzy search looks, and the ids that lead to it. */
+interface Term {
+  readonly text: string;
+  readonly scope?: readonly string[];
+  /** The list of the answer to which a match belongs, if it is not that of the context. */
+  readonly list?: string;
+}
+
+export interface Candidate {
+  readonly id: string;
+  readonly namespace?: string;
+  readonly terms?: (permissions: Permissions) => Iterable<Term>;
+}
+
+export interface SearchContext {
+  readonly table?: TableName;
+  readonly hasUuids?: boolean;
+  /** Objects without names are found by the prefix of their id, even by a fuzzy search. */
+  readonly hasNames?: boolean;
+  /** Says whether the caller may search in the namespace at all, which may be `*`. */
+  readonly isOpen: (permissions: Permissions, namespace: string) => boolean;
+  readonly isVisible?: (permissions: Permissions, candidate: Candidate) => boolean;
+  /** Returns at least the objects with the prefix and the namespace. The store may change between two of them. */
+  readonly candidates: (store: Store, prefix: string, namespace: string) => Iterable<Candidate>;
+}
+
+function needs(...anyOf: NamespaceCapability[]): SearchContext["isOpen"] {
+  return (permissions, namespace) =>
+    anyOf.some((capability) =>
+      namespace === ALL_NAMESPACES
+        ? permissions.inAnyNamespace(capability)
+        : permissions.inNamespace(namespace, capability),
+    );
+}
+
+function* mapped<T>(rows: Iterable<T>, candidateOf: (row: T) => Candidate): Generator<Candidate> {
+  for (const row of rows) yield candidateOf(row);
+}
+
+function rowsIn<T>(table: Pick<RowTable<T>, "clone">, prefix: string, namespace: string): Iterable<T> {
+  return table.clone().values(namespace === ALL_NAMESPACES ? "" : rowKey(namespace, prefix));
+}
+
+const named = ({ name }: { readonly name: string }): Candidate => ({ id: name, terms: () => [{ text: name }] });
+
+function* allocationsOf({ allocations }: Store, prefix: string): Generator<Candidate> {
+  for (const slot of allocations.ids.withPrefix(prefix, {})) {
+    if (!allocations.isUsedAt(slot)) continue;
+    const [id, { namespace, id: jobId }] = [allocations.idAt(slot), allocations.jobAt(slot)];
+    const text = `${jobId}.${allocations.groupAt(slot)}[${allocations.columns.nameIndex.get(slot)}]`;
+    yield { id, namespace, terms: () => [{ text, scope: [namespace, id] }] };
+  }
+}
+
+const searchedSettings = Object.entries({ image: "images", command: "commands", class: "classes" });
+
+function* termsOf({ namespace, id, name, taskGroups }: Job, permissions: Permissions): Generator<Term> {
+  yield { text: name, scope: [namespace, id] };
+  if (!permissions.inNamespace(namespace, "read-job")) return;
+  for (const group of taskGroups ?? []) {
+    const inGroup = [namespace, id, group.name];
+    yield { list: "groups", text: group.name, scope: [namespace, id] };
+    for (const service of group.services ?? []) yield { list: "services", text: service.name, scope: inGroup };
+    for (const task of group.tasks ?? []) {
+      const scope = [...inGroup, task.name];
+      yield { list: "tasks", text: task.name, scope: inGroup };
+      for (const service of task.services ?? []) yield { list: "services", text: service.name, scope };
+      yield* searchedSettings.flatMap(([key, list]) => {
+        const text = task.config?.[key];
+        return typeof text === "string" ? { list, text, scope } : [];
+      });
+    }
+  }
+}
+
+/** This version refuses to create CSI volumes and plugins, so there are none to find. */
+const none = (): Candidate[] => [];
+
+export const searchContexts: ReadonlyMap<string, SearchContext> = new Map(
+  Object.entries<SearchContext>({
+    allocs: { table: "allocs", hasUuids: true, hasNames: true, isOpen: needs("read-job"), candidates: allocationsOf },
+    jobs: {
+      table: "jobs",
+      hasNames: true,
+      isOpen: needs("list-jobs", "read-job"),
+      candidates: ({ jobs }, ...where) =>
+        mapped(rowsIn(jobs, ...where), (job) => ({
+          id: job.id,
+          namespace: job.namespace,
+          terms: (permissions) => termsOf(job, permissions),
+        })),
+    },
+    nodes: {
+      table: "nodes",
+      hasUuids: true,
+      hasNames: true,
+      isOpen: (permissions) => permissions.inRegion("node:read"),
+      candidates: ({ nodes }, prefix) =>
+        mapped(nodes.values(prefix), ({ id, name }) => ({ id, terms: () => [{ text: name, scope: [id] }] })),
+    },
+    node_pools: {
+      table: "node_pools",
+      hasNames: true,
+      isOpen: () => true,
+      isVisible: (permissions, { id }) => permissions.onNodePool(id, "read"),
+      candidates: ({ nodePools }, prefix) => mapped(nodePools.clone().values(prefix), named),
+    },
+    evals: {
+      table: "evals",
+      hasUuids: true,
+      isOpen: needs("read-job"),
+      candidates: ({ evaluations }, prefix) => evaluations.clone().values(prefix),
+    },
+    deployment: {
+      table: "deployments",
+      hasUuids: true,
+      isOpen: needs("read-job"),
+      candidates: ({ deployments }, prefix) => deployments.clone().values(prefix),
+    },
+    plugins: { hasNames: true, isOpen: (permissions) => permissions.inRegion("plugin:list"), candidates: none },
+    volumes: { isOpen: needs("csi-list-volume", "csi-read-volume"), candidates: none },
+    scaling_policy: {
+      table: "jobs",
+      isOpen: needs("list-scaling-policies", "read-job"),
+      candidates: (store) =>
+        store
+          .scalingJobs()
+          .flatMap(({ namespace, taskGroups }) =>
+            (taskGroups ?? []).flatMap(({ scaling }) => (scaling ? { id: scaling.id, namespace } : [])),
+          ),
+    },
+    vars: {
+      table: "variables",
+      hasNames: true,
+      isOpen: (permissions, namespace) => namespace === ALL_NAMESPACES || permissions.seesNamespace(namespace),
+      isVisible: (permissions, { namespace = "", id }) => permissions.onVariable(namespace, id, "list"),
+      candidates: ({ variables }, ...where) =>
+        mapped(rowsIn(variables.rows, ...where), ({ namespace, path }) => ({
+          id: path,
+          namespace,
+          terms: () => [{ text: path, scope: [namespace, path] }],
+        })),
+    },
+    namespaces: {
+      table: "namespaces",
+      hasNames: true,
+      isOpen: () => true,
+      isVisible: (permissions, { id }) => permissions.seesNamespace(id),
+      candidates: (store, prefix) => namespacesIn(store, prefix).map(named),
+    },
+    host_volumes: {
+      table: "host_volumes",
+      isOpen: needs("host-volume-read"),
+      candidates: ({ volumes }, ...where) => rowsIn(volumes.rows, ...where),
+    },
+  }),
+);
