@@ -14,8 +14,10 @@ export async function startTestAgent(configs: readonly string[]): Promise<TestAg
   const folder = mkdtempSync(join(tmpdir(), "drover-ratchet-"));
   const where = configs.includes("persistent") ? ["-data-dir", join(folder, "data")] : ["-dev"];
   const files = configs.flatMap((name) => ["-config", join(conformanceFolder("agents"), `${name}.hcl`)]);
+  // Nobody may list the nodes before the bootstrap, which is a step of the case.
+  const readiness = configs.includes("acl") ? "health" : "node";
   try {
-    const agent = await AgentProcess.start([...where, ...files], folder);
+    const agent = await AgentProcess.start([...where, ...files], folder, undefined, readiness);
     const stop = async (): Promise<void> => {
       await agent.stop();
       rmSync(folder, { recursive: true, force: true });
