@@ -5,7 +5,7 @@ import { err, type Failure, failure, failureOf, ok, type Result } from "#core/ba
 import { closeWithFailure } from "../command-socket.ts";
 import type { HttpPorts } from "../ports.ts";
 import { indexHeaders } from "../read.ts";
-import { failed, type Reply, type Upgrade } from "../reply.ts";
+import { failed, type Reply, type Upgrade, writeHeaders } from "../reply.ts";
 import type { ApiRequest } from "../request.ts";
 import { auditDenial, runAudited } from "./audited.ts";
 import { Authenticator, type Credentials, EXPIRED } from "./authenticator.ts";
@@ -188,7 +188,7 @@ function refusalReply({ endpoint }: ApiRequest, refusal: Failure, ports: HttpPor
     return failed({ ...refusal, code: "invalid", message: "ACL token expired" });
   const reply = failed(refusal);
   const withHeaders = (more: Reply["headers"]): Reply => ({ ...reply, headers: { ...reply.headers, ...more } });
-  if (endpoint === "variable.put" || endpoint === "variable.delete") return withHeaders({ "X-Nomad-Index": "0" });
+  if (endpoint === "variable.put" || endpoint === "variable.delete") return withHeaders(writeHeaders(0));
   if (endpoint === "allocation.read" && refusal.code === "not_found") return withHeaders(indexHeaders(0, ports));
   if (endpoint !== "events.stream" || refusal.code !== "denied") return reply;
   return { kind: "json", json: "", headers: { ...reply.headers, "Cache-Control": "no-cache" } };

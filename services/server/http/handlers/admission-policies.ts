@@ -2,10 +2,9 @@ import { err, ok } from "#core/base";
 import { AdmissionPolicy, AdmissionPolicyStub } from "#core/model";
 import { type Store, watchKey } from "#core/store";
 import { fromToken } from "../pages.ts";
-import { failed } from "../reply.ts";
+import { acknowledged, failed } from "../reply.ts";
 import { type ApiRequest, decodeBody } from "../request.ts";
 import { type Handler, type Handlers, readList, readOne } from "./handler.ts";
-import { written } from "./namespaces.ts";
 
 const nameOf = (request: ApiRequest): string => request.params["name"] ?? "";
 const index = (store: Store): number => store.tableIndex("admission_policies") || 1;
@@ -39,10 +38,10 @@ const put: Handler = async (request, ports) => {
   const name = nameOf(request);
   if (body.value.name !== "" && body.value.name !== name)
     return failed(err("bad_request", "the name of the policy does not match the path", { field: "Name" }).failure);
-  return written(await ports.admissionPolicies.put({ ...body.value, name }));
+  return acknowledged(await ports.admissionPolicies.put({ ...body.value, name }));
 };
 
-const remove: Handler = async (request, ports) => written(await ports.admissionPolicies.delete(nameOf(request)));
+const remove: Handler = async (request, ports) => acknowledged(await ports.admissionPolicies.delete(nameOf(request)));
 
 export const admissionHandlers = {
   "admission.policies.list": list,

@@ -2,7 +2,7 @@ import { queryBool } from "#core/api";
 import { ok } from "#core/base";
 import { bool, empty, struct, text } from "#core/schema";
 import { allocIdOf, askAllocation, relay } from "../ask-node.ts";
-import { failed, json } from "../reply.ts";
+import { failed, json, writeHeaders } from "../reply.ts";
 import { decodeBody } from "../request.ts";
 import type { Handler, Handlers } from "./handler.ts";
 
@@ -47,7 +47,7 @@ const stop: Handler = async (request, ports) => {
   const stopped = await ports.maintenance.stopAllocation(allocIdOf(request), options);
   if (!stopped.ok) return failed(stopped.failure);
   const { evalId, index } = stopped.value;
-  return json(JSON.stringify({ EvalID: evalId, Index: index }), { "X-Nomad-Index": String(index) });
+  return json(JSON.stringify({ EvalID: evalId, Index: index }), writeHeaders(index));
 };
 
 const checks: Handler = (request, ports) =>

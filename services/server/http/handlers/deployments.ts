@@ -4,7 +4,7 @@ import { bool, list, type Struct, struct, text as textField } from "#core/schema
 import { encodeJson } from "#core/wire";
 import type { DeploymentUpdated } from "#server/jobs";
 import type { HttpPorts } from "../ports.ts";
-import { failed, json, type Reply } from "../reply.ts";
+import { failed, json, type Reply, writeHeaders } from "../reply.ts";
 import { type ApiRequest, decodeBody } from "../request.ts";
 import type { Handler, Handlers } from "./handler.ts";
 
@@ -39,7 +39,7 @@ function reply(updated: Result<DeploymentUpdated>): Reply {
   const { index, evalId, revertedJobVersion } = updated.value;
   const evalCreateIndex = evalId === "" ? 0 : index;
   const body = { evalId, evalCreateIndex, deploymentModifyIndex: index, revertedJobVersion, index };
-  return json(encodeJson(DeploymentUpdateResponse, body), { "X-Nomad-Index": String(index) });
+  return json(encodeJson(DeploymentUpdateResponse, body), writeHeaders(index));
 }
 
 const fail: Handler = async (request, ports) => reply(await ports.deployments.fail(idOf(request)));

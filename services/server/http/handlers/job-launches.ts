@@ -5,7 +5,7 @@ import { empty } from "#core/schema";
 import { encodeJson } from "#core/wire";
 import type { Launched } from "#server/jobs";
 import type { HttpPorts } from "../ports.ts";
-import { failed, json, type Reply } from "../reply.ts";
+import { failed, json, type Reply, writeHeaders } from "../reply.ts";
 import { type ApiRequest, decodeBody } from "../request.ts";
 import type { Handler, Handlers } from "./handler.ts";
 import { submitterOf } from "./submitter.ts";
@@ -17,7 +17,7 @@ const force: Handler = async (request, ports) => {
   if (!launched.ok) return failed(launched.failure);
   const { evalId, index } = launched.value;
   const body = { evalId, evalCreateIndex: index, index };
-  return json(encodeJson(PeriodicForceResponse, body), { "X-Nomad-Index": String(index) });
+  return json(encodeJson(PeriodicForceResponse, body), writeHeaders(index));
 };
 
 const dispatch: Handler = async (request, ports) => {
@@ -57,7 +57,7 @@ function dispatchReply(launched: Result<Launched & { readonly warnings: readonly
     index,
     warnings: warningText(launched.value.warnings),
   };
-  return json(encodeJson(JobDispatchResponse, body), { "X-Nomad-Index": String(index) });
+  return json(encodeJson(JobDispatchResponse, body), writeHeaders(index));
 }
 
 export const jobLaunches = {

@@ -4,7 +4,7 @@ import { JobPlanResponse, JobValidateResponse } from "#core/model";
 import { any, bool, struct, text as textField } from "#core/schema";
 import { encodeJson } from "#core/wire";
 import { redactedPlan } from "../access/redaction.ts";
-import { failed, json } from "../reply.ts";
+import { failed, json, writeHeaders } from "../reply.ts";
 import { decodeBody } from "../request.ts";
 import { type Handler, type Handlers, withFlags } from "./handler.ts";
 import { admitSent, contextOf } from "./sent-job.ts";
@@ -70,7 +70,7 @@ const plan: Handler = async (request, ports) => {
     '"Diff":null',
     () => `"Diff":${diff}`,
   );
-  return json(text, { "X-Nomad-Index": String(found.index) });
+  return json(text, writeHeaders(found.index));
 };
 
 export const jobPlans = {

@@ -6,7 +6,7 @@ import { bool, int, ref, struct, any, text as textField } from "#core/schema";
 import { encodeJson } from "#core/wire";
 import type { Registered } from "#server/jobs";
 import type { HttpPorts } from "../ports.ts";
-import { failed, type Headers, json, type Reply } from "../reply.ts";
+import { failed, type Headers, json, type Reply, writeHeaders } from "../reply.ts";
 import { type ApiRequest, decodeBody } from "../request.ts";
 import type { Handler, Handlers } from "./handler.ts";
 import { admitSent } from "./sent-job.ts";
@@ -65,7 +65,7 @@ export function registerReply(registered: Registered, headers: Headers = {}, kno
     knownLeader,
     nextToken: "",
   };
-  return json(encodeJson(JobRegisterResponse, body), { "X-Nomad-Index": String(index), ...headers });
+  return json(encodeJson(JobRegisterResponse, body), { ...writeHeaders(index), ...headers });
 }
 
 const deregister: Handler = async (request, ports) => {
@@ -89,7 +89,7 @@ const deregister: Handler = async (request, ports) => {
     knownLeader: false,
     nextToken: "",
   };
-  return json(encodeJson(JobDeregisterResponse, body), { "X-Nomad-Index": String(index) });
+  return json(encodeJson(JobDeregisterResponse, body), writeHeaders(index));
 };
 
 function deregisterFlags(

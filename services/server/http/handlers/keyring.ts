@@ -7,7 +7,7 @@ import { parseDuration } from "#core/values";
 import { encodeJson, encodeValue, INSTANT_MAX_MS } from "#core/wire";
 import { publicKeys } from "#server/keyring";
 import { answer, type Query } from "../read.ts";
-import { failed, json, text } from "../reply.ts";
+import { failed, json, text, writeHeaders } from "../reply.ts";
 import { decodeBody } from "../request.ts";
 import type { Handler, Handlers } from "./handler.ts";
 
@@ -44,14 +44,14 @@ const rotate: Handler = async ({ query }, ports) => {
   const rotated = await ports.keyring.rotate({ isFull: isFull.value, publishTimeMs });
   if (!rotated.ok) return failed(rotated.failure);
   const { key, index } = rotated.value;
-  return json(`{"Key":${encodeJson(RootKeyMeta, key)},"Index":${index}}`, { "X-Nomad-Index": String(index) });
+  return json(`{"Key":${encodeJson(RootKeyMeta, key)},"Index":${index}}`, writeHeaders(index));
 };
 
 const remove: Handler = async ({ query, params }, ports) => {
   const isForced = isSwitchedOn(query, "force");
   const removed = isForced.ok ? await ports.keyring.remove(params["id"] ?? "", isForced.value) : isForced;
   if (!removed.ok) return failed(removed.failure);
-  return json(encodeValue({ Index: removed.value.index }), { "X-Nomad-Index": String(removed.value.index) });
+  return json(encodeValue({ Index: removed.value.index }), writeHeaders(removed.value.index));
 };
 
 /** A parameter without a value, as in `?full`, counts as true. */

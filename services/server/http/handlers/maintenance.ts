@@ -5,7 +5,7 @@ import { Evaluation } from "#core/model";
 import { list, struct, text as textField } from "#core/schema";
 import { encodeList } from "../json-list.ts";
 import type { HttpPorts } from "../ports.ts";
-import { failed, json } from "../reply.ts";
+import { failed, json, writeHeaders } from "../reply.ts";
 import { type ApiRequest, decodeBody } from "../request.ts";
 import type { Handler, Handlers } from "./handler.ts";
 
@@ -25,7 +25,7 @@ const deleteEvaluations: Handler = async (request, ports) => {
   const deleted = await ports.maintenance.deleteEvaluations(ids.value);
   if (!deleted.ok) return failed(deleted.failure);
   const { index } = deleted.value;
-  return json(JSON.stringify({ Count: ids.value.length, Index: index }), { "X-Nomad-Index": String(index) });
+  return json(JSON.stringify({ Count: ids.value.length, Index: index }), writeHeaders(index));
 };
 
 /** The ids of the evaluations that a filter selects. Nomad's API answers an invalid filter with status 500 here. */

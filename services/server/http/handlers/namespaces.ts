@@ -1,10 +1,10 @@
-import { err, ok, type Result } from "#core/base";
+import { err, ok } from "#core/base";
 import { Namespace } from "#core/model";
 import { type Store, watchKey } from "#core/store";
 import { namespaceNamed, namespacesIn } from "#server/jobs";
 import { fromToken } from "../pages.ts";
 import type { HttpPorts } from "../ports.ts";
-import { failed, type Reply } from "../reply.ts";
+import { acknowledged, failed, type Reply } from "../reply.ts";
 import { type ApiRequest, decodeBody } from "../request.ts";
 import { type Handler, type Handlers, readList, readOne } from "./handler.ts";
 
@@ -50,16 +50,11 @@ const put: Handler = async (request, ports) => {
   const name = request.params["name"];
   if (name !== undefined && name !== body.value.name)
     return failed(err("bad_request", "Namespace name does not match request path", { field: "Name" }).failure);
-  return written(await ports.namespaces.put(body.value));
+  return acknowledged(await ports.namespaces.put(body.value));
 };
 
 const remove: Handler = async (request, ports) =>
-  nameOf(request) === "" ? missingName() : written(await ports.namespaces.delete(nameOf(request)));
-
-export function written(result: Result<{ readonly index: number }>): Reply {
-  if (!result.ok) return failed(result.failure);
-  return { kind: "empty", status: 200, headers: { "X-Nomad-Index": String(result.value.index) } };
-}
+  nameOf(request) === "" ? missingName() : acknowledged(await ports.namespaces.delete(nameOf(request)));
 
 export const namespaceHandlers = {
   "namespaces.list": list,

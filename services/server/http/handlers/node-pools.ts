@@ -4,7 +4,7 @@ import { Job, JobListStub, Node, NodeListStub, NodePool } from "#core/model";
 import { type Store, watchKey } from "#core/store";
 import { fromToken, startById } from "../pages.ts";
 import type { HttpPorts } from "../ports.ts";
-import { failed, type Reply } from "../reply.ts";
+import { acknowledged, failed, type Reply } from "../reply.ts";
 import { type ApiRequest, decodeBody } from "../request.ts";
 import { jobStub, nodeStub } from "../stubs.ts";
 import { filterOn, type Handler, type Handlers, readList, readOne, withFlags } from "./handler.ts";
@@ -39,12 +39,7 @@ const read = readOne(
 );
 
 async function put(pool: NodePool, ports: HttpPorts): Promise<Reply> {
-  return written(await ports.nodePools.put(pool));
-}
-
-function written(result: Result<{ readonly index: number }>): Reply {
-  if (!result.ok) return failed(result.failure);
-  return { kind: "empty", status: 200, headers: { "X-Nomad-Index": String(result.value.index) } };
+  return acknowledged(await ports.nodePools.put(pool));
 }
 
 const create: Handler = async (request, ports) => {
@@ -60,7 +55,7 @@ const update: Handler = async (request, ports) => {
   return put(pool.value, ports);
 };
 
-const remove: Handler = async (request, ports) => written(await ports.nodePools.delete(nameOf(request)));
+const remove: Handler = async (request, ports) => acknowledged(await ports.nodePools.delete(nameOf(request)));
 
 /** Returns the rows of a list about a pool. The list of an unknown pool is empty. */
 function rowsIn<T>(store: Store, request: ApiRequest, rows: () => Result<Iterable<T>>): Result<Iterable<T>> {

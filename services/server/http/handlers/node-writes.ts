@@ -4,7 +4,7 @@ import { empty } from "#core/schema";
 import { encodeJson } from "#core/wire";
 import type { NodeChanged } from "#server/nodes";
 import type { HttpPorts } from "../ports.ts";
-import { failed, json, type Reply } from "../reply.ts";
+import { failed, json, type Reply, writeHeaders } from "../reply.ts";
 import { type ApiRequest, decodeBody } from "../request.ts";
 import type { Handler, Handlers } from "./handler.ts";
 
@@ -24,13 +24,13 @@ const eligibility: Handler = async (request, ports) => {
   const changed = await ports.nodes.setEligibility(body.value.nodeId || idOf(request), body.value.eligibility);
   if (!changed.ok) return failed(changed.failure);
   const answer = { ...evaluationsOf(changed.value), nodeModifyIndex: 0 };
-  return json(encodeJson(NodeChangeResponse, answer), { "X-Nomad-Index": String(changed.value.index) });
+  return json(encodeJson(NodeChangeResponse, answer), writeHeaders(changed.value.index));
 };
 
 function updated(changed: Result<NodeChanged>, known: Partial<NodeUpdateResponse>): Reply {
   if (!changed.ok) return failed(changed.failure);
   const answer = empty(NodeUpdateResponse, { ...evaluationsOf(changed.value), ...known });
-  return json(encodeJson(NodeUpdateResponse, answer), { "X-Nomad-Index": String(changed.value.index) });
+  return json(encodeJson(NodeUpdateResponse, answer), writeHeaders(changed.value.index));
 }
 
 const evaluate: Handler = async (request, ports) => {
@@ -67,7 +67,7 @@ const drain: Handler = async (request, ports) => {
   // Making a node eligible may unblock evaluations, which the response does not list.
   const isOpen = body.value.drainSpec === null && body.value.markEligible;
   const answer = { ...evaluationsOf(changed.value), nodeModifyIndex: index, evalCreateIndex: isOpen ? index : 0 };
-  return json(encodeJson(NodeChangeResponse, answer), { "X-Nomad-Index": String(index) });
+  return json(encodeJson(NodeChangeResponse, answer), writeHeaders(index));
 };
 
 export const nodeWrites = {

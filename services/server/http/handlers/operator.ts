@@ -3,7 +3,7 @@ import { defaultSchedulerConfiguration, SchedulerConfiguration, SchedulerConfigu
 import { watchKey } from "#core/store";
 import { encodeJson, encodeValue } from "#core/wire";
 import { answer } from "../read.ts";
-import { failed, json } from "../reply.ts";
+import { failed, json, writeHeaders } from "../reply.ts";
 import { type ApiRequest, decodeBody } from "../request.ts";
 import type { Handler, Handlers } from "./handler.ts";
 
@@ -38,7 +38,7 @@ const write: Handler = async (request, ports) => {
   const written = await ports.jobs.configureScheduler(payload);
   if (!written.ok && written.failure.code !== "conflict") return failed(written.failure);
   const index = written.ok ? written.value.index : ports.state.store().lastIndex;
-  return json(encodeValue({ Updated: written.ok, Index: index }), { "X-Nomad-Index": String(index) });
+  return json(encodeValue({ Updated: written.ok, Index: index }), writeHeaders(index));
 };
 
 function readConfiguration({ body }: ApiRequest): Result<SchedulerConfiguration> {

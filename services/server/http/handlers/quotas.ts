@@ -5,10 +5,10 @@ import type { Struct } from "#core/schema";
 import { type QuotaAccount, type Store, watchKey } from "#core/store";
 import { fromToken } from "../pages.ts";
 import type { HttpPorts } from "../ports.ts";
-import { failed } from "../reply.ts";
+import { acknowledged, failed } from "../reply.ts";
 import { type ApiRequest, decodeBody } from "../request.ts";
 import { type Handler, type Handlers, readList, readOne } from "./handler.ts";
-import { visibleNamespacesIndex, written } from "./namespaces.ts";
+import { visibleNamespacesIndex } from "./namespaces.ts";
 
 /** The API shows either the limits of a quota or its usage. */
 interface View<T> {
@@ -89,7 +89,7 @@ const put: Handler = async (request, ports) => {
   if (!body.ok) return failed(body.failure);
   if (nameOf(request) !== "" && nameOf(request) !== body.value.name)
     return failed(failure("bad_request", "Quota name does not match request path", { field: "Name" }));
-  return written(await ports.quotas.put(body.value));
+  return acknowledged(await ports.quotas.put(body.value));
 };
 
 export const quotaHandlers = {
@@ -99,5 +99,5 @@ export const quotaHandlers = {
   "quota.usage": read(usage),
   "quota.create": put,
   "quota.update": put,
-  "quota.delete": async (request, ports) => written(await ports.quotas.delete(nameOf(request))),
+  "quota.delete": async (request, ports) => acknowledged(await ports.quotas.delete(nameOf(request))),
 } satisfies Partial<Handlers>;

@@ -8,7 +8,7 @@ import { chooseInstances } from "#core/values";
 import { checkId, fromToken, wrongToken } from "../pages.ts";
 import type { HttpPorts } from "../ports.ts";
 import { indexHeaders } from "../read.ts";
-import { failed, type Reply, text } from "../reply.ts";
+import { failed, type Reply, text, writeHeaders } from "../reply.ts";
 import { ALL_NAMESPACES, type ApiRequest } from "../request.ts";
 import { type Handler, type Handlers, readList } from "./handler.ts";
 
@@ -140,7 +140,7 @@ const deleteInstance: Handler = async (request, ports) => {
     );
   const deleted = await ports.services.delete(namespace, nameOf(request), idOf(request));
   if (!deleted.ok) return failed(deleted.failure);
-  return { kind: "empty", status: 200, headers: { "X-Nomad-Index": String(deleted.value.index) } };
+  return { kind: "empty", status: 200, headers: writeHeaders(deleted.value.index) };
 };
 
 const ofJob: Handler = (request, ports) => {

@@ -13,7 +13,7 @@ import { type RowTable, type Store, watchKey } from "#core/store";
 import { encodeJson, encodeJsonWithSecrets, encodeValue } from "#core/wire";
 import { fromToken } from "../pages.ts";
 import { answer } from "../read.ts";
-import { failed, json, type Reply } from "../reply.ts";
+import { failed, json, type Reply, writeHeaders } from "../reply.ts";
 import { type ApiRequest, decodeBody } from "../request.ts";
 import { type Handler, type Handlers, readList } from "./handler.ts";
 
@@ -98,9 +98,7 @@ async function put<T extends Row>(
   if (key !== undefined && key !== keyOf(sent.value))
     return failed(err("bad_request", `${title} ${keyTitle} does not match request path`).failure);
   const stored = await write(sent.value);
-  return stored.ok
-    ? json(encode(stored.value), { "X-Nomad-Index": String(stored.value.modifyIndex) })
-    : failed(stored.failure);
+  return stored.ok ? json(encode(stored.value), writeHeaders(stored.value.modifyIndex)) : failed(stored.failure);
 }
 
 const putMethod: Handler = (request, { signIn }) => put(methods, request, (sent) => signIn.methods.put(sent));
@@ -110,7 +108,7 @@ function deleting(action: "delete" | "deleteRule"): Handler {
   return async (request, { signIn }) => {
     const written = await signIn.methods[action](keyInPath(request) ?? "");
     return written.ok
-      ? { kind: "empty", status: 200, headers: { "X-Nomad-Index": String(written.value.index) } }
+      ? { kind: "empty", status: 200, headers: writeHeaders(written.value.index) }
       : failed(written.failure);
   };
 }

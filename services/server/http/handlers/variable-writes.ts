@@ -8,7 +8,7 @@ import { encodeJson } from "#core/wire";
 import type { VariableWrite } from "#server/variables";
 import { redactedVariable } from "../access/redaction.ts";
 import type { HttpPorts } from "../ports.ts";
-import { failed, type Headers, json, type Reply, text } from "../reply.ts";
+import { failed, json, type Reply, text, writeHeaders } from "../reply.ts";
 import { type ApiRequest, decodeBody } from "../request.ts";
 import { required, withFlags } from "./handler.ts";
 
@@ -22,8 +22,6 @@ interface Target {
   readonly checkIndex: number | null;
   readonly lockOperation: (typeof LOCK_OPERATIONS)[number] | undefined;
 }
-
-const indexHeader = (index: number): Headers => ({ "X-Nomad-Index": String(index) });
 
 export function pathOf({ params }: ApiRequest): Result<string> {
   return required(params["path"], "missing variable path", "path");
@@ -76,12 +74,15 @@ async function renewOrRelease(lockId: string, target: Target, ports: HttpPorts):
 async function replyTo(written: Result<VariableWrite>, target: Target, ports: HttpPorts): Promise<Reply> {
   if (!written.ok) {
     const reply = failed(written.failure);
-    return { ...reply, headers: { ...reply.headers, ...indexHeader(0) } };
+    return { ...reply, headers: { ...reply.headers, ...writeHeaders(0) } };
   }
   const { kind, variable, index } = written.value;
-  const headers = indexHeader(index);
+  const headers = writeHeaders(index);
   if (kind === "locked")
-    return text(blankJson(target), 409, { "X-Drover-Hint": LOCKED_HINT, ...(!target.lockOperation && indexHeader(0)) });
+    return text(blankJson(target), 409, {
+      "X-Drover-Hint": LOCKED_HINT,
+      ...(!target.lockOperation && writeHeaders(0)),
+    });
   if (!variable)
     return kind === "outdated" ? text(blankJson(target), 409, headers) : { kind: "empty", status: 204, headers };
   if (target.lockOperation === "lock-release") return json(metadataJson(variable), headers);

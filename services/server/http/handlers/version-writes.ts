@@ -4,7 +4,7 @@ import { JobVersionTag } from "#core/model";
 import { bool, empty, int, struct, text as textField } from "#core/schema";
 import { encodeJson, encodeValue } from "#core/wire";
 import type { Tagged } from "#server/jobs";
-import { failed, json, type Reply } from "../reply.ts";
+import { failed, json, type Reply, writeHeaders } from "../reply.ts";
 import { type ApiRequest, decodeBody } from "../request.ts";
 import type { Handler, Handlers } from "./handler.ts";
 import { registerReply } from "./job-writes.ts";
@@ -64,7 +64,7 @@ const stable: Handler = async (request, ports) => {
   );
   if (!marked.ok) return failed(marked.failure);
   const { index } = marked.value;
-  return json(encodeValue({ Index: index }), { "X-Nomad-Index": String(index) });
+  return json(encodeValue({ Index: index }), writeHeaders(index));
 };
 
 const tag: Handler = async (request, ports) => {

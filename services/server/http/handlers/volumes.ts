@@ -5,14 +5,13 @@ import { readAllocationStub, type Store, volumeUsers, watchKey } from "#core/sto
 import { encodeJson, encodeValue } from "#core/wire";
 import { namespacedRows } from "../pages.ts";
 import { indexHeaders } from "../read.ts";
-import { failed, type Headers, json, text } from "../reply.ts";
+import { failed, json, text, writeHeaders } from "../reply.ts";
 import { type ApiRequest, decodeBody } from "../request.ts";
 import { namespaceAt } from "../stubs.ts";
 import { filterOn, type Handler, type Handlers, readList, readOne, withFlags } from "./handler.ts";
 
 const idOf = (request: ApiRequest): string => (request.params["id"] ?? "").toLowerCase();
 const tokenOf = ({ namespace, id }: HostVolume | HostVolumeClaim): string => `${namespace}.${id}`;
-const writeHeaders = ({ index }: { readonly index: number }): Headers => ({ "X-Nomad-Index": String(index) });
 /** The index is at least 1, because a blocking query with index 0 would not wait for the first volume. */
 const volumesIndex = (store: Store): number => Math.max(1, store.tableIndex("host_volumes"));
 
@@ -69,7 +68,7 @@ function put(origin: "create" | "register"): Handler {
     const namespace = request.sees ? request.namespace : volume.namespace || request.namespace;
     const made = await ports.volumes.put({ ...volume, namespace }, origin);
     if (!made.ok) return failed(made.failure);
-    return json(encodeJson(HostVolumeResponse, { ...made.value, warnings: "" }), writeHeaders(made.value));
+    return json(encodeJson(HostVolumeResponse, { ...made.value, warnings: "" }), writeHeaders(made.value.index));
   };
 }
 
@@ -78,7 +77,7 @@ const remove = withFlags(
   async (request, ports, isForced) => {
     const deleted = await ports.volumes.delete(request.namespace, idOf(request), isForced);
     return deleted.ok
-      ? json(encodeValue({ Index: deleted.value.index }), writeHeaders(deleted.value))
+      ? json(encodeValue({ Index: deleted.value.index }), writeHeaders(deleted.value.index))
       : failed(deleted.failure);
   },
 );
@@ -101,7 +100,9 @@ const listClaims: Handler = (request, ports) =>
 
 const deleteClaim: Handler = async (request, ports) => {
   const deleted = await ports.volumes.deleteClaim(request.namespace, idOf(request));
-  return deleted.ok ? { kind: "empty", status: 200, headers: writeHeaders(deleted.value) } : failed(deleted.failure);
+  return deleted.ok
+    ? { kind: "empty", status: 200, headers: writeHeaders(deleted.value.index) }
+    : failed(deleted.failure);
 };
 
 export const volumeHandlers = {
