@@ -19,7 +19,7 @@ function world(batchesMax = 100) {
         { index: ++index, rows, allocations: Array.from({ length: allocations }, () => ({ slot, event: "client" })) },
         region.store,
       ),
-    subscribe(topic: string, from: number): Subscription {
+    subscribe: (topic: string, from: number): Subscription => {
       const interest = { topics: orThrow(parseTopics([topic])), namespace: "*", permissions: Permissions.management };
       return orThrow(broker.subscribe(interest, from, () => undefined));
     },
