@@ -171,6 +171,13 @@ describe.concurrent("a submitter", () => {
     }
   });
 
+  test("who may only list jobs cannot filter by their tasks", async () => {
+    const { secret } = await region.user('namespace "red" { capabilities = ["list-jobs"] }');
+    const line = "GET /v1/jobs?namespace=red&filter=TaskGroups+is+not+empty";
+    expect((await region.send(red.secret, line)).text).toContain('"web"');
+    expect((await region.send(secret, line)).text).toBe("[]");
+  });
+
   test("cannot reach a denied node pool through the pool all", async () => {
     const { secret } = await region.user(`${WRITE_RED} node_pool "gpu" { policy = "deny" }`);
     const submit = (pool: string) =>

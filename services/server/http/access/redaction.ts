@@ -1,6 +1,6 @@
 /** Removes what a caller may not read from answers that are about one job but mention other things. */
 import type { Caller } from "#core/acl";
-import type { GroupExplanation, JobPlanResponse, StoredVariable } from "#core/model";
+import type { GroupExplanation, Job, JobPlanResponse, StoredVariable } from "#core/model";
 
 /** The counts of obstacles remain, because the evaluations of the job contain them too. */
 export function redactedGroups(
@@ -27,4 +27,9 @@ export function redactedPlan(plan: JobPlanResponse, caller: Caller): JobPlanResp
 /** Whoever knows the id of a lock can act as its holder. */
 export function redactedVariable(stored: StoredVariable, { permissions }: Caller): StoredVariable {
   return stored.lock === null || permissions.isManagement ? stored : { ...stored, lock: { ...stored.lock, id: "" } };
+}
+
+/** With a filter on the list of jobs, a caller could otherwise guess the settings of tasks letter by letter. */
+export function redactedJob(job: Job, { permissions }: Caller): Job {
+  return permissions.inNamespace(job.namespace, "read-job") ? job : { ...job, taskGroups: null, payload: null };
 }

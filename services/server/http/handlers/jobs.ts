@@ -3,6 +3,7 @@ import { err, ok, type Result } from "#core/base";
 import { Deployment, Evaluation, Job, JobListStub, JobSubmission, JobSummary } from "#core/model";
 import { type Store, watchKey } from "#core/store";
 import { encodeJson } from "#core/wire";
+import { redactedJob } from "../access/redaction.ts";
 import { byCreation, creationToken, fromToken, namespacedRows } from "../pages.ts";
 import { answer } from "../read.ts";
 import type { ApiRequest } from "../request.ts";
@@ -28,7 +29,7 @@ const list = withFlags(
         watch: () => [watchKey.table("jobs"), watchKey.table("job_summaries")],
         rows: jobsIn,
         isShown: (job: Job) => job.id.startsWith(request.options.prefix),
-        filter: filterOn(Job, (job: Job) => job),
+        filter: filterOn(Job, (job: Job) => redactedJob(job, request.caller)),
         token: (job: Job) => `${job.namespace}.${job.id}`,
         stub: (job: Job, store) => jobStub(job, store.summary(job.namespace, job.id), withMeta),
         index: (store) => store.tableIndex("jobs", "job_summaries"),

@@ -2,6 +2,7 @@ import { queryBool } from "#core/api";
 import { err, ok, type Result } from "#core/base";
 import { Job, JobListStub, Node, NodeListStub, NodePool } from "#core/model";
 import { type Store, watchKey } from "#core/store";
+import { redactedJob } from "../access/redaction.ts";
 import { fromToken, startById } from "../pages.ts";
 import type { HttpPorts } from "../ports.ts";
 import { acknowledged, failed, type Reply } from "../reply.ts";
@@ -93,7 +94,7 @@ const jobs = withFlags(
         watch: () => [watchKey.table("jobs"), watchKey.table("job_summaries")],
         rows: (store) => rowsIn(store, request, () => jobsIn(store, request)),
         isShown: ({ nodePool }) => nodePool === nameOf(request),
-        filter: filterOn(Job, (job: Job) => job),
+        filter: filterOn(Job, (job: Job) => redactedJob(job, request.caller)),
         token: (job: Job) => `${job.namespace}.${job.id}`,
         stub: (job: Job, store) => jobStub(job, store.summary(job.namespace, job.id), withMeta),
         index: (store) => (store.nodePools.get(nameOf(request)) ? store.tableIndex("jobs", "job_summaries") : 0),
