@@ -1,14 +1,5 @@
 import { QuotaSpec } from "#core/model";
-import {
-  type Command,
-  type Context,
-  fail,
-  failUsage,
-  jsonAndTemplateFlags,
-  nameTable,
-  showFormatted,
-  wantsFormatted,
-} from "#cli/shell";
+import { type Command, type Context, failUsage, jsonAndTemplateFlags, nameTable, showAnswer } from "#cli/shell";
 
 export const command: Command = {
   path: ["quota", "list"],
@@ -22,11 +13,9 @@ export const command: Command = {
 
 async function run(context: Context): Promise<number> {
   if (context.args.length > 0) return failUsage(context, "This command takes no arguments");
-  const { api, io } = context;
-  const answer = await api.call("quotas.list", {});
-  if (answer.ok && wantsFormatted(context)) return showFormatted(context, answer.value.body);
-  const quotas = answer.ok ? api.rowsOf(answer.value, QuotaSpec) : answer;
-  if (!quotas.ok) return fail(context, "Error retrieving quotas: ", quotas.failure);
-  io.out(`${quotas.value.length === 0 ? "No quotas found" : nameTable(quotas.value)}\n`);
-  return 0;
+  const { api } = context;
+  return showAnswer(context, await api.call("quotas.list", {}), "Error retrieving quotas: ", {
+    decode: (answer) => api.rowsOf(answer, QuotaSpec),
+    text: (quotas) => (quotas.length === 0 ? "No quotas found" : nameTable(quotas)),
+  });
 }
