@@ -90,6 +90,7 @@ test.each([1, 2])("usage equals a recount, and no plan raises it above a limit (
   const { store } = book;
   const recounted = (): number[] => QUOTAS.flatMap((name) => recount(store, name));
   for (const name of QUOTAS) setRandomLimits(book, random, name);
+  for (const namespace of NAMESPACES) book.apply(attachQuota(namespace, "one"));
   let heldBack = 0;
   for (let step = 0; step < 120; step++) {
     if (step % 7 === 0) setRandomLimits(book, random, oneOf(random, QUOTAS));

@@ -76,6 +76,12 @@ test("a group that finds no node leaves the quota to the other groups", () => {
   expect(versions(region({ memoryMb: 200 }, sizedJob(0, {}, { taskGroups })))).toBe("00");
 });
 
+test("a rolling update begins although the quota holds back a part of the job", () => {
+  const book = region({ memoryMb: 300 }, sizedJob(5));
+  run(book, sizedJob(5, {}, changed, { update: empty(UpdateStrategy, { maxParallel: 1 }) }));
+  expect(versions(book)).toBe("001");
+});
+
 test("canaries need quota beside the old allocations", () => {
   const update = empty(UpdateStrategy, { maxParallel: 1, canary: 2 });
   const book = region({ memoryMb: 300 }, sizedJob(2));

@@ -14,7 +14,15 @@ import {
   type TaskGroup,
 } from "#core/model";
 import { empty } from "#core/schema";
-import { type RegionBook, regionBook, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/support";
+import {
+  attachQuota,
+  type RegionBook,
+  regionBook,
+  sampleGroup,
+  sampleJob,
+  sampleNode,
+  sampleTask,
+} from "#test/support";
 import { explainJob } from "#core/why";
 
 /** Creates a job with one group, whose allocations need this much memory. A sample node has 8192 MiB. */
@@ -140,6 +148,19 @@ describe("the obstacles on a node", () => {
     expect(obstaclesOn(book, 1)).toEqual([
       `port 8080 is taken by proxy/${idOf(book, "proxy")}: free after job proxy stops`,
     ]);
+  });
+
+  test("do not name the jobs of other namespaces", () => {
+    const book = regionBook([sampleNode(1)]);
+    book.apply(attachQuota("other", ""));
+    book.register(job("secret", 8000, { namespace: "other" }, withPort(8080)));
+    book.run({ namespace: "other", jobId: "secret" });
+    book.register(job("web", 100, {}, withPort(8080)));
+    expect(obstaclesOn(book, 1)).toEqual([
+      "port 8080 is taken by a job of another namespace: free after that job stops",
+    ]);
+    book.register(job("web", 1000));
+    expect(obstaclesOn(book, 1)).toEqual([expect.stringContaining("add a node, or ask for less")]);
   });
 
   test("include a drain, and a missing heartbeat", () => {

@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { uuidFrom } from "#core/base";
 import type { Job } from "#core/model";
 import { attachQuota, ManualLeader, putQuota, sampleEvaluation, sampleNode, sizedJob } from "#test/support";
@@ -44,12 +44,28 @@ test("simultaneous plans of two namespaces cannot use the same part of their quo
 });
 
 test("a waiting job cannot take the quota that an update frees for a moment", async () => {
-  const region = await limitedTo(100);
-  await settle(region, single("web"));
+  const region = await limitedTo(300);
+  // Each group is placed by a log entry of its own, so the waiting job is scheduled between them.
+  const taskGroups = ["a", "b", "c"].flatMap((name) => sizedJob(1, {}, {}, { name }).taskGroups ?? []);
+  await settle(region, single("web", { taskGroups }));
   await settle(region, single("waiting", { priority: 90 }));
   region.plans = "held";
-  await settle(region, single("web", { meta: { release: "2" } }));
-  expect([running(region), region.store.allocations.size]).toEqual([["web"], 2]);
+  await settle(region, single("web", { taskGroups, meta: { release: "2" } }));
+  expect([running(region), region.store.allocations.size]).toEqual([["web", "web", "web"], 6]);
+});
+
+test("an update stops nothing if its quota is lowered while the scheduler works on it", async () => {
+  const region = await limitedTo(200);
+  await settle(region, single("web"));
+  const { quotas } = region.store;
+  const generous = quotas.of("default");
+  await region.propose(putQuota({ memoryMb: 100 }));
+  register(region, sizedJob(1, { memoryMb: 200 }));
+  // The first reader is the scheduler, which therefore still sees the old limit.
+  vi.spyOn(quotas, "of").mockReturnValueOnce(generous);
+  await settle(region);
+  expect([running(region), region.store.allocations.size]).toEqual([["web"], 1]);
+  expect(region.store.openEvaluations()).toMatchObject([{ status: "blocked", quotaNeeded: { memory: 100 } }]);
 });
 
 test("the end of an allocation wakes only the most important of the waiting jobs", async () => {
