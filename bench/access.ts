@@ -10,7 +10,7 @@ import { cpuSeconds, report } from "./ratio.ts";
 /** A longer list would hide the cost of the check. */
 const JOBS = 10;
 const CONNECTIONS = 8;
-const REQUESTS_PER_CONNECTION = 25;
+const REQUESTS_PER_CONNECTION = 10;
 /** Many short rounds expose both agents to the same disturbances. */
 const ROUNDS = 101;
 const WARM_UP_ROUNDS = 30;
