@@ -98,6 +98,13 @@ export class Permissions {
     return namespaces.get(namespace).size > 0 || variableNamespaces.get(namespace).size > 0 || this.#isHome(namespace);
   }
 
+  /** Says whether the caller could list any variable of a namespace, or of any namespace if it is `*`. */
+  listsVariablesIn(namespace: string): boolean {
+    const listsAny =
+      this.isManagement || this.#grants.variables.anywhere.has("list") || Boolean(this.#implicit?.paths.length);
+    return listsAny && (namespace === "*" || this.seesNamespace(namespace));
+  }
+
   onVariable(namespace: string, path: string, capability: VariableCapability): boolean {
     if (this.isManagement) return true;
     const granted = this.#grants.variables.get(variableKey(namespace, path));

@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { Permissions } from "#core/acl";
+import { Permissions, unknownCaller } from "#core/acl";
 import { orThrow } from "#core/base";
 import { regionBook, sampleJob, sampleNode } from "#test/support";
 import { EventBroker, type Subscription } from "./broker.ts";
-import { parseTopics } from "./interest.ts";
+import { forbiddenTopic, parseTopics } from "./interest.ts";
 
 const region = regionBook([sampleNode(1)], [sampleJob()]);
 region.run({ jobId: "web" });
@@ -19,8 +19,13 @@ function world(batchesMax = 100) {
         { index: ++index, rows, allocations: Array.from({ length: allocations }, () => ({ slot, event: "client" })) },
         region.store,
       ),
-    subscribe: (topic: string, from: number): Subscription => {
-      const interest = { topics: orThrow(parseTopics([topic])), namespace: "*", permissions: Permissions.management };
+    subscribe: (topic: string, from: number, owner?: string): Subscription => {
+      const interest = {
+        topics: orThrow(parseTopics([topic])),
+        namespace: "*",
+        permissions: Permissions.management,
+        owner,
+      };
       return orThrow(broker.subscribe(interest, from, () => undefined));
     },
   };
@@ -51,4 +56,14 @@ test("only the subscriber who does not read is cut off", () => {
     orThrow(quick.take());
   }
   expect(slow.take()).toMatchObject({ failure: { code: "too_many" } });
+});
+
+test("one team cannot take all subscriptions, and a stranger can take none", () => {
+  const { subscribe } = world();
+  for (let count = 0; count < 64; count++) subscribe("Job", 0, "red");
+  expect(() => subscribe("Job", 0, "red")).toThrow("64 event streams");
+  expect(() => subscribe("Job", 0, "blue")).not.toThrow();
+  const { permissions } = unknownCaller;
+  for (const topic of ["*", "Variable", "Job", "Node", "Weather"])
+    expect(forbiddenTopic({ topics: [{ topic, key: "*" }], namespace: "*", permissions })).toBe(topic);
 });

@@ -5,6 +5,7 @@ import { allocationEvents, rowEvents } from "./from-changes.ts";
 import { type Interest, isOfInterest, wantsAllocations } from "./interest.ts";
 
 const SUBSCRIBERS_MAX = 1024;
+const SUBSCRIBERS_PER_OWNER_MAX = 64;
 /** The limit applies to the history, and to the unread events of each subscriber. */
 const EVENTS_MAX = 20_000;
 /** While nobody subscribes to allocations, only so many of their changes in each minute are copied for the history. */
@@ -79,6 +80,11 @@ export class EventBroker {
     if (this.#subscriptions.size >= SUBSCRIBERS_MAX)
       return err("too_many", `this server already has ${SUBSCRIBERS_MAX} event streams`, {
         hint: "close some of them",
+      });
+    const others = [...this.#subscriptions].filter((other) => other.interest.owner === interest.owner);
+    if (interest.owner !== undefined && others.length >= SUBSCRIBERS_PER_OWNER_MAX)
+      return err("too_many", `callers with these policies already have ${SUBSCRIBERS_PER_OWNER_MAX} event streams`, {
+        hint: "ask for several topics in one stream",
       });
     const needsCopies = wantsAllocations(interest);
     const subscription = new Subscription(interest, needsCopies ? Math.max(index, this.#gapIndex + 1) : index, wake);

@@ -24,6 +24,9 @@ import type { RegionEvent } from "./event.ts";
 
 type Change = ChangeSet["rows"][number];
 
+/** Nomad leaves these out of events. They cannot match inside a string, because quotes are escaped there. */
+const OMITTED_FIELDS = /,"(?:Job":null|TaskStates":null|ClientDescription":"")/g;
+
 /** As in Nomad, the type of most events names the log entry that caused them, and not the object. */
 const typeOfCommand: ReadonlyMap<string | undefined, string> = new Map<Command["name"], string>([
   ["jobRegister", "JobRegistered"],
@@ -192,7 +195,8 @@ export function allocationEvents({ rows, allocations, command }: ChangeSet, stor
   const slots = [...new Set(allocations.map(({ slot }) => slot))].filter((slot) => store.allocations.isUsedAt(slot));
   const events = slots.map((slot): RegionEvent => {
     const { alloc } = readAllocation(store, slot);
-    const payload = (): string => `{"Allocation":${encodeJson(Allocation, { ...alloc, job: null })}}`;
+    const payload = (): string =>
+      `{"Allocation":${encodeJson(Allocation, { ...alloc, job: null }).replace(OMITTED_FIELDS, "")}}`;
     return {
       topic: "Allocation",
       type,

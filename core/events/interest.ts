@@ -10,6 +10,8 @@ export interface Interest {
   readonly topics: readonly { readonly topic: string; readonly key: string }[];
   readonly namespace: string;
   readonly permissions: Permissions;
+  /** Subscribers with the same owner share a limit. Those without one are limited only by the total. */
+  readonly owner?: string | undefined;
 }
 
 const capabilityOfTopic: ReadonlyMap<string, NamespaceCapability> = new Map([
@@ -37,7 +39,7 @@ export function parseTopics(values: readonly string[]): Result<Interest["topics"
 export function forbiddenTopic({ topics, namespace, permissions }: Interest): string | undefined {
   const isOpen = (topic: string): boolean => {
     if (topic === ANY) return ["Node", ...capabilityOfTopic.keys()].some(isOpen);
-    if (topic === "Variable") return namespace === ANY || permissions.seesNamespace(namespace);
+    if (topic === "Variable") return permissions.listsVariablesIn(namespace);
     const capability = capabilityOfTopic.get(topic);
     if (capability && namespace === ANY) return permissions.inAnyNamespace(capability);
     return mayRead(permissions, { topic, namespace, key: "" });

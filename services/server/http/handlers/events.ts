@@ -1,3 +1,4 @@
+import type { Caller } from "#core/acl";
 import { failure } from "#core/base";
 import { batchParts, parseTopics, type Subscription } from "#core/events";
 import type { HttpPorts } from "../ports.ts";
@@ -20,7 +21,7 @@ const stream: Handler = ({ queryAll, namespace, caller, options, signal }, ports
   if (!topics.ok) return failed(topics.failure);
   if (signal.aborted) return failed(failure("cancelled", "the caller has hung up"));
   const reader: Reader = {};
-  const interest = { topics: topics.value, namespace, permissions: caller.permissions };
+  const interest = { topics: topics.value, namespace, permissions: caller.permissions, owner: ownerOf(caller) };
   const subscription = events.subscribe(interest, options.minIndex, () => reader.wake?.());
   if (!subscription.ok) return failed(subscription.failure);
   const leave = (): void => {
@@ -42,6 +43,12 @@ const stream: Handler = ({ queryAll, namespace, caller, options, signal }, ports
     headers: { "Cache-Control": "no-cache" },
   };
 };
+
+/** A team can get any number of tokens by signing in, and of identities by running jobs, so neither is counted alone. */
+function ownerOf({ kind, name, policyNames, permissions }: Caller): string | undefined {
+  if (permissions.isManagement) return undefined;
+  return `${kind} ${kind === "workload" ? name.split(":", 1)[0] : policyNames.join()}`;
+}
 
 async function* lines(
   subscription: Subscription,

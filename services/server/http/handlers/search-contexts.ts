@@ -139,7 +139,7 @@ export const searchContexts: ReadonlyMap<string, SearchContext> = new Map(
     vars: {
       table: "variables",
       hasNames: true,
-      isOpen: (permissions, namespace) => namespace === ALL_NAMESPACES || permissions.seesNamespace(namespace),
+      isOpen: (permissions, namespace) => permissions.listsVariablesIn(namespace),
       isVisible: (permissions, { namespace = "", id }) => permissions.onVariable(namespace, id, "list"),
       candidates: ({ variables }, ...where) =>
         mapped(rowsIn(variables.rows, ...where), ({ namespace, path }) => ({

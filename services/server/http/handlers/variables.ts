@@ -35,6 +35,7 @@ const list: Handler = (request, ports) =>
       noun: Variable,
       watch: () => [watchKey.table("variables")],
       rows(store) {
+        if (!request.caller.permissions.listsVariablesIn(request.namespace)) return ok([]);
         const allowed = checkNodeAccess(store, request.nodeCredentials, request.namespace);
         return allowed.ok ? namespacedRows(store.variables.rows, request) : allowed;
       },
