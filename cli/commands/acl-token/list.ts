@@ -1,5 +1,4 @@
 import { AclTokenStub } from "#core/model";
-import { hasExpired } from "#core/tokens";
 import { columns } from "#cli/render";
 import {
   type Command,
@@ -39,7 +38,7 @@ function table(tokens: readonly AclTokenStub[], nowMs: number): string {
     token.type,
     token.global,
     token.accessorId,
-    hasExpired(token, nowMs),
+    (token.expirationTimeMs ?? Infinity) <= nowMs,
   ]);
   return rows.length === 0
     ? "No tokens found"

@@ -9,7 +9,7 @@ import {
   readInput,
   wantsFormatted,
 } from "#cli/shell";
-import { showToken } from "../acl-token/tokens.ts";
+import { showToken } from "./tokens.ts";
 
 export const command: Command = {
   path: ["acl", "bootstrap"],
