@@ -1,5 +1,5 @@
 import { queryBool } from "#core/api";
-import { ok, Secret, type Result } from "#core/base";
+import { ok, type Result } from "#core/base";
 import { Allocation, Node, NodeListStub } from "#core/model";
 import { type Store, watchKey } from "#core/store";
 import { encodeJson } from "#core/wire";
@@ -71,7 +71,7 @@ const read: Handler = (request, ports) =>
 
 /** Encodes a node without its secret, and adds the computed field `Drain`. */
 function shown(node: Node): string {
-  const json = encodeJson(Node, { ...node, secretId: new Secret("") });
+  const json = encodeJson(Node, node);
   return `${json.slice(0, -1)},"Drain":${node.drainStrategy !== null}}`;
 }
 
