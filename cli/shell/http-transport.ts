@@ -6,6 +6,7 @@ import type { WebSocket } from "ws";
 import { type ApiRequest, type ApiResponse, type ApiTransport, failureOfResponse } from "#core/api";
 import { err, failureOf, ok, type Result } from "#core/base";
 import { defaultPatience, type Patience, silenceAllowed } from "./patience.ts";
+import { connectToSocket } from "./unix-socket.ts";
 
 const CONNECT_TIMEOUT_MS = 10_000;
 /** TCP keep-alive detects that the machine of a silent agent has disappeared. */
@@ -56,9 +57,9 @@ export class HttpTransport implements ApiTransport {
     const target = this.#target(path);
     if (!target.ok) return target;
     const { WebSocket } = await import("ws");
-    const url = this.#address.startsWith("unix://") ? `ws+${this.#address}:${path}` : this.#address + path;
+    const url = (this.#unix ? "ws://localhost" : this.#address) + path;
     const headers = this.#token === "" ? {} : { "X-Nomad-Token": this.#token };
-    const socket = new WebSocket(url, { headers, handshakeTimeout: this.#patience.silenceMs });
+    const socket = new WebSocket(url, { ...this.#unix, headers, handshakeTimeout: this.#patience.silenceMs });
     return new Promise((resolve) => {
       const refused = async (message: IncomingMessage): Promise<void> => {
         resolve({ ok: false, failure: failureOfResponse(responseOf(message, await text(message).catch(() => ""))) });
@@ -109,15 +110,15 @@ export class HttpTransport implements ApiTransport {
     });
   }
 
+  get #unix(): { readonly createConnection: () => Socket } | undefined {
+    if (!this.#address.startsWith("unix://")) return undefined;
+    return { createConnection: () => connectToSocket(this.#address.slice("unix://".length)) };
+  }
+
   #target(
     path: string,
   ): Result<{ start: typeof httpRequest; options: { isPlain: boolean } & Record<string, unknown> }> {
-    if (this.#address.startsWith("unix://")) {
-      return ok({
-        start: httpRequest,
-        options: { isPlain: false, socketPath: this.#address.slice("unix://".length), path },
-      });
-    }
+    if (this.#unix) return ok({ start: httpRequest, options: { ...this.#unix, isPlain: false, path } });
     const url = URL.canParse(this.#address) ? new URL(this.#address) : undefined;
     if (url?.protocol !== "http:" && url?.protocol !== "https:") {
       return err("invalid", `Get "${path}": unsupported protocol scheme "${url?.protocol.slice(0, -1) ?? ""}"`, {
