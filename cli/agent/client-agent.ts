@@ -11,7 +11,7 @@ import { type AgentOptions, withRpcPort } from "./options.ts";
 import { loadFrom, RemoteServices } from "./remote-services.ts";
 import type { Agent } from "./running-agent.ts";
 import { SelfReport } from "./self.ts";
-import { apiReader } from "./server-api.ts";
+import { apiReader, connectInProcess } from "./server-api.ts";
 import type { Machine } from "./server-part.ts";
 
 /** Starts an agent without a server. It is a node of the servers that its configuration names. */
@@ -58,7 +58,13 @@ export async function startClientAgent(
     await close();
     return bound;
   }
-  const client = await openClient(options, directory, link, readApi, machine);
+  const client = await openClient(
+    options,
+    directory,
+    link,
+    { readApi, ownApi: () => connectInProcess(http, "tasks") },
+    machine,
+  );
   if (!client.ok) {
     await close();
     return client;

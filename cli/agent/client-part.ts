@@ -1,6 +1,8 @@
 import { join, resolve } from "node:path";
+import type { Duplex } from "node:stream";
 import { err, type Logger, type Result } from "#core/base";
 import type { AgentSettings } from "#core/config";
+import { TaskApi } from "#client/http";
 import type { ServerLink } from "#client/link";
 import { type ClientConfig, ClientNode, defaultGarbage, type LeaveOptions, stopTasks } from "#client/node";
 import type { ReadApi } from "#client/template";
@@ -18,11 +20,13 @@ export function openClient(
   options: AgentOptions,
   directory: DataDirectory,
   link: ServerLink,
-  readApi: ReadApi,
+  { readApi, ownApi }: { readonly readApi: ReadApi; readonly ownApi: () => Duplex },
   { clock, timers, random, logger }: Machine,
 ): Promise<Result<ClientNode>> {
   const config = clientConfig(options, directory);
-  return ClientNode.open({ config, clock, timers, random, logger: logger.child("client"), link, readApi });
+  const taskApi = new TaskApi(ownApi);
+  const serveTask = taskApi.serve.bind(taskApi);
+  return ClientNode.open({ config, clock, timers, random, logger: logger.child("client"), link, readApi, serveTask });
 }
 
 /**

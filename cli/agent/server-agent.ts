@@ -1,6 +1,6 @@
 import { rmSync } from "node:fs";
 import { Callers, uncheckedCaller } from "#core/acl";
-import { ok, type Result } from "#core/base";
+import { assert, ok, type Result } from "#core/base";
 import type { ServerLink } from "#client/link";
 import type { ClientNode } from "#client/node";
 import type { AuditLog } from "#server/audit";
@@ -117,8 +117,11 @@ async function startClient(
   machine: Machine,
 ): Promise<Result<void>> {
   if (!options.clientEnabled) return ok(undefined);
-  const readApi = apiReader(() => parts.http && connectInProcess(parts.http));
-  const client = await openClient(options, directory, link, readApi, machine);
+  const { http } = parts;
+  assert(http, "the HTTP server starts before the client");
+  const readApi = apiReader(() => connectInProcess(http));
+  const ownApi = () => connectInProcess(http, "tasks");
+  const client = await openClient(options, directory, link, { readApi, ownApi }, machine);
   if (!client.ok) return client;
   parts.client = client.value;
   // The first root key is written while the client examines the machine. The node should not appear without it.

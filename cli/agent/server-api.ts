@@ -3,6 +3,8 @@ import { Duplex } from "node:stream";
 import { err, ok, type Result } from "#core/base";
 import type { ApiAnswer, ReadApi } from "#client/template";
 
+const HAS_ROOM = Symbol("the reader of a socket has room for more data");
+
 /** Reads from the HTTP API of a server. `connect` returns undefined if there is no server. */
 export function apiReader(connect: () => Duplex | undefined): ReadApi {
   return async (path, bytesMax, signal, nodeCredentials) => {
@@ -12,26 +14,28 @@ export function apiReader(connect: () => Duplex | undefined): ReadApi {
   };
 }
 
-/** Connects to the HTTP server of this process without the network, whose limits apply to other callers. */
-export function connectInProcess(server: { connected(socket: Duplex): void }): Duplex {
+/** Connects to the HTTP server of this process. Connections with the same `remoteAddress` share their limits. */
+export function connectInProcess(server: { connected(socket: Duplex): void }, remoteAddress = ""): Duplex {
   const near: Duplex = socketTo(() => far);
   const far: Duplex = socketTo(() => near);
-  server.connected(far);
+  server.connected(Object.assign(far, { remoteAddress }));
   return near;
 }
 
+/** A write waits for the reader, because a task that does not read a large answer would otherwise fill the memory. */
 function socketTo(peer: () => Duplex): Duplex {
   const deliver = (chunk: Buffer | null, done: () => void): void =>
     void setImmediate(() => {
-      if (!peer().destroyed) peer().push(chunk);
-      done();
+      if (peer().destroyed || peer().push(chunk) || chunk === null) done();
+      else peer().once(HAS_ROOM, done);
     });
-  return new Duplex({
-    read: () => undefined,
+  const socket: Duplex = new Duplex({
+    read: () => void socket.emit(HAS_ROOM),
     write: (chunk: Buffer, _, done) => deliver(chunk, done),
     final: (done) => deliver(null, done),
     destroy: (error, done) => deliver(null, () => done(error)),
   });
+  return socket.once("close", () => socket.emit(HAS_ROOM));
 }
 
 function get(

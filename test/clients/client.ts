@@ -25,7 +25,16 @@ export function openClient({
   clock = realClock,
 }: ClientParts): Promise<Result<ClientNode>> {
   const readApi = () => Promise.reject(new Error("the simulated server has no HTTP API"));
-  return ClientNode.open({ config, readApi, clock, timers: realTimers, random: realRandom, logger, link });
+  return ClientNode.open({
+    config,
+    readApi,
+    serveTask: (socket) => void socket.destroy(),
+    clock,
+    timers: realTimers,
+    random: realRandom,
+    logger,
+    link,
+  });
 }
 
 /** Opens a client and starts it. */

@@ -1,3 +1,4 @@
+import type { Duplex } from "node:stream";
 import type { Clock, Logger, Random, Result, Timers } from "#core/base";
 import type {
   Allocation,
@@ -45,6 +46,8 @@ export interface AllocEnvironment {
   readonly disks: Disks;
   readonly networks: Networks;
   readonly signIdentity: (name: WorkloadName, signal: AbortSignal) => Promise<Result<string>>;
+  /** Answers a connection to the API socket of a task. The tasks of one `job` share their limits. */
+  readonly serveTask: (socket: Duplex, job: string) => void;
   readonly allocDirectory: string;
   readonly stateDirectory: string;
   readonly region: string;

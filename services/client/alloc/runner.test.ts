@@ -30,6 +30,7 @@ function runWith(driver: Partial<Driver>, time: ManualTime, job = sampleJob()): 
     logger: quiet,
     drivers: new Map([["raw_exec", { capabilities: { filesystem: "none", canMount: false }, ...driver } as Driver]]),
     signIdentity: () => Promise.reject(new Error("these tasks have no identities")),
+    serveTask: () => undefined,
     usableDrivers: new Set(["raw_exec"]),
     prober: new Prober(time),
     volumes: new NodeVolumes({

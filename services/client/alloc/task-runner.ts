@@ -36,6 +36,7 @@ export class TaskRunner implements TaskControl {
   #ending = new AbortController();
   #starting: AbortController | undefined;
   readonly #waitingForRun: ((runId: string | undefined) => void)[] = [];
+  readonly #resources: Disposable[] = [];
   #released: Promise<void> = Promise.resolve();
   #isUnsure = false;
   #isDetached = false;
@@ -93,6 +94,15 @@ export class TaskRunner implements TaskControl {
     this.#feed({ kind: "fail", event });
   }
 
+  keepOpen(resource: Disposable): void {
+    this.#resources.push(resource);
+    if (this.#machine.isDead || this.#isDetached) this.#closeResources();
+  }
+
+  #closeResources(): void {
+    for (const resource of this.#resources.splice(0)) resource[Symbol.dispose]();
+  }
+
   /** Tells hooks and the driver about the state that the task has reached. */
   follow(): void {
     const { isEnding, isDead, phase, run } = this.#machine;
@@ -101,6 +111,7 @@ export class TaskRunner implements TaskControl {
     // A finished task runs again when all tasks of the allocation are restarted.
     else if (this.#ending.signal.aborted) this.#ending = new AbortController();
     if (isOver) this.#starting?.abort();
+    if (isDead || this.#isDetached) this.#closeResources();
     if (!isOver && phase !== "running") return;
     for (const resolve of this.#waitingForRun.splice(0)) resolve(isOver ? undefined : this.runId(run));
   }
@@ -145,6 +156,7 @@ export class TaskRunner implements TaskControl {
   }
 
   async #prepare(): Promise<void> {
+    this.#closeResources();
     const refusal = validate(this.#inJob(), this.#host.environment);
     if (refusal !== undefined) return this.#refuse(events.failedValidation(refusal), false);
     const prepared = await this.#runHooks();

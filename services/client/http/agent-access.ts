@@ -1,11 +1,12 @@
 import { once } from "node:events";
 import { type IncomingMessage, request as httpRequest } from "node:http";
 import type { Duplex } from "node:stream";
-import { endpoints } from "#core/api";
+import { type EndpointName, endpoints } from "#core/api";
 import { type Failure, failure } from "#core/base";
+import { TASK_HEADER } from "./task-api.ts";
 
 const PATIENCE_MS = 3_000;
-const CREDENTIAL_HEADERS: ReadonlySet<string> = new Set(["x-nomad-token", "authorization", "x-drover-task-api"]);
+const CREDENTIAL_HEADERS: ReadonlySet<string> = new Set(["x-nomad-token", "authorization", TASK_HEADER]);
 
 const UNCHECKED = failure("no_path", "No path to region", {
   hint: "only a server can check the token, and none answers; correct client.servers and restart this agent",
@@ -22,23 +23,24 @@ export class AgentAccess {
     this.#isEnforced = aclEnabled;
   }
 
-  async refusalOf(request: IncomingMessage): Promise<Failure | undefined> {
-    const { statusCode, headers } = (await this.#ask(request).catch(() => undefined)) ?? {};
+  /** The caller needs the same permission as for the endpoint `like`. */
+  async refusalOf(request: IncomingMessage, like: EndpointName = "agent.access.read"): Promise<Failure | undefined> {
+    const { statusCode, headers } = (await this.#ask(request, like).catch(() => undefined)) ?? {};
     const hint = headers?.["x-drover-hint"]?.toString();
-    if (statusCode === 204) return undefined;
+    if (statusCode === 200 || statusCode === 204) return undefined;
     if (statusCode === 401) return failure("unauthenticated", "Unauthorized", { hint });
     if (statusCode === 403) return failure("denied", "Permission denied", { hint });
-    return this.#isEnforced || "x-drover-task-api" in request.headers ? UNCHECKED : undefined;
+    return this.#isEnforced || TASK_HEADER in request.headers ? UNCHECKED : undefined;
   }
 
-  async #ask({ method, headers }: IncomingMessage): Promise<IncomingMessage | undefined> {
+  async #ask({ method, headers }: IncomingMessage, like: EndpointName): Promise<IncomingMessage | undefined> {
     const socket = this.#toServer();
     if (!socket) return undefined;
     const credentials = Object.entries(headers).filter(([name]) => CREDENTIAL_HEADERS.has(name));
     const sent = httpRequest({
       createConnection: () => socket,
       method: method === "GET" ? "GET" : "PUT",
-      path: endpoints["agent.access.read"].path,
+      path: endpoints[like].path,
       headers: { ...Object.fromEntries(credentials), host: "localhost", connection: "close" },
     });
     sent.on("error", () => undefined).end();

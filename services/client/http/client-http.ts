@@ -1,21 +1,11 @@
-import {
-  createServer,
-  type IncomingHttpHeaders,
-  type OutgoingHttpHeaders,
-  IncomingMessage,
-  request as httpRequest,
-  type Server,
-  type ServerResponse,
-  STATUS_CODES,
-} from "node:http";
+import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Duplex } from "node:stream";
-import { callerHeaders, Connections, type HostNames, refuseCaller, upgradingOnlyWebSockets } from "#core/api";
+import { callerHeaders, Connections, type EndpointName, type HostNames, refuseCaller } from "#core/api";
 import { err, type Failure, httpStatus, ok, type Result } from "#core/base";
 import { AgentAccess } from "./agent-access.ts";
+import { createProxyServer, forwardRequest, forwardUpgrade, noPath, refuse, refuseUpgrade } from "./forward.ts";
+import { TASK_HEADER } from "./task-api.ts";
 
-const HEADER_TIMEOUT_MS = 5_000;
-const REQUEST_TIMEOUT_MS = 60_000;
-const KEEP_ALIVE_MS = 72_000;
 const CONNECTIONS_MAX = 1_024;
 const SERVER_ADDRESS = /^([\w.-]+|\[[\da-f:.]+\])(:\d+)?$/i;
 
@@ -51,15 +41,7 @@ export class ClientHttp {
   constructor(ports: ClientHttpPorts) {
     this.#ports = ports;
     this.#access = new AgentAccess(ports.toServer, ports.aclEnabled);
-    this.#server = createServer(
-      {
-        IncomingMessage: upgradingOnlyWebSockets(class extends IncomingMessage {}),
-        headersTimeout: HEADER_TIMEOUT_MS,
-        requestTimeout: REQUEST_TIMEOUT_MS,
-        keepAliveTimeout: KEEP_ALIVE_MS,
-      },
-      (request, response) => this.#answer(request, response),
-    );
+    this.#server = createProxyServer((request, response) => this.#answer(request, response));
     this.#server.maxConnections = CONNECTIONS_MAX;
     this.#connections = new Connections(ports.connectionsPerAddress);
     this.#server.on("connection", (socket) => this.#connections.opened(socket));
@@ -81,6 +63,11 @@ export class ClientHttp {
     });
   }
 
+  /** Accepts a connection that did not come through the listening socket. */
+  connected(socket: Duplex): void {
+    this.#server.emit("connection", socket);
+  }
+
   async close(): Promise<void> {
     const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()));
     this.#server.closeAllConnections();
@@ -97,10 +84,7 @@ export class ClientHttp {
     const path = (request.url ?? "/").split("?", 1)[0];
     if (request.method === "GET" && path === "/v1/agent/self")
       return void this.#ifAllowed(request, response, () => this.#json(response, 200, this.#ports.self()));
-    if (request.method === "GET" && path === "/v1/agent/health") {
-      const client = this.#ports.health();
-      return this.#json(response, client.ok ? 200 : 500, JSON.stringify({ client }));
-    }
+    if (request.method === "GET" && path === "/v1/agent/health") return this.#health(request, response);
     if (path === "/v1/agent/servers")
       return void this.#ifAllowed(request, response, () => this.#servers(request, response));
     if (!path?.startsWith("/v1/client/")) return this.#forward(request, response, request.url ?? "/");
@@ -112,9 +96,22 @@ export class ClientHttp {
     this.#forward(request, response, `${path}?${query.toString()}`);
   }
 
-  async #ifAllowed(request: IncomingMessage, response: ServerResponse, answer: () => void): Promise<void> {
-    const refusal = await this.#access.refusalOf(request);
+  async #ifAllowed(
+    request: IncomingMessage,
+    response: ServerResponse,
+    answer: () => void,
+    like?: EndpointName,
+  ): Promise<void> {
+    const refusal = await this.#access.refusalOf(request, like);
     if (refusal) refuse(response, httpStatus(refusal.code), refusal.message, refusal.hint ?? "");
+    else answer();
+  }
+
+  #health(request: IncomingMessage, response: ServerResponse): void {
+    const client = this.#ports.health();
+    const answer = (): void => this.#json(response, client.ok ? 200 : 500, JSON.stringify({ client }));
+    // A task needs a valid token, but no permission, just as for the list of regions.
+    if (TASK_HEADER in request.headers) void this.#ifAllowed(request, response, answer, "regions.list");
     else answer();
   }
 
@@ -130,7 +127,6 @@ export class ClientHttp {
     response.writeHead(200, this.#ports.responseHeaders).end();
   }
 
-  /** Passes a WebSocket on to a server. From here on, this agent only copies bytes. */
   #upgrade(request: IncomingMessage, caller: Duplex, head: Buffer): void {
     this.#webSockets.add(caller);
     caller.on("error", () => undefined).once("close", () => this.#webSockets.delete(caller));
@@ -138,14 +134,7 @@ export class ClientHttp {
     if (unwelcome) return refuseUpgrade(caller, httpStatus(unwelcome.code), unwelcome.message);
     const server = this.#ports.toServer();
     if (!server) return refuseUpgrade(caller, 500, "No path to region");
-    const headers = { ...forwarded(request.headers), connection: "Upgrade", upgrade: "websocket" };
-    const lines = Object.entries(headers).map(([name, value]) => `${name}: ${String(value)}\r\n`);
-    server.write(`${request.method} ${request.url} HTTP/1.1\r\n${lines.join("")}\r\n`, "latin1");
-    if (head.length > 0) server.write(head);
-    const hangUp = (): void => void caller.end(() => caller.destroy());
-    server.on("error", hangUp).on("end", hangUp);
-    caller.once("close", () => server.destroy());
-    caller.pipe(server).pipe(caller, { end: false });
+    forwardUpgrade(request, caller, head, server);
   }
 
   #refusalOf({ method = "GET", headers, url = "/", socket }: IncomingMessage): Failure | undefined {
@@ -161,66 +150,10 @@ export class ClientHttp {
   #forward(request: IncomingMessage, response: ServerResponse, path: string): void {
     const socket = this.#ports.toServer();
     if (!socket) return noPath(response, "no server is known");
-    const { method, headers } = request;
-    const upstream = httpRequest({
-      createConnection: () => socket,
-      ...(method !== undefined && { method }),
-      path,
-      headers: forwarded(headers),
-    });
-    upstream.on("response", (answer) => {
-      const kept = Object.entries(answer.headers).filter(([name]) => name !== "connection");
-      response.writeHead(answer.statusCode ?? 502, Object.fromEntries(kept));
-      answer.on("error", () => response.destroy());
-      answer.pipe(response);
-    });
-    upstream.on("error", (error) => (response.headersSent ? response.destroy() : noPath(response, error.message)));
-    response.once("close", () => {
-      upstream.destroy();
-      socket.destroy();
-    });
-    request.pipe(upstream);
+    forwardRequest(request, response, socket, path);
   }
-}
-
-/**
- * Headers that are not forwarded. This agent has already checked the caller, and the server does not know this agent's
- * names and allowed origins. The others concern only the connection between the caller and this agent (RFC 9110, 7.6.1);
- * Node throws an error when a request without a body has a `Trailer`.
- */
-const NOT_FORWARDED = [
-  "origin",
-  "sec-fetch-site",
-  "sec-fetch-dest",
-  "keep-alive",
-  "proxy-authorization",
-  "proxy-connection",
-  "te",
-  "trailer",
-  "upgrade",
-];
-
-/** Returns the headers to forward to a server. */
-function forwarded(headers: IncomingHttpHeaders): OutgoingHttpHeaders {
-  const kept: OutgoingHttpHeaders = { ...headers, host: "localhost", connection: "close" };
-  for (const name of NOT_FORWARDED) delete kept[name];
-  return kept;
 }
 
 function queryOf({ url = "" }: IncomingMessage): URLSearchParams {
   return new URLSearchParams(url.includes("?") ? url.slice(url.indexOf("?")) : "");
-}
-
-function refuseUpgrade(caller: Duplex, status: number, message: string): void {
-  const headers = `Connection: close\r\nContent-Type: text/plain\r\nContent-Length: ${Buffer.byteLength(message)}`;
-  caller.end(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n${headers}\r\n\r\n${message}`, () => caller.destroy());
-}
-
-function noPath(response: ServerResponse, reason: string): void {
-  refuse(response, 500, "No path to region", `this agent runs no server, and no other server answers: ${reason}`);
-}
-
-function refuse(response: ServerResponse, status: number, message: string, hint: string): void {
-  const headers = { "Content-Type": "text/plain; charset=utf-8", "X-Drover-Hint": hint.replace(/[^ -~]/g, " ").trim() };
-  response.writeHead(status, headers).end(message);
 }

@@ -45,6 +45,7 @@ export interface ClientNodeOptions {
   readonly link: ServerLink;
   /** Reads the services that templates ask for. */
   readonly readApi: ReadApi;
+  readonly serveTask: AllocEnvironment["serveTask"];
   /** The built program of the supervisor. Only tests set it. */
   readonly supervisorEntry?: string | undefined;
 }
@@ -328,6 +329,7 @@ export class ClientNode {
       networks: this.#networks,
       disks: this.#createDisks(),
       signIdentity: (name, signal) => this.tokens.sign(name, signal),
+      serveTask: this.#options.serveTask,
       allocDirectory: config.allocDirectory,
       stateDirectory: config.stateDirectory,
       region: config.region,

@@ -1,15 +1,17 @@
-import type {
-  AllocatedPortMapping,
-  Allocation,
-  AllocNetworkStatus,
-  Job,
-  NetworkResource,
-  Node,
-  Task,
-  TaskGroup,
+import {
+  type AllocatedPortMapping,
+  type Allocation,
+  type AllocNetworkStatus,
+  type Job,
+  type NetworkResource,
+  type Node,
+  shownIdentities,
+  type Task,
+  type TaskGroup,
 } from "#core/model";
 import { formatCoreList } from "#core/values";
 import type { TaskPort } from "#client/driver/contract";
+import { API_SOCKET } from "./api-socket.ts";
 import { interpolate, type Scope } from "./interpolate.ts";
 
 /**
@@ -106,6 +108,9 @@ function ownVariables(context: TaskContext): Env {
     NOMAD_ALLOC_DIR: context.directories.alloc,
     NOMAD_TASK_DIR: context.directories.task,
     NOMAD_SECRETS_DIR: context.directories.secrets,
+    ...(shownIdentities(context.task).length > 0 && {
+      NOMAD_UNIX_ADDR: `unix://${context.directories.secrets}/${API_SOCKET}`,
+    }),
   };
 }
 

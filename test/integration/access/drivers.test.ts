@@ -1,3 +1,6 @@
+import { execFileSync } from "node:child_process";
+import { copyFileSync, writeFileSync } from "node:fs";
+import { basename } from "node:path";
 import { describe, expect, test } from "vitest";
 import { canIsolate } from "#test/isolation";
 import { ContainerDaemon, ContainerNode } from "#test/support";
@@ -23,19 +26,42 @@ async function useTerminal(node: ContainerNode, job: string, task: object = {}):
   await node.reached(job, "complete");
 }
 
+const SOCKET_CLIENT = String.raw`socket(S, 1, 1, 0); connect(S, pack("SZ108", 1, substr($ENV{NOMAD_UNIX_ADDR}, 7))) or die $!;
+syswrite(S, "GET /v1/regions HTTP/1.0\r\nX-Nomad-Token: $ENV{NOMAD_TOKEN}\r\n\r\n"); print <S>;`;
+
+/** Busybox cannot connect to Unix sockets, so the task gets a copy of this machine's Perl. */
+async function useTaskApi(node: ContainerNode, driver: string): Promise<void> {
+  const script =
+    "cd /local; until [ -e client ]; do sleep 0.1; done; ./ld-* --library-path . ./perl client >answer 2>&1; true";
+  const isolated = driver === "exec" && { Config: { command: "/bin/sh", args: ["-c", script] } };
+  const task = { Driver: driver, Identity: { Env: true }, ...(isolated || { User: "1234" }) };
+  const allocation = await node.run(`api-${driver}`, script, { task });
+  const libraries = execFileSync("ldd", ["/usr/bin/perl"]).toString().match(/\/\S+/g) ?? [];
+  for (const file of ["/usr/bin/perl", ...libraries])
+    copyFileSync(file, node.path(allocation, `main/local/${basename(file)}`));
+  writeFileSync(node.path(allocation, "main/local/client"), SOCKET_CLIENT);
+  await node.reached(`api-${driver}`, "complete");
+  expect(node.read(allocation, "main/local/answer")).toContain('["global"]');
+}
+
 describe
   .skipIf(!isPossible)
-  .concurrent("alloc exec passes on the size, the keys and the exit code", { timeout: 240_000 }, () => {
+  .concurrent("terminals of alloc exec and the Task API work in isolated tasks", { timeout: 240_000 }, () => {
     test("with docker and exec", async ({ onTestFinished }) => {
       const node = await ContainerNode.start("docker");
       onTestFinished(() => node.stop(), 60_000);
       const isolated = { Driver: "exec", Config: { command: "/bin/sh", args: ["-c", TASK] } };
-      await Promise.all([useTerminal(node, "container"), useTerminal(node, "isolated", isolated)]);
+      await Promise.all([
+        useTerminal(node, "container"),
+        useTerminal(node, "isolated", isolated),
+        useTaskApi(node, "docker"),
+        useTaskApi(node, "exec"),
+      ]);
     });
 
     test("with podman", async ({ onTestFinished }) => {
       const node = await ContainerNode.start("podman");
       onTestFinished(() => node.stop(), 60_000);
-      await useTerminal(node, "container");
+      await Promise.all([useTerminal(node, "container"), useTaskApi(node, "podman")]);
     });
   });

@@ -52,6 +52,8 @@ export interface TaskControl {
   restart(reason: string): void;
   /** Stops the task for good and marks it as failed. */
   fail(event: EventDraft): void;
+  /** Disposes of a resource before the next start, or when the task has ended. It lasts while the task shuts down. */
+  keepOpen(resource: Disposable): void;
 }
 
 /** The state of a hook, which survives the agent. JSON must be able to represent it. */

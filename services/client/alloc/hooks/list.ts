@@ -3,6 +3,7 @@ import type { HookList } from "./contract.ts";
 import { allocFolders, dispatchPayload, stickyData, taskFolders } from "./folders.ts";
 import { identities } from "./identities.ts";
 import { secrets } from "./secrets.ts";
+import { taskApi } from "./task-api.ts";
 import { templates } from "./templates.ts";
 import { holdVolumes, mountVolumes } from "./volumes.ts";
 import { diskMigration } from "./migration.ts";
@@ -25,6 +26,7 @@ export const hookList: HookList = {
   ],
   task: [
     taskFolders,
+    taskApi,
     mountVolumes,
     // The following hooks fill the folders. Each one may use or replace the files of those before it.
     identities,

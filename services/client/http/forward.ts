@@ -1,0 +1,101 @@
+import {
+  createServer,
+  type IncomingHttpHeaders,
+  type OutgoingHttpHeaders,
+  IncomingMessage,
+  request as httpRequest,
+  type Server,
+  type ServerResponse,
+  STATUS_CODES,
+} from "node:http";
+import type { Duplex } from "node:stream";
+import { upgradingOnlyWebSockets } from "#core/api";
+
+const HEADER_TIMEOUT_MS = 5_000;
+const REQUEST_TIMEOUT_MS = 60_000;
+const KEEP_ALIVE_MS = 72_000;
+
+export function createProxyServer(answer: (request: IncomingMessage, response: ServerResponse) => void): Server {
+  return createServer(
+    {
+      IncomingMessage: upgradingOnlyWebSockets(class extends IncomingMessage {}),
+      headersTimeout: HEADER_TIMEOUT_MS,
+      requestTimeout: REQUEST_TIMEOUT_MS,
+      keepAliveTimeout: KEEP_ALIVE_MS,
+    },
+    answer,
+  );
+}
+
+/** Sends one request over `socket`, and passes its response back. */
+export function forwardRequest(request: IncomingMessage, response: ServerResponse, socket: Duplex, path: string): void {
+  const { method, headers } = request;
+  const upstream = httpRequest({
+    createConnection: () => socket,
+    ...(method !== undefined && { method }),
+    path,
+    headers: forwarded(headers),
+  });
+  upstream.on("response", (answer) => {
+    const kept = Object.entries(answer.headers).filter(([name]) => name !== "connection");
+    response.writeHead(answer.statusCode ?? 502, Object.fromEntries(kept));
+    answer.on("error", () => response.destroy());
+    answer.pipe(response);
+  });
+  upstream.on("error", (error) => (response.headersSent ? response.destroy() : noPath(response, error.message)));
+  response.once("close", () => {
+    upstream.destroy();
+    socket.destroy();
+  });
+  request.pipe(upstream);
+}
+
+/** Passes a WebSocket on. From here on, this agent only copies bytes. */
+export function forwardUpgrade(request: IncomingMessage, caller: Duplex, head: Buffer, server: Duplex): void {
+  const headers = { ...forwarded(request.headers), connection: "Upgrade", upgrade: "websocket" };
+  const lines = Object.entries(headers).map(([name, value]) => `${name}: ${String(value)}\r\n`);
+  server.write(`${request.method} ${request.url} HTTP/1.1\r\n${lines.join("")}\r\n`, "latin1");
+  if (head.length > 0) server.write(head);
+  const hangUp = (): void => void caller.end(() => caller.destroy());
+  server.on("error", hangUp).on("end", hangUp);
+  caller.once("close", () => server.destroy());
+  caller.pipe(server).pipe(caller, { end: false });
+}
+
+/**
+ * Headers that are not forwarded. This agent has already checked the caller, and the server does not know this agent's
+ * names and allowed origins. The others concern only the connection between the caller and this agent (RFC 9110, 7.6.1);
+ * Node throws an error when a request without a body has a `Trailer`.
+ */
+const NOT_FORWARDED = [
+  "origin",
+  "sec-fetch-site",
+  "sec-fetch-dest",
+  "keep-alive",
+  "proxy-authorization",
+  "proxy-connection",
+  "te",
+  "trailer",
+  "upgrade",
+];
+
+/** Returns the headers to forward to a server. */
+function forwarded(headers: IncomingHttpHeaders): OutgoingHttpHeaders {
+  const kept: OutgoingHttpHeaders = { ...headers, host: "localhost", connection: "close" };
+  for (const name of NOT_FORWARDED) delete kept[name];
+  return kept;
+}
+
+export function refuseUpgrade(caller: Duplex, status: number, message: string): void {
+  const headers = `Connection: close\r\nContent-Type: text/plain\r\nContent-Length: ${Buffer.byteLength(message)}`;
+  caller.end(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n${headers}\r\n\r\n${message}`, () => caller.destroy());
+}
+
+export function noPath(response: ServerResponse, reason: string): void {
+  refuse(response, 500, "No path to region", `this agent runs no server, and no other server answers: ${reason}`);
+}
+
+export function refuse(response: ServerResponse, status: number, message: string, hint: string): void {
+  const headers = { "Content-Type": "text/plain; charset=utf-8", "X-Drover-Hint": hint.replace(/[^ -~]/g, " ").trim() };
+  response.writeHead(status, headers).end(message);
+}

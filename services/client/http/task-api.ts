@@ -1,0 +1,86 @@
+import type { IncomingMessage, Server, ServerResponse } from "node:http";
+import type { Duplex } from "node:stream";
+import { CallerQuota } from "#core/api";
+import { createProxyServer, forwardRequest, forwardUpgrade, refuse, refuseUpgrade } from "./forward.ts";
+
+/** Servers demand a token for a request with this header, even while access control is off. */
+export const TASK_HEADER = "x-drover-task-api";
+
+const JOB_CONNECTIONS_MAX = 256;
+const NODE_CONNECTIONS_MAX = 1024;
+const JOB_REQUESTS_MAX = 64;
+/** A server allows each node 150 waiting queries by default, and the templates of the node need some of them. */
+const NODE_REQUESTS_MAX = 128;
+/** Node ignores headers beyond about a thousand, so a task could otherwise push `TASK_HEADER` out of a request. */
+const HEADERS_MAX = 100;
+const TOO_MANY = "the tasks of this job or this node have too many open requests";
+
+interface TaskConnection {
+  readonly job: string;
+  readonly requests: Set<Duplex>;
+}
+
+/** Passes the requests from the sockets of all tasks to the HTTP API of this agent, and marks where they come from. */
+export class TaskApi {
+  readonly #connect: () => Duplex;
+  readonly #connections = new WeakMap<Duplex, TaskConnection>();
+  readonly #connectionQuota = new CallerQuota(JOB_CONNECTIONS_MAX, NODE_CONNECTIONS_MAX);
+  readonly #requestQuota = new CallerQuota(JOB_REQUESTS_MAX, NODE_REQUESTS_MAX);
+  #server: Server | undefined;
+
+  constructor(connect: () => Duplex) {
+    this.#connect = connect;
+  }
+
+  serve(socket: Duplex, job: string): void {
+    if (!this.#connectionQuota.take(job)) return void socket.destroy();
+    const requests = new Set<Duplex>();
+    this.#connections.set(socket, { job, requests });
+    socket
+      .on("error", () => undefined)
+      .once("close", () => {
+        this.#connectionQuota.release(job);
+        // Node does not tell the responses to pipelined requests that their connection is gone.
+        for (const request of requests) request.destroy();
+      });
+    this.#server ??= this.#createServer();
+    this.#server.emit("connection", socket);
+  }
+
+  #createServer(): Server {
+    const server = createProxyServer((request, response) => this.#answer(request, response));
+    server.maxHeadersCount = HEADERS_MAX;
+    server.on("upgrade", (request, caller, head) => {
+      const api = this.#admit(request);
+      if (api) forwardUpgrade(request, caller, head, api);
+      else refuseUpgrade(caller, 429, TOO_MANY);
+    });
+    // Node enforces the timeouts of requests only after this event.
+    server.emit("listening");
+    return server;
+  }
+
+  #answer(request: IncomingMessage, response: ServerResponse): void {
+    const api = this.#admit(request);
+    if (!api) return refuse(response, 429, TOO_MANY, "use fewer blocking queries and streams");
+    try {
+      forwardRequest(request, response, api, request.url ?? "/");
+    } catch {
+      // Node's client throws for some requests that its server accepts.
+      request.socket.destroy();
+    }
+  }
+
+  /** Marks a request, and returns the connection on which it is passed on. */
+  #admit({ socket, headers }: IncomingMessage): Duplex | undefined {
+    const { job, requests } = this.#connections.get(socket) as TaskConnection;
+    if (!this.#requestQuota.take(job)) return undefined;
+    headers[TASK_HEADER] = "true";
+    const api = this.#connect();
+    requests.add(api);
+    return api.once("close", () => {
+      requests.delete(api);
+      this.#requestQuota.release(job);
+    });
+  }
+}

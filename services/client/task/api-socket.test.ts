@@ -1,0 +1,64 @@
+import { once } from "node:events";
+import { lstatSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
+import { connect, type Socket } from "node:net";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { text } from "node:stream/consumers";
+import { afterAll, expect, test } from "vitest";
+import { orThrow } from "#core/base";
+import { allocPlaces, openApiSocket, type TaskPlaces, taskPlaces } from "./mod.ts";
+
+const folder = mkdtempSync(join(tmpdir(), "drover-socket-"));
+afterAll(() => rmSync(folder, { recursive: true }));
+
+function newTask(allocId: string): TaskPlaces {
+  const places = taskPlaces(allocPlaces(folder, allocId), "main");
+  mkdirSync(places.secrets, { recursive: true });
+  return places;
+}
+
+const pathOf = ({ secrets }: TaskPlaces): string => join(secrets, "api.sock");
+const greet = (socket: Socket): void => void socket.end("hello");
+
+test("closing the socket of one task does not remove that of another", async () => {
+  const [first, second] = [newTask("first"), newTask("second")];
+  const closed = orThrow(await openApiSocket(first, greet));
+  using _open = orThrow(await openApiSocket(second, greet));
+  closed[Symbol.dispose]();
+  expect(await text(connect(pathOf(second)))).toBe("hello");
+  await expect(text(connect(pathOf(first)))).rejects.toThrow("ECONNREFUSED");
+});
+
+test("a link in the place of the socket is replaced, and its target keeps its mode", async () => {
+  const [task, victim] = [newTask("link"), join(folder, "victim")];
+  writeFileSync(victim, "", { mode: 0o600 });
+  symlinkSync(victim, pathOf(task));
+  using _open = orThrow(await openApiSocket(task, greet));
+  expect(lstatSync(pathOf(task)).isSocket()).toBe(true);
+  expect(statSync(victim).mode).toBe(0o100600);
+});
+
+test.each(["secrets", "root"] as const)("a link in the place of the %s folder is not followed", async (part) => {
+  const [task, other] = [newTask(part), newTask(`other-${part}`)];
+  rmSync(task[part], { recursive: true });
+  symlinkSync(other[part], task[part]);
+  expect((await openApiSocket(task, greet)).ok).toBe(false);
+  expect(readdirSync(other.secrets)).toEqual([]);
+});
+
+test("nothing is left behind if a folder has taken the name of the socket", async () => {
+  const task = newTask("folder");
+  mkdirSync(pathOf(task));
+  expect((await openApiSocket(task, greet)).ok).toBe(false);
+  expect(readdirSync(dirname(task.root))).toEqual(["main"]);
+});
+
+test("a task has at most 32 connections, which end with its socket", async () => {
+  const task = newTask("many");
+  const open = orThrow(await openApiSocket(task, (socket) => socket.write("hello")));
+  const accepted = Array.from({ length: 32 }, () => connect(pathOf(task)));
+  await Promise.all(accepted.map((socket) => once(socket, "data")));
+  expect(await text(connect(pathOf(task)))).toBe("");
+  open[Symbol.dispose]();
+  await Promise.all(accepted.map((socket) => once(socket, "close")));
+});

@@ -1,0 +1,61 @@
+import { randomUUID } from "node:crypto";
+import { renameSync, rmSync } from "node:fs";
+import { createServer, type Socket } from "node:net";
+import { dirname, join } from "node:path";
+import { err, ok, type Result, shortId } from "#core/base";
+import { pinInside, systemFailure } from "#client/confined";
+import type { TaskPlaces } from "./directory.ts";
+
+export const API_SOCKET = "api.sock";
+const CONNECTIONS_PER_TASK_MAX = 32;
+/** Node silently cuts off longer paths. On Linux, the paths of pinned folders are always short enough. */
+const SOCKET_PATH_BYTES_MAX = 103;
+
+/**
+ * Listens on `secrets/api.sock` until the result is disposed of, which also ends all connections.
+ *
+ * The socket is created in the folder of the allocation, where a task cannot replace it with a link before its mode is
+ * set, and is then moved. Its first name is random because Node removes that path when the socket closes, and by then
+ * the descriptor in the path may stand for another folder.
+ */
+export async function openApiSocket(places: TaskPlaces, serve: (socket: Socket) => void): Promise<Result<Disposable>> {
+  const connections = new Set<Socket>();
+  const server = createServer({ allowHalfOpen: true }, (socket) => {
+    connections.add(socket.once("close", () => connections.delete(socket)));
+    serve(socket);
+  });
+  server.maxConnections = CONNECTIONS_PER_TASK_MAX;
+  // This listener stays, because a connection that cannot be accepted must not end the agent.
+  const failed = new Promise<Error>((resolve) => server.on("error", resolve));
+  const close = (): void => {
+    server.close();
+    for (const socket of connections) socket.destroy();
+  };
+  // An image may run as any user. The folders around the socket decide who reaches it.
+  const placed = placeSocket(places, (path) => server.listen({ path, writableAll: true }).unref().listening);
+  if (placed.ok && placed.value) return ok({ [Symbol.dispose]: close });
+  const reason = placed.ok ? systemFailure("listen on", API_SOCKET, await failed) : placed;
+  close();
+  return reason;
+}
+
+/** Returns false if `listen` does. */
+function placeSocket(places: TaskPlaces, listen: (path: string) => boolean): Result<boolean> {
+  const root = dirname(places.root);
+  const [source, target] = [pinInside(root, "."), pinInside(root, places.secrets)];
+  using _source = source.ok ? source.value : undefined;
+  using _target = target.ok ? target.value : undefined;
+  if (!source.ok) return source;
+  if (!target.ok) return target;
+  const path = join(source.value.path, `.api-${shortId(randomUUID())}`);
+  if (Buffer.byteLength(path) > SOCKET_PATH_BYTES_MAX)
+    return err("too_large", `the path ${path} is too long for a socket`);
+  try {
+    if (!listen(path)) return ok(false);
+    renameSync(path, join(target.value.path, API_SOCKET));
+    return ok(true);
+  } catch (cause) {
+    rmSync(path, { force: true });
+    return systemFailure("create", API_SOCKET, cause);
+  }
+}
