@@ -5,6 +5,8 @@ import type { Applying, Outcome } from "./outcome.ts";
 
 /** A region may have this many admission policies. */
 const ADMISSION_POLICIES_MAX = 100;
+/** All admission policies together may have this many characters. Compiling them then takes about one second. */
+const TOTAL_LENGTH_MAX = 128 * 1024;
 
 export const admissionCommandTypes = {
   admissionPolicyPut: { number: 210, payload: AdmissionPolicy },
@@ -18,6 +20,11 @@ function put({ store: { admissionPolicies }, index }: Applying, policy: Admissio
   if (!known && admissionPolicies.rows.size >= ADMISSION_POLICIES_MAX)
     return err("bad_request", `the region already has ${ADMISSION_POLICIES_MAX} admission policies`, {
       hint: "add the rules to an existing policy, or delete one",
+    });
+  const others = [...admissionPolicies.rows.values()].filter((each) => each !== known);
+  if (others.reduce((sum, each) => sum + each.policy.length, policy.policy.length) > TOTAL_LENGTH_MAX)
+    return err("bad_request", `the admission policies would have more than ${TOTAL_LENGTH_MAX} characters together`, {
+      hint: "let namespaces share one policy, and keep their own values in ns.Meta",
     });
   admissionPolicies.put({ ...policy, createIndex: known?.createIndex ?? index, modifyIndex: index });
   return ok({});
