@@ -1,4 +1,4 @@
-import { randomUUID } from "node:crypto";
+import { generateKeyPairSync, randomUUID } from "node:crypto";
 import { once } from "node:events";
 import {
   appendFileSync,
@@ -12,6 +12,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { SignJWT } from "jose";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { WebSocket } from "ws";
 import { type AuditEvent, rotatedFiles } from "#core/audit";
@@ -73,6 +74,30 @@ test("actions and denials are recorded with their caller and without secrets", a
   expect(last()).toMatchObject({ event: "denied", caller: { kind: "anonymous" } });
   for (const secret of [server.secret, SecretID, unknown, "hunter2"]) expect(text()).not.toContain(secret);
   expect(statSync(join(folder, "audit.log")).mode & 0o777).toBe(0o600);
+});
+
+test("a sign-in is recorded with its method and the new accessor, and without the JWT", async () => {
+  const { publicKey, privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
+  const keys = [publicKey.export({ type: "spki", format: "pem" })];
+  const Config = { JWTValidationPubKeys: keys, SigningAlgs: ["ES256"], BoundAudiences: ["drover"] };
+  await server.put("/v1/acl/auth-method", {
+    Name: "ci",
+    Type: "JWT",
+    TokenLocality: "local",
+    MaxTokenTTL: "1h",
+    Config,
+  });
+  await server.put("/v1/acl/binding-rule", { AuthMethod: "ci", BindType: "management" });
+  const jwt = await new SignJWT({ sub: "ada", aud: "drover" })
+    .setProtectedHeader({ alg: "ES256" })
+    .setExpirationTime("1h")
+    .sign(privateKey);
+  await server.send("PUT", "/v1/acl/login", { AuthMethodName: "ci", LoginToken: `${jwt}AA` });
+  expect(last()).toMatchObject({ event: "denied", details: { AuthMethodName: "ci" } });
+  const answer = await server.put("/v1/acl/login", { AuthMethodName: "ci", LoginToken: jwt });
+  const { AccessorID, SecretID } = JSON.parse(answer) as { AccessorID: string; SecretID: string };
+  expect(last()).toMatchObject({ event: "succeeded", details: { AuthMethodName: "ci", AccessorID } });
+  for (const secret of [jwt, SecretID]) expect(text()).not.toContain(secret);
 });
 
 test("a command is recorded without its arguments", async () => {

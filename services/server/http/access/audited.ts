@@ -70,7 +70,7 @@ function outcomeOf(answer: Answer, details: Details): AuditOutcome {
   if (status < 400)
     return { event: "succeeded", status, details: { ...details, ...(answer.kind === "json" && namesIn(answer.json)) } };
   if (status !== 403 || answer.kind !== "text")
-    return { event: "refusedBy" in details ? "denied" : "failed", status, details };
+    return { event: status === 401 || "refusedBy" in details ? "denied" : "failed", status, details };
   return { event: "denied", status, details: { ...details, reason: answer.headers?.["X-Drover-Hint"] ?? "" } };
 }
 
