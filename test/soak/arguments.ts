@@ -8,7 +8,7 @@ export interface SoakArguments {
    */
   readonly isShort: boolean;
   readonly times: number;
-  /** How often a takeover trial kills the agent while tasks of all drivers run. */
+  /** The number of times that a takeover trial kills the agent while tasks of all drivers run. */
   readonly kills: number;
   readonly seed: number;
   /** No trial begins after this number of minutes. */
