@@ -10,7 +10,7 @@ export function contentHash(...content: readonly unknown[]): Uint8Array {
 }
 
 /** The roles appear with their current names, and deleted ones are left out. */
-export function tokenStub(token: StoredAclToken, store: Store): AclTokenStub {
+function tokenStub(token: StoredAclToken, store: Store): AclTokenStub {
   const { accessorId, name, type, policies, global, roleIds, createTimeMs, createIndex, modifyIndex } = token;
   const roles = roleIds?.flatMap((id) => store.roles.get(id) ?? []).map((role) => pick(role, "id", "name")) ?? null;
   const hash = contentHash(name, type, policies, roleIds, global);
@@ -28,6 +28,13 @@ export function tokenStub(token: StoredAclToken, store: Store): AclTokenStub {
     createIndex,
     modifyIndex,
   };
+}
+
+/** In lists, Nomad's API has null instead of an empty list of policies, and gives only the ids of roles. */
+export function listedToken(token: StoredAclToken, store: Store): AclTokenStub {
+  const stub = tokenStub(token, store);
+  const roles = stub.roles?.map(({ id }) => ({ id, name: "" })) ?? null;
+  return { ...stub, policies: stub.policies?.length ? stub.policies : null, roles };
 }
 
 export function shownToken(token: StoredAclToken, secret: string, store: Store): AclToken {

@@ -4,7 +4,7 @@ import { AclToken, AclTokenStub, OneTimeToken, type StoredAclToken } from "#core
 import { empty, struct, text } from "#core/schema";
 import { type Store, watchKey } from "#core/store";
 import { encodeJson, encodeJsonWithSecrets } from "#core/wire";
-import { tokenStub } from "#server/tokens";
+import { listedToken } from "#server/tokens";
 import { createdTokenOf, rowsFrom } from "../pages.ts";
 import type { HttpPorts } from "../ports.ts";
 import { answer, type Found, indexHeaders } from "../read.ts";
@@ -31,7 +31,7 @@ const list: Handler = (request, ports) =>
       watch: () => [watchKey.table("acl_token")],
       rows: (store) => rowsFrom(store.tokens.rows, request.options.prefix.toLowerCase(), request),
       token: ({ createIndex, accessorId }: StoredAclToken) => createdTokenOf(request)({ createIndex, id: accessorId }),
-      stub: tokenStub,
+      stub: listedToken,
       index: tokensIndex,
     },
     request,
