@@ -107,6 +107,7 @@ class Run {
 
   #item(item: TranscriptItem, isKnownToFail: boolean): Promise<string | undefined> {
     if (item.kind === "command") return this.#command(item);
+    if (item.kind === "bootstrap") return this.#bootstrap();
     if (item.kind === "let") return this.#let(item);
     return this.#wait(item, isKnownToFail ? KNOWN_FAILURE_WAIT_MS : WAIT_MS);
   }
@@ -120,6 +121,13 @@ class Run {
         return `wait until ${item.path} of ${item.route} is ${item.value}: it is ${shown(value)}`;
       await new Promise((resolve) => setTimeout(resolve, 100));
     }
+  }
+
+  async #bootstrap(): Promise<string | undefined> {
+    const answer = await fetch(`${this.#address}/v1/acl/bootstrap`, { method: "POST" });
+    if (!answer.ok) return `bootstrap: ${await answer.text()}`;
+    this.#env["NOMAD_TOKEN"] = ((await answer.json()) as { SecretID: string }).SecretID;
+    return undefined;
   }
 
   async #let(item: TranscriptItem & { kind: "let" }): Promise<string | undefined> {

@@ -3,6 +3,8 @@ import { escapeRegex } from "#core/values";
 /** Maps the beginning of each placeholder to the pattern that it stands for. */
 const kinds: readonly (readonly [start: RegExp, pattern: string])[] = [
   [/^help text$/, "[\\s\\S]*?"],
+  // Only Go's default form of a time, which the ACL commands print, is this wide.
+  [/^time-{30,}$/, "\\d{4}-\\d\\d-\\d\\d \\d\\d:\\d\\d:\\d\\d(?:\\.\\d+)? \\+0000 UTC"],
   [/^time/, "\\d{4}-\\d\\d-\\d\\dT\\d\\d:\\d\\d:\\d\\d(?:\\.\\d+)?(?:Z|[+-]\\d\\d:?\\d\\d)"],
   [/^ns-time/, "\\S+"],
   [/^ago/, "(?:\\d+(?:y|mo|d|h|m|s))+ (?:ago|from now)|now"],

@@ -7,6 +7,7 @@ export type TranscriptItem =
       readonly stderr: string;
       readonly exit: number;
     }
+  | { readonly kind: "bootstrap" }
   | { readonly kind: "wait"; readonly path: string; readonly route: string; readonly value: string }
   | { readonly kind: "let"; readonly name: string; readonly path: string; readonly route: string };
 
@@ -27,6 +28,7 @@ export function parseTranscript(text: string): Transcript {
     const set = /^# let (\w+) be (\S+) of GET (\S+)$/.exec(line);
     if (wait) items.push({ kind: "wait", path: wait[1] as string, route: wait[2] as string, value: wait[3] as string });
     else if (set) items.push({ kind: "let", name: set[1] as string, path: set[2] as string, route: set[3] as string });
+    else if (line === "# let NOMAD_TOKEN be the SecretID of POST /v1/acl/bootstrap") items.push({ kind: "bootstrap" });
     else if (line.startsWith("$ ")) {
       const end = lines.findIndex((each, index) => index > at && /^\[exit \d+\]$/.test(each));
       items.push(commandOf(line.slice(2), lines.slice(at + 1, end), Number(/\d+/.exec(lines[end] as string)?.[0])));
