@@ -1,4 +1,4 @@
-import type { Evaluation } from "#core/model";
+import { type Evaluation, isHeldByQuotaAlone } from "#core/model";
 import { type ChangeSet, type JobCounts, rowKey, type Store } from "#core/store";
 import { QuotaWaiters } from "./quota-waiters.ts";
 import { NewRoom, type RoomGain } from "./room.ts";
@@ -23,6 +23,8 @@ export interface Blocking {
  */
 export class BlockedEvaluations {
   readonly #byJob = new Map<string, Evaluation>();
+  /** The part of `#byJob` that room on a node may help. */
+  readonly #roomWaiters = new Map<string, Evaluation>();
   readonly #quotaWaiters = new QuotaWaiters();
   /**
    * The index at which each node last gained room. Evaluations that were being processed at that time may have missed
@@ -41,10 +43,11 @@ export class BlockedEvaluations {
   block(evaluation: Evaluation, store: Store): Blocking {
     const key = rowKey(evaluation.namespace, evaluation.jobId);
     const known = this.#byJob.get(key);
-    if (this.#missedRoom(evaluation, store)) return { duplicates: [], missedRoom: true };
+    if (needsRoom(evaluation) && this.#missedRoom(evaluation, store)) return { duplicates: [], missedRoom: true };
     if (known && known.snapshotIndex > evaluation.snapshotIndex) return { duplicates: [evaluation], missedRoom: false };
     this.#remove(key);
     this.#byJob.set(key, evaluation);
+    if (needsRoom(evaluation)) this.#roomWaiters.set(key, evaluation);
     this.#quotaWaiters.add(evaluation);
     return { duplicates: known && known.id !== evaluation.id ? [known] : [], missedRoom: false };
   }
@@ -54,7 +57,7 @@ export class BlockedEvaluations {
     this.#remember(gain);
     const room = new NewRoom(store, gain);
     const woken: Evaluation[] = [];
-    for (const [key, evaluation] of this.#byJob) {
+    for (const [key, evaluation] of this.#roomWaiters) {
       if (!room.mayHelp(evaluation)) continue;
       this.#remove(key);
       woken.push(evaluation);
@@ -104,6 +107,7 @@ export class BlockedEvaluations {
   #remove(key: string): void {
     const known = this.#byJob.get(key);
     if (known) this.#quotaWaiters.delete(known);
+    this.#roomWaiters.delete(key);
     this.#byJob.delete(key);
   }
 
@@ -127,6 +131,10 @@ export class BlockedEvaluations {
     const [nodes, jobs] = [since(this.#nodes, snapshotIndex), since(this.#jobs, snapshotIndex)];
     return nodes.size + jobs.size > 0 && new NewRoom(store, { nodes, jobs }).mayHelp(evaluation);
   }
+}
+
+function needsRoom({ quotaLimitReached, failedTgAllocs }: Evaluation): boolean {
+  return quotaLimitReached === "" || !failedTgAllocs || !Object.values(failedTgAllocs).every(isHeldByQuotaAlone);
 }
 
 function since<T>(indexes: ReadonlyMap<T, number>, snapshotIndex: number): Set<T> {

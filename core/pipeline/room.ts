@@ -99,7 +99,6 @@ export class NewRoom {
 
   mayHelp(evaluation: Evaluation): boolean {
     const { namespace, jobId, failedTgAllocs: failed } = evaluation;
-    if (evaluation.quotaLimitReached !== "" && failed && Object.values(failed).every(isHeldByQuotaAlone)) return false;
     const job = this.#store.job(namespace, jobId);
     const waiting = (job?.taskGroups ?? []).filter(
       ({ name }) => failed && Object.hasOwn(failed, name) && !isHeldByQuotaAlone(failed[name]),
