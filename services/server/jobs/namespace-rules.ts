@@ -1,4 +1,5 @@
 import { err, type Result } from "#core/base";
+import { listed } from "#core/jobspec";
 import type { Job, Namespace, Task, TaskGroup } from "#core/model";
 import { allowsPool } from "#core/scheduler";
 
@@ -7,9 +8,7 @@ const CONTAINER_DRIVERS = new Set(["docker", "podman"]);
 /** Refuses a job that uses something which its namespace forbids. */
 export function refuseForbidden(namespace: Namespace | undefined, job: Job): Result<never> | undefined {
   const problems = forbiddenUses(namespace, job);
-  if (problems.length === 0) return undefined;
-  const title = `${problems.length} error${problems.length === 1 ? "" : "s"} occurred:`;
-  return err("invalid", `${title}\n\t* ${problems.join("\n\t* ")}\n\n`);
+  return problems.length === 0 ? undefined : err("invalid", listed(problems));
 }
 
 export function forbiddenUses(namespace: Namespace | undefined, job: Job): string[] {
