@@ -22,7 +22,7 @@ export function httpPorts(
   client: () => ClientNode | undefined,
   self: SelfReport,
   machine: Machine,
-): Omit<HttpPorts, "gossipKeys" | "volumes"> {
+): Omit<HttpPorts, "volumes"> {
   const { consensus, watches, jobs, deployments, nodeChanges, nodePools } = server;
   return {
     state: {
@@ -34,6 +34,7 @@ export function httpPorts(
     jobs,
     admissionPolicies: server.admissionPolicies,
     keyring: server.keyring,
+    membership: server.membership,
     signIn: server.signIn,
     identities: server.identities,
     deployments,
@@ -51,8 +52,8 @@ export function httpPorts(
       members: () => self.members(),
       health: () => healthOf(server, client()),
       regions: () => [options.region],
-      leaderAddress: () => (consensus.leadership.leader === undefined ? undefined : self.rpcAddress),
-      peerAddresses: () => [self.rpcAddress],
+      leaderAddress: () => server.membership.leaderAddress(),
+      peerAddresses: () => server.membership.servers().map(({ address }) => address),
       datacenter: options.datacenter,
     },
     async collectGarbage() {

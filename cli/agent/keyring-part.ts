@@ -1,7 +1,6 @@
-import { join } from "node:path";
-import type { Clock, Logger, Random, Result, Timers } from "#core/base";
+import type { Clock, Logger, Random, Timers } from "#core/base";
 import type { Consensus } from "#server/consensus";
-import { GossipKeys, Identities, Keyring, type KeyWrapper } from "#server/keyring";
+import { Identities, Keyring, type KeyWrapper } from "#server/keyring";
 import type { Nodes } from "#server/nodes";
 import { identityOptions, upkeepRules } from "./keyring-settings.ts";
 import type { AgentOptions } from "./options.ts";
@@ -25,16 +24,6 @@ export function openKeyring(
   const keyring = new Keyring(ports, upkeepRules(options.settings));
   consensus.onLeadership(({ isEstablished }) => keyring.lead(isEstablished));
   return keyring;
-}
-
-export function openGossipKeys({ settings }: AgentOptions, dataDirectory: string, logger: Logger): Result<GossipKeys> {
-  const key = settings.server?.encrypt;
-  if (key)
-    logger.log(
-      "warn",
-      "server.encrypt protects only gossip, which this version does not send; HTTP and RPC are not encrypted",
-    );
-  return GossipKeys.open(join(dataDirectory, "server", "serf.keyring"), key);
 }
 
 export function openIdentities(

@@ -2,6 +2,7 @@ import type { AgentSettings } from "#core/config";
 import { parseBytes } from "#core/values";
 import type { HostNames } from "#core/api";
 import { err, ok, type Result } from "#core/base";
+import { refuseClusterSettings } from "./cluster-settings.ts";
 import { refuseKeyringSettings } from "./keyring-settings.ts";
 import { refuseTokenSettings } from "./token-settings.ts";
 
@@ -26,6 +27,8 @@ export interface AgentFlags {
   readonly meta?: Readonly<Record<string, string>> | undefined;
   readonly introductionToken?: string | undefined;
   readonly bootstrapExpect?: number | undefined;
+  /** The options with which a server finds the others. */
+  readonly joining?: AgentSettings["server"];
   readonly aclEnabled?: boolean | undefined;
 }
 
@@ -114,6 +117,7 @@ function withFlags(files: AgentSettings, flags: AgentFlags): AgentSettings {
   };
   const server = {
     ...files.server,
+    ...flags.joining,
     ...(flags.bootstrapExpect !== undefined && { bootstrap_expect: flags.bootstrapExpect }),
   };
   return {
@@ -176,14 +180,8 @@ function check(options: AgentOptions): Result<AgentOptions> {
       hint: "set server.enabled or client.enabled, or start with -dev",
     });
   }
-  const expect = settings.server?.bootstrap_expect ?? 1;
-  if (serverEnabled && expect !== 1) {
-    return err(
-      "not_built",
-      `server.bootstrap_expect = ${expect}: this version does not support regions with several servers`,
-      { field: "server.bootstrap_expect", hint: "set it to 1" },
-    );
-  }
+  const refusal = serverEnabled ? refuseClusterSettings(settings) : undefined;
+  if (refusal) return refusal;
   if (!serverEnabled && options.serverAddresses.length === 0)
     return err("invalid", "an agent without a server must know a server of its region", {
       field: "client.servers",

@@ -16,7 +16,7 @@ export interface RpcPart {
 /** Listens on the RPC port. `connected` is called for HTTP connections that arrive through it. */
 export async function openRpc(
   options: AgentOptions,
-  { nodes, identities, consensus }: ServerPart,
+  { nodes, identities, consensus, peers }: ServerPart,
   client: () => ClientNode | undefined,
   { timers, random, logger }: Machine,
   connected: (socket: Duplex) => void,
@@ -39,6 +39,7 @@ export async function openRpc(
     nodeCall: (stream) => streams.acceptCall(stream),
     disk: (stream) => void answerDiskCall(stream, disks, timers),
     http: (stream) => tunnel.accept(stream),
+    peer: (stream) => void peers.accept(stream),
     timers,
     connectionsPerAddress: options.rpcConnectionsPerAddress,
   });

@@ -6,7 +6,8 @@ export interface Agent {
   readonly directory: DataDirectory;
   /**
    * Stops the agent within five seconds. With `-dev`, the tasks end and all files are removed; otherwise the tasks keep
-   * running. When `hurry` aborts, tasks that are ending are killed at once.
+   * running. When `hurry` aborts, tasks that are ending are killed at once. With `isForGood`, a server also gives up its
+   * place among the voters.
    */
-  leave(hurry: AbortSignal): Promise<Result<void>>;
+  leave(hurry: AbortSignal, isForGood?: boolean): Promise<Result<void>>;
 }

@@ -1,7 +1,10 @@
 import { arch, cpus, platform, release } from "node:os";
 import { product } from "#core/base";
+import { isReachable, type Member } from "#core/gossip";
 import type { ClientNode } from "#client/node";
+import { splitAddress } from "#server/peers";
 import { isAny } from "./client-part.ts";
+import { clusterSettings } from "./cluster-settings.ts";
 import type { AgentOptions } from "./options.ts";
 import type { ServerPart } from "./server-part.ts";
 
@@ -27,7 +30,7 @@ export class SelfReport {
   }
 
   self(): string {
-    const member = this.#server ? this.#member(this.#server) : noMember;
+    const member = this.#member ? memberBody(this.#member) : noMember;
     return JSON.stringify({ config: this.#config(), member, stats: this.#stats() });
   }
 
@@ -37,43 +40,20 @@ export class SelfReport {
       ServerName: nodeName,
       ServerRegion: region,
       ServerDC: datacenter,
-      Members: this.#server ? [this.#member(this.#server)] : [],
+      Members: this.#server?.membership.pool.members.map(memberBody) ?? [],
     });
   }
 
   get rpcAddress(): string {
-    return `${this.#host}:${this.#options.ports.rpc}`;
+    return this.#server?.peers.address ?? `${this.#host}:${this.#options.ports.rpc}`;
+  }
+
+  get #member(): Member | undefined {
+    return this.#server?.membership.memberOf(this.#server.identity.serverId);
   }
 
   get #host(): string {
     return isAny(this.#options.rpcAddress) ? "127.0.0.1" : this.#options.rpcAddress;
-  }
-
-  #member(server: ServerPart): Record<string, unknown> {
-    const { nodeName, region, datacenter, ports } = this.#options;
-    const tags = {
-      bootstrap: "1",
-      build: product.compatibleVersion,
-      dc: datacenter,
-      expect: "1",
-      id: server.identity.serverId,
-      port: String(ports.rpc),
-      raft_vsn: "3",
-      region,
-      revision: "",
-      role: product.compatibleName,
-      rpc_addr: this.#host,
-      vsn: "1",
-    };
-    const protocol = { ProtocolMin: 1, ProtocolMax: 5, ProtocolCur: 2, DelegateMin: 2, DelegateMax: 5, DelegateCur: 4 };
-    return {
-      Name: `${nodeName}.${region}`,
-      Addr: this.#host,
-      Port: ports.serf,
-      Tags: tags,
-      Status: "alive",
-      ...protocol,
-    };
   }
 
   #config(): Record<string, unknown> {
@@ -83,7 +63,11 @@ export class SelfReport {
     return {
       ACL: { Enabled: settings.acl?.enabled ?? false },
       Addresses: { HTTP: options.httpAddress, RPC: options.rpcAddress, Serf: options.bindAddress },
-      AdvertiseAddrs: { HTTP: `${this.#host}:${http}`, RPC: `${this.#host}:${rpc}`, Serf: `${this.#host}:${serf}` },
+      AdvertiseAddrs: {
+        HTTP: `${this.#host}:${http}`,
+        RPC: this.rpcAddress,
+        Serf: this.#member?.address ?? `${this.#host}:${serf}`,
+      },
       Audit: {},
       Autopilot: {},
       BindAddr: options.bindAddress,
@@ -119,7 +103,7 @@ export class SelfReport {
       Region: options.region,
       Reporting: {},
       Sentinel: {},
-      Server: { Enabled: options.serverEnabled, BootstrapExpect: 1 },
+      Server: { Enabled: options.serverEnabled, BootstrapExpect: clusterSettings(settings).bootstrapExpect },
       SyslogFacility: "LOCAL0",
       TLSConfig: {},
       Telemetry: {},
@@ -147,13 +131,19 @@ export class SelfReport {
     if (!this.#server) return { ...this.#clientStats(), runtime };
     const { leadership } = this.#server.consensus;
     const region = {
-      bootstrap: "true",
+      bootstrap: String(clusterSettings(this.#options.settings).bootstrapExpect === 1),
       known_regions: "1",
       leader: String(leadership.isLeader),
-      leader_addr: this.rpcAddress,
+      leader_addr: this.#server.membership.leaderAddress() ?? "",
       server: "true",
     };
-    return { ...this.#clientStats(), nomad: region, raft: raftStats(this.#server), runtime, serf: serfStats };
+    return {
+      ...this.#clientStats(),
+      nomad: region,
+      raft: raftStats(this.#server),
+      runtime,
+      serf: serfStats(this.#server),
+    };
   }
 
   #clientStats(): Record<string, Record<string, string>> {
@@ -187,7 +177,7 @@ function raftStats(server: ServerPart): Record<string, string> {
     latest_configuration: voters.join(","),
     latest_configuration_index: String(status.configurationIndex),
     logstore_backend: "wal",
-    num_peers: String(voters.length - 1),
+    num_peers: String(Math.max(0, voters.length - 1)),
     protocol_version: "3",
     protocol_version_max: "3",
     protocol_version_min: "0",
@@ -213,18 +203,27 @@ const noMember = {
   DelegateCur: 0,
 };
 
-/** In this version a region has only one server, so gossip has one member. */
-const serfStats = {
-  coordinate_resets: "0",
-  encrypted: "false",
-  event_queue: "0",
-  event_time: "1",
-  failed: "0",
-  health_score: "0",
-  intent_queue: "0",
-  left: "0",
-  member_time: "1",
-  members: "1",
-  query_queue: "0",
-  query_time: "1",
-};
+function memberBody(member: Member): Record<string, unknown> {
+  const { host, port } = splitAddress(member.address);
+  const protocol = { ProtocolMin: 1, ProtocolMax: 5, ProtocolCur: 2, DelegateMin: 2, DelegateMax: 5, DelegateCur: 4 };
+  const status = isReachable(member) ? "alive" : member.state;
+  return { Name: member.name, Addr: host, Port: port, Tags: member.tags, Status: status, ...protocol };
+}
+
+function serfStats({ membership: { pool } }: ServerPart): Record<string, string> {
+  const count = (state: Member["state"]): number => pool.members.filter((member) => member.state === state).length;
+  return {
+    coordinate_resets: "0",
+    encrypted: String(pool.keyRing.isEncrypting),
+    event_queue: "0",
+    event_time: "1",
+    failed: String(count("failed")),
+    health_score: String(pool.healthScore),
+    intent_queue: "0",
+    left: String(count("left")),
+    member_time: "1",
+    members: String(pool.members.length),
+    query_queue: "0",
+    query_time: "1",
+  };
+}

@@ -12,7 +12,7 @@ import { type DataDirectory, serverIdentity } from "./data-directory.ts";
 import { type DnsPart, type FindInstances, openDns } from "./dns-part.ts";
 import { httpPorts } from "./http-part.ts";
 import { openKeyWrapper, type OpenWrapper } from "./key-wrapper.ts";
-import { firstKeyWritten, openGossipKeys } from "./keyring-part.ts";
+import { firstKeyWritten } from "./keyring-part.ts";
 import { LocalServices } from "./local-services.ts";
 import type { AgentOptions } from "./options.ts";
 import { openRpc, type RpcPart } from "./rpc-part.ts";
@@ -67,8 +67,6 @@ async function startParts(
   const audit = await openAudit(options.settings, directory, machine);
   if (!audit.ok) return audit;
   parts.audit = audit.value;
-  const gossipKeys = openGossipKeys(options, directory.root, machine.logger);
-  if (!gossipKeys.ok) return gossipKeys;
   const self = new SelfReport(options, { server, client: () => parts.client });
   const rpc = await openRpc(
     options,
@@ -81,7 +79,7 @@ async function startParts(
   parts.rpc = rpc.value;
   const ports = httpPorts(options, server, rpc.value.streams, () => parts.client, self, machine);
   parts.volumes = openVolumes(server, ports.clients, machine);
-  const http = new HttpServer({ ...ports, gossipKeys: gossipKeys.value, volumes: parts.volumes, audit: parts.audit });
+  const http = new HttpServer({ ...ports, volumes: parts.volumes, audit: parts.audit });
   parts.http = http;
   const bound = await http.listen(options.httpAddress, options.ports.http);
   if (!bound.ok) return bound;
@@ -90,10 +88,17 @@ async function startParts(
   if (!dns.ok) return dns;
   parts.dns = dns.value;
   consensus.start();
-  await established(server, machine);
+  const joined = await server.membership.start();
+  if (!joined.ok) return joined;
+  // A server with peers may have to wait for them for a long time.
+  if (server.membership.servers().length === 1) await established(server, machine);
   const client = await startClient(options, directory, parts, inProcessLink(server, rpc.value.disks), machine);
   if (!client.ok) return client;
-  return ok({ httpPort: bound.value, directory, leave: (hurry) => leaveAll(options, directory, parts, hurry) });
+  return ok({
+    httpPort: bound.value,
+    directory,
+    leave: (hurry, isForGood = false) => leaveAll(options, directory, parts, hurry, isForGood),
+  });
 }
 
 /** A DNS query carries no token, so it gets what the anonymous policy allows. */
@@ -148,8 +153,10 @@ async function leaveAll(
   directory: DataDirectory,
   parts: Parts,
   hurry: AbortSignal,
+  isForGood: boolean,
 ): Promise<Result<void>> {
   const left = parts.client ? await parts.client.leave(leaveOptions(options, hurry)) : ok(undefined);
+  await parts.server.membership.leave(isForGood);
   await closeParts(options, directory, parts);
   return left;
 }

@@ -1,39 +1,20 @@
-import { type Clock, err, type Failure, type Logger, ok, type Random, type Result, type Timers } from "#core/base";
-import { persist, StateMachine } from "#core/fsm";
+import { ok, type Result } from "#core/base";
 import type { Evaluation } from "#core/model";
-import {
-  bootstrap,
-  configurationOf,
-  defaultLimits,
-  Raft,
-  type RecoveredState,
-  type SnapshotDescription,
-  timingOf,
-} from "#core/raft";
 import { type Store, Watches } from "#core/store";
-import { Consensus, restoreNewest } from "#server/consensus";
+import type { Consensus } from "#server/consensus";
 import type { Identities, Keyring, KeyWrapper } from "#server/keyring";
 import { defaultGarbageRules, Leader, type LeaderOptions, type NodeChange, nodeEvaluations } from "#server/leader";
-import {
-  bootstrapBatch,
-  DEV_SEGMENT_BYTES,
-  isOutOfSpace,
-  isNewLog,
-  type LogHandle,
-  openLog,
-  type OpenedLog,
-  recoveredState,
-  SEGMENT_BYTES,
-} from "#server/log";
+import type { Membership } from "#server/membership";
 import { Nodes } from "#server/nodes";
+import type { Peers } from "#server/peers";
 import type { SignIn } from "#server/sign-in";
-import { SnapshotFolder } from "#server/snapshot";
 import type { Tokens } from "#server/tokens";
 import type { Variables } from "#server/variables";
-import { PlanApplier, SliceQueue, SchedulingLock, Worker, type WorkerPorts } from "#server/worker";
-import { type DataDirectory, roomHint, type ServerIdentity } from "./data-directory.ts";
-import { DiskRoom } from "./disk-room.ts";
+import { PlanApplier, SchedulingLock, Worker, type WorkerPorts } from "#server/worker";
+import { type ClusterPart, openCluster } from "./cluster-part.ts";
+import type { DataDirectory, ServerIdentity } from "./data-directory.ts";
 import { openIdentities, openKeyring } from "./keyring-part.ts";
+import { type Machine, slices } from "./machine.ts";
 import type { AgentOptions } from "./options.ts";
 import { schedulerDefaults } from "./scheduler-defaults.ts";
 import { openSignIn } from "./sign-in-part.ts";
@@ -41,22 +22,12 @@ import { openTokens } from "./tokens-part.ts";
 import { createUserServices, type UserServices } from "./user-services.ts";
 import { openVariables } from "./variables-part.ts";
 
-const SNAPSHOT_THRESHOLD = 8192;
+export type { Machine };
+
 /**
  * The number of scheduling workers. Each waits for the disk most of the time, so several are needed to keep it busy.
  */
 const WORKERS = 4;
-/** A process has one event loop, so it needs only one queue. */
-const slices = new SliceQueue(setImmediate);
-
-export interface Machine {
-  readonly clock: Clock;
-  readonly timers: Timers;
-  readonly random: Random;
-  readonly logger: Logger;
-  /** Ends the process because the state can no longer be trusted. */
-  readonly stop: (reason: Failure) => void;
-}
 
 /** The parts of this agent's server. */
 export interface ServerPart extends UserServices {
@@ -64,7 +35,9 @@ export interface ServerPart extends UserServices {
   readonly keyring: Keyring;
   readonly identities: Identities;
   readonly leader: Leader;
+  readonly membership: Membership;
   readonly nodes: Nodes;
+  readonly peers: Peers;
   readonly signIn: SignIn;
   readonly tokens: Tokens;
   readonly variables: Variables;
@@ -79,105 +52,23 @@ export async function openServer(
   wrapper: KeyWrapper,
   machine: Machine,
 ): Promise<Result<ServerPart>> {
-  const snapshots = new SnapshotFolder(directory.snapshots, machine.clock);
-  const { store, snapshot } = restoreNewest(snapshots, machine.logger);
-  // Consensus is created from the entries of the log, and the log reports to consensus. `link` connects them
-  // afterwards.
-  const link: { consensus?: Consensus } = {};
-  const bootstrapWrite = deferred();
-  const disk = new DiskRoom(directory.root, machine.logger);
-  const opened = await openLog({
-    folder: directory.raft,
-    identity,
-    segmentBytes: options.isDev ? DEV_SEGMENT_BYTES : SEGMENT_BYTES,
-    snapshotIndex: snapshot?.index ?? 0,
-    isOnlyServer: true,
-    listener: {
-      durable: (epoch, index, term) =>
-        link.consensus ? link.consensus.durable(epoch, index, term) : bootstrapWrite.resolve(),
-      fatal: machine.stop,
-      lowSpace: (isLow) => disk.noteLow(isLow),
-    },
-  });
-  if (!opened.ok && isOutOfSpace(opened.failure.cause))
-    return err(opened.failure.code, opened.failure.message, { hint: roomHint(directory.root) });
-  if (!opened.ok) return opened;
-  for (const finding of opened.value.recovery.findings)
-    machine.logger.log("warn", "the recovery of the Raft log found a problem", { finding });
-  const recovered = await bootstrapIfNew(opened.value, identity, options, snapshot, bootstrapWrite.promise);
-  const consensus = consensusOf(options, identity, machine, { recovered, store, snapshots, opened: opened.value });
-  link.consensus = consensus;
+  const cluster = await openCluster(options, directory, identity, machine);
+  if (!cluster.ok) return cluster;
+  const { consensus, disk } = cluster.value;
   const keyring = openKeyring(options, wrapper, consensus, machine);
   const tokens = openTokens(options, directory.root, { consensus, keyring, disk }, machine);
-  return ok(assemble(options, identity, machine, { consensus, log: opened.value.log, disk, keyring, tokens }));
+  return ok(assemble(options, machine, { ...cluster.value, keyring, tokens }));
 }
 
-function deferred(): { promise: Promise<void>; resolve: () => void } {
-  let resolve = (): void => {};
-  const promise = new Promise<void>((done) => (resolve = done));
-  return { promise, resolve: () => resolve() };
-}
-
-/** Creates a new region with this server as its only voter, if the log is empty. */
-async function bootstrapIfNew(
-  opened: OpenedLog,
-  identity: ServerIdentity,
-  options: AgentOptions,
-  snapshot: SnapshotDescription | undefined,
-  bootstrapped: Promise<void>,
-): Promise<RecoveredState> {
-  if (snapshot !== undefined || !isNewLog(opened)) return recoveredState(opened, snapshot);
-  const address = `${options.rpcAddress}:${options.ports.rpc}`;
-  const state = bootstrap(configurationOf([{ id: identity.serverId, address, suffrage: "voter" }]));
-  opened.log.append(bootstrapBatch(state));
-  await bootstrapped;
-  return state;
-}
-
-interface Recovered {
-  readonly recovered: RecoveredState;
-  readonly store: Store;
-  readonly snapshots: SnapshotFolder;
-  readonly opened: OpenedLog;
-}
-
-function consensusOf(
-  options: AgentOptions,
-  identity: ServerIdentity,
-  machine: Machine,
-  { recovered, store, snapshots, opened }: Recovered,
-): Consensus {
-  const { clock, timers, random, stop } = machine;
-  const timing = timingOf(options.settings.server?.raft_multiplier ?? 1);
-  const raft = new Raft({ id: identity.serverId, timing, random, ...defaultLimits }, recovered);
-  const ports = {
-    log: opened.log,
-    snapshots,
-    freeze: persist,
-    clock,
-    timers,
-    random,
-    logger: machine.logger.child("raft"),
-    afterInput: slices.add,
-    stop,
-  };
-  const snapshotThreshold = options.settings.server?.raft_snapshot_threshold ?? SNAPSHOT_THRESHOLD;
-  return new Consensus(raft, new StateMachine(store), ports, { snapshotThreshold });
-}
-
-interface Storage {
-  readonly consensus: Consensus;
-  readonly log: LogHandle;
-  readonly disk: DiskRoom;
+interface Storage extends ClusterPart {
   readonly keyring: Keyring;
   readonly tokens: Tokens;
 }
 
 function assemble(
   options: AgentOptions,
-  identity: ServerIdentity,
   machine: Machine,
-  { consensus, log, disk, keyring, tokens }: Storage,
+  { consensus, log, disk, keyring, tokens, ...cluster }: Storage,
 ): ServerPart {
   const { clock, timers, random, logger } = machine;
   const store = (): Store => consensus.store;
@@ -220,6 +111,7 @@ function assemble(
     keyring.lead(false);
     tokens.collector.lead(false);
     variables.locks.lead(false);
+    cluster.membership.close();
     await consensus.stop();
     await userServices.close();
     await log.close();
@@ -235,7 +127,7 @@ function assemble(
     tokens,
     variables,
     watches,
-    identity,
+    ...cluster,
     close,
   };
 }

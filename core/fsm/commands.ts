@@ -28,6 +28,7 @@ import {
 } from "#core/schema";
 import { PlacementBatch } from "#core/store";
 import { admissionCommandTypes } from "./admission-policies.ts";
+import { autopilotCommandTypes } from "./autopilot.ts";
 import {
   DeploymentHealth,
   DeploymentPromotion,
@@ -411,6 +412,7 @@ export const commandTypes = {
   ...quotaCommandTypes,
   ...variableCommandTypes,
   ...volumeCommandTypes,
+  ...autopilotCommandTypes,
 } as const;
 
 export type CommandName = keyof typeof commandTypes;

@@ -27,4 +27,4 @@ export type { Outcome } from "./outcome.ts";
 export { type PersistedState, persist, restore } from "./snapshot.ts";
 export { stateHash } from "./state-hash.ts";
 export { hasSameSpec } from "./spec.ts";
-export { type Applied, encodeCommand, StateMachine } from "./state-machine.ts";
+export { type Applied, encodeCommand, entryTypeOf, knownEntryTypes, StateMachine } from "./state-machine.ts";

@@ -1,9 +1,10 @@
-import { err, FailureError, failureOf, ok, orThrow, type Result } from "#core/base";
+import { err, failure, FailureError, failureOf, ok, orThrow, type Result } from "#core/base";
 import {
   AclPolicy,
   AclRole,
   AdmissionPolicy,
   BindingRule,
+  AutopilotConfiguration,
   Deployment,
   Evaluation,
   HostVolume,
@@ -110,6 +111,12 @@ const sections: readonly Section[] = [
     SchedulerConfiguration,
     (store) => (store.schedulerConfiguration ? [store.schedulerConfiguration] : []),
     (store, row) => store.putSchedulerConfiguration(row),
+  ),
+  section(
+    110,
+    AutopilotConfiguration,
+    (store) => (store.autopilot ? [store.autopilot] : []),
+    (store, row) => store.autopilot.put(row),
   ),
   section(
     20,
@@ -279,9 +286,14 @@ export function restore(file: Iterable<Uint8Array>): Result<Store> {
   try {
     return ok(restoreFrom(file));
   } catch (error) {
-    if (error instanceof FailureError) return err("corrupt", `snapshot: ${failureOf(error).message}`);
-    throw error;
+    if (!(error instanceof FailureError)) throw error;
+    const { code, message } = failureOf(error);
+    return err(code === "not_built" ? code : "corrupt", `snapshot: ${message}`);
   }
+}
+
+function tooNew(message: string): FailureError {
+  return new FailureError(failure("not_built", message));
 }
 
 function restoreFrom(file: Iterable<Uint8Array>): Store {
@@ -309,14 +321,14 @@ function readHead(store: Store, reader: ByteReader): void {
   if (reader.text() !== MAGIC) throw corrupt("this is not a snapshot of Drover");
   const version = reader.uint();
   if (version > FORMAT_VERSION)
-    throw corrupt(`format version ${version} is newer than this program reads (${FORMAT_VERSION})`);
+    throw tooNew(`format version ${version} is newer than this program reads (${FORMAT_VERSION})`);
   store.begin(reader.uint());
   store.bootstrapRegion(reader.text());
 }
 
 function restoreRows(store: Store, number: number, reader: ByteReader, jobs: JobRowReader): void {
   const known = sections.find((each) => each.number === number || sharedNumbers.get(each.number) === number);
-  if (!known) throw corrupt(`this version of Drover does not know section ${number}`);
+  if (!known) throw tooNew(`this version of Drover does not know section ${number}`);
   while (!reader.isDone) {
     if (known.number !== number) {
       known.put(store, jobs.read(reader) as never);

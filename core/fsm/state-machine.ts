@@ -1,4 +1,4 @@
-import { assert, ok, type Result } from "#core/base";
+import { assert, failure, FailureError, ok, type Result } from "#core/base";
 import type { ClientStatus } from "#core/model";
 import { type ChangeSet, type GroupVersion, type JobCounts, rowKey, type Store } from "#core/store";
 import { readBinary, writeBinary } from "#core/wire";
@@ -31,6 +31,7 @@ import { tokenRules } from "./apply-tokens.ts";
 import { variableRules } from "./apply-variables.ts";
 import { applyJobStability, applyVersionTagging } from "./apply-versions.ts";
 import { volumeRules } from "./apply-volumes.ts";
+import { autopilotRules } from "./autopilot.ts";
 import { countChild } from "./children.ts";
 import { type Command, type CommandName, commandTypes } from "./commands.ts";
 import { decodeEntry, encodeEntry, FLAG_IGNORABLE, type LogEntry, type ReadEntry } from "./entry.ts";
@@ -49,6 +50,13 @@ const namesByNumber = new Map<number, CommandName>(
   (Object.keys(commandTypes) as CommandName[]).map((name) => [commandTypes[name].number, name]),
 );
 assert(namesByNumber.size === Object.keys(commandTypes).length, "two commands of the log share a number");
+
+/** The numbers of the types of entries that this version can apply. */
+export const knownEntryTypes: readonly number[] = [...namesByNumber.keys()];
+
+export function entryTypeOf({ name }: Command): number {
+  return commandTypes[name].number;
+}
 
 export function encodeCommand(command: Command, context: Pick<LogEntry, "timeMs" | "seed" | "requestId">): Uint8Array {
   const { number, payload } = commandTypes[command.name];
@@ -89,10 +97,10 @@ export class StateMachine {
     if (!entry.ok) return { changes: this.store.finish(), outcome: entry };
     const name = namesByNumber.get(entry.value.type);
     if (name !== undefined) return this.#applyCommand(index, entry.value, name);
-    assert(
-      (entry.value.flags & FLAG_IGNORABLE) !== 0,
-      `log entry ${index} has the unknown type ${entry.value.type}: this server is too old for its region`,
-    );
+    if ((entry.value.flags & FLAG_IGNORABLE) === 0) {
+      const message = `log entry ${index} has the unknown type ${entry.value.type}: this server is too old for its region`;
+      throw new FailureError(failure("not_built", message, { hint: "start a newer version of Drover" }));
+    }
     return { changes: this.store.finish(), outcome: ok({}) };
   }
 
@@ -202,6 +210,7 @@ const rules: { readonly [N in CommandName]: Rule<N> } = {
   ...quotaRules,
   ...variableRules,
   ...volumeRules,
+  ...autopilotRules,
 };
 
 function updateStatus(applying: Applying, namespace: string, jobId: string): void {

@@ -38,5 +38,7 @@ export type GossipEvent =
   | { readonly type: "stream-request"; readonly id: number; readonly bytes: Uint8Array }
   | { readonly type: "join"; readonly addresses: readonly string[] }
   | { readonly type: "leave" }
+  /** Declares that another member has left. With `prunes`, this member also forgets it at once. */
+  | { readonly type: "force-leave"; readonly name: string; readonly prunes: boolean }
   | { readonly type: "tags"; readonly tags: Readonly<Record<string, string>> }
   | { readonly type: "respond"; readonly id: number; readonly address: string; readonly payload: Uint8Array };

@@ -10,6 +10,7 @@ import {
   announceSelf,
   askSuspects,
   expireSuspicions,
+  forceLeave,
   hearAlive,
   hearDead,
   hearSuspect,
@@ -132,6 +133,8 @@ export class Gossip {
         return;
       case "leave":
         return this.#leave();
+      case "force-leave":
+        return forceLeave(this.#pool, event.name, event.prunes);
       case "tags":
         this.#pool.tags = event.tags;
         this.#pool.incarnation++;

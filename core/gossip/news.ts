@@ -123,6 +123,16 @@ export function askSuspects(pool: Pool): void {
   }
 }
 
+/** Says goodbye on behalf of another member. That member is told too, so that it can refute this if it is alive. */
+export function forceLeave(pool: Pool, name: string, prunes: boolean): void {
+  const known = pool.members.get(name);
+  if (known === undefined || name === pool.name) return;
+  const goodbye: Dead = { type: "dead", name, incarnation: known.incarnation, from: name };
+  hearDead(pool, goodbye);
+  pool.sendPacket(known.address, [encodeMessage(goodbye)]);
+  if (prunes) pool.forget(name);
+}
+
 /** Declares suspects failed when their time is over. */
 export function expireSuspicions(pool: Pool): void {
   for (const [name, suspicion] of pool.suspicions)

@@ -487,3 +487,4 @@ export {
 export { RootKey, RootKeyMeta, SigningKey, WrappedKey } from "./root-key.ts";
 export { shownIdentities } from "./shown-identities.ts";
 export * from "./sign-in.ts";
+export { AutopilotConfiguration } from "./autopilot.ts";

@@ -1,3 +1,4 @@
+import type { Configuration } from "./configuration.ts";
 import type { ServerId } from "./entry.ts";
 import type { Message, SnapshotDescription } from "./message.ts";
 
@@ -19,6 +20,8 @@ export type RequestId = number;
 export type RaftEvent =
   /** The time that the last `timer` effect asked for has come. */
   | { readonly type: "timer" }
+  /** Begins an empty log with the first configuration. Every founder of a cluster must pass the same one. */
+  | { readonly type: "bootstrap"; readonly configuration: Configuration }
   | { readonly type: "message"; readonly message: Message }
   /** Appends several commands together. They share one request id and get one reply. */
   | { readonly type: "propose"; readonly id: RequestId; readonly commands: readonly Uint8Array[] }

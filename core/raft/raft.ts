@@ -1,4 +1,5 @@
 import { assert, unreachable } from "#core/base";
+import { beginLog } from "./bootstrap.ts";
 import { answerApplied, applyCommitted } from "./commit.ts";
 import type { Configuration } from "./configuration.ts";
 import type { RaftEffect, RejectReason, Role, RoleEffect } from "./effect.ts";
@@ -164,6 +165,8 @@ export class Raft {
     switch (event.type) {
       case "timer":
         return this.#timer();
+      case "bootstrap":
+        return beginLog(server, event.configuration);
       case "message":
         return receive(server, event.message);
       case "propose":

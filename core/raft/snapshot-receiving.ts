@@ -31,7 +31,8 @@ export function handleSnapshotChunk(server: Server, chunk: SnapshotChunk): void 
  */
 function incomingFor(server: Server, snapshot: SnapshotDescription): IncomingSnapshot | undefined {
   const { incoming, term } = server;
-  if (incoming?.snapshot.id === snapshot.id) return incoming;
+  // Two leaders may have different files with the same name.
+  if (incoming?.snapshot.id === snapshot.id && incoming.snapshot.hash === snapshot.hash) return incoming;
   if (incoming?.isSaving || (incoming?.term === term && snapshot.index < incoming.snapshot.index)) return undefined;
   server.incoming = { snapshot, term, nextOffset: 0, isSaving: false };
   return server.incoming;

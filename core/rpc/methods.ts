@@ -21,6 +21,8 @@ export const methods = {
   disk: { path: "/drover.v1.Node/Disk", purpose: "disk migration" },
   /** This stream carries the bytes of one HTTP connection. Agents without a server use it to pass requests on. */
   http: { path: "/drover.v1.Agent/Http", purpose: "HTTP forwarding" },
+  /** A server opens such a stream to another one. It begins with a handshake that names a service, such as Raft. */
+  peer: { path: "/drover.v1.Server/Peer", purpose: "stream between servers" },
 } as const satisfies Readonly<Record<string, Method>>;
 
 /** A node refuses larger messages from a server. Data that may exceed this size is sent in parts. */

@@ -15,6 +15,7 @@ export const tableNames = [
   "quota_spec",
   "quota_usage",
   "scheduler_config",
+  "autopilot_config",
   "periodic_launch",
   "scaling_event",
   "service_registrations",

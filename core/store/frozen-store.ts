@@ -3,6 +3,7 @@ import type {
   AclRole,
   AdmissionPolicy,
   BindingRule,
+  AutopilotConfiguration,
   Deployment,
   Evaluation,
   Job,
@@ -71,6 +72,7 @@ export interface FrozenStore extends Disposable {
   readonly scalingEvents: RowTable<JobScalingEvents>;
   readonly variables: RowTable<StoredVariable>;
   readonly volumes: VolumeRows;
+  readonly autopilot: AutopilotConfiguration | undefined;
   readonly schedulerConfiguration: SchedulerConfiguration | undefined;
   readonly allocations: FrozenAllocations;
 }

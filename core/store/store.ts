@@ -2,6 +2,7 @@ import { assert } from "#core/base";
 import {
   AllocationControl,
   type ClientStatus,
+  type AutopilotConfiguration,
   type Deployment,
   type DesiredStatus,
   type Evaluation,
@@ -31,6 +32,7 @@ import { QuotaTable } from "./quota-table.ts";
 import type { RestoredColumns } from "./restored-columns.ts";
 import { RootKeyTable } from "./root-key-table.ts";
 import { RowTable, rowKey, versionKey } from "./row-table.ts";
+import { SingleRow } from "./single-row.ts";
 import { SequencedTable } from "./sequenced-table.ts";
 import { ServiceTable } from "./service-table.ts";
 import { SignInTables } from "./sign-in-tables.ts";
@@ -79,7 +81,8 @@ export class Store {
   readonly #activeDeployments = new Set<string>();
   readonly #evaluationCounts = new EvaluationCounts(this.allocations);
   readonly #indexes = new Map<TableName, number>();
-  #configuration: SchedulerConfiguration | undefined;
+  readonly autopilot = new SingleRow<AutopilotConfiguration>("autopilot_config", (change) => this.#note(change));
+  readonly #scheduling = new SingleRow<SchedulerConfiguration>("scheduler_config", (change) => this.#note(change));
   #regionId = "";
   #rowChanges: RowChange[] = [];
   #allocationChanges: AllocationChange[] = [];
@@ -156,7 +159,8 @@ export class Store {
       scalingEvents: this.scalingEvents.clone(),
       variables: this.variables.rows.clone(),
       volumes: this.volumes.freeze(),
-      schedulerConfiguration: this.#configuration,
+      schedulerConfiguration: this.#scheduling.row,
+      autopilot: this.autopilot.row,
       allocations: freezeAllocations(this.allocations),
     };
   }
@@ -216,7 +220,7 @@ export class Store {
   }
 
   get schedulerConfiguration(): SchedulerConfiguration | undefined {
-    return this.#configuration;
+    return this.#scheduling.row;
   }
 
   /** Returns the system jobs that are not stopped. Every new or changed node may have to run them. */
@@ -463,8 +467,7 @@ export class Store {
   }
 
   putSchedulerConfiguration(configuration: SchedulerConfiguration): void {
-    this.#configuration = configuration;
-    this.#note({ table: "scheduler_config", id: "", namespace: "", kind: "upsert" });
+    this.#scheduling.put(configuration);
   }
 
   /** Sets the index of a table during a restore. */

@@ -14,8 +14,8 @@ export interface AgentPorts {
   readonly serf: number;
 }
 
-/** The state to wait for: a node is ready, the agent is healthy, or the agent answers at all. */
-type Readiness = "node" | "health" | "answer";
+/** The state to wait for: a node is ready, the agent is healthy, the agent answers, or it says that it has started. */
+type Readiness = "node" | "health" | "answer" | "started";
 const paths = { health: "/v1/agent/health", answer: "/v1/agent/self" } as const;
 
 /** A real agent as a child process. What it prints is also written to `agent-PID.log` in its folder. */
@@ -118,11 +118,16 @@ export class AgentProcess {
   async #isReady(wanted: Readiness): Promise<boolean> {
     const startMs = Date.now();
     while (Date.now() < startMs + READY_MS && this.isAlive) {
-      if (wanted === "node" ? await this.#hasReadyNode() : await this.#answers(paths[wanted])) return true;
+      if (await this.#hasReached(wanted)) return true;
       // A slow start means a busy machine, on which frequent polls would slow the agent down further.
       await new Promise((resolve) => setTimeout(resolve, Math.max(50, (Date.now() - startMs) / 20)));
     }
     return false;
+  }
+
+  async #hasReached(wanted: Readiness): Promise<boolean> {
+    if (wanted === "started") return this.#output.includes("agent started");
+    return wanted === "node" ? this.#hasReadyNode() : this.#answers(paths[wanted]);
   }
 
   async #hasReadyNode(): Promise<boolean> {

@@ -37,3 +37,4 @@ export { GovernedServer } from "./governed-server.ts";
 export { judge } from "./rbac-judge.ts";
 export { type Instance, ThreeNodes } from "./three-nodes.ts";
 export { askWeb, WebJob } from "./web-job.ts";
+export { RegionServer, ServerRegion } from "./server-region.ts";

@@ -43,6 +43,7 @@ export const coreLayers: Readonly<Record<string, readonly string[]>> = {
   raft: ["base"],
   log: ["base"],
   gossip: ["base"],
+  membership: [...nouns, "raft"],
   runner: nouns,
   discovery: [...nouns, "runner"],
 };

@@ -38,7 +38,14 @@ export const command: Command = {
       type: "bool",
       help: "Runs a server and a client on the loopback address. Everything is removed at the end.",
     },
+    { name: "encrypt", type: "text", value: "key", help: "The gossip key that the servers of the region share." },
     { name: "http-port", type: "int", value: "port", help: "The port of the HTTP API. Default 4646." },
+    {
+      name: "join",
+      type: "list",
+      value: "address",
+      help: "The gossip address of a server to join at the start. May be given several times.",
+    },
     { name: "log-json", type: "bool", help: "Writes logs as JSON." },
     {
       name: "log-level",
@@ -51,6 +58,8 @@ export const command: Command = {
     { name: "node-class", type: "text", value: "class", help: "The class of the node." },
     { name: "node-pool", type: "text", value: "pool", help: "The pool of the node." },
     { name: "region", type: "text", value: "region", help: "The region of this agent." },
+    { name: "retry-join", type: "list", value: "address", help: "Like -join, but keeps trying until it succeeds." },
+    { name: "retry-max", type: "int", value: "count", help: "Ends the agent after this many retries of -retry-join." },
     { name: "rpc-port", type: "int", value: "port", help: "The port for connections between agents. Default 4647." },
     { name: "serf-port", type: "int", value: "port", help: "The port of the gossip protocol. Default 4648." },
     { name: "server", type: "bool", help: "Runs a server." },
@@ -108,6 +117,12 @@ function flagsOf({ flags, env }: Context): AgentFlags {
     nodePool: flags.text("node-pool"),
     meta: flags.has("meta") ? meta : undefined,
     aclEnabled: flags.has("acl-enabled") ? flags.bool("acl-enabled") : undefined,
+    joining: {
+      ...(flags.has("encrypt") && { encrypt: flags.text("encrypt") ?? "" }),
+      ...(flags.has("join") && { start_join: flags.list("join") }),
+      ...(flags.has("retry-join") && { retry_join: flags.list("retry-join") }),
+      ...(flags.has("retry-max") && { retry_max: flags.int("retry-max") ?? 0 }),
+    },
     bootstrapExpect: flags.int("bootstrap-expect"),
   };
 }
@@ -136,7 +151,8 @@ async function runUntilSignal(context: Context, options: AgentOptions): Promise<
   });
   const signal = await ended.first;
   logger.log("info", "leaving", { signal });
-  const left = await agent.value.leave(ended.second);
+  const isForGood = signal === "SIGINT" ? options.leaveOnInterrupt : options.leaveOnTerminate;
+  const left = await agent.value.leave(ended.second, isForGood);
   return left.ok ? 0 : fail(context, "", left.failure);
 }
 

@@ -1,7 +1,10 @@
 import {
+  assert,
   type Clock,
   err,
   type Failure,
+  FailureError,
+  failureOf,
   type Logger,
   type Random,
   type Result,
@@ -9,10 +12,13 @@ import {
   type Timers,
   unreachable,
 } from "#core/base";
-import { type Applied, type Command, encodeCommand, type PersistedState } from "#core/fsm";
+import { type Applied, type Command, encodeCommand, entryTypeOf, type PersistedState } from "#core/fsm";
 import {
+  type Configuration,
   type Entry,
   ENTRY_BYTES_MAX,
+  type MembershipChange,
+  type Message,
   type PersistEffect,
   type Raft,
   type RaftEffect,
@@ -20,11 +26,22 @@ import {
   type RaftStatus,
   type ReplyEffect,
   type RoleEffect,
+  type SnapshotDescription,
   type TimerEffect,
 } from "#core/raft";
 import type { ChangeSet, Store } from "#core/store";
 import { ApplyQueue } from "./apply-queue.ts";
-import { Proposals, type Settle, tooLargeWrite, tooManyWrites, type Written } from "./proposals.ts";
+import {
+  Proposals,
+  type Settle,
+  tooLargeWrite,
+  tooManyWrites,
+  tooNewWrite,
+  uncertainWrite,
+  type Written,
+} from "./proposals.ts";
+import type { Replication } from "./replication.ts";
+import { Requests } from "./requests.ts";
 import type { SnapshotHead } from "./snapshot-format.ts";
 import { type SnapshotPort, Snapshots } from "./snapshots.ts";
 
@@ -44,6 +61,8 @@ export interface LogPort {
 export interface ConsensusPorts {
   readonly log: LogPort;
   readonly snapshots: SnapshotPort;
+  /** A server that will never have peers does not need this. */
+  readonly replication?: Replication;
   readonly freeze: (store: Store) => PersistedState;
   readonly clock: Clock;
   readonly timers: Timers;
@@ -91,6 +110,8 @@ export class Consensus {
   readonly #proposals = new Proposals();
   readonly #applyListeners: ((changes: ChangeSet) => void)[] = [];
   readonly #roleListeners: ((leadership: Leadership) => void)[] = [];
+  readonly #restoreListeners: (() => void)[] = [];
+  readonly #requests = new Requests();
   readonly #awaitCurrent: (() => void)[] = [];
   #gathered: Uint8Array[] = [];
   #waiting: Settle[] = [];
@@ -103,6 +124,7 @@ export class Consensus {
   /** The last entry that the state machine has applied. Raft may already have handed out later ones. */
   #applied: Pick<Entry, "index" | "term">;
   #isCurrent = false;
+  #allowedTypes: ReadonlySet<number> | undefined = undefined;
 
   constructor(raft: Raft, machine: Machine, ports: ConsensusPorts, options: ConsensusOptions) {
     this.#raft = raft;
@@ -110,7 +132,7 @@ export class Consensus {
     this.#ports = ports;
     this.#applied = raft.snapshot ?? { index: 0, term: 0 };
     const { clock, afterInput, snapshots, timers, logger } = ports;
-    this.#applying = new ApplyQueue({ clock, afterInput, apply: (entry) => this.#apply(entry) });
+    this.#applying = new ApplyQueue({ clock, afterInput, apply: (entry) => this.#applyOrStop(entry) });
     this.#snapshots = new Snapshots(
       {
         snapshots,
@@ -139,7 +161,7 @@ export class Consensus {
 
   /**
    * Resolves once every entry has been applied that was committed before this server started. Until then, the state is
-   * out of date. The server knows which entries these are as soon as the first entry of its own term is committed.
+   * out of date. The server knows which entries these are as soon as the first entry of the latest term is committed.
    */
   current(): Promise<void> {
     return this.#isCurrent ? Promise.resolve() : new Promise((resolve) => this.#awaitCurrent.push(resolve));
@@ -158,6 +180,7 @@ export class Consensus {
     this.#timer?.cancel();
     this.#applying.clear();
     this.#proposals.abandon(shuttingDown);
+    this.#requests.abandon(shuttingDown);
     await this.#snapshots.stop();
   }
 
@@ -173,6 +196,45 @@ export class Consensus {
     this.#roleListeners.push(listener);
   }
 
+  /** Registers a listener that is called when a snapshot has replaced `store`. No changed rows are reported for that. */
+  onRestored(listener: () => void): void {
+    this.#restoreListeners.push(listener);
+  }
+
+  receive(message: Message): void {
+    // Raft repeats messages that arrive before this server has started.
+    if (this.#latestRole === undefined) return;
+    this.#step({ type: "message", message });
+    if (!this.#isCurrent && message.type === "heartbeat") this.#applying.afterwards(() => this.#noteCaughtUp());
+  }
+
+  /** Begins an empty log with the first configuration of a cluster. */
+  bootstrap(configuration: Configuration): void {
+    this.#step({ type: "bootstrap", configuration });
+  }
+
+  /** Lets a quorum confirm that this server leads. Resolves once the state contains all writes before this call. */
+  readIndex(): Promise<Result<number>> {
+    return this.#request({ type: "read", id: this.#nextRequest++ });
+  }
+
+  changeMembership(change: MembershipChange): Promise<Result<unknown>> {
+    return this.#request({ type: "change-membership", id: this.#nextRequest++, change });
+  }
+
+  async transferLeadership(to: string | undefined): Promise<Result<unknown>> {
+    const result = await this.#request({ type: "transfer-leadership", id: this.#nextRequest++, to });
+    if (result.ok || result.failure.code !== "no_leader" || !this.#leadership.isLeader) return result;
+    return err("timeout", "the other server did not take over in time", {
+      hint: "check it with `drover operator autopilot health`",
+    });
+  }
+
+  /** Restricts writes to the types of entries that every server of the region can apply. */
+  allowEntryTypes(types: readonly number[]): void {
+    this.#allowedTypes = new Set(types);
+  }
+
   /** Tells Raft that everything up to `epoch` is on disk. */
   durable(epoch: number, index: number, term: number): void {
     this.#step({ type: "durable", epoch, index, term });
@@ -181,6 +243,7 @@ export class Consensus {
   /** Writes a command. Resolves once it has been applied, with the answer of the state machine. */
   propose(command: Command, requestId = ""): Promise<Result<Written>> {
     const { clock, random } = this.#ports;
+    if (this.#allowedTypes?.has(entryTypeOf(command)) === false) return Promise.resolve(tooNewWrite(command));
     return this.proposeEntry(encodeCommand(command, { timeMs: clock.nowMs(), seed: random.below(2 ** 32), requestId }));
   }
 
@@ -214,6 +277,13 @@ export class Consensus {
   get #refusal(): Result<never> | undefined {
     if (this.#isStopped) return shuttingDown;
     return this.#proposals.bytes > OPEN_BYTES_MAX ? tooManyWrites : undefined;
+  }
+
+  #request(event: Extract<RaftEvent, { readonly id: number }>): Promise<Result<number>> {
+    if (this.#isStopped) return Promise.resolve(shuttingDown);
+    const answered = this.#requests.add(event.id);
+    this.#step(event);
+    return answered;
   }
 
   #step(event: RaftEvent): void {
@@ -255,15 +325,54 @@ export class Consensus {
       case "slow-sync":
         return this.#warnSlowDisk(effect.p99Ms, effect.electionMs);
       case "send":
+        return this.#replication.send(effect.message);
       case "restore":
+        return this.#restore(effect.snapshot);
       case "load-chunk":
+        return void this.#replication.loadChunk(effect).then((event) => this.#chunkLoaded(event));
       case "save-chunk":
-        return this.#ports.stop({
-          code: "internal",
-          message: `raft asked for ${effect.type}, which needs other servers`,
-        });
+        return void this.#replication.saveChunk(effect).then((event) => this.#step(event));
       default:
         return unreachable(effect, "raft effect");
+    }
+  }
+
+  get #replication(): Replication {
+    assert(this.#ports.replication !== undefined, "a server with peers can replicate");
+    return this.#ports.replication;
+  }
+
+  #chunkLoaded(event: RaftEvent): void {
+    // The follower would otherwise wait for a lost file until the next snapshot is due.
+    if (event.type === "chunk-loaded" && !event.data && event.snapshotId === this.#raft.snapshot?.id)
+      this.#snapshots.take();
+    this.#step(event);
+  }
+
+  /** The snapshot contains the entries that still wait to be applied, but not the answers to their callers. */
+  #restore(snapshot: SnapshotDescription): void {
+    this.#applying.clear();
+    this.#proposals.abandon(uncertainWrite);
+    this.#requests.abandon(err("no_leader", "No cluster leader"));
+    const restored = this.#replication.restore(snapshot);
+    if (!restored.ok) return this.#ports.stop(restored.failure);
+    this.#applied = snapshot;
+    this.#snapshots.installed(snapshot);
+    for (const listener of this.#restoreListeners) listener();
+  }
+
+  #noteCaughtUp(): void {
+    if (this.#applied.term !== this.#raft.term) return;
+    this.#isCurrent = true;
+    for (const resolve of this.#awaitCurrent.splice(0)) resolve();
+  }
+
+  #applyOrStop(entry: Entry): void {
+    try {
+      this.#apply(entry);
+    } catch (error) {
+      if (error instanceof FailureError) this.#ports.stop(failureOf(error));
+      throw error;
     }
   }
 
@@ -290,8 +399,13 @@ export class Consensus {
    */
   #reply(effect: ReplyEffect): void {
     const { type } = effect.outcome;
-    if (type === "committed" || type === "readable") this.#applying.afterwards(() => this.#proposals.answer(effect));
-    else this.#proposals.answer(effect);
+    if (type === "committed" || type === "readable") this.#applying.afterwards(() => this.#answer(effect));
+    else this.#answer(effect);
+  }
+
+  #answer(effect: ReplyEffect): void {
+    this.#proposals.answer(effect);
+    this.#requests.answer(effect);
   }
 
   /**

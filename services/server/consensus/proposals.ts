@@ -1,5 +1,5 @@
 import { err, ok, type Result } from "#core/base";
-import type { Outcome } from "#core/fsm";
+import type { Command, Outcome } from "#core/fsm";
 import type { ReplyEffect, RequestId } from "#core/raft";
 
 /** A write that is durable and applied. */
@@ -73,13 +73,22 @@ export class Proposals {
       const result = this.#outcomes[index - this.#outcomesFrom] ?? ok({});
       return result.ok ? ok({ index, outcome: result.value }) : result;
     }
-    if (outcome.type !== "rejected")
-      return err("no_leader", "leadership was lost while writing; the write may or may not take effect");
+    if (outcome.type !== "rejected") return uncertainWrite;
     if (outcome.reason === "too-large") return tooLargeWrite;
     if (outcome.reason === "too-many") return tooManyWrites;
     return err("no_leader", "No cluster leader");
   }
 }
 
+export const uncertainWrite = err(
+  "no_leader",
+  "leadership was lost while writing; the write may or may not take effect",
+);
 export const tooManyWrites = err("too_many", "too many writes are waiting for the log");
 export const tooLargeWrite = err("too_large", "the write is larger than 1 MiB, the most that one log entry holds");
+
+export function tooNewWrite({ name }: Command): Result<never> {
+  return err("not_built", `a server of the region is too old for this kind of write (${name})`, {
+    hint: "finish the upgrade of all servers, or remove the old one",
+  });
+}

@@ -3,7 +3,7 @@ import { restore } from "#core/fsm";
 import { type Configuration, decodeConfiguration, encodeConfiguration, type SnapshotDescription } from "#core/raft";
 import { Store } from "#core/store";
 import { ByteReader, ByteWriter } from "#core/wire";
-import type { SnapshotContent, SnapshotFolder } from "#server/snapshot";
+import type { SnapshotContent, SnapshotFolder, SnapshotName } from "#server/snapshot";
 
 /** The data that Raft needs from a snapshot, in addition to the state in it. */
 export interface SnapshotHead {
@@ -24,19 +24,28 @@ export function* snapshotPieces(head: SnapshotHead, state: Iterable<Uint8Array>)
   yield* state;
 }
 
-/** Restores the state from the newest snapshot that can be read. Without one, the state is empty. */
+/**
+ * Restores the state from the newest snapshot that can be read. Without one, the state is empty. Throws a failure if a
+ * newer version of Drover has written the snapshot.
+ */
 export function restoreNewest(
   folder: SnapshotFolder,
   logger: Logger,
 ): { readonly store: Store; readonly snapshot: SnapshotDescription | undefined } {
   for (const name of folder.list()) {
-    const content = folder.read(name);
-    const restored = content.ok ? restoreFrom(content.value) : content;
+    const restored = restoreFile(folder, name);
     if (restored.ok) return restored.value;
-    const { message: reason } = restored.failure;
+    const { code, message: reason } = restored.failure;
+    if (code === "not_built")
+      throw new FailureError({ code, message: `${name.file}: ${reason}`, hint: "start a newer version of Drover" });
     logger.log("error", "a snapshot cannot be read; an older one is tried", { file: name.file, reason });
   }
   return { store: new Store(), snapshot: undefined };
+}
+
+export function restoreFile(folder: SnapshotFolder, name: SnapshotName): ReturnType<typeof restoreFrom> {
+  const content = folder.read(name);
+  return content.ok ? restoreFrom(content.value) : content;
 }
 
 function restoreFrom({

@@ -72,6 +72,13 @@ export class Snapshots {
     this.#writing = this.#write().finally(() => (this.#writing = undefined));
   }
 
+  /** Call this when a snapshot from the leader has replaced the state. */
+  installed(snapshot: SnapshotDescription): void {
+    this.#latest = snapshot;
+    this.#entries = 0;
+    this.#logBytes = 0;
+  }
+
   async stop(): Promise<void> {
     this.#abort.abort();
     this.#retry?.cancel();
@@ -111,6 +118,7 @@ export class Snapshots {
   #succeeded(head: SnapshotHead, { file: id, bytes, hash }: SnapshotFile): void {
     if (this.#failures > 0) this.#ports.logger.log("info", "snapshots can be written again", { file: id });
     this.#failures = 0;
+    if (head.index < this.#latest.index) return;
     this.#previousIndex = this.#latest.index;
     this.#latest = { index: head.index, bytes };
     this.#ports.saved({ id, ...head, bytes, hash });

@@ -7,7 +7,8 @@ import type { NodeAnswer, OpenRequest } from "#core/rpc";
 import type { Store, Watches } from "#core/store";
 import type { AuditLog } from "#server/audit";
 import type { AdmissionPolicies, Deployments, Jobs, Maintenance, Namespaces, Quotas, Services } from "#server/jobs";
-import type { GossipKeys, Identities, Keyring } from "#server/keyring";
+import type { Identities, Keyring } from "#server/keyring";
+import type { Membership } from "#server/membership";
 import type { NodeChanges, NodePools } from "#server/nodes";
 import type { SignIn } from "#server/sign-in";
 import type { Tokens } from "#server/tokens";
@@ -54,7 +55,7 @@ export interface HttpPorts {
   readonly jobs: Jobs;
   readonly admissionPolicies: AdmissionPolicies;
   readonly keyring: Keyring;
-  readonly gossipKeys: GossipKeys;
+  readonly membership: Membership;
   readonly identities: Identities;
   readonly deployments: Deployments;
   readonly nodes: NodeChanges;

@@ -36,6 +36,11 @@ export class GossipKeys {
     }
   }
 
+  /** The primary key is first. */
+  get keys(): readonly Uint8Array[] {
+    return this.#keys;
+  }
+
   /** Returns the keys in base64, the primary key first. */
   list(): Result<string[]> {
     return this.#keys.length === 0 ? notEnabled() : ok(this.#keys.map(toBase64));
@@ -69,7 +74,8 @@ function notEnabled(): Result<never> {
   return err("invalid", "this server has no gossip keys; set server.encrypt");
 }
 
-function replaceFile(path: string, text: string): void {
+/** Replaces a file in one step, and returns when that is durable. */
+export function replaceFile(path: string, text: string): void {
   writeFileSync(`${path}.tmp`, text, { mode: 0o600, flush: true });
   renameSync(`${path}.tmp`, path);
   const folder = openSync(dirname(path), "r");

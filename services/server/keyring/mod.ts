@@ -7,4 +7,4 @@ export { publicKeys, verifiedClaims } from "./jwt.ts";
 export type { UpkeepRules } from "./upkeep.ts";
 export type { KeyWrapper } from "./ports.ts";
 export { wrapperSet } from "./wrapper-set.ts";
-export { type GossipKeyChange, GossipKeys, parseGossipKey } from "./gossip-keys.ts";
+export { type GossipKeyChange, GossipKeys, parseGossipKey, replaceFile } from "./gossip-keys.ts";

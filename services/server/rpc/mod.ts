@@ -6,3 +6,5 @@ export { NodeStreams } from "./node-streams.ts";
 export { HttpTunnel } from "./http-tunnel.ts";
 export { RpcServer } from "./rpc-server.ts";
 export { answerDiskCall } from "./disk-call.ts";
+export type { ByteStream } from "./byte-stream.ts";
+export { MessageReader } from "./message-reader.ts";

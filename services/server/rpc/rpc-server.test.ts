@@ -13,7 +13,7 @@ afterEach(() => {
 
 async function serve(nodeStream: (stream: ByteStream) => void, connectionsPerAddress = 0): Promise<number> {
   const ignore = (): void => undefined;
-  const handlers = { nodeStream, nodeCall: ignore, disk: ignore, http: ignore };
+  const handlers = { nodeStream, nodeCall: ignore, disk: ignore, http: ignore, peer: ignore };
   const server = new RpcServer({ ...handlers, timers: realTimers, connectionsPerAddress });
   cleanups.push(() => server.close());
   const bound = await server.listen("127.0.0.1", 0);

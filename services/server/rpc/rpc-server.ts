@@ -21,6 +21,7 @@ export interface RpcServerOptions {
   readonly nodeCall: (stream: ByteStream) => void;
   readonly disk: (stream: ByteStream) => void;
   readonly http: (stream: ByteStream) => void;
+  readonly peer: (stream: ByteStream) => void;
   readonly timers: Timers;
   /** `limits.rpc_max_conns_per_client`; 0 sets no limit of its own. */
   readonly connectionsPerAddress: number;

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { closeSync, fstatSync, mkdirSync, openSync, readdirSync, readSync, rmSync } from "node:fs";
+import { closeSync, createReadStream, fstatSync, mkdirSync, openSync, readdirSync, readSync, rmSync } from "node:fs";
 import { type FileHandle, open, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { type Clock, err, FailureError, failure, failureOf, ok, type Result } from "#core/base";
@@ -15,6 +15,7 @@ const WRITE_BYTES_MAX = 1024 * 1024;
  * time, and the log needs the same disk.
  */
 const SYNC_BYTES = 16 * 1024 * 1024;
+const INCOMING = `incoming${TEMPORARY}`;
 const READ_BYTES = 1024 * 1024;
 const HASH_BYTES = 32;
 
@@ -61,7 +62,7 @@ export class SnapshotFolder {
     return names.toSorted((left, right) => right.index - left.index);
   }
 
-  /** Reads a snapshot. This blocks the thread, so use it only while a server starts. */
+  /** Reads a snapshot. This blocks the thread, so use it only while a server has no usable state. */
   read({ file }: SnapshotName): Result<SnapshotContent> {
     const path = join(this.#folder, file);
     try {
@@ -89,9 +90,7 @@ export class SnapshotFolder {
     const temporary = join(this.#folder, `${file}${TEMPORARY}`);
     try {
       const written = await this.#writeDurably(temporary, pieces, signal);
-      await rename(temporary, join(this.#folder, file));
-      await withHandle(this.#folder, "r", (folder) => folder.sync());
-      for (const old of this.list().slice(KEPT)) await rm(join(this.#folder, old.file));
+      await this.#publish(temporary, file);
       return ok({ file, ...written });
     } catch (error) {
       await rm(temporary, { force: true });
@@ -101,6 +100,55 @@ export class SnapshotFolder {
         hint: "make room on the disk of data_dir; the log grows until a snapshot succeeds",
       });
     }
+  }
+
+  /** Reads a part of a snapshot for another server. Returns undefined if the file is gone or too short. */
+  async readChunk(file: string, offset: number, length: number): Promise<Uint8Array | undefined> {
+    const read = await withHandle(join(this.#folder, file), "r", (handle) =>
+      handle.read(new Uint8Array(length), 0, length, offset),
+    ).catch(() => undefined);
+    return read?.bytesRead === length ? read.buffer : undefined;
+  }
+
+  /**
+   * Stores the next part of a snapshot from another server. After the last part, the file is verified and becomes one of
+   * the snapshots in a single step.
+   */
+  async receiveChunk(
+    snapshot: SnapshotPosition & Pick<SnapshotFile, "bytes" | "hash">,
+    offset: number,
+    data: Uint8Array,
+  ): Promise<Result<void>> {
+    const path = join(this.#folder, INCOMING);
+    const end = offset + data.length;
+    try {
+      await withHandle(path, offset === 0 ? "w" : "a", async (handle) => {
+        await handle.appendFile(data);
+        if (end >= snapshot.bytes || end % SYNC_BYTES < data.length) await handle.sync();
+      });
+      if (end < snapshot.bytes) return ok(undefined);
+      if (!(await this.#hasHash(INCOMING, snapshot)))
+        return err("corrupt", `the leader's snapshot ${snapshotName(snapshot)} does not match its checksum`, {
+          hint: "check the leader's disk, and let another server lead with `drover operator raft transfer-leadership`",
+        });
+      return ok(await this.#publish(path, snapshotName(snapshot)));
+    } catch (error) {
+      return err("io", `snapshot ${path}: ${failureOf(error).message}`, { hint: "make room on the disk of data_dir" });
+    }
+  }
+
+  async #hasHash(file: string, { bytes, hash }: Pick<SnapshotFile, "bytes" | "hash">): Promise<boolean> {
+    const digest = createHash("sha256");
+    const length = bytes - HASH_BYTES;
+    for await (const piece of createReadStream(join(this.#folder, file), { end: length - 1 })) digest.update(piece);
+    const stored = await this.readChunk(file, length, HASH_BYTES);
+    return digest.digest("hex") === hash && Buffer.from(stored ?? []).toString("hex") === hash;
+  }
+
+  async #publish(temporary: string, file: string): Promise<void> {
+    await rename(temporary, join(this.#folder, file));
+    await withHandle(this.#folder, "r", (folder) => folder.sync());
+    for (const old of this.list().slice(KEPT)) await rm(join(this.#folder, old.file), { force: true });
   }
 
   #writeDurably(

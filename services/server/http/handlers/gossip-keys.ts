@@ -1,4 +1,3 @@
-import { type Failure, failure } from "#core/base";
 import { struct, text } from "#core/schema";
 import { type GossipKeyChange, parseGossipKey } from "#server/keyring";
 import { failed, json, type Reply } from "../reply.ts";
@@ -7,27 +6,25 @@ import type { Handler, Handlers } from "./handler.ts";
 
 const KeyBody = struct("KeyringRequest", { key: text(1) });
 
-/** Servers do not join each other yet, so this server is the only member that reports. */
-function report(keys: readonly string[]): Reply {
-  return json(JSON.stringify({ Messages: {}, Keys: Object.fromEntries(keys.map((key) => [key, 1])), NumNodes: 1 }));
+/** Counts the servers that have each key. */
+function report(keysOfServers: readonly (readonly string[])[]): Reply {
+  const counts = new Map<string, number>();
+  for (const key of keysOfServers.flat()) counts.set(key, (counts.get(key) ?? 0) + 1);
+  return json(JSON.stringify({ Messages: {}, Keys: Object.fromEntries(counts), NumNodes: keysOfServers.length }));
 }
 
-function reportFailure({ message }: Failure): Reply {
-  return failed(failure("invalid", "1/1 nodes reported failure", { hint: message }));
-}
-
-const list: Handler = (_, { gossipKeys }) => {
-  const keys = gossipKeys.list();
-  return keys.ok ? report(keys.value) : reportFailure(keys.failure);
+const list: Handler = async (_, { membership }) => {
+  const keys = await membership.keys.list();
+  return keys.ok ? report(keys.value) : failed(keys.failure);
 };
 
 function changing(change: GossipKeyChange): Handler {
-  return (request, { gossipKeys }) => {
+  return async (request, { membership }) => {
     const body = decodeBody(KeyBody, request.body);
     const key = body.ok ? parseGossipKey(body.value.key) : body;
     if (!key.ok) return failed(key.failure);
-    const changed = gossipKeys.change(change, key.value);
-    return changed.ok ? report([]) : reportFailure(changed.failure);
+    const changed = await membership.keys.change(change, key.value);
+    return changed.ok ? report(changed.value.map(() => [])) : failed(changed.failure);
   };
 }
 

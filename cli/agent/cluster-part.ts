@@ -1,0 +1,119 @@
+import { join } from "node:path";
+import { err, ok, product, type Result } from "#core/base";
+import type { Message } from "#core/raft";
+import { GossipKeys } from "#server/keyring";
+import { ClusterFile, GossipPool, Membership } from "#server/membership";
+import { Peers, RaftTransport, splitAddress } from "#server/peers";
+import { advertised, clusterSettings } from "./cluster-settings.ts";
+import { type ConsensusPart, openConsensus } from "./consensus-part.ts";
+import type { DataDirectory, ServerIdentity } from "./data-directory.ts";
+import type { Machine } from "./machine.ts";
+import type { AgentOptions } from "./options.ts";
+import { renewIfLogIsGone } from "./raft-recovery.ts";
+
+/** Consensus, and its connections to the other servers. */
+export interface ClusterPart extends ConsensusPart {
+  readonly identity: ServerIdentity;
+  readonly peers: Peers;
+  readonly membership: Membership;
+}
+
+interface Stored {
+  readonly identity: ServerIdentity;
+  readonly file: ClusterFile;
+  readonly gossipKeys: GossipKeys;
+  readonly acceptsPeers: boolean;
+}
+
+export async function openCluster(
+  options: AgentOptions,
+  directory: DataDirectory,
+  known: ServerIdentity,
+  machine: Machine,
+): Promise<Result<ClusterPart>> {
+  const stored = openStored(options, directory, known, machine);
+  if (!stored.ok) return stored;
+  const { identity, file, gossipKeys, acceptsPeers } = stored.value;
+  const { timers } = machine;
+  const address = advertised(options.settings.advertise?.rpc, options.rpcAddress, options.ports.rpc, acceptsPeers);
+  const own = { id: identity.serverId, address, region: options.region };
+  const peers = new Peers({ identity: own, acceptsPeers, keys: () => gossipKeys.keys, timers });
+  const send = (message: Message): void => transport.send(message);
+  const opened = await openConsensus({ options, directory, identity, file, address, send }, machine);
+  if (!opened.ok) return opened;
+  const { consensus } = opened.value;
+  const membership = membershipOf(options, stored.value, { consensus, peers }, machine);
+  const transport: RaftTransport = new RaftTransport({
+    peers,
+    timers,
+    incarnation: identity.incarnation,
+    clusterId: () => membership.clusterId,
+    addressOf: (id) => membership.addressOf(id),
+    receive: (message) => consensus.receive(message),
+  });
+  return ok({ ...opened.value, identity, peers, membership });
+}
+
+function openStored(
+  { settings }: AgentOptions,
+  directory: DataDirectory,
+  known: ServerIdentity,
+  machine: Machine,
+): Result<Stored> {
+  const gossipKeys = GossipKeys.open(join(directory.root, "server", "serf.keyring"), settings.server?.encrypt);
+  if (!gossipKeys.ok) return gossipKeys;
+  const file = ClusterFile.open(join(directory.root, "server", "cluster.json"), machine.stop);
+  if (!file.ok) return file;
+  const isShared = file.value.record.clusterId !== undefined;
+  const acceptsPeers = isShared || clusterSettings(settings).acceptsPeers;
+  if (acceptsPeers && gossipKeys.value.keys.length === 0) {
+    const hint = "set server.encrypt on all servers to the key from `drover operator gossip keyring generate`";
+    const danger = settings.tls?.rpc
+      ? "without server.encrypt, whoever reaches the gossip port can read and falsify the list of members"
+      : "without server.encrypt or TLS, whoever reaches this server can join it and read the whole state";
+    if (settings.acl?.enabled && !settings.tls?.rpc)
+      return err("invalid", `access control is on, but ${danger}`, { field: "server.encrypt", hint });
+    machine.logger.log("warn", danger, { hint });
+  }
+  const identity = isShared ? renewIfLogIsGone(directory, known, machine) : ok(known);
+  if (!identity.ok) return identity;
+  return ok({ identity: identity.value, file: file.value, gossipKeys: gossipKeys.value, acceptsPeers });
+}
+
+function membershipOf(
+  options: AgentOptions,
+  { identity: { serverId: id, clusterId: ownClusterId }, file, gossipKeys, acceptsPeers }: Stored,
+  { consensus, peers }: Pick<ClusterPart, "consensus" | "peers">,
+  machine: Machine,
+): Membership {
+  const { settings, nodeName, region } = options;
+  const ports = { ...machine, logger: machine.logger.child("cluster") };
+  const name = `${nodeName}.${region}`;
+  const bind = { host: settings.addresses?.serf ?? options.bindAddress, port: options.ports.serf };
+  const address = advertised(settings.advertise?.serf, bind.host, bind.port, acceptsPeers);
+  const tags = tagsOf(options, id, peers.address);
+  const pool = new GossipPool({ name, address, tags, label: region, keys: gossipKeys.keys }, ports);
+  const own = { ...clusterSettings(settings), id, name, ownClusterId, acceptsPeers, bind };
+  return new Membership({ ...ports, options: own, consensus, peers, pool, file, gossipKeys });
+}
+
+/** Tools read these tags from the list of members, so they have the same names as in Nomad. */
+function tagsOf({ settings, datacenter, region }: AgentOptions, id: string, address: string): Record<string, string> {
+  const { bootstrapExpect, isNonVoter } = clusterSettings(settings);
+  const { host, port } = splitAddress(address);
+  return {
+    ...(bootstrapExpect === 1 && { bootstrap: "1" }),
+    build: product.compatibleVersion,
+    dc: datacenter,
+    ...(bootstrapExpect > 0 && { expect: String(bootstrapExpect) }),
+    id,
+    ...(isNonVoter && { nonvoter: "1" }),
+    port: String(port),
+    raft_vsn: "3",
+    region,
+    revision: "",
+    role: product.compatibleName,
+    rpc_addr: host,
+    vsn: "1",
+  };
+}

@@ -1,0 +1,141 @@
+import { err, FailureError, failureOf, ok, orThrow, type Result } from "#core/base";
+import { persist, StateMachine } from "#core/fsm";
+import {
+  bootstrap,
+  configurationOf,
+  defaultLimits,
+  type Message,
+  Raft,
+  type RecoveredState,
+  timingOf,
+} from "#core/raft";
+import type { Store } from "#core/store";
+import { Consensus, Replication, restoreNewest } from "#server/consensus";
+import {
+  bootstrapBatch,
+  DEV_SEGMENT_BYTES,
+  isNewLog,
+  isOutOfSpace,
+  type LogHandle,
+  openLog,
+  type PersistBatch,
+  recoveredState,
+  SEGMENT_BYTES,
+} from "#server/log";
+import type { ClusterFile } from "#server/membership";
+import { SnapshotFolder } from "#server/snapshot";
+import { clusterSettings } from "./cluster-settings.ts";
+import { type DataDirectory, roomHint, type ServerIdentity } from "./data-directory.ts";
+import { DiskRoom } from "./disk-room.ts";
+import { type Machine, slices } from "./machine.ts";
+import type { AgentOptions } from "./options.ts";
+import { applyPeersFile, checkRepairable, replacementHint } from "./raft-recovery.ts";
+
+const SNAPSHOT_THRESHOLD = 8192;
+
+export interface ConsensusPart {
+  readonly consensus: Consensus;
+  readonly log: LogHandle;
+  readonly disk: DiskRoom;
+}
+
+interface Setup {
+  readonly options: AgentOptions;
+  readonly directory: DataDirectory;
+  readonly identity: ServerIdentity;
+  readonly file: ClusterFile;
+  /** The advertised RPC address. */
+  readonly address: string;
+  readonly send: (message: Message) => void;
+}
+
+/** Restores the state from the snapshots and the log. */
+export async function openConsensus(setup: Setup, machine: Machine): Promise<Result<ConsensusPart>> {
+  try {
+    return ok(await recover(setup, machine));
+  } catch (error) {
+    if (!(error instanceof FailureError)) throw error;
+    const failure = failureOf(error);
+    const { code, message, cause } = failure;
+    if (isOutOfSpace(cause)) return err(code, message, { hint: roomHint(setup.directory.root) });
+    if (code === "corrupt" && hasPeers(setup)) return err(code, message, { hint: replacementHint(setup.directory) });
+    return { ok: false, failure };
+  }
+}
+
+async function recover(setup: Setup, machine: Machine): Promise<ConsensusPart> {
+  const { options, directory, identity, address } = setup;
+  const { logger } = machine;
+  const snapshots = new SnapshotFolder(directory.snapshots, machine.clock);
+  const { store, snapshot } = restoreNewest(snapshots, logger);
+  const disk = new DiskRoom(directory.root, logger);
+  // The log reports to consensus, which can only be created from the entries of the log.
+  let durable: Consensus["durable"] | undefined;
+  const opened = await openLog({
+    folder: directory.raft,
+    identity,
+    segmentBytes: options.isDev ? DEV_SEGMENT_BYTES : SEGMENT_BYTES,
+    snapshotIndex: snapshot?.index ?? 0,
+    isOnlyServer: !hasPeers(setup),
+    listener: {
+      durable: (epoch, index, term) => durable?.(epoch, index, term),
+      fatal: machine.stop,
+      lowSpace: (isLow) => disk.noteLow(isLow),
+    },
+  }).then(orThrow);
+  const { log, recovery } = opened;
+  for (const finding of recovery.findings)
+    logger.log("warn", "the recovery of the Raft log found a problem", { finding });
+  const write = (batch: PersistBatch): Promise<unknown> =>
+    new Promise((resolve) => {
+      durable = resolve;
+      log.append(batch);
+    });
+  try {
+    let recovered = orThrow(await applyPeersFile(recoveredState(opened, snapshot), { ...setup, write, logger }));
+    orThrow(checkRepairable(recovered, directory, logger));
+    if (snapshot === undefined && isNewLog(opened) && foundsAlone(setup)) {
+      recovered = bootstrap(configurationOf([{ id: identity.serverId, address, suffrage: "voter" }]));
+      await write(bootstrapBatch(recovered));
+    }
+    const consensus = consensusOf(setup, machine, { recovered, store, snapshots, log });
+    durable = (epoch, index, term) => consensus.durable(epoch, index, term);
+    return { consensus, log, disk };
+  } catch (error) {
+    await log.close();
+    throw error;
+  }
+}
+
+function hasPeers({ file }: Setup): boolean {
+  return file.record.clusterId !== undefined;
+}
+
+function foundsAlone(setup: Setup): boolean {
+  const { bootstrapExpect, startJoin, retryJoin } = clusterSettings(setup.options.settings);
+  // A server that knows where others may be asks them first whether the cluster exists already.
+  return bootstrapExpect === 1 && startJoin.length + retryJoin.length === 0 && !hasPeers(setup);
+}
+
+interface Recovered {
+  readonly recovered: RecoveredState;
+  readonly store: Store;
+  readonly snapshots: SnapshotFolder;
+  readonly log: LogHandle;
+}
+
+function consensusOf(
+  { options, identity, send }: Setup,
+  machine: Machine,
+  { recovered, store, snapshots, log }: Recovered,
+): Consensus {
+  const { server = {} } = options.settings;
+  const logger = machine.logger.child("raft");
+  const timing = timingOf(server.raft_multiplier ?? 1);
+  const limits = { ...defaultLimits, trailingEntries: server.raft_trailing_logs ?? defaultLimits.trailingEntries };
+  const raft = new Raft({ id: identity.serverId, timing, random: machine.random, ...limits }, recovered);
+  const state = new StateMachine(store);
+  const replication = new Replication({ send, folder: snapshots, replaceStore: (next) => state.replace(next), logger });
+  const ports = { ...machine, logger, log, snapshots, replication, freeze: persist, afterInput: slices.add };
+  return new Consensus(raft, state, ports, { snapshotThreshold: server.raft_snapshot_threshold ?? SNAPSHOT_THRESHOLD });
+}

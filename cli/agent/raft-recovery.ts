@@ -1,0 +1,82 @@
+import { existsSync, readdirSync, readFileSync, renameSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { err, failureOf, type Logger, ok, type Result } from "#core/base";
+import { MUST_REACH_NEVER } from "#core/log";
+import { parsePeersFile, recoveredClusterId, recoveryEntry } from "#core/membership";
+import type { RecoveredState } from "#core/raft";
+import { bootstrapBatch, type PersistBatch } from "#server/log";
+import type { ClusterFile } from "#server/membership";
+import { type DataDirectory, type ServerIdentity, serverIdentity } from "./data-directory.ts";
+import type { Machine } from "./machine.ts";
+
+/** A server without its log has forgotten its votes and acknowledgements, so it must not keep its id. */
+export function renewIfLogIsGone(
+  directory: DataDirectory,
+  identity: ServerIdentity,
+  { clock, random, logger }: Machine,
+): Result<ServerIdentity> {
+  try {
+    if (readdirSync(directory.raft).some((file) => /^\d+\.wal$|\.slots$/.test(file))) return ok(identity);
+    logger.log("warn", "the Raft log is gone, so this server joins its region again with a new id");
+    renameSync(directory.snapshots, `${directory.snapshots}-replaced-${Math.floor(clock.nowMs())}`);
+    rmSync(join(directory.root, "server", "identity.json"));
+    return serverIdentity(directory, random);
+  } catch (error) {
+    return err("io", `data directory ${directory.root}: ${failureOf(error).message}`);
+  }
+}
+
+export function replacementHint({ raft }: DataDirectory): string {
+  return `if the other servers have a leader, move ${raft} away and start again, so that this server joins as a new one; otherwise see "After the quorum is lost" in docs/clusters.md`;
+}
+
+export function checkRepairable({ hardState }: RecoveredState, { raft }: DataDirectory, logger: Logger): Result<void> {
+  const { mustReach } = hardState;
+  if (mustReach === MUST_REACH_NEVER)
+    return err(
+      "corrupt",
+      `raft log in ${raft}: an unknown number of entries is lost, so this server cannot vote again`,
+    );
+  if (mustReach > 0)
+    logger.log("warn", "the Raft log is damaged; this server does not vote until a leader has repaired it", {
+      mustReach,
+    });
+  return ok(undefined);
+}
+
+interface RecoveryPorts {
+  readonly directory: DataDirectory;
+  readonly identity: ServerIdentity;
+  readonly file: ClusterFile;
+  readonly write: (batch: PersistBatch) => Promise<unknown>;
+  readonly logger: Logger;
+}
+
+/** Forces the configuration in `peers.json`, if that file exists. Every step can be repeated after a crash. */
+export async function applyPeersFile(found: RecoveredState, ports: RecoveryPorts): Promise<Result<RecoveredState>> {
+  const { directory, identity, file, write, logger } = ports;
+  const path = join(directory.raft, "peers.json");
+  if (!existsSync(path)) return ok(found);
+  const hint = "correct the file, or remove it to start without a recovery";
+  const configuration = parsePeersFile(readFileSync(path, "utf8"), identity.serverId);
+  if (!configuration.ok) return err("invalid", `${path}: ${configuration.failure.message}`, { hint });
+  const { snapshot } = found;
+  if (!snapshot && found.entries.length === 0) return err("invalid", `${path}: this server has no state`, { hint });
+  const reset = snapshot && !continuesSnapshot(found) ? { index: snapshot.index, term: snapshot.term } : undefined;
+  let state = reset ? { ...found, entries: [] } : found;
+  file.update({ clusterId: recoveredClusterId(file.record.clusterId ?? identity.clusterId, configuration.value) });
+  const entry = recoveryEntry(state, configuration.value);
+  if (entry) {
+    const hardState = { term: Math.max(entry.term, found.hardState.term + 1), vote: undefined, mustReach: 0 };
+    await write({ ...bootstrapBatch({ hardState, snapshot, entries: [entry] }), reset });
+    state = { hardState, snapshot, entries: [...state.entries, entry] };
+  }
+  rmSync(path);
+  logger.log("warn", "peers.json has replaced the Raft configuration", { servers: configuration.value.members.length });
+  return ok(state);
+}
+
+function continuesSnapshot({ snapshot, entries }: RecoveredState): boolean {
+  if (entries[0]?.index === (snapshot?.index ?? 0) + 1) return true;
+  return entries.some(({ index, term }) => index === snapshot?.index && term === snapshot.term);
+}

@@ -1,0 +1,42 @@
+import { err, ok, type Result } from "#core/base";
+import { type Configuration, configurationOf } from "#core/raft";
+import type { ServerReport } from "./report.ts";
+
+/**
+ * A server's durable promise to found this cluster and no other. A cluster is founded only when all its founders have
+ * promised, so two clusters never share a founder.
+ */
+export interface Pledge {
+  readonly clusterId: string;
+  /** The id of the server that collects the promises. */
+  readonly coordinator: string;
+  readonly founders: Configuration;
+}
+
+/** Returns the first configuration if this server should found a cluster now, or else the reason to wait. */
+export function chooseFounders(own: ServerReport, others: readonly ServerReport[]): Result<Configuration> {
+  const expected = own.bootstrapExpect;
+  if (expected === 0 || others.some(({ clusterId }) => clusterId !== ""))
+    return err("unavailable", "this server waits until the leader of its region adds it");
+  const candidates = [own, ...others].filter((each) => each.bootstrapExpect !== 0);
+  const differing = candidates.find((each) => each.bootstrapExpect !== expected);
+  if (differing)
+    return err(
+      "conflict",
+      `bootstrap_expect is ${expected} here and ${differing.bootstrapExpect} on ${differing.name}; set the same number on all servers`,
+    );
+  if (candidates.length < expected)
+    return err("unavailable", `this server has found ${candidates.length} of the ${expected} expected servers`);
+  if (candidates.some(({ id }) => id < own.id)) return err("unavailable", "another server is founding the cluster");
+  return ok(configurationOf(candidates.map(({ id, address }) => ({ id, address, suffrage: "voter" }))));
+}
+
+/**
+ * Says what has become of a promise. Silence never releases it, because the coordinator may have founded the cluster.
+ * The reports must have been requested after the promise was made.
+ */
+export function judgePledge(pledge: Pledge, reports: readonly ServerReport[]): "founded" | "abandoned" | "open" {
+  if (reports.some(({ clusterId }) => clusterId === pledge.clusterId)) return "founded";
+  const coordinator = reports.find(({ id }) => id === pledge.coordinator);
+  return coordinator && coordinator.attempt !== pledge.clusterId ? "abandoned" : "open";
+}

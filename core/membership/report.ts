@@ -1,0 +1,33 @@
+/** What a server says about itself on an authenticated connection. Unlike gossip, it can be trusted. */
+export interface ServerReport {
+  readonly id: string;
+  readonly name: string;
+  /** The address of the RPC port. */
+  readonly address: string;
+  /** The id is empty until the server belongs to a cluster. */
+  readonly clusterId: string;
+  /** The id of the cluster that the server is trying to found right now, or an empty text. */
+  readonly attempt: string;
+  readonly bootstrapExpect: number;
+  readonly isNonVoter: boolean;
+  readonly isLeaving: boolean;
+  readonly lastIndex: number;
+  readonly lastTerm: number;
+  /** If this is above 0, the log is damaged, and the server does not vote until it has received this entry. */
+  readonly mustReach: number;
+  /** The numbers of the types of log entries that the server can apply. */
+  readonly entryTypes: readonly number[];
+}
+
+/** Returns the reason why a server may not enter a cluster whose log may contain `entryTypes`. */
+export function refuseServer(
+  report: ServerReport,
+  clusterId: string,
+  entryTypes: readonly number[],
+): string | undefined {
+  if (report.clusterId !== "" && report.clusterId !== clusterId)
+    return "it belongs to another cluster; to add it, empty its data_dir and start it without bootstrap_expect = 1";
+  if (entryTypes.some((type) => !report.entryTypes.includes(type)))
+    return "it runs an older version than all servers of the region; upgrade it";
+  return undefined;
+}

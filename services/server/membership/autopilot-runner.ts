@@ -1,0 +1,122 @@
+import { err, ok, type Result } from "#core/base";
+import { isReachable } from "#core/gossip";
+import { Autopilot, type ClusterHealth, type Observation, refuseServer, type ServerReport } from "#core/membership";
+import type { AutopilotConfiguration } from "#core/model";
+import type { MembershipChange } from "#core/raft";
+import type { MembershipPorts } from "./ports.ts";
+import type { Reports } from "./reports.ts";
+
+/** The largest number of empty entries that one round writes for a server with a damaged log. */
+const REPAIR_ENTRIES_MAX = 4096;
+
+/** Observes the servers while this one leads, and carries out the decisions of autopilot. */
+export class AutopilotRunner {
+  readonly #ports: MembershipPorts;
+  readonly #reports: Reports;
+  /** The ids of the servers that have left. Gossip forgets them at once if they are pruned. */
+  readonly #departed = new Set<string>();
+  #autopilot = new Autopilot();
+  #refused = new Set<string>();
+
+  constructor(ports: MembershipPorts, reports: Reports) {
+    this.#ports = ports;
+    this.#reports = reports;
+    ports.consensus.onLeadership(() => {
+      this.#autopilot = new Autopilot();
+      this.health();
+    });
+    ports.pool.onChange(({ state, tags: { id = "" } }) => {
+      if (state === "left" && reports.servers().some((server) => server.id === id)) this.#departed.add(id);
+      else this.#departed.delete(id);
+    });
+  }
+
+  get rules(): AutopilotConfiguration {
+    return this.#ports.consensus.store.autopilot.row ?? this.#ports.options.autopilot;
+  }
+
+  configure(configuration: AutopilotConfiguration, checkIndex: number | null): Promise<Result<unknown>> {
+    return this.#ports.consensus.propose({ name: "autopilotConfigure", payload: { configuration, checkIndex } });
+  }
+
+  health(): Result<ClusterHealth> {
+    const { consensus, clock } = this.#ports;
+    if (!consensus.leadership.isEstablished) return err("no_leader", "No cluster leader");
+    return ok(this.#autopilot.observe(this.#observations(), this.rules, clock.monotonicMs()));
+  }
+
+  /** Returns true if it has changed the Raft configuration. */
+  async advance(): Promise<boolean> {
+    const health = this.health();
+    if (!health.ok) return false;
+    this.#repair(health.value);
+    const change = this.#autopilot.nextChange(health.value, this.#newcomers(), this.rules);
+    return change !== undefined && this.#carryOut(change);
+  }
+
+  async #carryOut(change: MembershipChange): Promise<boolean> {
+    const { consensus, file, peers, logger } = this.#ports;
+    if (change.type === "add-nonvoter") {
+      const { clusterId } = this.#reports;
+      file.update({ clusterId });
+      if (!(await peers.call(change.address, "invite", { clusterId })).ok) return false;
+    }
+    const changed = await consensus.changeMembership(change);
+    if (changed.ok)
+      logger.log("info", "autopilot has changed the Raft configuration", { change: change.type, id: change.server });
+    return changed.ok;
+  }
+
+  /**
+   * Raft notices that a follower has lost entries only when it sends new ones, and the follower votes again only after
+   * the last index that it may have had. In a quiet region, empty entries bring about both.
+   */
+  #repair({ servers }: ClusterHealth): void {
+    const { consensus } = this.#ports;
+    const mustReach = Math.max(...servers.map(({ report }) => report?.mustReach ?? 0));
+    if (mustReach === 0) return;
+    const count = Math.min(REPAIR_ENTRIES_MAX, Math.max(1, mustReach - consensus.status().lastIndex));
+    for (let written = 0; written < count; written++)
+      void consensus.propose({ name: "evaluationUpdate", payload: { evaluations: [] } });
+  }
+
+  #newcomers(): ServerReport[] {
+    const members = new Set(this.#reports.servers().map(({ id }) => id));
+    const warned = this.#refused;
+    this.#refused = new Set();
+    return this.#reports.others.filter((report) => {
+      if (members.has(report.id)) return false;
+      const reason = refuseServer(report, this.#reports.clusterId, this.#reports.commonEntryTypes());
+      if (reason === undefined) return true;
+      if (!warned.has(report.id)) this.#ports.logger.log("warn", `server ${report.name} is not added: ${reason}`);
+      this.#refused.add(report.id);
+      return false;
+    });
+  }
+
+  #observations(): Observation[] {
+    const { configuration, followers, commitIndex, leader } = this.#ports.consensus.status();
+    const reports = [this.#reports.own, ...this.#reports.others];
+    return configuration.members.map(({ id, address, suffrage }) => {
+      const follower = followers.find((each) => each.id === id);
+      return {
+        id,
+        address,
+        isVoter: suffrage === "voter",
+        isLeader: id === leader,
+        gossip: this.#gossipStatus(id),
+        isReplaced: reports.some((report) => report.address === address && report.id !== id),
+        report: reports.find((report) => report.id === id),
+        lastContactMs: follower?.lastContactMs ?? 0,
+        trailingEntries: commitIndex - (follower?.matchIndex ?? commitIndex),
+      };
+    });
+  }
+
+  #gossipStatus(id: string): Observation["gossip"] {
+    if (this.#departed.has(id)) return "left";
+    const member = this.#ports.pool.members.find(({ tags }) => tags["id"] === id);
+    if (!member) return "none";
+    return isReachable(member) ? "alive" : "failed";
+  }
+}

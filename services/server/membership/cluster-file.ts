@@ -1,0 +1,61 @@
+import { existsSync, readFileSync } from "node:fs";
+import { err, type Failure, failure, FailureError, failureOf, ok, type Result } from "#core/base";
+import type { Pledge } from "#core/membership";
+import type { Configuration } from "#core/raft";
+import { replaceFile } from "#server/keyring";
+
+interface ClusterRecord {
+  /** The id is missing as long as this server has never shared its log with another one. */
+  readonly clusterId?: string;
+  /** The first configuration of the cluster, if this server is one of its founders. */
+  readonly founders?: Configuration;
+  readonly pledge?: Pledge | undefined;
+  /** The gossip addresses of the other servers, which this one joins after a restart. */
+  readonly gossipAddresses?: readonly string[];
+  /** The types of log entries that each server knew when it last answered, by its id. */
+  readonly entryTypes?: Readonly<Record<string, readonly number[]>>;
+}
+
+/** What a server must remember about its cluster outside the log. */
+export class ClusterFile {
+  readonly #path: string;
+  readonly #stop: (reason: Failure) => void;
+  #record: ClusterRecord;
+
+  private constructor(path: string, record: ClusterRecord, stop: (reason: Failure) => void) {
+    this.#path = path;
+    this.#record = record;
+    this.#stop = stop;
+  }
+
+  static open(path: string, stop: (reason: Failure) => void): Result<ClusterFile> {
+    try {
+      const record = existsSync(path) ? (JSON.parse(readFileSync(path, "utf8")) as ClusterRecord) : {};
+      return ok(new ClusterFile(path, record, stop));
+    } catch (error) {
+      return err("corrupt", `${path}: ${failureOf(error).message}`, {
+        hint: "restore the file, or empty the data_dir so that this server joins its region as a new one",
+      });
+    }
+  }
+
+  get record(): ClusterRecord {
+    return this.#record;
+  }
+
+  /** Returns when the changes are durable. A failure stops the server, which could otherwise break a promise. */
+  update(changes: ClusterRecord): void {
+    const record = { ...this.#record, ...changes };
+    if (JSON.stringify(record) === JSON.stringify(this.#record)) return;
+    try {
+      replaceFile(this.#path, JSON.stringify(record));
+    } catch (error) {
+      const reason = failure("io", `${this.#path}: ${failureOf(error).message}`, {
+        hint: "check the disk of data_dir",
+      });
+      this.#stop(reason);
+      throw new FailureError(reason);
+    }
+    this.#record = record;
+  }
+}

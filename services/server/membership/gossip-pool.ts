@@ -1,0 +1,139 @@
+import { type Clock, err, type Logger, ok, type Random, type Result, type TimerHandle, type Timers } from "#core/base";
+import { Gossip, type GossipEffect, type GossipEvent, type GossipOptions, lanProfile, type Member } from "#core/gossip";
+import { gossipCipher } from "./gossip-cipher.ts";
+import { GossipSockets } from "./gossip-sockets.ts";
+
+interface PoolPorts {
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly random: Random;
+  readonly logger: Logger;
+}
+
+const newsTexts = new Map([
+  ["join", "a server has joined"],
+  ["leave", "a server has left"],
+  ["fail", "a server has stopped answering"],
+]);
+
+/** Runs `core/gossip` on real sockets. Until `listen` is called, this server is the only member, and no timer runs. */
+export class GossipPool {
+  readonly #gossip: Gossip;
+  readonly #ports: PoolPorts;
+  readonly #sockets: GossipSockets;
+  readonly #listeners: ((member: Member) => void)[] = [];
+  #timer: TimerHandle | undefined;
+  #isListening = false;
+  #lastConflict = "";
+
+  constructor(own: Pick<GossipOptions, "name" | "address" | "tags" | "label" | "keys">, ports: PoolPorts) {
+    const { clock, random, timers } = ports;
+    // The time is above the incarnations of earlier runs, even if their data directory is gone.
+    const incarnation = Math.floor(clock.nowMs());
+    const options = { ...own, profile: lanProfile, cipher: gossipCipher, random, incarnation };
+    this.#gossip = new Gossip(options, clock.monotonicMs());
+    this.#ports = ports;
+    this.#sockets = new GossipSockets(timers);
+  }
+
+  get members(): Member[] {
+    return [...this.#gossip.members.values()];
+  }
+
+  get keyRing(): Gossip["keyRing"] {
+    return this.#gossip.keyRing;
+  }
+
+  get healthScore(): number {
+    return this.#gossip.healthScore;
+  }
+
+  onChange(listener: (member: Member) => void): void {
+    this.#listeners.push(listener);
+  }
+
+  async listen(host: string, port: number): Promise<Result<void>> {
+    const bound = await this.#sockets.listen(host, port, {
+      packet: (from, bytes) => void this.#step({ type: "packet", from, bytes }),
+      request: (bytes) =>
+        this.#step({ type: "stream-request", id: 0, bytes }).find((effect) => effect.type === "stream-reply")?.bytes,
+    });
+    this.#isListening = bound.ok;
+    if (bound.ok) for (const effect of this.#gossip.start()) this.#carryOut(effect);
+    return bound;
+  }
+
+  async join(address: string): Promise<Result<void>> {
+    if (!this.#isListening) return this.#refuseJoin(address);
+    let joined: Promise<Result<void>> | undefined;
+    for (const effect of this.#gossip.step({ type: "join", addresses: [address] }, this.#ports.clock.monotonicMs())) {
+      if (effect.type === "stream") joined = this.#exchange(effect);
+      else this.#carryOut(effect);
+    }
+    return joined ?? err("too_many", "too many servers are being joined at the same time");
+  }
+
+  /** Tells the others that this server leaves for good. */
+  leave(): void {
+    this.#step({ type: "leave" });
+  }
+
+  forceLeave(name: string, prunes: boolean): void {
+    this.#step({ type: "force-leave", name, prunes });
+  }
+
+  close(): void {
+    this.#isListening = false;
+    this.#timer?.cancel();
+    this.#sockets.close();
+  }
+
+  /** A wrong address is reported first, because changing the configuration would not help with it. */
+  async #refuseJoin(address: string): Promise<Result<void>> {
+    const reached = await this.#sockets.exchange(address, new Uint8Array(0));
+    const advice = "restart it with server.encrypt, server_join or a bootstrap_expect other than 1";
+    return reached.ok ? err("denied", `this server is configured to be the only one; ${advice}`) : reached;
+  }
+
+  async #exchange({ id, to, bytes }: Extract<GossipEffect, { type: "stream" }>): Promise<Result<void>> {
+    const answer = await this.#sockets.exchange(to, bytes);
+    const effects = this.#step({ type: "stream-answer", id, bytes: answer.ok ? answer.value : undefined });
+    if (!answer.ok) return answer;
+    if (effects.some((effect) => effect.type === "joined" && effect.isOk)) return ok(undefined);
+    return err("denied", "this is not the gossip port of a server with the same region and the same server.encrypt");
+  }
+
+  #step(event: GossipEvent): readonly GossipEffect[] {
+    if (!this.#isListening) return [];
+    const effects = this.#gossip.step(event, this.#ports.clock.monotonicMs());
+    for (const effect of effects) this.#carryOut(effect);
+    return effects;
+  }
+
+  #carryOut(effect: GossipEffect): void {
+    if (effect.type === "send") this.#sockets.send(effect.to, effect.bytes);
+    else if (effect.type === "stream") void this.#exchange(effect);
+    else if (effect.type === "timer") this.#arm(effect.atMs);
+    else if (effect.type === "member") this.#announce(effect.news, effect.member);
+    else if (effect.type === "conflict") this.#warnConflict(effect);
+  }
+
+  #arm(atMs: number): void {
+    const { clock, timers } = this.#ports;
+    this.#timer?.cancel();
+    this.#timer = timers.after(Math.max(0, atMs - clock.monotonicMs()), () => this.#step({ type: "timer" }));
+  }
+
+  #announce(news: string, member: Member): void {
+    const text = newsTexts.get(news);
+    if (text) this.#ports.logger.log("info", text, { server: member.name, address: member.address });
+    for (const listener of this.#listeners) listener(member);
+  }
+
+  #warnConflict({ name, address, otherAddress }: Extract<GossipEffect, { type: "conflict" }>): void {
+    if (this.#lastConflict === name) return;
+    this.#lastConflict = name;
+    const message = "two servers have the same name; give each its own with `name` or -node";
+    this.#ports.logger.log("warn", message, { server: name, address, otherAddress });
+  }
+}

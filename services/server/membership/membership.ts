@@ -1,0 +1,173 @@
+import { err, ok, type Result, type TimerHandle } from "#core/base";
+import type { Member } from "#core/gossip";
+import type { Configuration } from "#core/raft";
+import { AutopilotRunner } from "./autopilot-runner.ts";
+import { Founding } from "./founding.ts";
+import type { GossipPool } from "./gossip-pool.ts";
+import { type Joined, Joining } from "./joining.ts";
+import type { MembershipPorts } from "./ports.ts";
+import { RegionKeys } from "./region-keys.ts";
+import { Reports } from "./reports.ts";
+
+const ROUND_MS = 1000;
+/** Rounds follow each other faster while the cluster forms or changes. */
+const QUICK_ROUND_MS = 150;
+const LEAVE_MS = 4000;
+const HANDOVER_MS = 1000;
+const LOOK_MS = 50;
+
+/** The servers of the region, as this server sees and changes them. */
+export class Membership {
+  readonly autopilot: AutopilotRunner;
+  readonly keys: RegionKeys;
+  readonly pool: GossipPool;
+  readonly #ports: MembershipPorts;
+  readonly #reports: Reports;
+  readonly #founding: Founding;
+  readonly #joining: Joining;
+  #timer: TimerHandle | undefined;
+  #isClosed = false;
+
+  constructor(ports: MembershipPorts) {
+    this.#ports = ports;
+    this.pool = ports.pool;
+    this.#reports = new Reports(ports);
+    this.#founding = new Founding(ports, this.#reports);
+    this.#joining = new Joining(ports);
+    this.autopilot = new AutopilotRunner(ports, this.#reports);
+    this.keys = new RegionKeys(ports, this.#reports);
+    ports.peers.answer("servers", () => ok(this.servers()));
+    ports.peers.answer("force-leave", ({ name, prunes }: { name: string; prunes: boolean }) =>
+      ok(ports.pool.forceLeave(name, prunes)),
+    );
+  }
+
+  get clusterId(): string {
+    return this.#reports.clusterId;
+  }
+
+  get leaderId(): string | undefined {
+    return this.#ports.consensus.leadership.leader;
+  }
+
+  /** Call this after consensus has started. It does nothing on a server that is configured to be the only one. */
+  async start(): Promise<Result<void>> {
+    const { options, consensus, logger } = this.#ports;
+    if (!options.acceptsPeers) return ok(undefined);
+    consensus.allowEntryTypes(this.#reports.commonEntryTypes());
+    consensus.onLeadership(({ leader, isEstablished }) => {
+      if (leader && !isEstablished) logger.log("info", "the region has a leader", { address: this.addressOf(leader) });
+    });
+    this.#founding.beginLog();
+    const bound = await this.pool.listen(options.bind.host, options.bind.port);
+    const joined = bound.ok ? await this.#joining.start() : bound;
+    if (joined.ok) void this.#repeatRounds();
+    return joined;
+  }
+
+  /** Returns the Raft configuration with the RPC addresses that the servers have now. */
+  servers(): Configuration["members"] {
+    return this.#reports.servers();
+  }
+
+  addressOf(id: string): string | undefined {
+    return this.#ports.peers.addressOf(id) ?? this.servers().find((server) => server.id === id)?.address;
+  }
+
+  leaderAddress(): string | undefined {
+    return this.leaderId === undefined ? undefined : this.addressOf(this.leaderId);
+  }
+
+  memberOf(id: string): Member | undefined {
+    return this.pool.members.find(({ tags }) => tags["id"] === id);
+  }
+
+  join(addresses: readonly string[]): Promise<Joined> {
+    return this.#joining.join(addresses);
+  }
+
+  /** Declares that a server has left. If it still runs, it contradicts this. */
+  async forceLeave(name: string, prunes: boolean): Promise<void> {
+    this.pool.forceLeave(name, prunes);
+    const { peers } = this.#ports;
+    await Promise.all(this.#reports.others.map(({ address }) => peers.call(address, "force-leave", { name, prunes })));
+  }
+
+  async removePeer(id: string): Promise<Result<unknown>> {
+    const remaining = this.servers().filter((server) => server.id !== id && server.suffrage === "voter");
+    const answering = new Set([this.#reports.own, ...this.#reports.others].map((report) => report.id));
+    if (remaining.filter((server) => answering.has(server.id)).length * 2 <= remaining.length)
+      return err("conflict", `without server ${id}, the region would have no quorum`, {
+        hint: "remove the failed servers first, or add another server",
+      });
+    return this.#ports.consensus.changeMembership({ type: "remove", server: id });
+  }
+
+  /** Resolves when another server leads. Without `to`, Raft chooses the one with the most complete log. */
+  async transferLeadership(to?: string): Promise<Result<unknown>> {
+    const transferred = await this.#ports.consensus.transferLeadership(to);
+    if (transferred.ok) await this.#waitFor(() => this.leaderId !== undefined, HANDOVER_MS);
+    return transferred;
+  }
+
+  /** Prepares the end of this process. A server that leaves for good also gives up its place in the quorum. */
+  async leave(isForGood: boolean): Promise<void> {
+    const { consensus, options, file, logger } = this.#ports;
+    if (this.servers().length < 2) return;
+    if (consensus.leadership.isLeader) await this.transferLeadership();
+    if (!isForGood) return;
+    this.#reports.isLeaving = true;
+    this.#joining.stop();
+    this.pool.leave();
+    if (!(await this.#waitFor(() => this.#isRemoved(), LEAVE_MS)))
+      logger.log("warn", "the leader has not removed this server yet; check `drover operator raft list-peers`");
+    if (!options.rejoinsAfterLeave) file.update({ gossipAddresses: [] });
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+    this.#joining.stop();
+    this.pool.close();
+    this.#ports.peers.close();
+  }
+
+  /** The leader stops sending to a server that it removes, so this server has to ask. */
+  async #isRemoved(): Promise<boolean> {
+    const { peers, options } = this.#ports;
+    const answers = await Promise.all(
+      this.#reports.others.map(({ address }) => peers.call<Configuration["members"]>(address, "servers")),
+    );
+    return answers.some((answer) => answer.ok && answer.value.every(({ id }) => id !== options.id));
+  }
+
+  async #waitFor(look: () => boolean | Promise<boolean>, limitMs: number): Promise<boolean> {
+    const { clock, timers } = this.#ports;
+    const endMs = clock.monotonicMs() + limitMs;
+    do {
+      await new Promise<void>((resolve) => void timers.after(LOOK_MS, resolve));
+      if (await look()) return true;
+    } while (clock.monotonicMs() < endMs);
+    return false;
+  }
+
+  async #repeatRounds(): Promise<void> {
+    const isChanging = await this.#round();
+    if (this.#isClosed) return;
+    this.#joining.remember();
+    // Servers that try to found a cluster at the same moment must not do so again and again.
+    const delayMs = (isChanging ? QUICK_ROUND_MS : ROUND_MS) * (0.5 + this.#ports.random.fraction());
+    this.#timer = this.#ports.timers.after(delayMs, () => void this.#repeatRounds());
+  }
+
+  async #round(): Promise<boolean> {
+    if (this.clusterId === "") {
+      await this.#founding.advance();
+      return true;
+    }
+    await this.#reports.refresh();
+    if (this.#isClosed) return false;
+    this.#ports.consensus.allowEntryTypes(this.#reports.commonEntryTypes());
+    return this.autopilot.advance();
+  }
+}

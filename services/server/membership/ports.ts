@@ -1,0 +1,42 @@
+import type { Clock, Failure, Logger, Random, Timers } from "#core/base";
+import type { AutopilotConfiguration } from "#core/model";
+import type { Consensus } from "#server/consensus";
+import type { GossipKeys } from "#server/keyring";
+import type { Peers } from "#server/peers";
+import type { ClusterFile } from "./cluster-file.ts";
+import type { GossipPool } from "./gossip-pool.ts";
+
+export interface MembershipOptions {
+  readonly id: string;
+  /** The name in gossip, which ends with the region. */
+  readonly name: string;
+  /** The id that the cluster has if this server has founded it alone. */
+  readonly ownClusterId: string;
+  readonly acceptsPeers: boolean;
+  readonly bind: { readonly host: string; readonly port: number };
+  /** With 0, the server never founds a cluster. */
+  readonly bootstrapExpect: number;
+  readonly isNonVoter: boolean;
+  readonly startJoin: readonly string[];
+  readonly retryJoin: readonly string[];
+  /** With 0, the server never gives up. */
+  readonly retriesMax: number;
+  readonly retryIntervalMs: number | undefined;
+  readonly rejoinsAfterLeave: boolean;
+  /** The rules that apply until somebody stores others. */
+  readonly autopilot: AutopilotConfiguration;
+}
+
+export interface MembershipPorts {
+  readonly options: MembershipOptions;
+  readonly consensus: Consensus;
+  readonly peers: Peers;
+  readonly pool: GossipPool;
+  readonly file: ClusterFile;
+  readonly gossipKeys: GossipKeys;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly stop: (reason: Failure) => void;
+}

@@ -1,0 +1,94 @@
+import { ok, ownMember } from "#core/base";
+import { knownEntryTypes } from "#core/fsm";
+import { isReachable, type Member } from "#core/gossip";
+import type { ServerReport } from "#core/membership";
+import type { Configuration } from "#core/raft";
+import { joinAddress } from "#server/peers";
+import type { MembershipPorts } from "./ports.ts";
+
+/** The largest number of servers that one server asks for their reports. */
+export const POLLED_SERVERS_MAX = 128;
+
+/** Asks the other servers about themselves, and answers their questions about this one. */
+export class Reports {
+  attempt = "";
+  isLeaving = false;
+  readonly #ports: MembershipPorts;
+  #others: readonly ServerReport[] = [];
+  #silent = new Set<string>();
+
+  constructor(ports: MembershipPorts) {
+    this.#ports = ports;
+    ports.peers.answer("report", () => ok(this.own));
+  }
+
+  get clusterId(): string {
+    const { file, consensus, options } = this.#ports;
+    return file.record.clusterId ?? (consensus.status().lastIndex > 0 ? options.ownClusterId : "");
+  }
+
+  get own(): ServerReport {
+    const { id, name, bootstrapExpect, isNonVoter } = this.#ports.options;
+    const { lastIndex, lastTerm, mustReach } = this.#ports.consensus.status();
+    const { clusterId, attempt, isLeaving } = this;
+    const log = { lastIndex, lastTerm, mustReach, entryTypes: knownEntryTypes };
+    const { address } = this.#ports.peers;
+    return { id, name, address, clusterId, attempt, bootstrapExpect, isNonVoter, isLeaving, ...log };
+  }
+
+  /** The answers of the latest round. */
+  get others(): readonly ServerReport[] {
+    return this.#others;
+  }
+
+  /** Whether every server has answered in the latest round. */
+  get isComplete(): boolean {
+    return this.#silent.size === 0;
+  }
+
+  /** Returns the Raft configuration with the addresses that the servers have now. */
+  servers(): Configuration["members"] {
+    const { consensus, peers } = this.#ports;
+    const { members } = consensus.status().configuration;
+    return members.map((member) => ({ ...member, address: peers.addressOf(member.id) ?? member.address }));
+  }
+
+  /** Returns the RPC addresses of the other servers that Raft or gossip knows. */
+  addresses(): string[] {
+    const { pool, peers } = this.#ports;
+    const configured = this.servers().map(({ address }) => address);
+    const all = new Set([...configured, ...pool.members.filter(isReachable).map(rpcAddressOf)]);
+    all.delete(peers.address);
+    return [...all].slice(0, POLLED_SERVERS_MAX);
+  }
+
+  async refresh(): Promise<void> {
+    const { peers, logger } = this.#ports;
+    const silent = new Set<string>();
+    const ask = async (address: string): Promise<ServerReport[]> => {
+      const answer = await peers.call<ServerReport>(address, "report");
+      if (answer.ok) return [answer.value];
+      if (!this.#silent.has(address)) logger.log("warn", answer.failure.message);
+      silent.add(address);
+      return [];
+    };
+    this.#others = (await Promise.all(this.addresses().map(ask))).flat();
+    this.#silent = silent;
+  }
+
+  /** Returns the types of entries that all servers can apply. A server that is down counts with its last answer. */
+  commonEntryTypes(): number[] {
+    const { file } = this.#ports;
+    const known = this.servers().flatMap(({ id }) => {
+      const reported = this.#others.find((report) => report.id === id)?.entryTypes;
+      const types = reported ?? ownMember(file.record.entryTypes ?? {}, id);
+      return types ? [[id, types] as const] : [];
+    });
+    file.update({ entryTypes: Object.fromEntries(known) });
+    return knownEntryTypes.filter((type) => known.every(([, types]) => types.includes(type)));
+  }
+}
+
+function rpcAddressOf({ tags }: Member): string {
+  return joinAddress(tags["rpc_addr"] ?? "", Number(tags["port"]));
+}

@@ -1,0 +1,106 @@
+import { createHmac, randomUUID, timingSafeEqual } from "node:crypto";
+import type { Duplex } from "node:stream";
+import { err, ok, type Result } from "#core/base";
+
+const HELLO_BYTES_MAX = 2048;
+
+export interface PeerIdentity {
+  readonly id: string;
+  /** The advertised address of the RPC port. */
+  readonly address: string;
+  readonly region: string;
+}
+
+/** The first message of each side. The proofs cover both, so they are useless for any other stream. */
+interface Hello extends PeerIdentity {
+  readonly service: string;
+  readonly nonce: string;
+}
+
+/** The first key makes proofs, and every key verifies them. Without keys, no proof is required. */
+type Keys = readonly Uint8Array[];
+
+const noAnswer = err("unavailable", "it did not answer");
+const wrongKey = err("denied", "the two servers do not share a gossip key; check server.encrypt");
+
+/** Runs the caller's side of the handshake with the server at `address`. */
+export async function greet(
+  stream: Duplex,
+  own: PeerIdentity,
+  { address, service }: Pick<Hello, "address" | "service">,
+  keys: Keys,
+): Promise<Result<Hello>> {
+  const sent = sendHello(stream, own, service);
+  const received = await nextMessage(stream);
+  const hello = parseHello(received);
+  if (!received || !hello) return noAnswer;
+  // Whoever listens at this address could otherwise pass the proof on to a real server.
+  if (hello.address !== address) return err("denied", `it advertises the address ${hello.address}`);
+  stream.write(proof(keys[0], "caller", [sent, received]));
+  const answer = await nextMessage(stream);
+  if (!answer) return noAnswer;
+  return isProof(answer, keys, "callee", [sent, received]) ? ok(hello) : wrongKey;
+}
+
+/** Runs the other side of the handshake. It proves its key only to a caller that has done so first. */
+export async function answerGreeting(stream: Duplex, own: PeerIdentity, keys: Keys): Promise<Result<Hello>> {
+  const received = await nextMessage(stream);
+  const hello = parseHello(received);
+  if (!received || !hello) return err("bad_request", "the stream does not begin with the greeting of a server");
+  if (hello.region !== own.region) return err("denied", "the two servers belong to different regions");
+  const sent = sendHello(stream, own, hello.service);
+  const answer = await nextMessage(stream);
+  if (!answer) return noAnswer;
+  if (!isProof(answer, keys, "caller", [received, sent])) return wrongKey;
+  stream.write(proof(keys[0], "callee", [received, sent]));
+  return ok(hello);
+}
+
+function sendHello(stream: Duplex, { id, address, region }: PeerIdentity, service: string): Buffer {
+  const bytes = Buffer.from(JSON.stringify({ id, address, region, service, nonce: randomUUID() }));
+  stream.write(bytes);
+  return bytes;
+}
+
+function parseHello(bytes: Buffer | undefined): Hello | undefined {
+  if (!bytes || bytes.length > HELLO_BYTES_MAX) return undefined;
+  const hello = parseMessage(bytes) as Hello | undefined;
+  const fields = [hello?.id, hello?.address, hello?.region, hello?.service, hello?.nonce];
+  return fields.every((field) => typeof field === "string") ? hello : undefined;
+}
+
+function proof(key: Uint8Array | undefined, role: string, hellos: readonly Buffer[]): Buffer {
+  return createHmac("sha256", key ?? "none")
+    .update(`drover peer ${role}`)
+    .update(Buffer.concat(hellos))
+    .digest();
+}
+
+function isProof(bytes: Buffer, keys: Keys, role: string, hellos: readonly Buffer[]): boolean {
+  const valid = keys.map((key) => proof(key, role, hellos));
+  return keys.length === 0 || valid.some((each) => each.length === bytes.length && timingSafeEqual(each, bytes));
+}
+
+/** Returns undefined if the message is missing or is not JSON. */
+export function parseMessage(bytes: Buffer | undefined): unknown {
+  try {
+    return JSON.parse(String(bytes));
+  } catch {
+    return undefined;
+  }
+}
+
+/** Reads one message and leaves the later ones in the stream. Returns undefined if the stream ends first. */
+export function nextMessage(stream: Duplex): Promise<Buffer | undefined> {
+  return new Promise((resolve) => {
+    const look = (): void => {
+      const message = stream.read() as Buffer | null;
+      if (message === null && stream.readable) return;
+      stream.off("readable", look).off("end", look).off("close", look);
+      // Node needs one tick to notice that the listener is gone. Until then, the stream could not begin to flow.
+      process.nextTick(resolve, message ?? undefined);
+    };
+    stream.on("readable", look).on("end", look).on("close", look);
+    look();
+  });
+}

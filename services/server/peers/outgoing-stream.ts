@@ -1,0 +1,66 @@
+import { type ClientHttp2Stream, constants } from "node:http2";
+import { Duplex } from "node:stream";
+import { MESSAGE_BYTES_MAX } from "#core/rpc";
+import { MessageReader } from "#server/rpc";
+
+type Done = (error?: Error | null) => void;
+
+/** This server decides how many streams it opens, so the size of a message is the only limit that they need. */
+const unlimitedMemory = { take: () => true, release: () => undefined };
+
+/** A gRPC call on the caller's side, as a stream of messages. */
+export class OutgoingStream extends Duplex {
+  /** The reason that the other side or the network gave for ending the call. */
+  reason: string | undefined;
+  readonly #call: ClientHttp2Stream;
+  readonly #reader = new MessageReader(unlimitedMemory, MESSAGE_BYTES_MAX);
+
+  constructor(call: ClientHttp2Stream) {
+    super({ objectMode: true, readableHighWaterMark: 1 });
+    this.#call = call;
+    let isComplete = false;
+    call
+      .on("data", (piece: Buffer) => this.#received(piece))
+      .on("trailers", (trailers: Record<string, unknown>) => {
+        isComplete = trailers["grpc-status"] === "0";
+        this.reason = new URLSearchParams(`text=${String(trailers["grpc-message"])}`).get("text") || undefined;
+      })
+      .on("error", (error: Error) => (this.reason ??= (error.cause instanceof Error ? error.cause : error).message))
+      // The messages of a complete call can still be read after it has closed.
+      .on("close", () => (isComplete ? this.push(null) : this.destroy()));
+    this.once("end", () => this.destroy());
+  }
+
+  override _read(): void {
+    this.#call.resume();
+  }
+
+  override _writev(messages: { chunk: Uint8Array }[], done: Done): void {
+    if (this.#call.closed || this.#call.destroyed) return done();
+    const parts = messages.flatMap(({ chunk }) => {
+      const head = Buffer.alloc(5);
+      head.writeUInt32BE(chunk.length, 1);
+      return [head, chunk];
+    });
+    this.#call.write(Buffer.concat(parts), () => done());
+  }
+
+  override _final(done: Done): void {
+    this.#call.end();
+    done();
+  }
+
+  override _destroy(error: Error | null, done: Done): void {
+    this.#call.close(constants.NGHTTP2_CANCEL);
+    // A call that has unread data would never be released.
+    this.#call.resume();
+    done(error);
+  }
+
+  #received(piece: Buffer): void {
+    if (this.destroyed) return;
+    const read = this.#reader.read(piece);
+    if (!read.ok) return void this.destroy();
+    for (const message of read.value) if (!this.push(message)) this.#call.pause();
+  }
+}

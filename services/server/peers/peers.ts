@@ -1,0 +1,134 @@
+import { connect, type Socket } from "node:net";
+import type { Duplex } from "node:stream";
+import { err, failureOf, ok, type Result, type Timers } from "#core/base";
+import type { ByteStream } from "#server/rpc";
+import { Connections } from "./connections.ts";
+import { answerGreeting, greet, nextMessage, parseMessage, type PeerIdentity } from "./handshake.ts";
+
+/** The time that another server has for a handshake, and for the answer to a call. */
+const PEER_TIMEOUT_MS = 3000;
+const ADDRESSES_MAX = 1024;
+
+export interface PeersPorts {
+  readonly identity: PeerIdentity;
+  /** A server that is configured to be the only one neither accepts nor calls others. */
+  readonly acceptsPeers: boolean;
+  /** The gossip keys, the primary one first. */
+  readonly keys: () => readonly Uint8Array[];
+  /** With TLS, certificates decide who is a server, and the gossip keys play no part. */
+  readonly tls?: { connect(host: string, port: number): Socket; isServer(stream: ByteStream): boolean } | undefined;
+  readonly timers: Timers;
+}
+
+type Service = (stream: ByteStream, caller: PeerIdentity) => void;
+
+/** Opens and accepts streams between servers. Both sides have proved that they are servers before a service sees one. */
+export class Peers {
+  readonly #ports: PeersPorts;
+  readonly #connections: Connections;
+  readonly #services = new Map<string, Service>();
+  readonly #addresses = new Map<string, string>();
+  #isOpen: boolean;
+
+  constructor(ports: PeersPorts) {
+    this.#ports = ports;
+    this.#isOpen = ports.acceptsPeers;
+    this.#connections = new Connections(
+      ports.timers,
+      (host, port) => ports.tls?.connect(host, port) ?? connect({ host, port, noDelay: true }),
+    );
+  }
+
+  get address(): string {
+    return this.#ports.identity.address;
+  }
+
+  /** Returns the address that a server gave in its latest handshake. It may be newer than the one that Raft knows. */
+  addressOf(id: string): string | undefined {
+    return id === this.#ports.identity.id ? this.address : this.#addresses.get(id);
+  }
+
+  serve(service: string, accept: Service): void {
+    this.#services.set(service, accept);
+  }
+
+  /** Opens a stream of messages to a service of the server that advertises `address`. */
+  open(address: string, service: string): Promise<Result<Duplex>> {
+    return this.#open(address, service, service);
+  }
+
+  /** Serves `call`. */
+  answer(service: string, answer: (request: never) => Result<unknown> | Promise<Result<unknown>>): void {
+    const respond = async (stream: ByteStream): Promise<Result<unknown>> =>
+      answer(parseMessage(await this.#inTime(stream, nextMessage(stream))) as never);
+    this.serve(service, (stream) => {
+      void respond(stream)
+        .catch((error: unknown) => err("internal", failureOf(error).message))
+        .then((result) => stream.end(Buffer.from(JSON.stringify(result))));
+    });
+  }
+
+  /** Sends one small request as JSON, and returns the answer. */
+  async call<T>(address: string, service: string, request: unknown = {}): Promise<Result<T>> {
+    const opened = await this.#open(address, service, "calls");
+    if (!opened.ok) return opened;
+    const stream = opened.value;
+    stream.end(Buffer.from(JSON.stringify(request)));
+    const answer = parseMessage(await this.#inTime(stream, nextMessage(stream))) as Result<T> | undefined;
+    stream.resume();
+    return answer ?? unreachable(address, `it did not answer the request "${service}"`);
+  }
+
+  /** Takes a stream that has arrived at the RPC port. */
+  async accept(stream: ByteStream): Promise<void> {
+    const { identity, tls } = this.#ports;
+    stream.on("error", () => undefined);
+    if (!this.#isOpen) return stream.refuse("it does not accept other servers");
+    if (tls && !tls.isServer(stream)) return stream.refuse("the caller's certificate is not that of a server");
+    const caller = await this.#inTime(stream, answerGreeting(stream, identity, this.#keys));
+    if (!caller.ok) return stream.refuse(caller.failure.message);
+    this.#remember(caller.value);
+    const service = this.#services.get(caller.value.service);
+    if (!service) stream.refuse(`it does not offer the service "${caller.value.service}"`);
+    else if (!stream.destroyed) service(stream, caller.value);
+  }
+
+  close(): void {
+    this.#isOpen = false;
+    this.#connections.close();
+  }
+
+  get #keys(): readonly Uint8Array[] {
+    return this.#ports.tls ? [] : this.#ports.keys();
+  }
+
+  async #open(address: string, service: string, lane: string): Promise<Result<Duplex>> {
+    if (!this.#isOpen) return unreachable(address, "this server does not connect to others");
+    try {
+      const stream = this.#connections.openStream(address, lane).on("error", () => undefined);
+      const other = await this.#inTime(stream, greet(stream, this.#ports.identity, { address, service }, this.#keys));
+      if (other.ok && !stream.destroyed) {
+        this.#remember(other.value);
+        return ok(stream);
+      }
+      stream.destroy();
+      return unreachable(address, stream.reason ?? (other.ok ? "it closed the stream" : other.failure.message));
+    } catch (error) {
+      return unreachable(address, failureOf(error).message);
+    }
+  }
+
+  #inTime<T>(stream: Duplex, reading: Promise<T>): Promise<T> {
+    const timer = this.#ports.timers.after(PEER_TIMEOUT_MS, () => stream.destroy());
+    return reading.finally(() => timer.cancel());
+  }
+
+  #remember({ id, address }: PeerIdentity): void {
+    if (this.#addresses.size >= ADDRESSES_MAX) this.#addresses.clear();
+    this.#addresses.set(id, address);
+  }
+}
+
+function unreachable(address: string, reason: string): Result<never> {
+  return err("unavailable", `cannot reach the server at ${address}: ${reason}`);
+}

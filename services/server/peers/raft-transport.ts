@@ -1,0 +1,72 @@
+import type { Duplex } from "node:stream";
+import type { Timers } from "#core/base";
+import { decodeFrame, encodeFrame, type Message } from "#core/raft";
+import type { Peers } from "./peers.ts";
+
+/** Further messages to a server that does not read are dropped. Raft sends them again if they still matter. */
+const QUEUED_FRAMES_MAX = 64;
+const RECONNECT_MS = 100;
+const MESSAGES = "raft";
+const SNAPSHOTS = "raft-snapshots";
+
+export interface TransportPorts {
+  readonly peers: Peers;
+  readonly timers: Timers;
+  readonly incarnation: number;
+  /** The id is empty until this server belongs to a cluster. */
+  readonly clusterId: () => string;
+  readonly addressOf: (id: string) => string | undefined;
+  readonly receive: (message: Message) => void;
+}
+
+interface Link {
+  stream?: Duplex;
+  /** The frames that wait until the stream is open. */
+  readonly waiting: Uint8Array[];
+}
+
+/** Sends Raft's messages over long-lived streams. Each server sends on the streams that it has opened itself. */
+export class RaftTransport {
+  readonly #ports: TransportPorts;
+  readonly #links = new Map<string, Link>();
+
+  constructor(ports: TransportPorts) {
+    this.#ports = ports;
+    for (const service of [MESSAGES, SNAPSHOTS])
+      ports.peers.serve(service, (stream, { id }) => stream.on("data", (frame: Buffer) => this.#received(frame, id)));
+  }
+
+  send(message: Message): void {
+    const { addressOf, clusterId, incarnation } = this.#ports;
+    const address = addressOf(message.to);
+    if (address === undefined) return;
+    const { stream, waiting } = this.#linkTo(address, message.type === "snapshot-chunk" ? SNAPSHOTS : MESSAGES);
+    if ((stream?.writableLength ?? waiting.length) >= QUEUED_FRAMES_MAX) return;
+    const frame = encodeFrame(message, { clusterId: clusterId(), incarnation });
+    if (stream) stream.write(frame);
+    else waiting.push(frame);
+  }
+
+  #received(frame: Buffer, sender: string): void {
+    const clusterId = this.#ports.clusterId();
+    if (clusterId === "") return;
+    // Decoders copy bytes with `slice`, which does not copy those of a Buffer.
+    const read = decodeFrame(new Uint8Array(frame.buffer, frame.byteOffset, frame.length), clusterId);
+    if (read.type === "message" && read.message.from === sender) this.#ports.receive(read.message);
+  }
+
+  #linkTo(address: string, service: string): Link {
+    const key = `${service} ${address}`;
+    const known = this.#links.get(key);
+    if (known) return known;
+    const link: Link = { waiting: [] };
+    const forget = (): void => void this.#links.delete(key);
+    this.#links.set(key, link);
+    void this.#ports.peers.open(address, service).then((opened) => {
+      if (!opened.ok) return void this.#ports.timers.after(RECONNECT_MS, forget);
+      link.stream = opened.value.once("close", forget).resume();
+      for (const frame of link.waiting.splice(0)) link.stream.write(frame);
+    });
+    return link;
+  }
+}
