@@ -8,7 +8,6 @@ import {
   type Logger,
   type Random,
   type Result,
-  type TimerHandle,
   type Timers,
   unreachable,
 } from "#core/base";
@@ -27,7 +26,6 @@ import {
   type ReplyEffect,
   type RoleEffect,
   type SnapshotDescription,
-  type TimerEffect,
 } from "#core/raft";
 import type { ChangeSet, Store } from "#core/store";
 import { ApplyQueue } from "./apply-queue.ts";
@@ -40,6 +38,7 @@ import {
   uncertainWrite,
   type Written,
 } from "./proposals.ts";
+import { RaftTimer } from "./raft-timer.ts";
 import type { Replication } from "./replication.ts";
 import { Requests } from "./requests.ts";
 import type { SnapshotHead } from "./snapshot-format.ts";
@@ -106,6 +105,7 @@ export class Consensus {
   readonly #ports: ConsensusPorts;
   readonly #applying: ApplyQueue;
   readonly #snapshots: Snapshots;
+  readonly #timer: RaftTimer;
   readonly #events: RaftEvent[] = [];
   readonly #proposals = new Proposals();
   readonly #applyListeners: ((changes: ChangeSet) => void)[] = [];
@@ -118,7 +118,6 @@ export class Consensus {
   #nextRequest = 1;
   #isStepping = false;
   #isStopped = false;
-  #timer: TimerHandle | undefined;
   #leadership = NO_LEADERSHIP;
   #latestRole: RoleEffect | undefined = undefined;
   /** The last entry that the state machine has applied. Raft may already have handed out later ones. */
@@ -133,6 +132,7 @@ export class Consensus {
     this.#applied = raft.snapshot ?? { index: 0, term: 0 };
     const { clock, afterInput, snapshots, timers, logger } = ports;
     this.#applying = new ApplyQueue({ clock, afterInput, apply: (entry) => this.#applyOrStop(entry) });
+    this.#timer = new RaftTimer(ports, () => this.#timerFired());
     this.#snapshots = new Snapshots(
       {
         snapshots,
@@ -177,7 +177,7 @@ export class Consensus {
   /** Resolves once no snapshot is being written any more. */
   async stop(): Promise<void> {
     this.#isStopped = true;
-    this.#timer?.cancel();
+    this.#timer.cancel();
     this.#applying.clear();
     this.#proposals.abandon(shuttingDown);
     this.#requests.abandon(shuttingDown);
@@ -219,6 +219,7 @@ export class Consensus {
   }
 
   changeMembership(change: MembershipChange): Promise<Result<unknown>> {
+    this.#timer.resume();
     return this.#request({ type: "change-membership", id: this.#nextRequest++, change });
   }
 
@@ -319,7 +320,7 @@ export class Consensus {
       case "role":
         return this.#changeRole(effect);
       case "timer":
-        return this.#arm(effect);
+        return this.#timer.arm(effect);
       case "take-snapshot":
         return this.#snapshots.take();
       case "slow-sync":
@@ -413,6 +414,7 @@ export class Consensus {
    * A loss of leadership is announced at once.
    */
   #changeRole(effect: RoleEffect): void {
+    if (this.#latestRole?.role === "leader" && effect.role !== "leader") this.#timer.resume();
     this.#latestRole = effect;
     if (!effect.established) return this.#announce(effect);
     this.#applying.afterwards(() => {
@@ -428,16 +430,10 @@ export class Consensus {
     if (this.#isCurrent) for (const resolve of this.#awaitCurrent.splice(0)) resolve();
   }
 
-  #arm(effect: TimerEffect): void {
-    this.#timer?.cancel();
-    const fire = (): void => this.#step({ type: "timer" });
-    if (effect.afterInput) {
-      let isCancelled = false;
-      this.#timer = { cancel: () => (isCancelled = true) };
-      this.#ports.afterInput(() => isCancelled || fire());
-      return;
-    }
-    this.#timer = this.#ports.timers.after(Math.max(0, effect.atMs - this.#ports.clock.monotonicMs()), fire);
+  /** A leader without followers has no periodic work, so its timer rests until the membership changes. */
+  #timerFired(): void {
+    const { role, followers } = this.#raft.status();
+    if (role !== "leader" || followers.length > 0) this.#step({ type: "timer" });
   }
 
   #warnSlowDisk(p99Ms: number, electionMs: number): void {
