@@ -25,7 +25,7 @@ import type { RegionEvent } from "./event.ts";
 type Change = ChangeSet["rows"][number];
 
 /** Nomad leaves these out of events. They cannot match inside a string, because quotes are escaped there. */
-const OMITTED_FIELDS = /,"(?:Job":null|TaskStates":null|ClientDescription":"")/g;
+const OMITTED_FIELDS = /,"(?:(?:Job|TaskStates|NetworkStatus)":null|ClientDescription":"")/g;
 
 /** As in Nomad, the type of most events names the log entry that caused them, and not the object. */
 const typeOfCommand: ReadonlyMap<string | undefined, string> = new Map<Command["name"], string>([
