@@ -77,10 +77,18 @@ const REPEATED_FILES_MAX = 10;
 const REPEATS_MS = 15 * 60_000;
 const SOAK_MS = 15 * 60_000;
 const BENCH_MS = 5 * 60_000;
+/** Each part is a project of vitest with a filter. The short ones are last, so that both lanes end at about the same time. */
+const PARTS = [
+  ["processes", "test/integration/"],
+  ["processes", "test/conformance/"],
+  ["system"],
+  ["processes", "test/sim/"],
+  ["processes", "test/fuzz/"],
+];
 
 /**
  * Runs all tests. The unit tests run first and alone, because they keep all processors busy. The others often wait for
- * the programs that they start, so they run in two sequences of about the same length. In CI, files that failed are
+ * the programs that they start, so two parts run at the same time. In CI, files that failed are
  * repeated alone. After that, CI runs each trial of `npm run soak` once and places 100,000 allocations.
  */
 async function testAll({ isCi }) {
@@ -88,13 +96,11 @@ async function testAll({ isCi }) {
   const vitest = (project, ...filters) =>
     runCounted(project, bin("vitest"), ["run", "--project", project, ...filters], { folder });
   const runs = [await vitest("unit")];
-  const inSequence = async (...parts) => {
-    for (const part of parts) runs.push(await vitest(...part));
+  const waiting = [...PARTS];
+  const lane = async () => {
+    while (waiting.length > 0) runs.push(await vitest(...waiting.shift()));
   };
-  await Promise.all([
-    inSequence(["processes", "test/integration/"], ["processes", "test/sim/", "test/fuzz/"]),
-    inSequence(["processes", "test/conformance/"], ["system"]),
-  ]);
+  await Promise.all([lane(), lane()]);
   const unsteady = isCi ? await repeatFailed(runs, vitest) : [];
   if (isCi) {
     const args = [join(root, "dist/test/soak/main.js"), "ci"];
