@@ -21,7 +21,7 @@ function world(batchesMax = 100) {
       ),
     subscribe: (topic: string, from: number, owner?: string): Subscription => {
       const interest = {
-        topics: orThrow(parseTopics([topic])),
+        topics: orThrow(parseTopics(topic.split(","))),
         namespace: "*",
         permissions: Permissions.management,
         owner,
@@ -66,4 +66,17 @@ test("one team cannot take all subscriptions, and a stranger can take none", () 
   const { permissions } = unknownCaller;
   for (const topic of ["*", "Variable", "Job", "Node", "Weather"])
     expect(forbiddenTopic({ topics: [{ topic, key: "*" }], namespace: "*", permissions })).toBe(topic);
+});
+
+test.each([
+  ["Job:web,Job:other", ["Job"]],
+  ["Job:other,Allocation:web", ["Allocation"]],
+  ["Job:other,*:web", ["Job", "Allocation"]],
+  ["Node:web,*:other", []],
+])("each key of %s applies to its own topic", (topics, expected) => {
+  const { change, subscribe } = world();
+  const subscription = subscribe(topics, 0);
+  change(1);
+  const events = orThrow(subscription.take()).flatMap((batch) => batch.events);
+  expect(events.map(({ topic }) => topic)).toEqual(expected);
 });

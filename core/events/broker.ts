@@ -1,8 +1,8 @@
 import { type Clock, err, ok, type Result } from "#core/base";
 import type { ChangeSet, Store } from "#core/store";
-import type { EventBatch } from "./event.ts";
+import type { EventBatch, RegionEvent } from "./event.ts";
 import { allocationEvents, rowEvents } from "./from-changes.ts";
-import { type Interest, isOfInterest, wantsAllocations } from "./interest.ts";
+import { eventFilter, type Interest, wantsAllocations } from "./interest.ts";
 
 const SUBSCRIBERS_MAX = 1024;
 const SUBSCRIBERS_PER_OWNER_MAX = 64;
@@ -15,6 +15,7 @@ const MINUTE_MS = 60_000;
 /** The events that one subscriber has not read yet. */
 export class Subscription {
   readonly interest: Interest;
+  readonly #isOfInterest: (event: RegionEvent) => boolean;
   readonly #fromIndex: number;
   readonly #wake: () => void;
   #unread: EventBatch[] = [];
@@ -22,13 +23,14 @@ export class Subscription {
 
   constructor(interest: Interest, fromIndex: number, wake: () => void) {
     this.interest = interest;
+    this.#isOfInterest = eventFilter(interest);
     this.#fromIndex = fromIndex;
     this.#wake = wake;
   }
 
   offer({ index, events: all }: EventBatch): void {
     if (index < this.#fromIndex) return;
-    const events = all.filter((event) => isOfInterest(this.interest, event));
+    const events = all.filter(this.#isOfInterest);
     if (events.length === 0) return;
     this.#count += events.length;
     if (this.#count > EVENTS_MAX) this.#unread = [];

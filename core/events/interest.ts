@@ -48,13 +48,20 @@ export function forbiddenTopic({ topics, namespace, permissions }: Interest): st
 }
 
 /** Each event is checked on its own, so no wildcard widens what a token may read (CVE-2025-0937). */
-export function isOfInterest({ topics, namespace, permissions }: Interest, event: RegionEvent): boolean {
-  if (namespace !== ANY && event.namespace !== "" && event.namespace !== namespace) return false;
-  const hasKey = (key: string): boolean => key === ANY || key === event.key || event.filterKeys?.includes(key) === true;
-  return (
-    topics.some(({ topic, key }) => (topic === ANY || topic === event.topic) && hasKey(key)) &&
-    mayRead(permissions, event)
-  );
+export function eventFilter({ topics, namespace, permissions }: Interest): (event: RegionEvent) => boolean {
+  const keysOfTopic = new Map<string, Set<string>>();
+  for (const { topic, key } of topics) keysOfTopic.set(topic, (keysOfTopic.get(topic) ?? new Set<string>()).add(key));
+  const keysOfAnyTopic = keysOfTopic.get(ANY);
+  return (event) => {
+    if (namespace !== ANY && event.namespace !== "" && event.namespace !== namespace) return false;
+    const isWanted = hasKey(event, keysOfTopic.get(event.topic)) || hasKey(event, keysOfAnyTopic);
+    return isWanted && mayRead(permissions, event);
+  };
+}
+
+function hasKey({ key, filterKeys }: RegionEvent, wanted: ReadonlySet<string> | undefined): boolean {
+  if (wanted === undefined) return false;
+  return wanted.has(ANY) || wanted.has(key) || filterKeys?.some((each) => wanted.has(each)) === true;
 }
 
 export function wantsAllocations({ topics }: Interest): boolean {
