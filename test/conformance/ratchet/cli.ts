@@ -108,6 +108,7 @@ class Run {
   #item(item: TranscriptItem, isKnownToFail: boolean): Promise<string | undefined> {
     if (item.kind === "command") return this.#command(item);
     if (item.kind === "bootstrap") return this.#bootstrap();
+    if (item.kind === "capture") return this.#capture(item);
     if (item.kind === "let") return this.#let(item);
     return this.#wait(item, isKnownToFail ? KNOWN_FAILURE_WAIT_MS : WAIT_MS);
   }
@@ -128,6 +129,12 @@ class Run {
     if (!answer.ok) return `bootstrap: ${await answer.text()}`;
     this.#env["NOMAD_TOKEN"] = ((await answer.json()) as { SecretID: string }).SecretID;
     return undefined;
+  }
+
+  async #capture({ name, command }: TranscriptItem & { kind: "capture" }): Promise<string | undefined> {
+    const { stdout, stderr, exit } = await this.#bash(command);
+    this.#env[name] = stdout.trim();
+    return exit === 0 ? undefined : `let ${name}: ${stderr}`;
   }
 
   async #let(item: TranscriptItem & { kind: "let" }): Promise<string | undefined> {

@@ -8,6 +8,7 @@ export type TranscriptItem =
       readonly exit: number;
     }
   | { readonly kind: "bootstrap" }
+  | { readonly kind: "capture"; readonly name: string; readonly command: string }
   | { readonly kind: "wait"; readonly path: string; readonly route: string; readonly value: string }
   | { readonly kind: "let"; readonly name: string; readonly path: string; readonly route: string };
 
@@ -26,9 +27,11 @@ export function parseTranscript(text: string): Transcript {
     const line = lines[at] as string;
     const wait = /^# wait until (\S+) of GET (\S+) is (.*)$/.exec(line);
     const set = /^# let (\w+) be (\S+) of GET (\S+)$/.exec(line);
+    const capture = /^# let (\w+) be the output of: (.*)$/.exec(line);
     if (wait) items.push({ kind: "wait", path: wait[1] as string, route: wait[2] as string, value: wait[3] as string });
     else if (set) items.push({ kind: "let", name: set[1] as string, path: set[2] as string, route: set[3] as string });
     else if (line === "# let NOMAD_TOKEN be the SecretID of POST /v1/acl/bootstrap") items.push({ kind: "bootstrap" });
+    else if (capture) items.push({ kind: "capture", name: capture[1] as string, command: capture[2] as string });
     else if (line.startsWith("$ ")) {
       const end = lines.findIndex((each, index) => index > at && /^\[exit \d+\]$/.test(each));
       items.push(commandOf(line.slice(2), lines.slice(at + 1, end), Number(/\d+/.exec(lines[end] as string)?.[0])));
