@@ -71,9 +71,11 @@ export function failUsage(context: Context, message: string): number {
  * Names the page of the web UI on the error stream, unless hints are turned off. It does so only if the program runs
  * under the name `nomad`, because Drover's web UI has no such pages yet.
  */
-export function uiHint(context: Context, what: string, path: string, end = ""): void {
+export async function uiHint(context: Context, what: string, path: string, end = ""): Promise<void> {
   if (context.program !== product.compatibleName) return;
   const setting = context.env["DROVER_CLI_SHOW_HINTS"] ?? context.env["NOMAD_CLI_SHOW_HINTS"];
   if (setting === "0" || setting === "false") return;
+  // Nomad prints the hint only for callers who may read the configuration of the agent.
+  if (!(await context.api.call("agent.self")).ok) return;
   context.io.err(`\n\n==> ${what} in the Web UI: ${context.address}/ui/${path}\n${end}`);
 }

@@ -50,7 +50,7 @@ export async function runAllocStatus(context: Context): Promise<number> {
   io.out(`${text}\n`);
   const isUnreplaced = found.value.desiredStatus !== "run" && found.value.nextAllocation === "";
   if (isUnreplaced) await explainWaiting(context, found.value, "The job");
-  uiHint(context, "View allocation details", `allocations/${found.value.id}`);
+  await uiHint(context, "View allocation details", `allocations/${found.value.id}`);
   return 0;
 }
 

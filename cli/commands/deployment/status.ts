@@ -55,6 +55,6 @@ async function run(context: Context): Promise<number> {
   io.out(`${deploymentText(found.value, flags.bool("verbose"))}\n`);
   if (found.value.status === "running") await explainWaiting(context, found.value);
   const page = `jobs/${encodeURIComponent(jobId)}${namespace === "default" ? "" : `@${namespace}`}/deployments`;
-  uiHint(context, "View all deployments for this job", page);
+  await uiHint(context, "View all deployments for this job", page);
   return 0;
 }

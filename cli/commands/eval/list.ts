@@ -58,7 +58,7 @@ async function run(context: Context): Promise<number> {
     io.out(
       `\nResults have been paginated. To get the next page run:\n\n${context.program} eval list -per-page ${flags.int("per-page") ?? 0} -page-token ${next}\n`,
     );
-  uiHint(context, "View evaluations", "evaluations");
+  await uiHint(context, "View evaluations", "evaluations");
   return 0;
 }
 

@@ -57,7 +57,7 @@ export async function runEvalStatus(context: Context): Promise<number> {
   io.out(`${describe(context, evaluation, allocs.ok ? allocs.value : [])}\n`);
   if (Object.keys(evaluation.failedTgAllocs ?? {}).length > 0)
     await showObstacles(context, { id: evaluation.jobId, namespace: evaluation.namespace });
-  uiHint(context, "View evaluation details", `evaluations?currentEval=${evaluation.id}`);
+  await uiHint(context, "View evaluation details", `evaluations?currentEval=${evaluation.id}`);
   return 0;
 }
 

@@ -84,7 +84,7 @@ async function follow(
 ): Promise<number> {
   context.io.out("\n");
   const code = await monitorEvaluation(context, evalId, context.flags.bool("verbose"));
-  uiHint(context, "View this job", jobPage({ id: dispatchedJobId, namespace }), "\n");
+  await uiHint(context, "View this job", jobPage({ id: dispatchedJobId, namespace }), "\n");
   return code;
 }
 

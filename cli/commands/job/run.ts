@@ -87,11 +87,11 @@ async function register(context: Context, read: ReadJob, checkIndex: number | un
     const nextMs = nextPeriodicLaunchMs(completed.periodic as PeriodicConfig | null, context.nowMs());
     if (answer.value.evalId === "" && nextMs !== undefined)
       io.out(`Approximate next launch time: ${timestamp(nextMs)}\n`);
-    uiHint(context, "View this job", page);
+    await uiHint(context, "View this job", page);
     return 0;
   }
   const code = await monitorEvaluation(context, answer.value.evalId, flags.bool("verbose"));
-  uiHint(context, "View this job", page, "\n");
+  await uiHint(context, "View this job", page, "\n");
   return code === 0 ? explainSilence(context, completed) : code;
 }
 

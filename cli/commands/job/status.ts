@@ -52,7 +52,7 @@ async function list(context: Context): Promise<number> {
   if (!jobs.ok) return fail(context, "Error querying jobs: ", jobs.failure);
   if (jobs.value.length === 0) context.io.out("No running jobs\n");
   else context.io.out(`${jobTable(jobs.value, context.namespace === "*")}\n`);
-  uiHint(context, "View and manage Nomad jobs", "jobs");
+  await uiHint(context, "View and manage Nomad jobs", "jobs");
   return 0;
 }
 
@@ -102,7 +102,7 @@ async function show(context: Context, wanted: string): Promise<number> {
   if (isShort || isParent(job.value)) context.io.out(`${basics(job.value, context)}\n`);
   const code = isShort ? 0 : await (isParent(job.value) ? showChildren : showDetails)(context, job.value);
   if (code !== 0) return code;
-  uiHint(context, "View job details and metrics", jobPage(job.value));
+  await uiHint(context, "View job details and metrics", jobPage(job.value));
   return 0;
 }
 

@@ -81,7 +81,7 @@ async function list(context: Context): Promise<number> {
     return 0;
   }
   io.out(`${await nodeTable(context, nodes.value)}\n`);
-  uiHint(context, "View and manage Nomad clients", "clients");
+  await uiHint(context, "View and manage Nomad clients", "clients");
   return 0;
 }
 
@@ -111,7 +111,7 @@ async function show(context: Context, wanted: string): Promise<number> {
   parts.push(`Allocations\n${allocationsOf(allocs.value, flags.bool("verbose"), context.nowMs())}`);
   if (flags.bool("verbose")) parts.push(`Attributes\n${mapTable(node.attributes)}`, `Meta\n${mapTable(node.meta)}`);
   io.out(`${parts.join("\n\n")}\n`);
-  uiHint(context, "View client details and metrics", `clients/${node.id}`);
+  await uiHint(context, "View client details and metrics", `clients/${node.id}`);
   return 0;
 }
 

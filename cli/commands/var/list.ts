@@ -40,7 +40,7 @@ async function run(context: Context): Promise<number> {
   if (text.value !== "") io.out(`${text.value}\n`);
   const next = answer.value.header("x-nomad-nexttoken");
   if (next !== undefined) io.err(`Next page token: ${next}\n`);
-  if (format.value !== "json") uiHint(context, "View Nomad variables", "variables");
+  if (format.value !== "json") await uiHint(context, "View Nomad variables", "variables");
   return 0;
 }
 

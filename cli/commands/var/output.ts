@@ -42,7 +42,7 @@ export async function showVariable(
   const text = await textOf(variable, format, context.flags.text("template"));
   if (!text.ok) return fail(context, "", text.failure);
   context.io.out(`${text.value}\n`);
-  uiHint(context, "View variable details", `variables/var/${hintPath}@${variable.namespace}`);
+  await uiHint(context, "View variable details", `variables/var/${hintPath}@${variable.namespace}`);
   return 0;
 }
 
