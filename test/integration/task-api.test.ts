@@ -50,7 +50,7 @@ test.each(["jobs", "agent/health", "agent/self", "agent/servers", "client/metada
 
 test("a task cannot hide where a request comes from", async () => {
   const many = Array.from({ length: 2100 }, (_, at) => `${at.toString(36)}:`);
-  const hidden = "PUT /v1/namespace HTTP/1.1\r\nHost: localhost\r\nContent-Length: 17\r\n\r\n" + '{"Name":"hidden"}';
+  const hidden = 'PUT /v1/namespace HTTP/1.1\r\nHost: localhost\r\nContent-Length: 17\r\n\r\n{"Name":"hidden"}';
   const exec = `GET /v1/client/allocation/${allocId}/exec`;
   const answers = [
     await send("GET /v1/jobs", many),

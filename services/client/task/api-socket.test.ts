@@ -4,7 +4,7 @@ import { connect, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { text } from "node:stream/consumers";
-import { afterAll, expect, test } from "vitest";
+import { afterAll, expect, onTestFinished, test } from "vitest";
 import { orThrow } from "#core/base";
 import { allocPlaces, openApiSocket, type TaskPlaces, taskPlaces } from "./mod.ts";
 
@@ -23,7 +23,7 @@ const greet = (socket: Socket): void => void socket.end("hello");
 test("closing the socket of one task does not remove that of another", async () => {
   const [first, second] = [newTask("first"), newTask("second")];
   const closed = orThrow(await openApiSocket(first, greet));
-  using _open = orThrow(await openApiSocket(second, greet));
+  onTestFinished(orThrow(await openApiSocket(second, greet))[Symbol.dispose]);
   closed[Symbol.dispose]();
   expect(await text(connect(pathOf(second)))).toBe("hello");
   await expect(text(connect(pathOf(first)))).rejects.toThrow("ECONNREFUSED");
@@ -33,7 +33,7 @@ test("a link in the place of the socket is replaced, and its target keeps its mo
   const [task, victim] = [newTask("link"), join(folder, "victim")];
   writeFileSync(victim, "", { mode: 0o600 });
   symlinkSync(victim, pathOf(task));
-  using _open = orThrow(await openApiSocket(task, greet));
+  onTestFinished(orThrow(await openApiSocket(task, greet))[Symbol.dispose]);
   expect(lstatSync(pathOf(task)).isSocket()).toBe(true);
   expect(statSync(victim).mode).toBe(0o100600);
 });

@@ -42,17 +42,18 @@ export async function openApiSocket(places: TaskPlaces, serve: (socket: Socket) 
 /** Returns false if `listen` does. */
 function placeSocket(places: TaskPlaces, listen: (path: string) => boolean): Result<boolean> {
   const root = dirname(places.root);
-  const [source, target] = [pinInside(root, "."), pinInside(root, places.secrets)];
-  using _source = source.ok ? source.value : undefined;
-  using _target = target.ok ? target.value : undefined;
-  if (!source.ok) return source;
-  if (!target.ok) return target;
-  const path = join(source.value.path, `.api-${shortId(randomUUID())}`);
+  const pinnedRoot = pinInside(root, ".");
+  if (!pinnedRoot.ok) return pinnedRoot;
+  using source = pinnedRoot.value;
+  const pinnedSecrets = pinInside(root, places.secrets);
+  if (!pinnedSecrets.ok) return pinnedSecrets;
+  using target = pinnedSecrets.value;
+  const path = join(source.path, `.api-${shortId(randomUUID())}`);
   if (Buffer.byteLength(path) > SOCKET_PATH_BYTES_MAX)
     return err("too_large", `the path ${path} is too long for a socket`);
   try {
     if (!listen(path)) return ok(false);
-    renameSync(path, join(target.value.path, API_SOCKET));
+    renameSync(path, join(target.path, API_SOCKET));
     return ok(true);
   } catch (cause) {
     rmSync(path, { force: true });
