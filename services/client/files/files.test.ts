@@ -95,7 +95,7 @@ describe("files", () => {
     expect(await text("main/local/digits.txt", 100, 4)).toBe("");
   });
 
-  test("files outside the allocation, secrets and pipes cannot be read, not even through links", async () => {
+  test("files outside the allocation, secrets and pipes cannot be read, not even through links (CVE-2022-24683)", async () => {
     symlinkSync(join(outside, "host"), join(root, "main/local/link"));
     symlinkSync(outside, join(root, "main/local/folder"));
     symlinkSync("../secrets/token", join(root, "main/local/inner"));
@@ -110,6 +110,12 @@ describe("files", () => {
     expect(await text("main/secrets/token")).toBe("Reading secret file prohibited: main/secrets/token");
     expect(await text("main/local/inner")).toBe("Reading secret file prohibited: main/local/inner");
     expect(await text("main/local/pipe")).toBe('file "main/local/pipe" is not a regular file');
+  });
+
+  test("secrets cannot be read under another capitalization", async () => {
+    mkdirSync(join(root, "main/SECRETS"), { recursive: true });
+    writeFileSync(join(root, "main/SECRETS/token"), "secret");
+    expect(await text("main/SECRETS/token")).toBe("Reading secret file prohibited: main/SECRETS/token");
   });
 });
 

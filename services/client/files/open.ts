@@ -20,7 +20,8 @@ export async function openInside(root: string, wanted: string): Promise<Result<F
   const found = findInside(root, wanted, "open");
   if (!found.ok) return found;
   using file = found.value;
-  if (/^[^/]+\/(secrets|private)(\/|$)/.test(file.within))
+  // Some file systems, such as that of macOS, open these folders under any capitalization.
+  if (/^[^/]+\/(secrets|private)(\/|$)/iu.test(file.within))
     return err("denied", `Reading secret file prohibited: ${wanted}`);
   if (file.stats.isDirectory()) return err("bad_request", `file "${wanted}" is a directory`);
   if (!file.stats.isFile()) return err("bad_request", `file "${wanted}" is not a regular file`);
