@@ -129,7 +129,7 @@ export class RpcLink implements ServerLink {
   /** Opens a byte stream to the HTTP API of the current server. Returns undefined if there is none. */
   http(): Duplex | undefined {
     if (!this.#current()) return undefined;
-    return this.#connections && new TunnelSocket(this.#connections.data(methods.http));
+    return this.#connections && new TunnelSocket(this.#connections.data(methods.http), this.#options.timers);
   }
 
   async *askForDisk(request: DiskRequest, signal: AbortSignal): AsyncGenerator<AnswerFrame> {
