@@ -1,32 +1,29 @@
 import type { Access } from "./access.ts";
 import { type Endpoint, inNamespace, inRegion, type Method, READ, WRITE } from "./endpoint.ts";
 
-const ANY_METHOD: readonly Method[] = [...READ, ...WRITE, "DELETE"];
+const CHANGE: readonly Method[] = [...WRITE, "DELETE"];
 
 function notBuilt(methods: readonly Method[], path: string, access: Access): Endpoint & { readonly kind: "local" } {
   return { methods, path, kind: "local", access, help: "is not built yet" };
 }
 
-/**
- * These endpoints of Nomad's API are not built yet, and say so to callers who may use them. A row that also accepts
- * writes names only the permission to read, so it must be split when it is built.
- */
+/** These endpoints of Nomad's API are not built yet, and say so to callers who may use them. */
 export const notBuiltEndpoints = {
   "plugins.list": notBuilt(READ, "/v1/plugins", inRegion("plugin:list")),
-  "csi.volume": notBuilt(ANY_METHOD, "/v1/volume/csi/:id+", inNamespace("csi-read-volume")),
+  "csi.volume.write": notBuilt(CHANGE, "/v1/volume/csi/:id+", inNamespace("csi-write-volume")),
+  "csi.volume": notBuilt(READ, "/v1/volume/csi/:id+", inNamespace("csi-read-volume")),
   "csi.external": notBuilt(READ, "/v1/volumes/external", inNamespace("csi-list-volume")),
-  "csi.snapshots": notBuilt(ANY_METHOD, "/v1/volumes/snapshot", inNamespace("csi-list-volume")),
+  "csi.snapshots.write": notBuilt(CHANGE, "/v1/volumes/snapshot", inNamespace("csi-write-volume")),
+  "csi.snapshots": notBuilt(READ, "/v1/volumes/snapshot", inNamespace("csi-list-volume")),
   "metrics.read": notBuilt(READ, "/v1/metrics", { scope: "none" }),
   "agent.schedulers": notBuilt(READ, "/v1/agent/schedulers", inRegion("agent:read")),
   "agent.host": notBuilt(READ, "/v1/agent/host", inRegion("agent:read")),
   "agent.monitor": notBuilt(READ, "/v1/agent/monitor", inRegion("agent:read")),
   "agent.forceLeave": notBuilt(WRITE, "/v1/agent/force-leave", inRegion("agent:write")),
   "raft.configuration": notBuilt(READ, "/v1/operator/raft/configuration", { scope: "management" }),
-  "autopilot.configuration": notBuilt(
-    [...READ, ...WRITE],
-    "/v1/operator/autopilot/configuration",
-    inRegion("operator:read"),
-  ),
+  "autopilot.configuration": notBuilt(READ, "/v1/operator/autopilot/configuration", inRegion("operator:read")),
+  "autopilot.configure": notBuilt(WRITE, "/v1/operator/autopilot/configuration", inRegion("operator:write")),
   "autopilot.health": notBuilt(READ, "/v1/operator/autopilot/health", inRegion("operator:read")),
-  "operator.snapshot": notBuilt([...READ, ...WRITE], "/v1/operator/snapshot", inRegion("operator:snapshot-save")),
+  "operator.snapshot": notBuilt(READ, "/v1/operator/snapshot", inRegion("operator:snapshot-save")),
+  "operator.restore": notBuilt(WRITE, "/v1/operator/snapshot", { scope: "management" }),
 } as const;
