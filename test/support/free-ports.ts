@@ -3,9 +3,10 @@ import { createServer, type Server } from "node:net";
 
 /**
  * The range of ports that tests use. It is below the ports that the kernel assigns to connections and those that Drover
- * assigns to tasks and sidecars. Neither can therefore take a free port before a test uses it.
+ * assigns to tasks and sidecars. Neither can therefore take a free port before a test uses it. It begins above
+ * 10080, to which `fetch` refuses to connect.
  */
-const PORT_FIRST = 10_000;
+const PORT_FIRST = 10_100;
 const PORT_END = 19_000;
 const BLOCK_PORTS = 4;
 const TRIES_MAX = 1_000;
