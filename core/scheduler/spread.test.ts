@@ -56,6 +56,13 @@ describe("spreads", () => {
     expect(datacenters(book, book.decide())).toEqual({ dc2: 2, dc3: 2 });
   });
 
+  test("a new version may remove the spread of the previous one (CVE-2022-24684)", () => {
+    const book = region(3, { spreads: [spreadOver()] }, 3);
+    book.run();
+    book.register(sampleJob({ taskGroups: [sampleGroup({ count: 5 })] }));
+    expect(book.decide().placed.flatMap(({ placements }) => placements)).toHaveLength(2);
+  });
+
   test("a value whose nodes are full does not hold up the others", () => {
     const small = empty(NodeResources, {
       cpu: { cpuShares: 100, totalCpuCores: 1, reservableCpuCores: null },

@@ -32,4 +32,4 @@ test.each([
   "hg::http://a/b",
   "constructor::http://a",
   "http://[",
-])("%s is refused", (written) => expect(parseSource(written, {}).ok).toBe(false));
+])("%s is refused (CVE-2022-30324, CVE-2024-3817)", (written) => expect(parseSource(written, {}).ok).toBe(false));

@@ -58,7 +58,7 @@ describe("a file that is written for a task", () => {
     expect(readFileSync(join(directory, "outside"), "utf8")).toBe("host");
   });
 
-  test("is not written through a folder that is a link", () => {
+  test("is not written through a folder that is a link (CVE-2024-1329)", () => {
     symlinkSync(directory, join(root, "local/folder"));
     const done = writeInside(root, join(root, "local/folder/out"), "task", plain);
     expect(done.ok ? "written" : done.failure.message).toMatch(/not a directory|a symbolic link is in the way/);

@@ -62,7 +62,7 @@ test("files are ordered by number, and files with other names are ignored", () =
   expect(logIndexes(join(folder, "none"), "t.stdout")).toEqual([]);
 });
 
-test("a symbolic link in the place of a log file is not followed", () => {
+test("a symbolic link in the place of a log file is not followed (CVE-2026-6959)", () => {
   const victim = join(folder, "victim");
   writeFileSync(victim, "precious");
   symlinkSync(victim, join(folder, "t.stdout.0"));

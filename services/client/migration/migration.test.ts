@@ -56,10 +56,10 @@ test("a file cannot arrive with the bits setuid or setgid", async () => {
 const linkOut = (target: string) => entry("symlink", "link", stats, `../../../outside${target}`);
 
 test.each<[string, AnswerFrame[], string]>([
-  ["a path as a name", [tree, linkOut(""), entry("file", "link/new", stats)], "not valid"],
+  ["a path as a name (CVE-2024-6717)", [tree, linkOut(""), entry("file", "link/new", stats)], "not valid"],
   ["the parent folder", [tree, entry("folder", "..", stats)], "not valid"],
   ["a file over a link", [tree, linkOut("/secret"), entry("file", "link", stats), content(1)], "EEXIST"],
-  ["a file over a dangling link", [tree, linkOut("/new"), entry("file", "link", stats)], "EEXIST"],
+  ["a file over a dangling link (CVE-2024-7625)", [tree, linkOut("/new"), entry("file", "link", stats)], "EEXIST"],
   ["a folder over a link", [tree, linkOut(""), entry("folder", "link", stats), entry("file", "new", stats)], "EEXIST"],
   ["a hard link to a path", [tree, entry("hardlink", "link", stats, "../outside/secret")], "unknown file"],
   ["another folder of the task", [entry("tree", "web/secrets", stats)], "not requested"],

@@ -32,7 +32,7 @@ describe("a file that a template reads", () => {
     expect(read("local/a\0b")).toContain("is outside of sandbox");
   });
 
-  test("cannot be reached through a link that leads out of the task's folder", () => {
+  test("cannot be reached through a link that leads out of the task's folder (CVE-2024-1329)", () => {
     symlinkSync(join(directory, "outside"), join(root, "local/link"));
     symlinkSync(directory, join(root, "local/folder"));
     expect(read("local/link")).toBe("'local/link' is outside of sandbox");

@@ -52,7 +52,7 @@ function statusOf(stream: ClientHttp2Stream): Promise<string> {
   );
 }
 
-test("one address cannot take the connections of all others", async () => {
+test("one address cannot take the connections of all others (CVE-2020-7218)", async () => {
   const port = await serve(() => undefined, 2);
   const sockets: Socket[] = [];
   /** Whether the server speaks, or closes the connection at once. */

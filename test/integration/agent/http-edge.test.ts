@@ -111,7 +111,7 @@ describe("a caller that uses too much", () => {
     expect([answer.status, answer.text]).toEqual([413, "the body of this request may have at most 65536 bytes"]);
   });
 
-  test("cannot use up the connections and waiting queries of others", async () => {
+  test("cannot use up the connections and waiting queries of others (CVE-2020-7218)", async () => {
     const greedy = { localAddress: "127.0.0.2" };
     const parked: Socket[] = [];
     const answers: string[] = [];

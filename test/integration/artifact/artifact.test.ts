@@ -50,7 +50,7 @@ const from = (path: string, more: object = {}): object => ({ GetterSource: origi
 
 describe.concurrent("an artifact", () => {
   test.each(["tar", "tar.gz", "tar.bz2", "tar.xz", "tar.zst", "zip"])(
-    "is unpacked from %s, without the setuid bit",
+    "is unpacked from %s, without the setuid bit (CVE-2019-14803)",
     async (ending) => {
       const job = await run(ending, "local/link; local/hard", [from(`app.${ending}//*`)]);
       await job.prints("hello\nhello\n");
@@ -67,6 +67,15 @@ describe.concurrent("an artifact", () => {
     const Templates = [{ SourcePath: "local/name.tpl", DestPath: "local/name" }];
     const job = await run("single", "cat local/plain.txt ../alloc/renamed local/name", artifacts, { Templates });
     await job.prints("plain\nplain\nsingle\n");
+  });
+
+  test("does not reach another task that downloads at the same time (CVE-2022-24686)", async () => {
+    const download = async (name: string): Promise<void> => {
+      writeFileSync(join(folder, "origin", name), `${name}\n`);
+      const job = await run(name, "cat local/same", [from(`same?to=${origin.url(name)}`)]);
+      await job.prints(`${name}\n`);
+    };
+    await Promise.all(["first", "second", "third"].map(download));
   });
 
   test("with a template that needs Consul fails the task", async () => {
@@ -109,12 +118,19 @@ describe.concurrent("an artifact", () => {
     ["checksum", from(`plain.txt?checksum=md5:${"0".repeat(32)}`), "checksums do not match"],
     ["certificate", { GetterSource: origin.url("plain.txt", "https") }, "self-signed certificate"],
     ["large", from("large"), "artifact.http_max_size"],
-    ["bomb", from("large.gz"), "artifact.decompression_size_limit"],
+    ["bomb-CVE-2023-0821", from("large.gz"), "artifact.decompression_size_limit"],
     ["slow", { GetterSource: `s3::${origin.url("bucket/stall")}` }, "it took more than 1s"],
-    ["redirect", from("x?to=file:///etc/passwd"), "to file: is not followed"],
-    ["escape", from("plain.txt", { RelativeDest: "${UP}" }), "escapes alloc directory"],
+    ["redirect-CVE-2022-30324", from("x?to=file:///etc/passwd"), "to file: is not followed"],
+    ["escape-CVE-2020-27195", from("plain.txt", { RelativeDest: "${UP}" }), "escapes alloc directory"],
     ["filename", from("plain.txt?filename=../../../x"), "leads out of the artifact"],
-    ["option", { GetterSource: `${repository}?ref=--upload-pack=id` }, "must name a branch"],
+    ["option-CVE-2024-3817", { GetterSource: `${repository}?ref=--upload-pack=id` }, "must name a branch"],
+    [
+      "pathspec-CVE-2026-4660",
+      { GetterSource: `${repository}?ref=--pathspec-from-file=/etc/passwd` },
+      "must name a branch",
+    ],
+    ["link-CVE-2025-8959", from("door.tar//door"), "leads out of the artifact"],
+    ["address-CVE-2022-41606", { GetterSource: `gcs::${origin.url("storage/v1/none")}` }, "404 Not Found"],
     ["submodule", { GetterSource: `${repository}?ref=evil` }, "must have a plain address"],
   ])("fails its task with the reason and without secrets: %s", async (id, artifact, reason) => {
     const job = await run(id, "true", [artifact], { Env: { UP: "../.." } });

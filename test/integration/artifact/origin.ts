@@ -10,6 +10,7 @@ const FILES = `
 mkdir -p app/bin
 printf '#!/bin/sh\\necho hello\\n' >app/bin/run; chmod 4755 app/bin/run; ln -s bin/run app/link; ln app/bin/run app/hard
 for ending in tar tar.gz tar.bz2 tar.xz tar.zst; do tar -caf app.$ending app; done
+mkdir door; ln -s /etc door/out; tar -cf door.tar door
 git init -q source; cp -a app source; git -C source add .; git -C source commit -qm one; git -C source tag v1
 git -C source archive -o ../app.zip v1
 git clone -q --bare source library.git

@@ -278,7 +278,7 @@ test("a restarted agent finds its tasks running with the same pid", async () => 
   expect(transcript(update)).toContain("Terminated: Exit Code: 143");
 });
 
-test("a task continues if its driver was switched off, and is not started again", async () => {
+test("a task continues if its driver was switched off, and is not started again (CVE-2019-15928)", async () => {
   const allocation = place("service", [shellTask("main", "echo $$; exec sleep 900")]);
   await reached(allocation, "running");
   const pid = await eventually("pid", () => Number(file(allocation, "alloc/logs/main.stdout.0")));

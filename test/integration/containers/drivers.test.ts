@@ -109,7 +109,7 @@ withBoth("%s runs commands by pipes and on a terminal, and kills an abandoned on
   expect(await text((await exec("ps")).stdout)).not.toContain("stty size;");
 });
 
-withBoth("%s mounts files of the allocation, but none of the node", async (kind) => {
+withBoth("%s mounts files of the allocation, but none of the node (CVE-2020-28348, CVE-2026-14896)", async (kind) => {
   using rig = new DriverRig(daemonOf(kind));
   const volumes = ["local/conf:/etc/conf:ro", "../alloc/data/new:/data"];
   const task = rig.task("cp /etc/conf /data; cat /alloc/data/new/conf; echo >/etc/conf", { volumes });
@@ -197,7 +197,7 @@ describe.skipIf(!isAvailable).concurrent("with dockerd", () => {
     expect(await daemonOf("docker").containers(allocId)).toEqual([]);
   });
 
-  test("a shared folder that becomes a link after it was checked does not lead to the node", async () => {
+  test("a shared folder that becomes a link after it was checked does not lead to the node (CVE-2026-14896)", async () => {
     using rig = new DriverRig(daemonOf("docker"));
     const image = "127.0.0.1:1/swap:latest";
     await daemonOf("docker").command("tag", BUSYBOX_IMAGE, image);

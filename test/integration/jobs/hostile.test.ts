@@ -68,7 +68,7 @@ describe("a server", () => {
   const parse = (text: string): Promise<Response> =>
     fetch(`${agent.address}/v1/jobs/parse`, { method: "PUT", body: JSON.stringify({ JobHCL: text }) });
 
-  test("answers every text, does other work in the meantime, and continues to run", async () => {
+  test("answers every text, does other work in the meantime, and continues to run (CVE-2022-24685)", async () => {
     await parse("");
     for (const name of names) {
       const before = performance.now();

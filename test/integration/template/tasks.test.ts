@@ -133,7 +133,7 @@ describe.concurrent("the templates of a task", () => {
     },
   );
 
-  test("cannot leave the allocation through a variable", async () => {
+  test("cannot leave the allocation through a variable (CVE-2020-27195)", async () => {
     const job = await run("escape", "true", [{ EmbeddedTmpl: "x", DestPath: "${UP}/x" }], { Env: { UP: "../.." } });
     expect(await job.reports("Task hook failed")).toContain("destination path escapes");
   });

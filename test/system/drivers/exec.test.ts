@@ -54,7 +54,7 @@ suite("limits", () => {
 });
 
 suite("privileges", () => {
-  test("a task runs as nobody, in its own namespaces, with a filter and without inherited descriptors", async () => {
+  test("a task runs as nobody, in its own namespaces, with a filter and without inherited descriptors (CVE-2019-12618, CVE-2021-3283, CVE-2021-32575)", async () => {
     const links = ["pid", "ipc", "mnt", "uts"].map((kind) => `/proc/self/ns/${kind}`);
     const output = await outputOf(`id -un; ls /proc/$$/fd; readlink ${links.join(" ")}; cat /proc/self/status`);
     expect(output).toMatch(/^nobody\n0\n1\n2\npid:.*\nipc:.*\nmnt:.*\nuts:/);
@@ -175,7 +175,7 @@ suite("paths that a job chooses", () => {
     await Promise.all(cases.map(([more, message]) => expect(harness.run("true", more)).rejects.toThrow(message)));
   });
 
-  test.each([7, 8])("work_dir does not lead to descriptor %i of runc", async (descriptor) => {
+  test.each([7, 8])("work_dir does not lead to descriptor %i of runc (CVE-2024-21626)", async (descriptor) => {
     const config = { work_dir: `/proc/self/fd/${descriptor}` };
     expect(await outputOf("echo escaped", { config })).toMatch(/^drover: .*cd.*\n$/);
   });

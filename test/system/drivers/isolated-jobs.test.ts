@@ -201,7 +201,7 @@ suite("qemu", () => {
     [{ emulator: "x/../sh" }, "emulator may contain only"],
     [{ port_map: { web: 80 } }, 'unknown port "web"'],
     [{ port_map: { web: "80,smb=/" } }, "must be a port"],
-  ])("%j is refused", (config, message) =>
+  ])("%j is refused (CVE-2021-43415)", (config, message) =>
     expect(startMachine(config, { args_allowlist: ["-smp"], image_paths: ["/usr"] })).rejects.toThrow(message),
   );
 

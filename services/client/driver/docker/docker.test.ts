@@ -38,7 +38,7 @@ test.each<[object, object]>([
   [{ pids_limit: 11 }, { pids_limit: 11 }],
   [{ mounts: [{ target: "/a" }] }, { volumes: { enabled: true } }],
   [{ volume_driver: "nfs" }, { volumes: { enabled: true } }],
-])("%j needs %j", (config, options) => {
+])("%j needs %j (CVE-2021-32575, CVE-2026-14891)", (config, options) => {
   expect(policyViolationOf(policyInput(config))).toContain(`see ${Object.keys(options)[0]}`);
   expect(policyViolationOf(policyInput(config, options))).toBeUndefined();
 });
