@@ -3,7 +3,7 @@ import { mkdir, open, readdir, readFile, rename, writeFile } from "node:fs/promi
 import { basename, dirname, join } from "node:path";
 import { err, failureOf, ok, type Result } from "#core/base";
 import type { WrappedKey } from "#core/model";
-import { newAesKey, seal, unseal } from "./aes.ts";
+import { KEY_LENGTH, newAesKey, seal, unseal } from "./aes.ts";
 import type { KeyWrapper } from "./ports.ts";
 
 const SUFFIX = ".key";
@@ -18,6 +18,7 @@ const RECOVERY =
 export class FileWrapper implements KeyWrapper {
   readonly provider = "aead";
   readonly #folder: string;
+  #lastStore: Promise<unknown> = Promise.resolve();
 
   constructor(folder: string) {
     this.#folder = folder;
@@ -28,18 +29,14 @@ export class FileWrapper implements KeyWrapper {
   }
 
   async wrap(key: Uint8Array, context: string): Promise<Result<WrappedKey>> {
-    try {
-      await mkdir(this.#folder, { recursive: true, mode: 0o700 });
-      const wrappingKey = (await this.#findIntact()) ?? (await this.#create());
-      const wrappingKeyId = fingerprint(wrappingKey);
-      // An existing file is synced too, because the agent that wrote it may have been killed before this step.
-      await Promise.all([this.#pathOf(wrappingKeyId), this.#folder, dirname(this.#folder)].map(sync));
-      return ok({ provider: this.provider, wrappingKeyId, data: seal(wrappingKey, key, context) });
-    } catch (error) {
-      return err("io", `cannot store the wrapping key in ${this.#folder}: ${failureOf(error).message}`, {
-        hint: "make sure that the agent may write there and that the disk has room",
-      });
-    }
+    const stored = await this.#store(async () => (await this.#findIntact()) ?? this.#write(newAesKey()));
+    if (!stored.ok) return stored;
+    const wrappingKey = stored.value;
+    return ok({
+      provider: this.provider,
+      wrappingKeyId: fingerprint(wrappingKey),
+      data: seal(wrappingKey, key, context),
+    });
   }
 
   async unwrap({ wrappingKeyId, data }: WrappedKey, context: string): Promise<Result<Uint8Array>> {
@@ -47,6 +44,40 @@ export class FileWrapper implements KeyWrapper {
     if (!wrappingKey.ok) return wrappingKey;
     const key = unseal(wrappingKey.value, data, context);
     return key ? ok(key) : lost(this.#pathOf(wrappingKeyId), "does not fit");
+  }
+
+  /** Returns a wrapping key in Base64, for another server. */
+  async exportKey(id: string): Promise<Result<string>> {
+    const key = await this.#read(basename(id));
+    return key.ok ? ok(Buffer.from(key.value).toString("base64")) : key;
+  }
+
+  /** Stores a wrapping key of another server. Resolves with its id once it is on disk. */
+  async importKey(encoded: string): Promise<Result<string>> {
+    const key = Buffer.from(encoded, "base64");
+    if (key.length !== KEY_LENGTH) return err("bad_request", `a wrapping key must have ${KEY_LENGTH} bytes`);
+    const id = fingerprint(key);
+    const stored = await this.#store(async () => ((await this.#read(id)).ok ? key : this.#write(key)));
+    return stored.ok ? ok(id) : stored;
+  }
+
+  /** Makes the file of a key durable. Calls take turns, because several servers may send the same key at once. */
+  #store(findOrWrite: () => Promise<Uint8Array>): Promise<Result<Uint8Array>> {
+    const stored = this.#lastStore
+      .then(async () => {
+        await mkdir(this.#folder, { recursive: true, mode: 0o700 });
+        const key = await findOrWrite();
+        // An existing file is synced too, because the agent that wrote it may have been killed before this step.
+        await Promise.all([this.#pathOf(fingerprint(key)), this.#folder, dirname(this.#folder)].map(sync));
+        return ok(key);
+      })
+      .catch((error: unknown) =>
+        err("io", `cannot store the wrapping key in ${this.#folder}: ${failureOf(error).message}`, {
+          hint: "make sure that the agent may write there and that the disk has room",
+        }),
+      );
+    this.#lastStore = stored;
+    return stored;
   }
 
   async #findIntact(): Promise<Uint8Array | undefined> {
@@ -57,9 +88,8 @@ export class FileWrapper implements KeyWrapper {
     return undefined;
   }
 
-  async #create(): Promise<Uint8Array> {
-    const key = newAesKey();
-    const temporary = join(this.#folder, "new.tmp");
+  async #write(key: Uint8Array): Promise<Uint8Array> {
+    const temporary = join(this.#folder, `${fingerprint(key)}.tmp`);
     await writeFile(temporary, `${Buffer.from(key).toString("base64")}\n`, { mode: 0o600 });
     await rename(temporary, this.#pathOf(fingerprint(key)));
     return key;

@@ -8,3 +8,4 @@ export type { UpkeepRules } from "./upkeep.ts";
 export type { KeyWrapper } from "./ports.ts";
 export { wrapperSet } from "./wrapper-set.ts";
 export { type GossipKeyChange, GossipKeys, parseGossipKey, replaceFile } from "./gossip-keys.ts";
+export { type KeyPeers, SharedWrapper } from "./shared-wrapper.ts";

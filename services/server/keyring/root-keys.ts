@@ -38,7 +38,8 @@ export class RootKeys {
     if (rootKeys.active) return ok(rootKeys.active);
     // Callers share one attempt, because each may take seconds while a key service does not answer.
     this.#firstKey ??= this.#inTurn(async () => {
-      if (rootKeys.active) return ok(rootKeys.active);
+      const { active } = this.#ports.store().rootKeys;
+      if (active) return ok(active);
       const added = await this.#add({});
       return added.ok ? this.find(added.value.key.keyId) : added;
     }).finally(() => (this.#firstKey = undefined));
