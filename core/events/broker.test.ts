@@ -14,6 +14,7 @@ function world(batchesMax = 100) {
   let index = 0;
   const rows = [{ table: "jobs", id: "web", namespace: "default", kind: "upsert" }] as const;
   return {
+    broker,
     change: (allocations: number) =>
       broker.changed(
         { index: ++index, rows, allocations: Array.from({ length: allocations }, () => ({ slot, event: "client" })) },
@@ -79,4 +80,14 @@ test.each([
   change(1);
   const events = orThrow(subscription.take()).flatMap((batch) => batch.events);
   expect(events.map(({ topic }) => topic)).toEqual(expected);
+});
+
+test("a snapshot ends the streams and the history, which would have a gap", () => {
+  const { broker, change, subscribe } = world();
+  const open = subscribe("Job", 0);
+  change(0);
+  broker.stateReplaced();
+  change(0);
+  expect(open.take().ok).toBe(false);
+  expect(indexesOf(subscribe("Job", 1))).toEqual([2]);
 });

@@ -20,6 +20,7 @@ export class Subscription {
   readonly #wake: () => void;
   #unread: EventBatch[] = [];
   #count = 0;
+  #end: Result<never> | undefined;
 
   constructor(interest: Interest, fromIndex: number, wake: () => void) {
     this.interest = interest;
@@ -38,7 +39,13 @@ export class Subscription {
     this.#wake();
   }
 
+  end(reason: string): void {
+    this.#end = err("unavailable", `${reason}; subscribe again`);
+    this.#wake();
+  }
+
   take(): Result<readonly EventBatch[]> {
+    if (this.#end) return this.#end;
     if (this.#count > EVENTS_MAX)
       return err("too_many", `more than ${EVENTS_MAX} events were not read in time; subscribe again with fewer topics`);
     this.#count = 0;
@@ -101,6 +108,16 @@ export class EventBroker {
     this.#allocationReaders--;
     // The subscriber may be about to resume after a broken connection.
     this.#refill(EVENTS_MAX);
+  }
+
+  endStreams(reason: string): void {
+    for (const subscription of this.#subscriptions) subscription.end(reason);
+  }
+
+  /** A snapshot skips events, so neither open streams nor the history could go on without a gap. */
+  stateReplaced(): void {
+    this.#history.length = this.#historyCount = 0;
+    this.endStreams("a snapshot has replaced the state of this server");
   }
 
   #mayCopy(count: number): boolean {
