@@ -25,7 +25,7 @@ export async function startClientAgent(
   const link = new RpcLink({
     servers: options.serverAddresses,
     region: options.region,
-    introductionToken: () => options.introductionToken || storedIntroduction(directory, logger),
+    introductionToken: () => ok(options.introductionToken || storedIntroduction(directory, logger)),
     requests: () => parts.client && answerRequest.bind(undefined, parts.client),
     timers,
     random,

@@ -23,14 +23,10 @@ export function httpPorts(
   self: SelfReport,
   machine: Machine,
 ): Omit<HttpPorts, "volumes"> {
-  const { consensus, watches, jobs, deployments, nodeChanges, nodePools } = server;
+  const { consensus, jobs, deployments, nodeChanges, nodePools } = server;
   return {
-    state: {
-      store: () => consensus.store,
-      watches,
-      current: (limitMs) => current(consensus, machine.timers, limitMs),
-      contact: () => ({ knownLeader: consensus.leadership.leader !== undefined, lastContactMs: 0 }),
-    },
+    state: statePort(server, machine),
+    route: server.route,
     jobs,
     admissionPolicies: server.admissionPolicies,
     keyring: server.keyring,
@@ -84,6 +80,18 @@ export function httpPorts(
   };
 }
 
+function statePort({ consensus, watches }: ServerPart, machine: Machine): HttpPorts["state"] {
+  return {
+    store: () => consensus.store,
+    watches,
+    current: (limitMs) => current(consensus, machine.timers, limitMs),
+    contact: () => ({
+      knownLeader: consensus.leadership.leader !== undefined,
+      lastContactMs: consensus.lastContactMs,
+    }),
+  };
+}
+
 function eventBroker(
   { settings: { server = {} } }: AgentOptions,
   consensus: Consensus,
@@ -92,6 +100,13 @@ function eventBroker(
   if (server.enable_event_broker === false) return undefined;
   const broker = new EventBroker(clock, Math.max(0, server.event_buffer_size ?? 100));
   consensus.onApplied((changes) => broker.changed(changes, consensus.store));
+  consensus.onRestored(() => broker.stateReplaced());
+  // A former leader may be cut off, and would then miss events and the deletion of tokens.
+  let wasLeader = false;
+  consensus.onLeadership(({ isLeader }) => {
+    if (wasLeader && !isLeader) broker.endStreams("this server is no longer the leader");
+    wasLeader = isLeader;
+  });
   return broker;
 }
 

@@ -1,7 +1,8 @@
 import type { Clock, Logger, Random, Timers } from "#core/base";
 import type { Consensus } from "#server/consensus";
-import { Identities, Keyring, type KeyWrapper } from "#server/keyring";
+import { FileWrapper, Identities, Keyring, type KeyWrapper, type KeyPeers, SharedWrapper } from "#server/keyring";
 import type { Nodes } from "#server/nodes";
+import type { ClusterPart } from "./cluster-part.ts";
 import { identityOptions, upkeepRules } from "./keyring-settings.ts";
 import type { AgentOptions } from "./options.ts";
 
@@ -24,6 +25,27 @@ export function openKeyring(
   const keyring = new Keyring(ports, upkeepRules(options.settings));
   consensus.onLeadership(({ isEstablished }) => keyring.lead(isEstablished));
   return keyring;
+}
+
+/** Makes sure that this server has the wrapping key of every root key in its state. */
+export function shareWrappingKeys(
+  wrapper: KeyWrapper,
+  keystore: string,
+  { consensus, peers, membership, identity }: ClusterPart,
+  { timers }: Machine,
+): SharedWrapper {
+  const keyPeers: KeyPeers = {
+    others: () => membership.servers().filter(({ id }) => id !== identity.serverId),
+    call: (address, service, request) => peers.call(address, service, request),
+    answer: (service, handle) => peers.answer(service, handle),
+  };
+  const shared = new SharedWrapper(wrapper, new FileWrapper(keystore), keyPeers, timers);
+  let kept = consensus.store.rootKeys.all;
+  const keep = (): void => shared.keep((kept = consensus.store.rootKeys.all));
+  consensus.onApplied(() => kept === consensus.store.rootKeys.all || keep());
+  consensus.onRestored(keep);
+  consensus.onLeadership(keep);
+  return shared;
 }
 
 export function openIdentities(

@@ -1,6 +1,7 @@
 import type { Duplex } from "node:stream";
 import { ok, type Result } from "#core/base";
 import { answerRequest, type ClientNode } from "#client/node";
+import { acceptRelays, NodeGate } from "#server/forwarding";
 import { DiskRelay } from "#server/nodes";
 import { answerDiskCall, HttpTunnel, NodeStreams, RpcServer } from "#server/rpc";
 import type { AgentOptions } from "./options.ts";
@@ -16,13 +17,14 @@ export interface RpcPart {
 /** Listens on the RPC port. `connected` is called for HTTP connections that arrive through it. */
 export async function openRpc(
   options: AgentOptions,
-  { nodes, identities, consensus, peers }: ServerPart,
+  { nodes, identities, consensus, peers, membership, route }: ServerPart,
   client: () => ClientNode | undefined,
   { timers, random, logger }: Machine,
   connected: (socket: Duplex) => void,
 ): Promise<Result<RpcPart>> {
   const log = logger.child("rpc");
-  const streams = new NodeStreams({ nodes, identities, region: options.region, timers, random, logger: log });
+  const servers = () => (route.isAlone ? undefined : membership.servers().map(({ address }) => address));
+  const streams = new NodeStreams({ nodes, identities, servers, region: options.region, timers, random, logger: log });
   const disks = new DiskRelay({
     store: () => consensus.store,
     identify: (nodeId, secretId) => nodes.identify(nodeId, secretId),
@@ -34,10 +36,20 @@ export async function openRpc(
     },
   });
   const tunnel = new HttpTunnel(connected);
-  const server = new RpcServer({
+  const gate = new NodeGate(route, {
     nodeStream: (stream) => streams.accept(stream),
     nodeCall: (stream) => streams.acceptCall(stream),
     disk: (stream) => void answerDiskCall(stream, disks, timers),
+  });
+  acceptRelays(
+    peers,
+    () => consensus.leadership.isEstablished,
+    (kind, stream) => (kind === "http" ? tunnel.accept(stream) : gate.serve(kind, stream)),
+  );
+  const server = new RpcServer({
+    nodeStream: (stream) => gate.accept("nodeStream", stream),
+    nodeCall: (stream) => gate.accept("nodeCall", stream),
+    disk: (stream) => gate.accept("disk", stream),
     http: (stream) => tunnel.accept(stream),
     peer: (stream) => void peers.accept(stream),
     timers,

@@ -1,10 +1,10 @@
 import { rmSync } from "node:fs";
 import { Callers, uncheckedCaller } from "#core/acl";
 import { assert, ok, type Result } from "#core/base";
-import type { ServerLink } from "#client/link";
 import type { ClientNode } from "#client/node";
 import type { AuditLog } from "#server/audit";
 import { HttpServer } from "#server/http";
+import type { DiskRelay } from "#server/nodes";
 import type { HostVolumes } from "#server/volumes";
 import { openAudit } from "./audit-part.ts";
 import { leaveOptions, openClient } from "./client-part.ts";
@@ -12,6 +12,7 @@ import { type DataDirectory, serverIdentity } from "./data-directory.ts";
 import { type DnsPart, type FindInstances, openDns } from "./dns-part.ts";
 import { httpPorts } from "./http-part.ts";
 import { openKeyWrapper, type OpenWrapper } from "./key-wrapper.ts";
+import { answerIntroductions, type InnerLink, openInnerLink } from "./inner-link.ts";
 import { firstKeyWritten } from "./keyring-part.ts";
 import { LocalServices } from "./local-services.ts";
 import type { AgentOptions } from "./options.ts";
@@ -19,7 +20,6 @@ import { openRpc, type RpcPart } from "./rpc-part.ts";
 import type { Agent } from "./running-agent.ts";
 import { SelfReport } from "./self.ts";
 import { apiReader, connectInProcess } from "./server-api.ts";
-import { inProcessLink } from "./server-link.ts";
 import { type Machine, openServer, type ServerPart } from "./server-part.ts";
 import { openVolumes } from "./volumes-part.ts";
 
@@ -33,6 +33,7 @@ interface Parts {
   http?: HttpServer;
   volumes?: HostVolumes;
   dns?: DnsPart;
+  link?: InnerLink;
   client?: ClientNode;
 }
 
@@ -77,6 +78,7 @@ async function startParts(
   );
   if (!rpc.ok) return rpc;
   parts.rpc = rpc.value;
+  answerIntroductions(server);
   const ports = httpPorts(options, server, rpc.value.streams, () => parts.client, self, machine);
   parts.volumes = openVolumes(server, ports.clients, machine);
   const http = new HttpServer({ ...ports, volumes: parts.volumes, audit: parts.audit });
@@ -92,7 +94,7 @@ async function startParts(
   if (!joined.ok) return joined;
   // A server with peers may have to wait for them for a long time.
   if (server.membership.servers().length === 1) await established(server, machine);
-  const client = await startClient(options, directory, parts, inProcessLink(server, rpc.value.disks), machine);
+  const client = await startClient(options, directory, parts, rpc.value.disks, machine);
   if (!client.ok) return client;
   return ok({
     httpPort: bound.value,
@@ -104,9 +106,11 @@ async function startParts(
 /** A DNS query carries no token, so it gets what the anonymous policy allows. */
 function instancesForDns({ settings }: AgentOptions, { consensus }: ServerPart): FindInstances {
   const [services, callers] = [new LocalServices(), new Callers()];
+  let isCurrent = false;
+  void consensus.current().then(() => (isCurrent = true));
   return (namespace, service) => {
-    // Before there is a leader, the state may lack what was committed last.
-    if (consensus.leadership.leader === undefined) return undefined;
+    // After a start, the state lacks what was committed last. A later election does not interrupt the answers.
+    if (!isCurrent) return undefined;
     const { permissions } = settings.acl?.enabled ? callers.anonymous(consensus.store) : uncheckedCaller;
     const isAllowed =
       permissions.inNamespace(namespace, "read-services") || permissions.inNamespace(namespace, "read-job");
@@ -118,7 +122,7 @@ async function startClient(
   options: AgentOptions,
   directory: DataDirectory,
   parts: Parts,
-  link: ServerLink,
+  disks: DiskRelay,
   machine: Machine,
 ): Promise<Result<void>> {
   if (!options.clientEnabled) return ok(undefined);
@@ -126,7 +130,11 @@ async function startClient(
   assert(http, "the HTTP server starts before the client");
   const readApi = apiReader(() => connectInProcess(http));
   const ownApi = () => connectInProcess(http, "tasks");
-  const client = await openClient(options, directory, link, { readApi, ownApi }, machine);
+  parts.link = openInnerLink(
+    { region: options.region, server: parts.server, disks, client: () => parts.client },
+    machine,
+  );
+  const client = await openClient(options, directory, parts.link.link, { readApi, ownApi }, machine);
   if (!client.ok) return client;
   parts.client = client.value;
   // The first root key is written while the client examines the machine. The node should not appear without it.
@@ -162,6 +170,7 @@ async function leaveAll(
 }
 
 async function closeParts(options: AgentOptions, directory: DataDirectory, parts: Parts): Promise<void> {
+  parts.link?.close();
   await parts.dns?.close();
   parts.volumes?.close();
   parts.rpc?.close();

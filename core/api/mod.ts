@@ -9,3 +9,4 @@ export { parseBool, parseQueryOptions, parseUnsigned, queryBool, type QueryOptio
 export { type PathParams, type Route, routeOf } from "./router.ts";
 export { ApiClient, type ApiRequest, type ApiResponse, type ApiTransport, failureOfResponse } from "./client.ts";
 export { upgradingOnlyWebSockets } from "./upgrades.ts";
+export { forwardedHeaders } from "./forwarded-headers.ts";

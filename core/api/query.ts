@@ -5,6 +5,7 @@ export interface QueryOptions {
   /** The endpoint answers when the index of the result exceeds this one. If it is 0, the endpoint answers at once. */
   readonly minIndex: number;
   readonly waitMs: number;
+  /** Whether any server may answer from its own state. The parameter `consistent` overrides `stale`. */
   readonly allowStale: boolean;
   readonly prefix: string;
   readonly filter: string;
@@ -37,7 +38,7 @@ export function parseQueryOptions(query: QueryText): Result<QueryOptions> {
   return ok({
     minIndex,
     waitMs,
-    allowStale,
+    allowStale: allowStale && query("consistent") === undefined,
     prefix: query("prefix") ?? "",
     filter: query("filter") ?? "",
     perPage,

@@ -97,6 +97,8 @@ const leaseFields = {
   heartbeatTtlMs: int(1),
   /** Says whether the region knew the node before. It is null except in the answer to a registration. */
   known: bool(3, { nullable: true }),
+  /** The RPC addresses of the servers, if the region has several. */
+  servers: list(4, text),
 };
 interface WireLease extends InferFields<typeof leaseFields> {}
 const WireLease: Struct<WireLease, DraftFields<typeof leaseFields>> = struct("RpcLease", leaseFields);

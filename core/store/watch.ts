@@ -112,6 +112,11 @@ export class Watches {
     for (const wake of woken) wake();
   }
 
+  /** Wakes every waiter, because a snapshot has replaced the whole state. */
+  notifyAll(): void {
+    for (const wake of new Set([...this.#waiters.values()].flatMap((waiters) => [...waiters]))) wake();
+  }
+
   #remove(keys: readonly WatchKey[], wake: Wake): boolean {
     let wasParked = false;
     for (const key of keys) {

@@ -71,7 +71,7 @@ export class ManualLeader {
       nodeEvaluations: evaluationsOfNode,
       after: (delayMs, run) => void clock.after(delayMs, run),
       afterInput: (run) => void clock.after(0, run),
-      current: () => Promise.resolve(),
+      current: () => Promise.resolve(ok(undefined)),
     });
   }
 

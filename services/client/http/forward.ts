@@ -1,7 +1,5 @@
 import {
   createServer,
-  type IncomingHttpHeaders,
-  type OutgoingHttpHeaders,
   IncomingMessage,
   request as httpRequest,
   type Server,
@@ -9,7 +7,7 @@ import {
   STATUS_CODES,
 } from "node:http";
 import type { Duplex } from "node:stream";
-import { upgradingOnlyWebSockets } from "#core/api";
+import { forwardedHeaders, upgradingOnlyWebSockets } from "#core/api";
 
 const HEADER_TIMEOUT_MS = 5_000;
 const REQUEST_TIMEOUT_MS = 60_000;
@@ -34,7 +32,7 @@ export function forwardRequest(request: IncomingMessage, response: ServerRespons
     createConnection: () => socket,
     ...(method !== undefined && { method }),
     path,
-    headers: forwarded(headers),
+    headers: forwardedHeaders(headers),
   });
   upstream.on("response", (answer) => {
     const kept = Object.entries(answer.headers).filter(([name]) => name !== "connection");
@@ -52,38 +50,14 @@ export function forwardRequest(request: IncomingMessage, response: ServerRespons
 
 /** Passes a WebSocket on. From here on, this agent only copies bytes. */
 export function forwardUpgrade(request: IncomingMessage, caller: Duplex, head: Buffer, server: Duplex): void {
-  const headers = { ...forwarded(request.headers), connection: "Upgrade", upgrade: "websocket" };
-  const lines = Object.entries(headers).map(([name, value]) => `${name}: ${String(value)}\r\n`);
+  const headers = { ...forwardedHeaders(request.headers), connection: "Upgrade", upgrade: "websocket" };
+  const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`);
   server.write(`${request.method} ${request.url} HTTP/1.1\r\n${lines.join("")}\r\n`, "latin1");
   if (head.length > 0) server.write(head);
   const hangUp = (): void => void caller.end(() => caller.destroy());
   server.on("error", hangUp).on("end", hangUp);
   caller.once("close", () => server.destroy());
   caller.pipe(server).pipe(caller, { end: false });
-}
-
-/**
- * Headers that are not forwarded. This agent has already checked the caller, and the server does not know this agent's
- * names and allowed origins. The others concern only the connection between the caller and this agent (RFC 9110, 7.6.1);
- * Node throws an error when a request without a body has a `Trailer`.
- */
-const NOT_FORWARDED = [
-  "origin",
-  "sec-fetch-site",
-  "sec-fetch-dest",
-  "keep-alive",
-  "proxy-authorization",
-  "proxy-connection",
-  "te",
-  "trailer",
-  "upgrade",
-];
-
-/** Returns the headers to forward to a server. */
-function forwarded(headers: IncomingHttpHeaders): OutgoingHttpHeaders {
-  const kept: OutgoingHttpHeaders = { ...headers, host: "localhost", connection: "close" };
-  for (const name of NOT_FORWARDED) delete kept[name];
-  return kept;
 }
 
 export function refuseUpgrade(caller: Duplex, status: number, message: string): void {

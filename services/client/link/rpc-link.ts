@@ -40,7 +40,7 @@ export interface RpcLinkOptions {
   /** The RPC addresses of the servers, as `host:port`. */
   readonly servers: readonly string[];
   readonly region: string;
-  readonly introductionToken?: () => string;
+  readonly introductionToken?: (node: Node) => Result<string> | Promise<Result<string>>;
   /** Answers the requests from servers. Returns undefined until the node is open. */
   readonly requests: () => NodeRequests | undefined;
   readonly timers: Timers;
@@ -91,8 +91,9 @@ export class RpcLink implements ServerLink {
   }
 
   async register(node: Node, signal: AbortSignal): Promise<Result<Lease>> {
-    const introductionToken = this.#options.introductionToken?.() ?? "";
-    const lease = leaseOf(await this.#call({ register: node, introductionToken }, signal));
+    const token = (await this.#options.introductionToken?.(node)) ?? ok("");
+    if (!token.ok) return token;
+    const lease = leaseOf(await this.#call({ register: node, introductionToken: token.value }, signal));
     // A server that did not know the node has to send all its allocations again.
     if (lease.ok && lease.value.known === false) this.#isWatching = false;
     if (lease.ok && !this.#isWatching) void this.#startWatch();
@@ -151,6 +152,7 @@ export class RpcLink implements ServerLink {
     if (!stream) return err("no_path", "no server is known", { hint: "name one in client.servers" });
     const answer = await stream.call(up, signal);
     if (answer.ok) this.#failures = 0;
+    if (answer.ok && answer.value.lease) this.#servers.learn(answer.value.lease.servers ?? []);
     this.#trouble = answer.ok ? undefined : answer.failure.message;
     return answer;
   }

@@ -17,3 +17,12 @@ test("different clients begin with different servers", () => {
   const firsts = new Set(Array.from({ length: 50 }, (_, seed) => new Servers(["a", "b", "c"], new Prng(seed)).current));
   expect(firsts).toEqual(new Set(["a", "b", "c"]));
 });
+
+test("a client follows the members of its region, and keeps the configured servers", () => {
+  const servers = new Servers(["balancer"], new Prng(1));
+  servers.learn(["a", "b"]);
+  expect(servers.current).toBe("balancer");
+  servers.prefer("b");
+  servers.learn(["b", "c"]);
+  expect(servers.all.toSorted()).toEqual(["b", "balancer", "c"]);
+});

@@ -2,11 +2,15 @@ import type { Random } from "#core/base";
 
 /** The servers that a client may use, one at a time. A server that fails moves to the end of the list. */
 export class Servers {
-  readonly #addresses: string[];
+  readonly #configured: ReadonlySet<string>;
+  readonly #random: Random;
+  #addresses: string[];
 
   /** Puts the servers in random order, so that not all clients choose the same one. */
   constructor(addresses: readonly string[], random: Random) {
-    this.#addresses = [...new Set(addresses)];
+    this.#configured = new Set(addresses);
+    this.#random = random;
+    this.#addresses = [...this.#configured];
     for (let last = this.#addresses.length - 1; last > 0; last--) this.#swap(last, random.below(last + 1));
   }
 
@@ -16,6 +20,18 @@ export class Servers {
 
   get all(): readonly string[] {
     return this.#addresses;
+  }
+
+  /**
+   * Takes over the servers that the region has now. The configured addresses stay, because a client behind a NAT or a
+   * load balancer may reach no others. The current one stays too, because it works.
+   */
+  learn(members: readonly string[]): void {
+    const isKept = (address: string): boolean => this.#configured.has(address) || members.includes(address);
+    this.#addresses = this.#addresses.filter((address, position) => position === 0 || isKept(address));
+    for (const address of members)
+      if (!this.#addresses.includes(address))
+        this.#addresses.splice(1 + this.#random.below(Math.max(1, this.#addresses.length)), 0, address);
   }
 
   /** Makes a server the current one. Returns false if it is not in the list. */

@@ -123,6 +123,7 @@ export class Consensus {
   /** The last entry that the state machine has applied. Raft may already have handed out later ones. */
   #applied: Pick<Entry, "index" | "term">;
   #isCurrent = false;
+  #contactAtMs = 0;
   #allowedTypes: ReadonlySet<number> | undefined = undefined;
 
   constructor(raft: Raft, machine: Machine, ports: ConsensusPorts, options: ConsensusOptions) {
@@ -152,6 +153,11 @@ export class Consensus {
 
   get leadership(): Leadership {
     return this.#leadership;
+  }
+
+  /** The time since this server led or heard from a leader. Unlike that in `status`, it also counts without a leader. */
+  get lastContactMs(): number {
+    return this.#leadership.isLeader ? 0 : Math.round(this.#ports.clock.monotonicMs() - this.#contactAtMs);
   }
 
   /** Returns the status from Raft, except that `appliedIndex` is the last entry that the state machine has applied. */
@@ -205,6 +211,8 @@ export class Consensus {
     // Raft repeats messages that arrive before this server has started.
     if (this.#latestRole === undefined) return;
     this.#step({ type: "message", message });
+    if (this.#leadership.isLeader || message.from === this.#leadership.leader)
+      this.#contactAtMs = this.#ports.clock.monotonicMs();
     if (!this.#isCurrent && message.type === "heartbeat") this.#applying.afterwards(() => this.#noteCaughtUp());
   }
 

@@ -56,6 +56,8 @@ const server = new HttpServer({
     current: async () => ({ ok: true, value: undefined }),
     contact: () => ({ knownLeader: true, lastContactMs: 0 }),
   },
+  route: { isAlone: true, atEndOfTerm: () => () => undefined },
+  clients: { ownNodeId: () => undefined },
   region: "global",
   hostNames: { own: [], allowed: [] },
   connectionsPerAddress: 0,

@@ -6,6 +6,7 @@ import type { EventBroker } from "#core/events";
 import type { NodeAnswer, OpenRequest } from "#core/rpc";
 import type { Store, Watches } from "#core/store";
 import type { AuditLog } from "#server/audit";
+import type { LeaderRoute } from "#server/forwarding";
 import type { AdmissionPolicies, Deployments, Jobs, Maintenance, Namespaces, Quotas, Services } from "#server/jobs";
 import type { Identities, Keyring } from "#server/keyring";
 import type { Membership } from "#server/membership";
@@ -52,6 +53,7 @@ export interface StatePort {
 
 export interface HttpPorts {
   readonly state: StatePort;
+  readonly route: Pick<LeaderRoute, "isAlone" | "reach" | "atEndOfTerm">;
   readonly jobs: Jobs;
   readonly admissionPolicies: AdmissionPolicies;
   readonly keyring: Keyring;

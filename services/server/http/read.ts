@@ -30,9 +30,12 @@ export async function answer(query: Query, request: ApiRequest, ports: HttpPorts
   if (minIndex === 0 || found.value.index > minIndex) return reply(found.value, ports);
   if (!ports.parked.take(request.address)) return failed(tooManyParked(ports.parked.each));
   const timeout = new Timeout(jittered(waitMs, request), ports);
+  // A former leader may be cut off and see no more changes, so the caller has to ask again.
+  const forgetTerm = request.options.allowStale ? undefined : ports.route.atEndOfTerm(() => timeout.end());
   try {
     return await answerLater(query, timeout, request, ports);
   } finally {
+    forgetTerm?.();
     timeout.stop();
     ports.parked.release(request.address);
   }
@@ -73,11 +76,13 @@ class Timeout {
   readonly #stop: () => void;
 
   constructor(delayMs: number, ports: HttpPorts) {
-    const handle = ports.timers.after(delayMs, () => {
-      this.isOver = true;
-      this.#wake?.();
-    });
+    const handle = ports.timers.after(delayMs, () => this.end());
     this.#stop = () => handle.cancel();
+  }
+
+  end(): void {
+    this.isOver = true;
+    this.#wake?.();
   }
 
   onOver(wake: () => void): void {

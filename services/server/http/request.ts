@@ -31,6 +31,8 @@ export interface ApiRequest {
   readonly nodeCredentials: string | undefined;
   /** A handler may add to what the audit log says about its action. It must add no secret. */
   readonly auditDetails?: Record<string, string>;
+  /** The node in the agent that the caller has asked, if it has one. That agent may have forwarded the request. */
+  readonly agentNodeId?: string | undefined;
   /** Aborts when the caller hangs up or the server stops. */
   readonly signal: AbortSignal;
   /** The memory that a list in the answer uses. */

@@ -21,6 +21,7 @@ import { credentialsOf } from "./access/authenticator.ts";
 import { Guard } from "./access/guard.ts";
 import { AnswerMemory } from "./answer-memory.ts";
 import { Bodies } from "./body.ts";
+import { AGENT_NODE_HEADER, bringToLeader, needsLeader } from "./forward.ts";
 import { redirect } from "./handlers/agent.ts";
 import type { HttpPorts } from "./ports.ts";
 import { failed, type Reply, text, type Upgrade } from "./reply.ts";
@@ -138,6 +139,7 @@ export class HttpServer {
       url: "/",
       handler: async (request, reply) => {
         const answer = await this.#handle(request, reply);
+        if (answer === "forwarded") return void reply.hijack();
         return answer.kind === "upgrade" ? this.#upgrade(request, reply, answer) : this.#send(request, reply, answer);
       },
     });
@@ -179,7 +181,7 @@ export class HttpServer {
     return text("Invalid method", 405);
   }
 
-  async #handle(request: FastifyRequest, reply: FastifyReply): Promise<Reply | Upgrade> {
+  async #handle(request: FastifyRequest, reply: FastifyReply): Promise<Reply | Upgrade | "forwarded"> {
     const target = this.#targets.get(request.raw);
     assert(target !== undefined, "a request without an endpoint was answered at once");
     const body = (request.body ?? Buffer.alloc(0)) as Buffer | Reply;
@@ -195,6 +197,7 @@ export class HttpServer {
         body: body.toString("utf8"),
         bodyBytes: body,
         nodeCredentials: request.headers["x-drover-node"]?.toString(),
+        agentNodeId: (request.headers[AGENT_NODE_HEADER]?.toString() ?? this.#ports.clients.ownNodeId()) || undefined,
         address: callerOf(request.raw.socket),
         caller: unknownCaller,
         signal: this.#signalOf(request.raw, reply),
@@ -203,6 +206,18 @@ export class HttpServer {
       this.#ports,
     );
     if (!parsed.ok) return failed(parsed.failure);
+    if (!this.#ports.route.isAlone && needsLeader(parsed.value)) {
+      const [incoming, response] = [request.raw, reply.raw];
+      const exchange = {
+        url: request.originalUrl,
+        incoming,
+        response,
+        isWebSocket: this.#webSockets.isAskedBy(incoming),
+      };
+      const place = await bringToLeader(parsed.value, exchange, this.#ports);
+      if (!place.ok) return failed(place.failure);
+      if (place.value === "forwarded") return place.value;
+    }
     const credentials = credentialsOf(request.headers);
     const current = await this.#awaitCurrent(parsed.value, this.#guard.authenticates(parsed.value, credentials));
     return current.ok ? this.#guard.answer(parsed.value, credentials, reply.raw) : failed(current.failure);

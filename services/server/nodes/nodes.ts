@@ -15,10 +15,10 @@ export interface NodesPorts extends ReportsPorts {
   /** Creates evaluations for all jobs that have allocations on the node. */
   readonly nodeEvaluations: (nodeId: string, change?: NodeChange) => Evaluation[];
   /**
-   * Resolves when the state contains everything that was committed before this server became the leader. An older state
+   * Succeeds when this server leads and its state contains everything that has been committed. An older state
    * must not be sent to nodes, because they would stop the tasks that are missing in it.
    */
-  readonly current: () => Promise<void>;
+  readonly current: () => Promise<Result<unknown>>;
 }
 
 /**
@@ -46,7 +46,8 @@ export class Nodes {
   async register(node: Node, checkIntroduction?: () => Result<void>): Promise<Result<NodeLease>> {
     const admitted = admitNode(node);
     if (!admitted.ok) return admitted;
-    await this.#ports.current();
+    const current = await this.#ports.current();
+    if (!current.ok) return current;
     const store = this.#ports.store();
     const known = store.nodes.get(node.id);
     if (known && secretOf(known) !== secretOf(node)) {
@@ -74,7 +75,8 @@ export class Nodes {
    * Otherwise, work that it has finished in the meantime would be done again.
    */
   async heartbeat(nodeId: string, secretId: string, status: string): Promise<Result<NodeLease>> {
-    await this.#ports.current();
+    const current = await this.#ports.current();
+    if (!current.ok) return current;
     const node = this.#authenticate(nodeId, secretId);
     if (!node.ok) return node;
     if (node.value.status !== "ready" && status === "ready" && !mustReport(node.value)) {
@@ -86,7 +88,8 @@ export class Nodes {
 
   /** Resolves when the reports are written. A node that missed heartbeats must report even if it has no changes. */
   async report(nodeId: string, secretId: string, reports: readonly AllocationReport[]): Promise<Result<void>> {
-    await this.#ports.current();
+    const current = await this.#ports.current();
+    if (!current.ok) return current;
     const node = this.#authenticate(nodeId, secretId);
     if (!node.ok) return node;
     return reports.length === 0 && !mustReport(node.value) ? ok(undefined) : this.#reports.add(nodeId, reports);
@@ -94,14 +97,16 @@ export class Nodes {
 
   /** Sends a node its allocations: first all of them, and then those that change. */
   async watch(nodeId: string, secretId: string, push: (batch: PushedChanges) => void): Promise<Result<Disposable>> {
-    await this.#ports.current();
+    const current = await this.#ports.current();
+    if (!current.ok) return current;
     const node = this.#authenticate(nodeId, secretId);
     return node.ok ? ok(this.#pushes.watch(nodeId, push)) : node;
   }
 
   /** Checks the secret of a node that calls outside its stream. */
   async identify(nodeId: string, secretId: string): Promise<Result<Node>> {
-    await this.#ports.current();
+    const current = await this.#ports.current();
+    if (!current.ok) return current;
     return this.#authenticate(nodeId, secretId);
   }
 

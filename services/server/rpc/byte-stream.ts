@@ -28,7 +28,8 @@ export interface ByteStreamOptions {
  * over, whatever the reason.
  */
 export class ByteStream extends Duplex {
-  readonly remoteAddress: string;
+  /** The address of the caller. If another server relays the stream, it names the original caller. */
+  remoteAddress: string;
   readonly memory: MemoryPort;
   readonly #call: ServerHttp2Stream;
   readonly #timers: Timers;

@@ -32,6 +32,8 @@ const UNREAD = "the node reads its messages too slowly";
 export interface NodeStreamOptions {
   readonly nodes: NodesPort;
   readonly identities: IdentitiesPort;
+  /** The RPC addresses of the servers, if the region has several. */
+  readonly servers?: () => readonly string[] | undefined;
   readonly region: string;
   readonly logger: Logger;
 }
@@ -130,7 +132,7 @@ export class NodeStream {
     if (!done.ok) return { failure: toWireFailure(done.failure) };
     if (done.value === undefined) return {};
     const { heartbeatTtlMs, known = null } = done.value;
-    return { lease: { heartbeatTtlMs, known } };
+    return { lease: { heartbeatTtlMs, known, servers: this.#options.servers?.() ?? null } };
   }
 
   #mismatch({ version, region }: NodeUp): Failure | undefined {

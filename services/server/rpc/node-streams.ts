@@ -1,17 +1,12 @@
-import { err, type Logger, ok, type Random, type Result, type Timers } from "#core/base";
+import { err, ok, type Random, type Result, type Timers } from "#core/base";
 import type { NodeAnswer, OpenRequest } from "#core/rpc";
 import type { ByteStream } from "./byte-stream.ts";
 import { NodeCalls } from "./node-calls.ts";
-import { NodeStream } from "./node-stream.ts";
-import type { IdentitiesPort, NodesPort } from "./ports.ts";
+import { NodeStream, type NodeStreamOptions } from "./node-stream.ts";
 
-export interface NodeStreamsOptions {
-  readonly nodes: NodesPort;
-  readonly identities: IdentitiesPort;
-  readonly region: string;
+export interface NodeStreamsOptions extends NodeStreamOptions {
   readonly timers: Timers;
   readonly random: Random;
-  readonly logger: Logger;
 }
 
 /** The streams of the nodes that are connected to this server. */

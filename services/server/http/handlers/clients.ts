@@ -28,7 +28,7 @@ async function ask(
   ports: HttpPorts,
   choice: Choice = {},
 ): Promise<Result<NodeAnswer>> {
-  const nodeId = choice.nodeId || request.query("node_id") || ports.clients.ownNodeId();
+  const nodeId = choice.nodeId || request.query("node_id") || request.agentNodeId;
   if (nodeId === undefined)
     return err("bad_request", "No local Node and node_id not provided", {
       hint: "this agent runs no client, so name a node",

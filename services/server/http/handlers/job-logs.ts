@@ -10,13 +10,13 @@ import type { Handler, Handlers } from "./handler.ts";
 const NODES_AT_ONCE_MAX = 64;
 const LISTED_MAX = 10_000;
 
-const pages: Handler = ({ body, query, namespace, signal }, { clients }) => {
+const pages: Handler = ({ body, query, namespace, signal, agentNodeId = "" }, { clients }) => {
   const wanted = decodeBody(LogPagesRequest, body);
   if (!wanted.ok) return failed(wanted.failure);
   const logs = wanted.value.logs ?? [];
   if (logs.length > LOGS_PER_REQUEST_MAX)
     return failed(failure("too_large", `a request may name at most ${LOGS_PER_REQUEST_MAX} logs`));
-  const nodeId = query("node_id") || (clients.ownNodeId() ?? "");
+  const nodeId = query("node_id") || agentNodeId;
   return relay(clients.ask(nodeId, { logPages: { namespace, logs } }, signal));
 };
 

@@ -1,0 +1,70 @@
+import { ok, type Result } from "#core/base";
+import type { Node } from "#core/model";
+import { RpcLink, type ServerLink } from "#client/link";
+import { answerRequest, type ClientNode } from "#client/node";
+import type { DiskRelay } from "#server/nodes";
+import { MovableLink } from "./movable-link.ts";
+import { inProcessLink } from "./server-link.ts";
+import type { Machine, ServerPart } from "./server-part.ts";
+
+const INTRODUCE = "introduce-node";
+
+export interface InnerLink {
+  readonly link: ServerLink;
+  close(): void;
+}
+
+interface Parts {
+  readonly region: string;
+  readonly server: ServerPart;
+  readonly disks: DiskRelay;
+  readonly client: () => ClientNode | undefined;
+}
+
+/**
+ * Connects the client inside a server agent. It calls its server directly as long as that is the only one. Otherwise it
+ * connects like any other client, and so also works while its own server finds no leader.
+ */
+export function openInnerLink(
+  { region, server, disks, client }: Parts,
+  { timers, random, logger }: Machine,
+): InnerLink {
+  const link = new MovableLink(inProcessLink(server, disks));
+  const remote = new RpcLink({
+    servers: [server.peers.address],
+    region,
+    introductionToken: (node) => introductionOf(node, server),
+    requests() {
+      const own = client();
+      return own && answerRequest.bind(undefined, own);
+    },
+    timers,
+    random,
+    logger: logger.child("link"),
+  });
+  const moveIfNotAlone = (): void => {
+    if (!server.route.isAlone && link.current !== remote) link.moveTo(remote);
+  };
+  moveIfNotAlone();
+  server.consensus.onLeadership(moveIfNotAlone);
+  // The node has to receive all its allocations again.
+  server.consensus.onRestored(() => link.current === remote || link.moveTo(link.current));
+  return { link, close: () => remote.close() };
+}
+
+/** Lets other servers vouch for their own clients, so that operators need not create introduction tokens for them. */
+export function answerIntroductions({ peers, identities }: ServerPart): void {
+  peers.answer(INTRODUCE, ({ nodePool, name }: Pick<Node, "nodePool" | "name">) =>
+    identities.introduce(nodePool, name, 0),
+  );
+}
+
+async function introductionOf(
+  { id, nodePool, name }: Node,
+  { consensus, membership, peers }: ServerPart,
+): Promise<Result<string>> {
+  if (consensus.store.nodes.get(id)?.nodePool === nodePool) return ok("");
+  // A new region has no leader until enough servers have started.
+  await consensus.current();
+  return peers.call<string>(membership.leaderAddress() ?? peers.address, INTRODUCE, { nodePool, name });
+}

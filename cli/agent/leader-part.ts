@@ -1,0 +1,114 @@
+import { err, type Result } from "#core/base";
+import type { ChangeSet, Store } from "#core/store";
+import type { Consensus } from "#server/consensus";
+import { defaultGarbageRules, Leader, type LeaderOptions } from "#server/leader";
+import { PlanApplier, SchedulingLock, Worker, type WorkerPorts } from "#server/worker";
+import type { AgentOptions } from "./options.ts";
+import { schedulerDefaults } from "./scheduler-defaults.ts";
+import type { Machine } from "./machine.ts";
+
+/**
+ * The number of scheduling workers. Each waits for the disk most of the time, so several are needed to keep it busy.
+ */
+const WORKERS = 4;
+
+const notLeading = Promise.resolve(err("no_leader", "No cluster leader"));
+
+interface Term {
+  readonly leader: Leader;
+  readonly applier: PlanApplier;
+}
+
+type Log = Pick<Consensus, "store" | "propose">;
+type Ports = Omit<Machine, "stop"> & { readonly afterInput: (run: () => void) => void };
+
+/**
+ * Creates the duties, the workers and the plan applier anew for each term. Work that outlasts its term keeps the store
+ * with which it began, and can write nothing, even if this server leads again by then.
+ */
+export class LeaderPart {
+  readonly #options: LeaderOptions;
+  readonly #log: Log;
+  readonly #ports: Ports;
+  #term: Term | undefined;
+
+  constructor(settings: AgentOptions["settings"], log: Log, ports: Ports) {
+    this.#options = leaderOptions(settings);
+    this.#log = log;
+    this.#ports = ports;
+  }
+
+  lead(isLeading: boolean): void {
+    if (isLeading === (this.#term !== undefined)) return;
+    this.#term?.leader.lead(false);
+    this.#term = isLeading ? this.#newTerm(this.#log.store) : undefined;
+    this.#term?.leader.lead(true);
+  }
+
+  /** Must be called before anything else looks at the resources of nodes. */
+  changed(changes: ChangeSet): void {
+    this.#term?.applier.applied(changes);
+    this.#term?.leader.changed(changes);
+  }
+
+  /** Records a sign of life from a node. Returns the time in milliseconds that it has until the next one. */
+  heard(nodeId: string): number {
+    return this.#term?.leader.heard(nodeId) ?? this.#options.heartbeatMinTtlMs;
+  }
+
+  collectGarbage(): Promise<Result<unknown>> {
+    return this.#term?.leader.collectGarbage() ?? notLeading;
+  }
+
+  #newTerm(state: Store): Term {
+    const { clock, timers, random, logger } = this.#ports;
+    const store = (): Store => state;
+    const propose: Log["propose"] = (command) => (this.#term === term ? this.#log.propose(command) : notLeading);
+    const workReady = (): void => workers.forEach((worker) => worker.wake());
+    const leaderPorts = { store, propose, workReady, clock, timers, random, logger: logger.child("leader") };
+    const term: Term = {
+      leader: new Leader(leaderPorts, this.#options),
+      applier: new PlanApplier({ store, propose, random, logger: logger.child("plans") }),
+    };
+    const ports = workerPorts(term, store, this.#ports);
+    const workers = Array.from({ length: WORKERS }, () => new Worker(ports));
+    return term;
+  }
+}
+
+function workerPorts({ leader, applier }: Term, store: () => Store, ports: Ports): WorkerPorts {
+  const { clock, random, logger, afterInput } = ports;
+  return {
+    store,
+    clock,
+    random,
+    logger: logger.child("worker"),
+    schedulingLock: new SchedulingLock(),
+    nextTurn: () => new Promise(afterInput),
+    inFlight: () => applier.inFlight(),
+    submit: (plan) => applier.submit(plan),
+    dequeue: (types) => leader.dequeue(types),
+    holds: (delivery) => leader.holds(delivery),
+    ack: (delivery) => leader.ack(delivery),
+    nack: (delivery) => leader.nack(delivery),
+  };
+}
+
+function leaderOptions({ server = {} }: AgentOptions["settings"]): LeaderOptions {
+  return {
+    heartbeatMinTtlMs: server.min_heartbeat_ttl ?? 10_000,
+    heartbeatGraceMs: server.heartbeat_grace ?? 10_000,
+    heartbeatsPerSecondMax: server.max_heartbeats_per_second ?? 50,
+    failoverHeartbeatTtlMs: server.failover_heartbeat_ttl ?? 300_000,
+    schedulerDefaults: schedulerDefaults(server),
+    garbageIntervalMs: server.job_gc_interval ?? 300_000,
+    trackedVersions: server.job_tracked_versions ?? 6,
+    garbage: {
+      evaluationAgeMs: server.eval_gc_threshold ?? defaultGarbageRules.evaluationAgeMs,
+      batchEvaluationAgeMs: server.batch_eval_gc_threshold ?? defaultGarbageRules.batchEvaluationAgeMs,
+      jobAgeMs: server.job_gc_threshold ?? defaultGarbageRules.jobAgeMs,
+      nodeAgeMs: server.node_gc_threshold ?? defaultGarbageRules.nodeAgeMs,
+      deploymentAgeMs: server.deployment_gc_threshold ?? defaultGarbageRules.deploymentAgeMs,
+    },
+  };
+}

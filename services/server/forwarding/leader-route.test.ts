@@ -1,0 +1,68 @@
+import { type Duplex, PassThrough } from "node:stream";
+import { setImmediate as settled } from "node:timers/promises";
+import { expect, test } from "vitest";
+import { err, ok, type Result } from "#core/base";
+import { ManualTime } from "#test/clients";
+import { LeaderRoute } from "./leader-route.ts";
+
+/** A route whose calls to other servers stay open until the test answers them. */
+function routeTo(first: string | undefined) {
+  let leader = first;
+  const clock = new ManualTime();
+  const opening = new Map<string, (opened: Result<Duplex>) => void>();
+  const rounds: ((confirmed: Result<void>) => void)[] = [];
+  const route = new LeaderRoute({
+    isAlone: () => false,
+    isLeading: () => leader === "self",
+    otherLeader: () => (leader === "self" ? undefined : leader),
+    readIndex: () => new Promise((resolve) => rounds.push(resolve)),
+    openRelay: (address) => new Promise((resolve) => opening.set(address, resolve)),
+    clock,
+    timers: clock,
+  });
+  const elect = (next: string): Promise<void> => {
+    leader = next;
+    route.leadershipChanged();
+    return settled();
+  };
+  const accept = (address: string): Duplex => {
+    const relay = new PassThrough();
+    opening.get(address)?.(ok(relay));
+    return relay;
+  };
+  return { route, clock, rounds, elect, accept, reached: route.reach("http", "127.0.0.1", () => true) };
+}
+
+test("a request that a paused leader has not accepted goes to the next leader", async () => {
+  const { elect, accept, reached } = routeTo("paused");
+  await elect("next");
+  const [late, relay] = [accept("paused"), accept("next")];
+  expect(await reached).toEqual(ok(relay));
+  expect([late.destroyed, relay.destroyed]).toEqual([true, false]);
+});
+
+test("a leader that no majority confirms does not answer itself", async () => {
+  const { rounds, elect, accept, reached } = routeTo("self");
+  rounds[0]?.(err("no_leader", "No cluster leader"));
+  await settled();
+  await elect("next");
+  const relay = accept("next");
+  expect(await reached).toEqual(ok(relay));
+});
+
+test.each([undefined, "self", "paused"])("a request is held for only five seconds (leader: %s)", async (leader) => {
+  const { clock, reached } = routeTo(leader);
+  await settled();
+  await clock.pass(5000);
+  expect(await reached).toMatchObject({ failure: { message: "No cluster leader" } });
+});
+
+test("relays to a former leader end after a moment", async () => {
+  const { clock, elect, accept, reached } = routeTo("former");
+  const relay = accept("former");
+  await reached;
+  await elect("next");
+  expect(relay.destroyed).toBe(false);
+  await clock.pass(1000);
+  expect(relay.destroyed).toBe(true);
+});

@@ -1,0 +1,139 @@
+import type { Duplex } from "node:stream";
+import { type Clock, err, ok, type Result, type Timers } from "#core/base";
+import type { RelayKind } from "./relays.ts";
+
+/** A request waits this long for a leader. */
+const HOLD_MAX_MS = 5000;
+/** The pause before a leader that could not be reached is tried again. A change of leader ends it early. */
+const RETRY_MS = 100;
+/** A leader that hands over gets this time to send the answers that it still owes. */
+const FORMER_LEADER_GRACE_MS = 300;
+
+export interface LeaderRoutePorts {
+  /** Whether this server is the only member of its region. */
+  readonly isAlone: () => boolean;
+  /** Whether this server believes that it leads, and has applied everything from before its term. */
+  readonly isLeading: () => boolean;
+  /** The RPC address of the leader, if that is another server. */
+  readonly otherLeader: () => string | undefined;
+  /** Asks a majority whether this server still leads, and waits until everything that is committed has been applied. */
+  readonly readIndex: () => Promise<Result<unknown>>;
+  readonly openRelay: (address: string, kind: RelayKind, callerAddress: string) => Promise<Result<Duplex>>;
+  readonly clock: Clock;
+  readonly timers: Timers;
+}
+
+/** A relay to the leader, or "here" if a majority has just confirmed that this server leads. */
+type Destination = Duplex | "here";
+
+const NO_LEADER = "No cluster leader";
+
+/** Finds the leader for a request, and holds the request while there is none. */
+export class LeaderRoute {
+  readonly #ports: LeaderRoutePorts;
+  readonly #waiting = new Set<() => void>();
+  readonly #termListeners = new Set<() => void>();
+  /** The open relays, each with the address to which it leads. */
+  readonly #relays = new Map<Duplex, string>();
+
+  constructor(ports: LeaderRoutePorts) {
+    this.#ports = ports;
+  }
+
+  get isAlone(): boolean {
+    return this.#ports.isAlone();
+  }
+
+  /** Must be called after every change of the leadership. */
+  leadershipChanged(): void {
+    if (!this.#ports.isLeading() && !this.isAlone) callOnce(this.#termListeners);
+    callOnce(this.#waiting);
+    if (this.#relays.size > 0) this.#ports.timers.after(FORMER_LEADER_GRACE_MS, () => this.#endOutdatedRelays());
+  }
+
+  /** Must be called when a snapshot has replaced the state, which nodes then have to receive again. */
+  stateReplaced(): void {
+    callOnce(this.#termListeners);
+  }
+
+  /** Calls `end` when this server stops leading. The returned function cancels that. */
+  atEndOfTerm(end: () => void): () => void {
+    this.#termListeners.add(end);
+    return () => void this.#termListeners.delete(end);
+  }
+
+  /** Succeeds if the state of this server contains every write that was acknowledged before the call. */
+  async confirm(): Promise<Result<unknown>> {
+    const { isLeading, readIndex } = this.#ports;
+    const read = isLeading() ? await readIndex() : undefined;
+    return read && isLeading() ? read : err("no_leader", NO_LEADER);
+  }
+
+  /** After a failure, nothing of the caller has reached any other server. */
+  async reach(kind: RelayKind, callerAddress: string, isWanted: () => boolean): Promise<Result<Destination>> {
+    const { clock } = this.#ports;
+    const endMs = clock.monotonicMs() + HOLD_MAX_MS;
+    while (isWanted() && clock.monotonicMs() < endMs) {
+      const reached = await this.#attempt(kind, callerAddress, endMs - clock.monotonicMs());
+      if (reached === undefined) continue;
+      if (reached.ok || reached.failure.code === "too_many") return reached;
+      await new Promise<void>((resolve) => void this.#atChange(RETRY_MS, resolve));
+    }
+    const leader = this.#ports.otherLeader();
+    const reason =
+      leader === undefined ? "this server reaches no majority of the servers" : `the leader ${leader} does not answer`;
+    return err("no_leader", NO_LEADER, {
+      hint: `${reason}, so the request had no effect; see \`drover server members\`, or ask another server`,
+    });
+  }
+
+  /** Resolves with undefined if the leader changes or the time ends first, because a paused leader never answers. */
+  #attempt(kind: RelayKind, callerAddress: string, limitMs: number): Promise<Result<Destination> | undefined> {
+    return new Promise((resolve) => {
+      const stopWaiting = this.#atChange(limitMs, () => resolve(undefined));
+      void this.#destination(kind, callerAddress).then((reached) => {
+        if (stopWaiting()) resolve(reached);
+        else if (reached.ok && reached.value !== "here") reached.value.destroy();
+      });
+    });
+  }
+
+  async #destination(kind: RelayKind, callerAddress: string): Promise<Result<Destination>> {
+    const address = this.#ports.otherLeader();
+    if (address === undefined) {
+      const confirmed = await this.confirm();
+      return confirmed.ok ? ok("here") : confirmed;
+    }
+    const relay = await this.#ports.openRelay(address, kind, callerAddress);
+    if (!relay.ok) return relay;
+    this.#relays.set(relay.value, address);
+    relay.value.once("close", () => this.#relays.delete(relay.value));
+    return relay;
+  }
+
+  /** Calls `run` at the next change, or after `limitMs`. The returned function cancels that, or returns false if it is too late. */
+  #atChange(limitMs: number, run: () => void): () => boolean {
+    const cancel = (): boolean => {
+      timer.cancel();
+      return this.#waiting.delete(wake);
+    };
+    const wake = (): void => {
+      cancel();
+      run();
+    };
+    const timer = this.#ports.timers.after(limitMs, wake);
+    this.#waiting.add(wake);
+    return cancel;
+  }
+
+  #endOutdatedRelays(): void {
+    const leader = this.#ports.otherLeader();
+    for (const [relay, address] of this.#relays) if (address !== leader) relay.destroy();
+  }
+}
+
+function callOnce(listeners: Set<() => void>): void {
+  const current = [...listeners];
+  listeners.clear();
+  for (const listener of current) listener();
+}

@@ -1,0 +1,127 @@
+import { type IncomingMessage, type OutgoingHttpHeaders, request as httpRequest, type ServerResponse } from "node:http";
+import { Duplex, pipeline } from "node:stream";
+import { endpoints, forwardedHeaders } from "#core/api";
+import { err, ok, type Result } from "#core/base";
+import { PART_BYTES } from "#core/rpc";
+import type { HttpPorts } from "./ports.ts";
+import type { ApiRequest } from "./request.ts";
+
+/** Names the node of the agent that the caller has asked, which some endpoints use by default. It is empty without one. */
+export const AGENT_NODE_HEADER = "x-drover-agent-node";
+/** The number of times that a read is sent to a leader. */
+const READ_ATTEMPTS_MAX = 3;
+
+const OUTCOME_UNKNOWN = err("no_leader", "the leader did not answer; the request may or may not take effect", {
+  hint: "look at the current state before you repeat the request",
+});
+
+/** A request as it has arrived, and its response. */
+export interface Exchange {
+  readonly url: string;
+  readonly incoming: IncomingMessage;
+  readonly response: ServerResponse;
+  readonly isWebSocket: boolean;
+}
+
+/** Says whether only the leader can answer a request. It alone has the newest state and the streams of the nodes. */
+export function needsLeader({ endpoint, options }: ApiRequest): boolean {
+  const { kind, path } = endpoints[endpoint];
+  if (path.startsWith("/v1/client/") || endpoint === "allocation.checks.short") return true;
+  if (kind === "local" || path.startsWith("/v1/agent/")) return false;
+  return kind === "write" || kind === "websocket" || !options.allowStale;
+}
+
+/** Lets the leader answer a request. Resolves with "here" if that is this server, or as soon as its answer is being copied. */
+export async function bringToLeader(
+  request: ApiRequest,
+  exchange: Exchange,
+  { route }: HttpPorts,
+): Promise<Result<"here" | "forwarded">> {
+  const { kind } = endpoints[request.endpoint];
+  const attempts = kind === "write" || kind === "websocket" ? 1 : READ_ATTEMPTS_MAX;
+  for (let attempt = 0; attempt < attempts; attempt++) {
+    const reached = await route.reach("http", request.address, () => !request.signal.aborted);
+    if (!reached.ok) return reached;
+    if (reached.value === "here") return ok("here");
+    if (await forward(request, exchange, socketOn(reached.value))) return ok("forwarded");
+  }
+  return OUTCOME_UNKNOWN;
+}
+
+/** Resolves with false if the connection ends before the answer begins. */
+function forward(request: ApiRequest, exchange: Exchange, leader: Duplex): Promise<boolean> {
+  const { url: path, incoming, response } = exchange;
+  const { method, signal, bodyBytes } = request;
+  return new Promise((resolve) => {
+    const headers = headersOf(request, exchange);
+    const sent = httpRequest({ createConnection: () => leader, method, path, headers, signal });
+    response.once("close", () => leader.destroy());
+    sent.on("error", () => {
+      leader.destroy();
+      resolve(false);
+    });
+    sent.once("response", (answer) => {
+      copyAnswer(answer, response);
+      resolve(true);
+    });
+    sent.once("upgrade", (answer, _socket, head) => {
+      copyWebSocket(answer, head, leader, incoming.socket);
+      resolve(true);
+    });
+    sent.end(bodyBytes);
+  });
+}
+
+function headersOf({ bodyBytes, agentNodeId = "" }: ApiRequest, exchange: Exchange): OutgoingHttpHeaders {
+  const headers = forwardedHeaders(exchange.incoming.headers);
+  // This server has read the whole body already.
+  delete headers["transfer-encoding"];
+  delete headers["expect"];
+  return {
+    ...headers,
+    ...(exchange.isWebSocket && { connection: "Upgrade", upgrade: "websocket" }),
+    "content-length": bodyBytes.length,
+    [AGENT_NODE_HEADER]: agentNodeId,
+  };
+}
+
+function copyAnswer(answer: IncomingMessage, response: ServerResponse): void {
+  const { connection: _connection, "transfer-encoding": _encoding, ...headers } = answer.headers;
+  response.writeHead(answer.statusCode ?? 502, headers);
+  pipeline(answer, response, () => undefined);
+}
+
+function copyWebSocket({ headers }: IncomingMessage, head: Buffer, leader: Duplex, caller: Duplex): void {
+  const lines = Object.entries(headers).map(([name, value]) => `${name}: ${String(value)}\r\n`);
+  caller.write(`HTTP/1.1 101 Switching Protocols\r\n${lines.join("")}\r\n`, "latin1");
+  caller.write(head);
+  const hangUp = (): void => void caller.end(() => caller.destroy());
+  leader.once("end", hangUp).once("close", hangUp);
+  caller.once("close", () => leader.destroy());
+  caller.pipe(leader).pipe(caller, { end: false });
+}
+
+/** Turns a stream of messages, whose size is limited, into a stream of bytes. */
+function socketOn(relay: Duplex): Duplex {
+  const socket = new Duplex({
+    read: () => void relay.resume(),
+    write(bytes: Buffer, _encoding, done) {
+      let rest = bytes;
+      for (; rest.length > PART_BYTES; rest = rest.subarray(PART_BYTES)) relay.write(rest.subarray(0, PART_BYTES));
+      if (rest.length === 0) done();
+      else relay.write(rest, () => done());
+    },
+    final(done) {
+      relay.end();
+      done();
+    },
+    destroy(error, done) {
+      relay.destroy();
+      done(error);
+    },
+  });
+  relay.on("data", (bytes: Buffer) => socket.push(bytes) || relay.pause());
+  relay.once("end", () => socket.push(null));
+  relay.once("close", () => relay.readableEnded || socket.destroy());
+  return socket.on("error", () => undefined);
+}
