@@ -12,3 +12,4 @@ export { readInput, readTextFile } from "./text-file.ts";
 export { untilAnswered } from "./until-answered.ts";
 export { listFlags, nextPageHint, pageQuery } from "./pages.ts";
 export { commandFlags, runRemoteCommand } from "./remote-command.ts";
+export { HttpTransport } from "./http-transport.ts";

@@ -1,0 +1,166 @@
+import { randomBytes, randomUUID } from "node:crypto";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import type { Server } from "node:net";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { ApiClient } from "#core/api";
+import { err, failure, FailureError, failureOf, ok, type Result } from "#core/base";
+import { systemClock } from "#cli/platform";
+import { HttpTransport } from "#cli/shell";
+import { ClusterAgent } from "./cluster-agent.ts";
+import { type Action, listenForActions } from "./control.ts";
+import { createFolder, removeFolder } from "./folder.ts";
+import { clusterFolder, type ClusterSize, planAgents, privatePath } from "./layout.ts";
+
+/** The time for each step of the start, such as the first election. */
+const STEP_TIMEOUT_MS = 120_000;
+const LOOK_MS = 200;
+const LOG_LINES = 5;
+
+export interface ClusterOptions extends ClusterSize {
+  readonly httpPort: number;
+  /** Ends a start that is under way. */
+  readonly signal: AbortSignal;
+  /** Tells the user what has happened to an agent. */
+  readonly tell: (sentence: string) => void;
+}
+
+/** A region whose agents are child processes of this one. */
+export class LocalCluster {
+  /** The secret of the first management token. */
+  readonly token = randomUUID();
+  readonly #folder: string;
+  readonly #options: ClusterOptions;
+  #agents: readonly ClusterAgent[] = [];
+  #control: Server | undefined;
+  #failed: ClusterAgent | undefined;
+
+  private constructor(options: ClusterOptions) {
+    this.#options = options;
+    this.#folder = clusterFolder(options.httpPort);
+  }
+
+  /** Resolves when there is a leader and all nodes are ready. A failure leaves nothing behind. */
+  static async start(options: ClusterOptions): Promise<Result<LocalCluster>> {
+    const cluster = new LocalCluster(options);
+    const created = await createFolder(cluster.#folder);
+    if (!created.ok) return created;
+    try {
+      await cluster.#prepare();
+      await cluster.#startClients(await cluster.#startServers());
+      return ok(cluster);
+    } catch (error) {
+      await cluster.remove();
+      return { ok: false, failure: failureOf(error) };
+    }
+  }
+
+  get agents(): readonly ClusterAgent[] {
+    return this.#agents;
+  }
+
+  /** The folder with the configurations and the logs. */
+  get files(): string {
+    return privatePath(this.#folder);
+  }
+
+  async remove(): Promise<void> {
+    this.#control?.close();
+    const agents = this.#agents;
+    this.#agents = [];
+    await Promise.all(agents.map((agent) => agent.kill()));
+    await removeFolder(this.#folder);
+  }
+
+  async #prepare(): Promise<void> {
+    const { httpPort, tell } = this.#options;
+    this.#control = await listenForActions(this.#folder, async (action, name) => {
+      const done = await this.#act(action, name);
+      if (done.ok) tell(done.value);
+      return done;
+    });
+    const agents = await planAgents(this.#options, httpPort);
+    const plan = { folder: this.#folder, agents, gossipKey: randomBytes(32).toString("base64") };
+    const failed = (agent: ClusterAgent): void => {
+      this.#failed = agent;
+      tell(`${agent.plan.name} has ended; see ${agent.logPath}`);
+    };
+    this.#agents = agents.map((agent) => new ClusterAgent(agent, plan, failed));
+  }
+
+  async #startServers(): Promise<ApiClient> {
+    const servers = this.#agents.filter(({ plan }) => plan.role === "server");
+    for (const server of servers) server.start();
+    const api = new ApiClient(new HttpTransport({ address: servers[0]?.address ?? "", token: this.token }));
+    await this.#repeat("the servers have elected no leader", async () => {
+      const created = await api.call("acl.bootstrap", { body: JSON.stringify({ BootstrapSecret: this.token }) });
+      // An earlier attempt may have succeeded without an answer.
+      return created.ok ? created : api.call("acl.token.self");
+    });
+    return api;
+  }
+
+  async #startClients(api: ApiClient): Promise<void> {
+    for (const client of this.#agents.filter(({ plan }) => plan.role === "client")) {
+      const { name } = client.plan;
+      const body = JSON.stringify({ NodeName: name });
+      const answer = await this.#repeat(`${name} got no introduction`, () => api.call("node.introduce", { body }));
+      const state = join(this.#folder, name, "client");
+      mkdirSync(join(this.#folder, name), { mode: 0o711 });
+      mkdirSync(state, { mode: 0o700 });
+      writeFileSync(join(state, "intro_token.jwt"), (JSON.parse(answer.body) as { JWT: string }).JWT);
+      client.start();
+    }
+    await this.#repeat("the nodes are not ready", async () => {
+      const listed = await api.call("nodes.list", { query: { filter: 'Status == "ready"' } });
+      if (!listed.ok) return listed;
+      const missing = this.#options.clients - (JSON.parse(listed.value.body) as unknown[]).length;
+      return missing === 0 ? listed : err("unavailable", `${missing} are missing`);
+    });
+  }
+
+  async #repeat<T>(problem: string, attempt: () => Promise<Result<T>>): Promise<T> {
+    const endMs = systemClock.monotonicMs() + STEP_TIMEOUT_MS;
+    for (;;) {
+      const result = await attempt();
+      if (result.ok) return result.value;
+      if (this.#failed) throw startFailureOf(this.#failed);
+      if (systemClock.monotonicMs() > endMs)
+        throw new FailureError(
+          failure("timeout", `${problem}: ${result.failure.message}`, { hint: "try fewer agents" }),
+        );
+      await sleep(LOOK_MS, undefined, { signal: this.#options.signal });
+    }
+  }
+
+  async #act(action: Action, name: string): Promise<Result<string>> {
+    const agent = this.#agents.find(({ plan }) => plan.name === name);
+    if (!agent) {
+      const names = this.#agents.map(({ plan }) => plan.name).join(", ");
+      return err("not_found", `the cluster has no agent ${JSON.stringify(name)}`, { hint: `its agents are ${names}` });
+    }
+    if (action === "start" && agent.isRunning) return ok(`${name} is already running`);
+    if (action !== "start" && !agent.isRunning)
+      return err("conflict", `${name} is not running`, { hint: `start it with \`drover cluster start ${name}\`` });
+    switch (action) {
+      case "start":
+        agent.start();
+        return ok(`${name} is starting`);
+      case "kill":
+        await agent.kill();
+        return ok(`${name} was killed`);
+      case "cut":
+        await agent.block(this.#agents.flatMap(({ plan }) => [plan.ports.rpc, plan.ports.serf]));
+        return ok(`${name} is cut off from the other agents, but still answers at ${agent.address}`);
+      case "heal":
+        await agent.block([]);
+        return ok(`${name} can reach the other agents`);
+    }
+  }
+}
+
+/** The log is quoted because it is about to be removed. */
+function startFailureOf({ plan, logPath }: ClusterAgent): FailureError {
+  const lines = readFileSync(logPath, "utf8").trimEnd().split("\n").slice(-LOG_LINES);
+  return new FailureError(failure("unavailable", `${plan.name} could not start:\n${lines.join("\n")}`));
+}

@@ -1,0 +1,8 @@
+import type { Command } from "#cli/shell";
+import { actionCommand } from "./action.ts";
+
+export const command: Command = actionCommand(
+  "heal",
+  "Reconnects an agent of the local cluster",
+  "Lets an agent reach the others again after `cluster cut`.",
+);
