@@ -33,6 +33,7 @@ const groups: Readonly<Record<string, string>> = {
   policy: "Interact with admission policies",
   quota: "Interact with quotas",
   scaling: "Interact with the Nomad scaling endpoint",
+  server: "Interact with servers",
   service: "Interact with registered services",
   setup: "Prepare Consul and Vault for workload identities",
   system: "Interact with the system API",

@@ -13,3 +13,4 @@ export { untilAnswered } from "./until-answered.ts";
 export { listFlags, nextPageHint, pageQuery } from "./pages.ts";
 export { commandFlags, runRemoteCommand } from "./remote-command.ts";
 export { HttpTransport } from "./http-transport.ts";
+export { helpText } from "./command.ts";

@@ -13,6 +13,7 @@ import {
   WRITE,
 } from "./endpoint.ts";
 import { clientEndpoints } from "./client-endpoints.ts";
+import { clusterEndpoints } from "./cluster-endpoints.ts";
 import { keyringEndpoints } from "./keyring-endpoints.ts";
 import { nodeEndpoints, nodeRead } from "./node-endpoints.ts";
 import { notBuiltEndpoints } from "./not-built-endpoints.ts";
@@ -373,6 +374,7 @@ export const endpoints = {
   ...nodeEndpoints,
   ...serviceEndpoints,
   ...admissionEndpoints,
+  ...clusterEndpoints,
   ...variableEndpoints,
   ...volumeEndpoints,
   "agent.self": {

@@ -19,11 +19,6 @@ export const notBuiltEndpoints = {
   "agent.schedulers": notBuilt(READ, "/v1/agent/schedulers", inRegion("agent:read")),
   "agent.host": notBuilt(READ, "/v1/agent/host", inRegion("agent:read")),
   "agent.monitor": notBuilt(READ, "/v1/agent/monitor", inRegion("agent:read")),
-  "agent.forceLeave": notBuilt(WRITE, "/v1/agent/force-leave", inRegion("agent:write")),
-  "raft.configuration": notBuilt(READ, "/v1/operator/raft/configuration", { scope: "management" }),
-  "autopilot.configuration": notBuilt(READ, "/v1/operator/autopilot/configuration", inRegion("operator:read")),
-  "autopilot.configure": notBuilt(WRITE, "/v1/operator/autopilot/configuration", inRegion("operator:write")),
-  "autopilot.health": notBuilt(READ, "/v1/operator/autopilot/health", inRegion("operator:read")),
   "operator.snapshot": notBuilt(READ, "/v1/operator/snapshot", inRegion("operator:snapshot-save")),
   "operator.restore": notBuilt(WRITE, "/v1/operator/snapshot", { scope: "management" }),
 } as const;

@@ -68,13 +68,17 @@ export class RegionServer {
 
 /** A region of several real servers with a gossip key, in a temporary folder. */
 export class ServerRegion {
-  readonly folder = mkdtempSync(join(tmpdir(), "drover-region-"));
+  readonly folder: string;
   readonly gossipKey = randomBytes(32).toString("base64");
   readonly servers: RegionServer[] = [];
 
+  private constructor(folder: string) {
+    this.folder = folder;
+  }
+
   /** Resolves when the servers have elected a leader. `config` is a further configuration file for all of them. */
-  static async start({ count = 3, config = "" } = {}): Promise<ServerRegion> {
-    const region = new ServerRegion();
+  static async start({ count = 3, config = "", folder = "" } = {}): Promise<ServerRegion> {
+    const region = new ServerRegion(folder || mkdtempSync(join(tmpdir(), "drover-region-")));
     for (let added = 0; added < count; added++) await region.add();
     const common = `server {
       bootstrap_expect = ${count}
@@ -89,7 +93,7 @@ export class ServerRegion {
       return region;
     } catch (error) {
       await Promise.allSettled(starts);
-      await region.close();
+      await Promise.all(region.servers.map((server) => server.kill()));
       throw error;
     }
   }

@@ -252,3 +252,12 @@ test("the state is current once everything from before the start has been applie
   await region.consensus.current();
   expect(region.machine.applied).toHaveLength(10);
 });
+
+test("a type of entry that another server does not know is not written", async () => {
+  const region = open();
+  await lead(region);
+  region.consensus.allowEntryTypes([1, 2]);
+  const written = await region.consensus.propose({ name: "evaluationUpdate", payload: { evaluations: [] } });
+  expect(written).toMatchObject({ ok: false, failure: { message: expect.stringContaining("too old") } });
+  expect(region.log.held).toEqual([]);
+});

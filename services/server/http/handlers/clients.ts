@@ -81,10 +81,11 @@ function changesOf(entries: readonly [string, unknown][]): Result<MetaRequest> {
 const servers: Handler = (_, { clients, agent }) =>
   clients.ownNodeId() === undefined ? NO_CLIENT : json(JSON.stringify(agent.peerAddresses()));
 
-const updateServers: Handler = (_, { clients }) =>
-  clients.ownNodeId() === undefined
-    ? NO_CLIENT
-    : text("this agent runs a server, and its client always uses that one", 400);
+const updateServers: Handler = (request, { clients }) => {
+  if (clients.ownNodeId() === undefined) return NO_CLIENT;
+  if (!request.query("address")) return text("missing server address", 400);
+  return text("this agent runs a server, and its client always uses that one", 400);
+};
 
 /** These requests exist only to be checked, which has happened before their handler runs. */
 const allowed: Handler = () => ({ kind: "empty", status: 204 });

@@ -1,5 +1,7 @@
 import { aclPolicyHandlers } from "./acl-policies.ts";
 import { admissionHandlers } from "./admission-policies.ts";
+import { autopilotHandlers } from "./autopilot.ts";
+import { serverHandlers } from "./servers.ts";
 import { agentHandlers } from "./agent.ts";
 import { allocationActions } from "./allocation-actions.ts";
 import { allocationFiles } from "./allocation-files.ts";
@@ -48,6 +50,8 @@ export const handlers: Handlers = {
   ...jobLaunches,
   ...jobPlans,
   ...admissionHandlers,
+  ...autopilotHandlers,
+  ...serverHandlers,
   ...jobExplanations,
   ...searchHandlers,
   ...eventHandlers,

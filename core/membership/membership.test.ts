@@ -1,0 +1,105 @@
+import { expect, test } from "vitest";
+import { orThrow } from "#core/base";
+import { bootstrap } from "#core/raft";
+import {
+  Autopilot,
+  chooseFounders,
+  judgePledge,
+  type Observation,
+  parsePeersFile,
+  recoveredClusterId,
+  recoveryEntry,
+  refuseServer,
+  type ServerReport,
+} from "./mod.ts";
+
+const rules = {
+  cleanupDeadServers: true,
+  lastContactThresholdNs: 2e8,
+  maxTrailingLogs: 250,
+  minQuorum: 0,
+  serverStabilizationTimeNs: 1e10,
+  createIndex: 1,
+  modifyIndex: 1,
+};
+
+function report(id: string, changes: Partial<ServerReport> = {}): ServerReport {
+  const log = { lastIndex: 9, lastTerm: 2, mustReach: 0, entryTypes: [1, 2] };
+  const wishes = { bootstrapExpect: 3, isNonVoter: false, isLeaving: false };
+  return { id, name: id, address: id, clusterId: "", attempt: "", ...log, ...wishes, ...changes };
+}
+
+function seen(id: string, changes: Partial<Observation> = {}): Observation {
+  const contact = { gossip: "alive", report: report(id), lastContactMs: 10, trailingEntries: 0 } as const;
+  return { id, address: id, isVoter: true, isLeader: id === "a", isReplaced: false, ...contact, ...changes };
+}
+
+test("only the first of enough new servers that agree founds a cluster", () => {
+  const [a, b, c] = [report("a"), report("b"), report("c")];
+  expect(orThrow(chooseFounders(a, [b, c])).members).toHaveLength(3);
+  expect(chooseFounders(b, [a, c]).ok).toBe(false);
+  expect(chooseFounders(a, [b]).ok).toBe(false);
+  expect(chooseFounders(a, [b, report("c", { bootstrapExpect: 5 })]).ok).toBe(false);
+  expect(chooseFounders(a, [b, c, report("d", { clusterId: "old" })]).ok).toBe(false);
+});
+
+test("a promise holds until its coordinator says that it has given up", () => {
+  const pledge = { clusterId: "x", coordinator: "a", founders: { members: [] } };
+  expect(judgePledge(pledge, [report("b")])).toBe("open");
+  expect(judgePledge(pledge, [report("a", { attempt: "x" })])).toBe("open");
+  expect(judgePledge(pledge, [report("a")])).toBe("abandoned");
+  expect(judgePledge(pledge, [report("a", { clusterId: "x" })])).toBe("founded");
+});
+
+test("servers of other clusters and of older versions are refused", () => {
+  expect(refuseServer(report("d"), "x", [1])).toBeUndefined();
+  expect(refuseServer(report("d", { clusterId: "y" }), "x", [1])).toMatch("another cluster");
+  expect(refuseServer(report("d"), "x", [1, 3])).toMatch("older version");
+});
+
+test("a server is promoted only after it has been healthy without a break", () => {
+  const autopilot = new Autopilot();
+  const changeAt = (nowMs: number, trailingEntries = 0): string | undefined => {
+    const health = autopilot.observe([seen("a"), seen("b", { isVoter: false, trailingEntries })], rules, nowMs);
+    return autopilot.nextChange(health, [], rules)?.type;
+  };
+  expect([changeAt(0), changeAt(5000, 251), changeAt(6000), changeAt(15_999)]).not.toContain("promote");
+  expect(changeAt(16_000)).toBe("promote");
+});
+
+test.each<[string, string, Partial<Observation>, object, boolean]>([
+  ["a failed fourth voter", "a b c", {}, {}, true],
+  ["a failed third voter", "a b", {}, {}, false],
+  ["a third voter that has left", "a b", { gossip: "left" }, {}, true],
+  ["a third voter that was wiped", "a b", { isReplaced: true }, {}, true],
+  ["a voter that min_quorum needs", "a b c", {}, { minQuorum: 4 }, false],
+  ["a failed voter while the cleanup is off", "a b c", {}, { cleanupDeadServers: false }, false],
+  [
+    "a voter that answers although gossip says that it has left",
+    "a b c",
+    { gossip: "left", lastContactMs: 9 },
+    {},
+    false,
+  ],
+])("autopilot decides about the removal of %s", (_, living, changes, settings, isRemoved) => {
+  const silent = seen("z", { gossip: "failed", report: undefined, lastContactMs: 9000, ...changes });
+  const autopilot = new Autopilot();
+  const health = autopilot.observe([...living.split(" ").map((id) => seen(id)), silent], rules, 0);
+  expect(autopilot.nextChange(health, [], { ...rules, ...settings })).toEqual(
+    isRemoved ? { type: "remove", server: "z" } : undefined,
+  );
+});
+
+test("a recovery checks its file, and can be repeated after a crash", () => {
+  const id = "11111111-2222-3333-4444-555555555555";
+  for (const text of ["", "[]", "[null]", '["a:1"]', `[{"id":"${id}","address":"a"}]`])
+    expect(parsePeersFile(text, id).ok).toBe(false);
+  const configuration = orThrow(parsePeersFile(JSON.stringify([{ id, address: "a:1" }]), id));
+  const state = bootstrap(configuration);
+  const entry = recoveryEntry(state, configuration);
+  expect(entry?.index).toBe(2);
+  expect(recoveryEntry({ ...state, entries: entry ? [entry] : [] }, configuration)).toBeUndefined();
+  const clusterId = recoveredClusterId("x", configuration);
+  expect(clusterId).not.toBe("x");
+  expect(recoveredClusterId(clusterId, configuration)).toBe(clusterId);
+});
