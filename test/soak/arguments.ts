@@ -19,11 +19,12 @@ export interface SoakArguments {
 
 export const usage = `usage: npm run soak -- faults [options]   repeat every fault on a busy machine, and add the result to docs/evidence.md
        npm run soak -- rollout [options]  kill agents 100 times during rollouts (ten trials), and add the result too
+       npm run soak -- region [options]   kill and pause the servers of a region 500 times each (five trials)
        npm run soak -- ci                 every fault once
        npm run soak -- takeover [options] kill an agent 1,000 times (ten trials) while tasks of all drivers run; needs root
 
   -times N    repeat each fault N times (default 20)
-  -kills N    kill the agent N times in each takeover trial (default 100 with takeover, otherwise 5)
+  -kills N    kill N times in each trial of takeover or region (default 100 with these commands, otherwise 5)
   -minutes N  begin no trial after N minutes
   -seed N     begin with this seed (default: chosen at random)
   -only ITEM  one fault, by its name or the number of its group
@@ -35,6 +36,7 @@ const TIMES: ReadonlyMap<string, number> = new Map([
   ["faults", 20],
   ["rollout", 10],
   ["takeover", 10],
+  ["region", 5],
   ["ci", 1],
 ]);
 const SEED_MAX = 2 ** 31;
@@ -56,19 +58,19 @@ export function parseSoakArguments(args: readonly string[], anySeed: () => numbe
     const [name, ...rest] = positionals;
     const usualTimes = TIMES.get(name ?? "");
     if (usualTimes === undefined || rest.length > 0)
-      return err("bad_request", "name one of: faults, rollout, takeover, ci");
+      return err("bad_request", "name one of: faults, rollout, takeover, region, ci");
     const isShort = name === "ci";
     const times = wholeNumber("times", values.times) ?? usualTimes;
     const seed = wholeNumber("seed", values.seed) ?? anySeed();
     const minutes = wholeNumber("minutes", values.minutes);
-    const kills = wholeNumber("kills", values.kills) ?? (name === "takeover" ? 100 : 5);
+    const kills = wholeNumber("kills", values.kills) ?? (name === "takeover" || name === "region" ? 100 : 5);
     return ok({
       isShort,
       times,
       kills,
       seed,
       minutes,
-      only: name === "rollout" || name === "takeover" ? name : values.only,
+      only: name === "rollout" || name === "takeover" || name === "region" ? name : values.only,
     });
   } catch (error) {
     return err("bad_request", (error as Error).message);

@@ -8,6 +8,7 @@ import { currentCommit, writeCounts, recordEvidence, type Tally } from "./eviden
 import type { Fault } from "./fault.ts";
 import { keepProcessorsBusy } from "./load.ts";
 import { flippedByte, secondStart, truncatedLog } from "./log-faults.ts";
+import { failingServers } from "./region-fault.ts";
 import { killedInRollout } from "./rollout-fault.ts";
 import { takeover } from "./takeover.ts";
 import { finishedWhileCutOff, forgottenRegion, replayingServer, stoppedAgent } from "./task-faults.ts";
@@ -28,6 +29,7 @@ const groups: readonly (readonly Fault[])[] = [
   [killedInRollout],
   [hostileArchives, swappedLinks],
   [takeover],
+  [failingServers],
 ];
 
 /** Several trials can run at the same time, because they mostly wait. */
@@ -36,6 +38,10 @@ const SEED_END = 1_000_000;
 
 function write(text: string): void {
   process.stdout.write(`${text}\n`);
+}
+
+function countsKills(only: string | undefined): boolean {
+  return only === takeover.name || only === failingServers.name;
 }
 
 function chosen(only: string | undefined): readonly Fault[] {
@@ -61,8 +67,8 @@ async function runAll(
       note(tally, next.fault, next.seed, outcome, performance.now() - startedMs);
     }
   };
-  // A single takeover trial already keeps the processors busy.
-  const lanes = only === takeover.name ? 1 : TRIALS_AT_ONCE;
+  // A single trial of these faults already keeps the processors busy.
+  const lanes = countsKills(only) ? 1 : TRIALS_AT_ONCE;
   await Promise.all(Array.from({ length: lanes }, lane));
   return tally;
 }
@@ -97,10 +103,12 @@ async function main(argv: readonly string[]): Promise<number> {
   }
   const { isShort, seed, times, kills, only } = parsed.value;
   write(`${faults.length} faults, each ${times} times, from seed ${seed}`);
-  const what = only === takeover.name ? `${only} with ${kills} kills in each trial` : (only ?? "all faults");
+  const what = countsKills(only) ? `${only} with ${kills} kills in each trial` : (only ?? "all faults");
   const run = isShort ? undefined : { started: new Date(), commit: currentCommit(), what, seed };
   // These faults start many agents or an emulator, or never wait, and so keep the processors busy by themselves.
-  const isBusy = [killedInRollout, takeover, unifiedCgroups, swappedLinks].some(({ name }) => name === only);
+  const isBusy = [failingServers, killedInRollout, takeover, unifiedCgroups, swappedLinks].some(
+    ({ name }) => name === only,
+  );
   const load = run && !isBusy ? keepProcessorsBusy() : undefined;
   const tally = await runAll(faults, parsed.value);
   load?.[Symbol.dispose]();
