@@ -73,7 +73,7 @@ export class View {
 
   /**
    * Reads the settings as the driver will, so that a rule and the driver cannot disagree about `privileged = "1"`. An
-   * unknown key hides all settings, because the node also interpolates keys and could turn it into any other.
+   * unknown key hides all settings, because the driver will refuse the whole block.
    */
   #config({ driver, config }: Task): Seen {
     const [declared, written] = [taskSettings.get(driver), config ?? {}];

@@ -95,7 +95,10 @@ export function launchRequest(
     allocDirectory: alloc.shared,
     env: scope.env,
     user: interpolate(of.task.user, scope),
-    config: interpolateDeep(of.task.config ?? {}, scope) as Readonly<Record<string, unknown>>,
+    // The names of settings stay as they are, because the servers check settings such as `network_mode` by name.
+    config: Object.fromEntries(
+      Object.entries(of.task.config ?? {}).map(([name, value]) => [name, interpolateDeep(value, scope)]),
+    ),
     logs: {
       directory: alloc.logs,
       prefix: of.task.name,

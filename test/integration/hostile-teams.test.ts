@@ -1,0 +1,32 @@
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { AgentProcess, type AllocRow, scriptJob, until } from "#test/support";
+
+const folder = mkdtempSync(join(tmpdir(), "drover-hostile-teams-"));
+let agent: AgentProcess;
+
+beforeAll(async () => {
+  agent = await AgentProcess.start(["-dev"], folder);
+  await Promise.all(["shop", "other", "deleted"].map((name) => put("namespace", { Name: name })));
+});
+
+afterAll(async () => {
+  await agent.stop();
+  rmSync(folder, { recursive: true, force: true });
+});
+
+async function put(path: string, body: object): Promise<string> {
+  return (await fetch(`${agent.address}/v1/${path}`, { method: "PUT", body: JSON.stringify(body) })).text();
+}
+
+test.concurrent("a job cannot hide a setting from the servers by interpolating its name", async () => {
+  const task = { Config: { "comm${meta.none}and": "/bin/true" } };
+  await agent.call("/v1/jobs", scriptJob("hidden", "", { type: "batch", task }));
+  const rows = () => agent.call<AllocRow[]>("/v1/job/hidden/allocations");
+  await until("the end of the task", async () =>
+    (await rows()).some((row) => /complete|failed/.test(row.ClientStatus)),
+  );
+  expect(JSON.stringify(await rows())).toContain("raw_exec has no setting");
+});
