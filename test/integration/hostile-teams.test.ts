@@ -30,3 +30,14 @@ test.concurrent("a job cannot hide a setting from the servers by interpolating i
   );
   expect(JSON.stringify(await rows())).toContain("raw_exec has no setting");
 });
+
+test.concurrent("a job cannot take the id of another scaling policy", async () => {
+  const register = async (namespace: string, id = "") => {
+    const group = { Scaling: { ID: id, Min: 0, Max: 1 } };
+    await agent.call(`/v1/jobs?namespace=${namespace}`, scriptJob("scaled", "", { count: 0, group }));
+    return (await agent.call<{ ID: string }[]>(`/v1/scaling/policies?namespace=${namespace}`))[0]?.ID;
+  };
+  const id = await register("default");
+  expect(await register("other", id)).not.toBe(id);
+  expect(await register("default", id)).toBe(id);
+});
