@@ -103,6 +103,9 @@ export function checkScale(store: Store, request: Scale): Result<{ readonly job:
   if (count !== null && count < 0) return refuse("scaling action count can't be negative", "Count");
   const job = store.job(namespace, jobId);
   if (!job) return err("not_found", `job ${JSON.stringify(jobId)} not found`);
+  // Dead jobs outlive their namespace, and no quota would limit them.
+  if (namespace !== "default" && !store.namespaces.get(namespace))
+    return refuse(`job is in nonexistent namespace ${JSON.stringify(namespace)}`, "Namespace");
   if (jobModifyIndex !== 0 && jobModifyIndex !== job.jobModifyIndex) {
     const found = `job exists with conflicting job modify index: ${job.jobModifyIndex}`;
     return err("invalid", `Enforcing job modify index ${jobModifyIndex}: ${found}`);

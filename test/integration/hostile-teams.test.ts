@@ -41,3 +41,14 @@ test.concurrent("a job cannot take the id of another scaling policy", async () =
   expect(await register("other", id)).not.toBe(id);
   expect(await register("default", id)).toBe(id);
 });
+
+test.concurrent("a job of a deleted namespace cannot be scaled", async () => {
+  await agent.call("/v1/jobs?namespace=deleted", scriptJob("left", "true", { type: "batch", count: 0 }));
+  await until(
+    "the deletion",
+    async () => (await fetch(`${agent.address}/v1/namespace/deleted`, { method: "DELETE" })).ok,
+  );
+  expect(await put("job/left/scale?namespace=deleted", { Count: 3, Target: { Group: "work" } })).toContain(
+    "nonexistent namespace",
+  );
+});
