@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { type Job, NodePoolLimit, type QuotaResources, RequestedDevice, UpdateStrategy } from "#core/model";
 import { empty } from "#core/schema";
-import { attachQuota, putQuota, type RegionBook, regionBook, sampleNode, sizedJob } from "#test/support";
+import { attachQuota, putQuota, type RegionBook, regionBook, sampleNode, sampleTask, sizedJob } from "#test/support";
 import { exceededQuota } from "./quota-charges.ts";
 import type { Decision } from "./schedule.ts";
 
@@ -109,4 +109,14 @@ test("a plan exceeds the quota if another job has used it in the meantime", () =
   expect(exceededQuota(book.store, decision, undefined)).toBeUndefined();
   run(book, sizedJob(1, {}, { id: "faster" }));
   expect(exceededQuota(book.store, decision, undefined)).toBe("team");
+});
+
+test.each([
+  [1000, 2],
+  ["2000", 1],
+  ["${meta.much}", 0],
+])("memory_hard_limit = %j counts as memory_max", (limit, placed) => {
+  const book = region({ memoryMaxMb: 2000 });
+  run(book, sizedJob(3, {}, {}, { tasks: [sampleTask({ config: { memory_hard_limit: limit } })] }));
+  expect(versions(book)).toHaveLength(placed);
 });

@@ -1,4 +1,4 @@
-import type { Job, QuotaAmounts, QuotaResources, Resources, TaskGroup } from "#core/model";
+import type { Job, QuotaAmounts, QuotaResources, Resources, Task, TaskGroup } from "#core/model";
 import { peakOf } from "./usage.ts";
 
 /** Every limit is below this amount, and no allocation is charged more, so the sums stay exact whatever a job asks for. */
@@ -11,7 +11,7 @@ export interface Meter {
   readonly pool: string;
   /** This is `Infinity` for an unlimited resource, and 0 for a forbidden one. */
   readonly limit: number;
-  readonly amountOf: (resources: Resources) => number;
+  readonly amountOf: (resources: Resources, task: Task) => number;
 }
 
 /** One amount for each meter of a quota, in the order of the meters. */
@@ -35,7 +35,7 @@ export function measure({ pool, amountOf }: Meter, { nodePool }: Job, group: Tas
   if (pool !== "" && nodePool !== pool && nodePool !== "all") return 0;
   return Math.min(
     QUOTA_AMOUNT_MAX,
-    peakOf(group, (resources) => Math.max(0, amountOf(resources))),
+    peakOf(group, (resources, task) => Math.max(0, amountOf(resources, task))),
   );
 }
 
@@ -59,8 +59,15 @@ function metersIn(pool: string, limits: QuotaAmounts): Meter[] {
 }
 
 /** With `memory_max = -1`, a task may use any amount of memory. */
-function memoryMaxOf({ memoryMb, memoryMaxMb, secretsMb }: Resources): number {
-  return memoryMaxMb < 0 ? Infinity : Math.max(memoryMb + secretsMb, memoryMaxMb);
+function memoryMaxOf({ memoryMb, memoryMaxMb, secretsMb }: Resources, task: Task): number {
+  return memoryMaxMb < 0 ? Infinity : Math.max(memoryMb + secretsMb, memoryMaxMb, hardLimitMb(task));
+}
+
+/** A container can also raise its limit in its `config`. The node may interpolate a text there into any amount. */
+function hardLimitMb({ config }: Task): number {
+  const written = config?.["memory_hard_limit"] ?? 0;
+  const amount = typeof written === "string" ? Number(written) : written;
+  return typeof amount === "number" && Number.isInteger(amount) ? amount : Infinity;
 }
 
 /** Counts every request that could get the limited device. Otherwise, asking for any `gpu` would avoid the limit of a model. */

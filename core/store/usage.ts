@@ -2,6 +2,7 @@ import {
   type AllocatedPortMapping,
   hostVolumeRequests,
   type Resources,
+  type Task,
   type TaskCores,
   type TaskGroup,
   type VolumeUse,
@@ -34,10 +35,11 @@ export function groupUsage(group: TaskGroup): Usage {
  * Prestart tasks run before the main tasks, poststop tasks after them, and sidecars all the time, so the largest of these
  * three phases counts.
  */
-export function peakOf({ tasks }: TaskGroup, amountOf: (resources: Resources) => number): number {
+export function peakOf({ tasks }: TaskGroup, amountOf: (resources: Resources, task: Task) => number): number {
   let [before, during, after] = [0, 0, 0];
-  for (const { lifecycle, resources } of tasks ?? []) {
-    const amount = resources ? amountOf(resources) : 0;
+  for (const task of tasks ?? []) {
+    const { lifecycle, resources } = task;
+    const amount = resources ? amountOf(resources, task) : 0;
     if (lifecycle?.hook === "prestart") before += amount;
     if (lifecycle?.hook === "poststop") after += amount;
     else if (lifecycle?.hook !== "prestart" || lifecycle.sidecar) during += amount;
