@@ -52,3 +52,16 @@ test.concurrent("a job of a deleted namespace cannot be scaled", async () => {
     "nonexistent namespace",
   );
 });
+
+test.concurrent("the policy in the guide refuses tasks that outlive their share of the quota", async () => {
+  const guide = readFileSync(new URL("../../docs/teams.md", import.meta.url), "utf8");
+  const policy = { Name: "shop", Policy: /# shop.policy.hcl[^`]+/.exec(guide)?.[0], Namespaces: ["shop"] };
+  await put("admission/policy/shop", { ...policy, EnforcementLevel: "hard-mandatory" });
+  const register = (more: object) => put("jobs?namespace=shop", scriptJob("slow", "", { count: 0, ...more }));
+  const main = { Name: "main", Driver: "exec", LogConfig: { MaxFiles: 1, MaxFileSizeMB: 1 } };
+  const after = { ...main, Name: "after", Lifecycle: { Hook: "poststop" } };
+  expect(await register({ group: { ShutdownDelay: 11e9 } })).toContain("short-shutdown");
+  expect(await register({ task: { ShutdownDelay: 11e9 } })).toContain("short-shutdown");
+  expect(await register({ group: { Tasks: [main, after] } })).toContain("no-poststop");
+  expect(await register({ task: { ShutdownDelay: 10e9 } })).toContain("EvalID");
+});
