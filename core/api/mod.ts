@@ -10,3 +10,4 @@ export { type PathParams, type Route, routeOf } from "./router.ts";
 export { ApiClient, type ApiRequest, type ApiResponse, type ApiTransport, failureOfResponse } from "./client.ts";
 export { upgradingOnlyWebSockets } from "./upgrades.ts";
 export { forwardedHeaders } from "./forwarded-headers.ts";
+export { Pipelining } from "./pipelining.ts";

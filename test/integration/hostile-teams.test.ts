@@ -1,4 +1,5 @@
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
@@ -64,4 +65,20 @@ test.concurrent("the policy in the guide refuses tasks that outlive their share 
   expect(await register({ task: { ShutdownDelay: 11e9 } })).toContain("short-shutdown");
   expect(await register({ group: { Tasks: [main, after] } })).toContain("no-poststop");
   expect(await register({ task: { ShutdownDelay: 10e9 } })).toContain("EvalID");
+});
+
+/** Sends all requests at once, and returns the number of answers that arrive before the connection ends. */
+function pipelined(path: string, count: number): Promise<number> {
+  const { hostname, port } = new URL(agent.address);
+  const head = `GET ${path} HTTP/1.1\r\nHost: localhost\r\n`;
+  const socket = connect(Number(port), hostname).on("error", () => undefined);
+  let received = "";
+  socket.on("data", (bytes: Buffer) => (received += bytes.toString()));
+  socket.write(`${head}\r\n`.repeat(count - 1).concat(head, "Connection: close\r\n\r\n"));
+  return new Promise((resolve) => socket.once("close", () => resolve(received.split("HTTP/1.1 200").length - 1)));
+}
+
+test.concurrent("one connection cannot hold many requests open", async () => {
+  expect(await pipelined("/v1/namespaces", 17)).toBe(17);
+  expect(await pipelined("/v1/namespaces?index=999999&wait=2s", 18)).toBe(0);
 });

@@ -7,13 +7,14 @@ import {
   STATUS_CODES,
 } from "node:http";
 import type { Duplex } from "node:stream";
-import { forwardedHeaders, upgradingOnlyWebSockets } from "#core/api";
+import { forwardedHeaders, Pipelining, upgradingOnlyWebSockets } from "#core/api";
 
 const HEADER_TIMEOUT_MS = 5_000;
 const REQUEST_TIMEOUT_MS = 60_000;
 const KEEP_ALIVE_MS = 72_000;
 
 export function createProxyServer(answer: (request: IncomingMessage, response: ServerResponse) => void): Server {
+  const pipelining = new Pipelining();
   return createServer(
     {
       IncomingMessage: upgradingOnlyWebSockets(class extends IncomingMessage {}),
@@ -21,7 +22,7 @@ export function createProxyServer(answer: (request: IncomingMessage, response: S
       requestTimeout: REQUEST_TIMEOUT_MS,
       keepAliveTimeout: KEEP_ALIVE_MS,
     },
-    answer,
+    (request, response) => pipelining.inTurn(request.socket, response, () => answer(request, response)),
   );
 }
 

@@ -40,7 +40,6 @@ export class TaskApi {
       .on("error", () => undefined)
       .once("close", () => {
         this.#connectionQuota.release(job);
-        // Node does not tell the responses to pipelined requests that their connection is gone.
         for (const request of requests) request.destroy();
       });
     this.#server ??= this.#createServer();

@@ -11,6 +11,7 @@ import {
   type EndpointName,
   endpoints,
   type PathParams,
+  Pipelining,
   refuseCaller,
   type Route,
   routeOf,
@@ -120,6 +121,8 @@ export class HttpServer {
       const response = this.#webSockets.adopt(request, socket, head);
       if (response) app.routing(request, response);
     });
+    const pipelining = new Pipelining();
+    app.addHook("onRequest", (request, reply, next) => pipelining.inTurn(request.raw.socket, reply.raw, next));
     app.addHook("onRequest", async (request, reply) => {
       const answer = this.#answerAtOnce(request);
       return answer === undefined ? undefined : this.#send(request, reply, answer);

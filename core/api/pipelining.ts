@@ -1,0 +1,34 @@
+import type { CallerSocket } from "./connections.ts";
+
+/** A connection is closed if more requests than this wait behind an unanswered one. */
+const PIPELINED_REQUESTS_MAX = 16;
+
+/** Node gives a response its socket when the earlier responses of the connection have been sent. */
+interface QueuedResponse {
+  readonly socket: unknown;
+  once(event: "socket", listener: () => void): unknown;
+}
+
+/**
+ * Starts the requests of a connection one after the other. Node would start thousands at once, which defeats the limit on
+ * connections. It also never closes their responses when the caller hangs up, so nothing would release what they hold.
+ */
+export class Pipelining {
+  readonly #waiting = new WeakMap<CallerSocket, number>();
+
+  inTurn(socket: CallerSocket, response: QueuedResponse, start: () => void): void {
+    if (response.socket) return start();
+    if (this.#count(socket, 1) > PIPELINED_REQUESTS_MAX) return void socket.destroy();
+    response.once("socket", () => {
+      this.#count(socket, -1);
+      // Node flushes the response right after this event, and would finish a complete one twice.
+      void Promise.resolve().then(start);
+    });
+  }
+
+  #count(socket: CallerSocket, change: number): number {
+    const count = (this.#waiting.get(socket) ?? 0) + change;
+    this.#waiting.set(socket, count);
+    return count;
+  }
+}
