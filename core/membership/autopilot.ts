@@ -10,7 +10,7 @@ const SILENCE_MS = 2000;
 const UNKNOWN_SILENCE_MS = 60_000;
 const NS_PER_MS = 1_000_000;
 
-/** What the leader knows about one server of the Raft configuration. */
+/** Contains what the leader knows about one server of the Raft configuration. */
 export interface Observation {
   readonly id: string;
   /** The address in the Raft configuration. */

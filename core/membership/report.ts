@@ -1,4 +1,4 @@
-/** What a server says about itself on an authenticated connection. Unlike gossip, it can be trusted. */
+/** Contains what a server says about itself on an authenticated connection. Unlike gossip, it can be trusted. */
 export interface ServerReport {
   readonly id: string;
   readonly name: string;

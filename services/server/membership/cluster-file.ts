@@ -16,7 +16,7 @@ interface ClusterRecord {
   readonly entryTypes?: Readonly<Record<string, readonly number[]>>;
 }
 
-/** What a server must remember about its cluster outside the log. */
+/** Stores what a server must remember about its cluster outside the log. */
 export class ClusterFile {
   readonly #path: string;
   readonly #stop: (reason: Failure) => void;
