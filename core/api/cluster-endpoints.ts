@@ -28,7 +28,6 @@ export const clusterEndpoints = {
     },
     help: "declares that a failed server has left",
   },
-  "agent.keyring.unknown": { ...refusal, methods: [...READ, ...WRITE], path: "/v1/agent/keyring/:operation+" },
   "raft.configuration": {
     methods: READ,
     path: "/v1/operator/raft/configuration",

@@ -73,7 +73,6 @@ function notFound(field: string, value: string): string {
 export const serverHandlers = {
   "agent.join": join,
   "agent.forceLeave": forceLeave,
-  "agent.keyring.unknown": () => text("resource not found", 404),
   "raft.configuration": configuration,
   "raft.configuration.write": () => ({ kind: "empty", status: 405 }),
   "raft.removePeer": removePeer,
