@@ -28,11 +28,11 @@ test("a job with too many open requests does not block other jobs, and recovers 
     socket.once("close", () => waiting--);
   });
   const ask = (job: string): Promise<string> => text(send(job, "GET / HTTP/1.0\r\n\r\n"));
-  const greedy = send("greedy", "GET /wait HTTP/1.1\r\nHost: a\r\n\r\n".repeat(70));
+  const greedy = Array.from({ length: 70 }, () => send("greedy", "GET /wait HTTP/1.1\r\nHost: a\r\n\r\n"));
   await until("the requests wait", () => waiting === 64);
   expect(await ask("greedy")).toContain(" 429 ");
   expect(await ask("modest")).toContain(" 200 ");
-  greedy.destroy();
+  for (const connection of greedy) connection.destroy();
   await until("the requests have ended", () => waiting === 0);
   expect(await ask("greedy")).toContain(" 200 ");
 });
