@@ -37,7 +37,7 @@ async function run(context: Context): Promise<number> {
   const address = leader.ok ? (JSON.parse(leader.value.body) as string) : "";
   io.out(`${table(members, address, flags.bool("verbose") || flags.bool("detailed"))}\n`);
   if (!leader.ok) return fail(context, "Error determining leaders: ", leader.failure);
-  uiHint(context, "View and manage Nomad servers", "servers");
+  await uiHint(context, "View and manage Nomad servers", "servers");
   return 0;
 }
 
