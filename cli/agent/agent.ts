@@ -1,4 +1,5 @@
 import type { Failure, Logger, Result } from "#core/base";
+import type { AgentTls } from "./agent-tls.ts";
 import { startClientAgent } from "./client-agent.ts";
 import { devDirectory, openDataDirectory } from "./data-directory.ts";
 import { reapDeadDevRuns } from "./dead-dev-runs.ts";
@@ -16,13 +17,22 @@ export async function startAgent(
   options: AgentOptions,
   logger: Logger,
   stop: (reason: Failure) => void,
+  tls: AgentTls | undefined,
 ): Promise<Result<Agent>> {
   if (options.isDev) await reapDeadDevRuns(systemTimers, logger);
   const root = options.isDev && options.dataDir === "" ? devDirectory() : options.dataDir;
   const { state_dir: state, alloc_dir: alloc } = options.settings.client ?? {};
   const directory = openDataDirectory(root, { state, alloc });
   if (!directory.ok) return directory;
-  const machine: Machine = { clock: systemClock, timers: systemTimers, random: systemRandom, logger, stop };
+  const machine: Machine = {
+    clock: systemClock,
+    timers: systemTimers,
+    random: systemRandom,
+    logger,
+    stop,
+    httpTls: options.settings.tls?.http ? tls : undefined,
+    rpcTls: options.settings.tls?.rpc ? tls : undefined,
+  };
   const start = options.serverEnabled ? startServerAgent : startClientAgent;
   return start(options, directory.value, machine);
 }

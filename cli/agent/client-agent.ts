@@ -23,6 +23,7 @@ export async function startClientAgent(
   const parts: { client?: ClientNode } = {};
   const { clock, timers, random, logger } = machine;
   const link = new RpcLink({
+    tls: machine.rpcTls,
     servers: options.serverAddresses,
     region: options.region,
     introductionToken: () => ok(options.introductionToken || storedIntroduction(directory, logger)),
@@ -53,7 +54,7 @@ export async function startClientAgent(
     link.close();
     await http.close();
   };
-  const bound = await http.listen(options.httpAddress, options.ports.http);
+  const bound = await http.listen(options.httpAddress, options.ports.http, machine.httpTls);
   if (!bound.ok) {
     await close();
     return bound;

@@ -37,7 +37,7 @@ export async function openCluster(
   const { timers } = machine;
   const address = advertised(options.settings.advertise?.rpc, options.rpcAddress, options.ports.rpc, acceptsPeers);
   const own = { id: identity.serverId, address, region: options.region };
-  const peers = new Peers({ identity: own, acceptsPeers, keys: () => gossipKeys.keys, timers });
+  const peers = new Peers({ identity: own, acceptsPeers, keys: () => gossipKeys.keys, timers, tls: machine.rpcTls });
   const send = (message: Message): void => transport.send(message);
   const opened = await openConsensus({ options, directory, identity, file, address, send }, machine);
   if (!opened.ok) return opened;

@@ -1,5 +1,6 @@
 import type { Clock, Failure, Logger, Random, Timers } from "#core/base";
 import { SliceQueue } from "#server/worker";
+import type { AgentTls } from "./agent-tls.ts";
 
 /** A process has one event loop, so it needs only one queue. */
 export const slices = new SliceQueue(setImmediate);
@@ -9,6 +10,9 @@ export interface Machine {
   readonly timers: Timers;
   readonly random: Random;
   readonly logger: Logger;
+  /** Each is set only if the `tls` block turns TLS on for that protocol. */
+  readonly httpTls?: AgentTls | undefined;
+  readonly rpcTls?: AgentTls | undefined;
   /** Ends the process because the state can no longer be trusted. */
   readonly stop: (reason: Failure) => void;
 }

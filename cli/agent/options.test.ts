@@ -6,13 +6,18 @@ function resolved(settings: AgentSettings, flags: Partial<AgentFlags> = {}): Ret
   return resolveOptions(settings, { dev: true, servers: undefined, ...flags }, "host");
 }
 
+const tls = { rpc: true, ca_file: "ca.pem", cert_file: "cert.pem", key_file: "key.pem" };
+
 it.each<[string, AgentSettings]>([
-  ["tls.http", { tls: { http: true } }],
-  ["tls.rpc", { tls: { rpc: true, ca_file: "ca.pem" } }],
+  ["tls.ca_file", { tls: { http: true } }],
+  ["tls.cert_file", { tls: { rpc: true, ca_file: "ca.pem" } }],
+  ["tls.rpc_upgrade_mode", { tls: { ...tls, rpc_upgrade_mode: true } }],
+  ["tls.tls_min_version", { tls: { ...tls, tls_min_version: "tls10" } }],
+  ["tls.tls_cipher_suites", { tls: { ...tls, tls_cipher_suites: "any" } }],
   ["tls.verify_https_client", { tls: { verify_https_client: true } }],
   ["tls.verify_server_hostname", { tls: { verify_server_hostname: true } }],
-])("refuses to start without the protection that %s asks for", (field, settings) => {
-  expect(resolved(settings)).toMatchObject({ ok: false, failure: { code: "not_built", field } });
+])("refuses to start if it cannot honour %s", (field, settings) => {
+  expect(resolved(settings)).toMatchObject({ ok: false, failure: { code: "invalid", field } });
 });
 
 it("accepts settings that turn encryption off", () => {

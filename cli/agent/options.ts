@@ -4,6 +4,7 @@ import type { HostNames } from "#core/api";
 import { err, ok, type Result } from "#core/base";
 import { refuseClusterSettings } from "./cluster-settings.ts";
 import { refuseKeyringSettings } from "./keyring-settings.ts";
+import { refuseTlsSettings } from "./tls-settings.ts";
 import { refuseTokenSettings } from "./token-settings.ts";
 
 /** Settings from the command line, which override those of the configuration files. */
@@ -187,22 +188,10 @@ function check(options: AgentOptions): Result<AgentOptions> {
       field: "client.servers",
       hint: 'set client { servers = ["ADDRESS:4647"] } or -servers, or enable the server in the same agent',
     });
-  return refuseUnprotected(settings) ?? refuseKeyringSettings(settings) ?? refuseTokenSettings(settings) ?? ok(options);
-}
-
-const TLS_SWITCHES = ["http", "rpc", "verify_https_client", "verify_server_hostname"] as const;
-
-/** Refuses settings that ask for protection which this version lacks, instead of running without it. */
-function refuseUnprotected({ tls }: AgentSettings): Result<never> | undefined {
-  const tlsSwitch = TLS_SWITCHES.find((name) => tls?.[name]);
-  if (tlsSwitch !== undefined)
-    return err(
-      "not_built",
-      `tls.${tlsSwitch} = true: this version does not support TLS, so the agent would send everything unencrypted`,
-      {
-        field: `tls.${tlsSwitch}`,
-        hint: "remove the tls block and bind to loopback or to a network that you trust",
-      },
-    );
-  return undefined;
+  return (
+    refuseTlsSettings(settings, serverEnabled) ??
+    refuseKeyringSettings(settings) ??
+    refuseTokenSettings(settings) ??
+    ok(options)
+  );
 }

@@ -19,7 +19,7 @@ export async function openRpc(
   options: AgentOptions,
   { nodes, identities, consensus, peers, membership, route }: ServerPart,
   client: () => ClientNode | undefined,
-  { timers, random, logger }: Machine,
+  { timers, random, logger, rpcTls }: Machine,
   connected: (socket: Duplex) => void,
 ): Promise<Result<RpcPart>> {
   const log = logger.child("rpc");
@@ -53,6 +53,7 @@ export async function openRpc(
     http: (stream) => tunnel.accept(stream),
     peer: (stream) => void peers.accept(stream),
     timers,
+    tls: rpcTls,
     connectionsPerAddress: options.rpcConnectionsPerAddress,
   });
   const bound = await server.listen(options.rpcAddress, options.ports.rpc);

@@ -105,7 +105,7 @@ export class SelfReport {
       Sentinel: {},
       Server: { Enabled: options.serverEnabled, BootstrapExpect: clusterSettings(settings).bootstrapExpect },
       SyslogFacility: "LOCAL0",
-      TLSConfig: {},
+      TLSConfig: settings.tls ? { EnableHTTP: settings.tls.http ?? false, EnableRPC: settings.tls.rpc ?? false } : {},
       Telemetry: {},
       UI: { Enabled: true },
       Vaults: [],

@@ -83,7 +83,7 @@ async function startParts(
   parts.volumes = openVolumes(server, ports.clients, machine);
   const http = new HttpServer({ ...ports, volumes: parts.volumes, audit: parts.audit });
   parts.http = http;
-  const bound = await http.listen(options.httpAddress, options.ports.http);
+  const bound = await http.listen(options.httpAddress, options.ports.http, machine.httpTls);
   if (!bound.ok) return bound;
   const { consensus } = server;
   const dns = await openDns(options, machine, instancesForDns(options, server));

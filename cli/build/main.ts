@@ -38,6 +38,9 @@ const groups: Readonly<Record<string, string>> = {
   setup: "Prepare Consul and Vault for workload identities",
   system: "Interact with the system API",
   template: "Render and check templates",
+  tls: "Create certificates for agents and their users",
+  "tls ca": "Helpers for managing certificate authorities",
+  "tls cert": "Helpers for managing certificates",
   var: "Interact with variables",
   volume: "Interact with volumes",
 };

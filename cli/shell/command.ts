@@ -35,6 +35,30 @@ export const apiFlags: readonly Flag[] = [
   { name: "region", type: "text", value: "region", help: "The region that answers the request." },
   { name: "namespace", type: "text", value: "namespace", help: "The namespace. Lists accept * for all namespaces." },
   { name: "token", type: "text", value: "token", help: "The token that authorises the request." },
+  {
+    name: "ca-cert",
+    type: "text",
+    value: "path",
+    help: "The authority that signed the agent's certificate. Also DROVER_CACERT or NOMAD_CACERT.",
+  },
+  {
+    name: "client-cert",
+    type: "text",
+    value: "path",
+    help: "The certificate to present to the agent. Also DROVER_CLIENT_CERT or NOMAD_CLIENT_CERT.",
+  },
+  {
+    name: "client-key",
+    type: "text",
+    value: "path",
+    help: "The key of that certificate. Also DROVER_CLIENT_KEY or NOMAD_CLIENT_KEY.",
+  },
+  {
+    name: "tls-server-name",
+    type: "text",
+    value: "name",
+    help: "The name in the agent's certificate. Also DROVER_TLS_SERVER_NAME or NOMAD_TLS_SERVER_NAME.",
+  },
   { name: "no-color", type: "bool", help: "Prints without colours." },
   { name: "force-color", type: "bool", help: "Prints with colours even if the output is not a terminal." },
 ];

@@ -6,6 +6,7 @@ import type { WebSocket } from "ws";
 import { type ApiRequest, type ApiResponse, type ApiTransport, failureOfResponse } from "#core/api";
 import { err, failureOf, ok, type Result } from "#core/base";
 import { defaultPatience, type Patience, silenceAllowed } from "./patience.ts";
+import { loadTls, tlsHint, type TlsOptions, type TlsSettings } from "./tls.ts";
 import { connectToSocket } from "./unix-socket.ts";
 
 const CONNECT_TIMEOUT_MS = 10_000;
@@ -15,6 +16,7 @@ const KEEP_ALIVE_MS = 15_000;
 export interface TransportOptions {
   readonly address: string;
   readonly token: string;
+  readonly tls?: TlsSettings;
   readonly patience?: Patience;
 }
 
@@ -23,9 +25,11 @@ export class HttpTransport implements ApiTransport {
   readonly #address: string;
   readonly #token: string;
   readonly #patience: Patience;
+  readonly #tls: Result<TlsOptions>;
   readonly #agent = new Agent({ keepAlive: true, maxSockets: 4 });
 
-  constructor({ address, token, patience }: TransportOptions) {
+  constructor({ address, token, patience, tls = {} }: TransportOptions) {
+    this.#tls = /^https:/i.test(address) ? loadTls(tls) : ok({});
     this.#patience = patience ?? defaultPatience;
     this.#address = address.replace(/\/$/, "");
     this.#token = token;
@@ -59,7 +63,12 @@ export class HttpTransport implements ApiTransport {
     const { WebSocket } = await import("ws");
     const url = (this.#unix ? "ws://localhost" : this.#address) + path;
     const headers = this.#token === "" ? {} : { "X-Nomad-Token": this.#token };
-    const socket = new WebSocket(url, { ...this.#unix, headers, handshakeTimeout: this.#patience.silenceMs });
+    const socket = new WebSocket(url, {
+      ...this.#unix,
+      ...(this.#tls.ok && this.#tls.value),
+      headers,
+      handshakeTimeout: this.#patience.silenceMs,
+    });
     return new Promise((resolve) => {
       const refused = async (message: IncomingMessage): Promise<void> => {
         resolve({ ok: false, failure: failureOfResponse(responseOf(message, await text(message).catch(() => ""))) });
@@ -127,7 +136,9 @@ export class HttpTransport implements ApiTransport {
       });
     }
     const isPlain = url.protocol === "http:";
+    if (!this.#tls.ok) return this.#tls;
     const options = {
+      ...this.#tls.value,
       isPlain,
       host: url.hostname.replace(/^\[|\]$/g, ""),
       port: url.port || (isPlain ? 80 : 443),
@@ -158,7 +169,7 @@ function hintFor(error: Error, address: string): string | undefined {
     return `the agent does not use TLS: try ${address.replace(/^https/i, "http")}`;
   if (error instanceof SilentAgent)
     return "the agent may be stopped or overloaded: look at its log, or name another one with -address";
-  return undefined;
+  return tlsHint(error, address);
 }
 
 class SilentAgent extends Error {

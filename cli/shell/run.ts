@@ -5,7 +5,7 @@ import type { Context, Io } from "./context.ts";
 import { Flags, parseFlags } from "./flags.ts";
 import { HttpTransport } from "./http-transport.ts";
 
-const DEFAULT_ADDRESS = "http://127.0.0.1:4646";
+const DEFAULT_HOST = "127.0.0.1:4646";
 const EXIT_USAGE = 1;
 
 /** The parts of the process that a command may use. */
@@ -36,6 +36,12 @@ export async function runCommand(command: Command, argv: readonly string[], shel
   const transport = new HttpTransport({
     address: addressOf(flags, shell),
     token: flags.text("token") ?? setting(shell, "TOKEN") ?? "",
+    tls: {
+      ca: flags.text("ca-cert") ?? setting(shell, "CACERT"),
+      cert: flags.text("client-cert") ?? setting(shell, "CLIENT_CERT"),
+      key: flags.text("client-key") ?? setting(shell, "CLIENT_KEY"),
+      serverName: flags.text("tls-server-name") ?? setting(shell, "TLS_SERVER_NAME"),
+    },
   });
   try {
     return await command.run(contextOf(command, flags, parsed.value.args, transport, shell));
@@ -59,7 +65,8 @@ function setting({ env }: Shell, name: string): string | undefined {
 }
 
 function addressOf(flags: Flags, shell: Shell): string {
-  return flags.text("address") ?? setting(shell, "ADDR") ?? DEFAULT_ADDRESS;
+  const usesTls = flags.has("ca-cert") || setting(shell, "CACERT") !== undefined;
+  return flags.text("address") ?? setting(shell, "ADDR") ?? `${usesTls ? "https" : "http"}://${DEFAULT_HOST}`;
 }
 
 function contextOf(

@@ -52,3 +52,4 @@ export {
   TemplateSet,
 } from "./rendering/template-set.ts";
 export { parseEnvFile } from "./rendering/env-file.ts";
+export { type CertificateRequest, makeCertificate } from "./certificates/certificate.ts";

@@ -1,6 +1,6 @@
 import { hostname } from "node:os";
-import { type Failure, product } from "#core/base";
-import { type AgentFlags, type AgentOptions, loadConfig, resolveOptions, startAgent } from "#cli/agent";
+import { type Failure, type Logger, product } from "#core/base";
+import { type AgentFlags, type AgentOptions, AgentTls, loadConfig, resolveOptions, startAgent } from "#cli/agent";
 import { createLogger, parseLevel, systemClock } from "#cli/platform";
 import { type Command, type Context, fail, failUsage } from "#cli/shell";
 
@@ -136,16 +136,20 @@ async function runUntilSignal(context: Context, options: AgentOptions): Promise<
     });
   const logger = createLogger({ level, json: options.logJson, descriptor: 1, nowMs: () => systemClock.nowMs() });
   warnOpen(context, options);
-  const ended = signals();
+  const opened = AgentTls.open(options, systemClock);
+  if (!opened.ok) return fail(context, "", opened.failure);
+  const tls = opened.value;
+  if (tls) process.on("SIGHUP", () => reload(tls, logger));
+  const ended = signals(tls ? ["SIGINT", "SIGTERM"] : ["SIGINT", "SIGTERM", "SIGHUP"]);
   const stop = (reason: Failure): void => {
     context.io.err(`The agent stops: ${reason.message}\n${reason.hint === undefined ? "" : `hint: ${reason.hint}\n`}`);
     process.exit(EXIT_STOPPED);
   };
-  const agent = await startAgent(options, logger, stop);
+  const agent = await startAgent(options, logger, stop, tls);
   if (!agent.ok) return fail(context, "", agent.failure);
   const mode = options.isDev ? " (dev)" : "";
   logger.log("info", `agent started${mode}`, {
-    http: `http://${options.httpAddress}:${agent.value.httpPort}`,
+    http: `${options.settings.tls?.http ? "https" : "http"}://${options.httpAddress}:${agent.value.httpPort}`,
     region: options.region,
     data: agent.value.directory.root,
   });
@@ -156,15 +160,23 @@ async function runUntilSignal(context: Context, options: AgentOptions): Promise<
   return left.ok ? 0 : fail(context, "", left.failure);
 }
 
+function reload(tls: AgentTls, logger: Logger): void {
+  const reloaded = tls.reload();
+  if (reloaded.ok) return logger.log("info", "reloaded the certificates");
+  const { message, hint } = reloaded.failure;
+  logger.log("error", `the previous certificates stay in use: ${message}`, { hint });
+}
+
 function warnOpen(context: Context, { httpAddress, rpcAddress, serverEnabled, settings }: AgentOptions): void {
   const isEnforced = settings.acl?.enabled === true;
   if (isEnforced && serverEnabled && (settings.server?.client_introduction?.enforcement ?? "strict") !== "strict")
     context.io.err(
       'Warning: client_introduction.enforcement is not "strict": whoever reaches the RPC port can register a node and receive the jobs and secrets of every namespace\n',
     );
+  const isApiProtected = isEnforced ? settings.tls?.http : settings.tls?.verify_https_client;
   const open = [
-    ...(isLoopback(httpAddress) ? [] : [`API listens on ${httpAddress}`]),
-    ...(!serverEnabled || isLoopback(rpcAddress) ? [] : [`RPC listens on ${rpcAddress}`]),
+    ...(isApiProtected || isLoopback(httpAddress) ? [] : [`API listens on ${httpAddress}`]),
+    ...(!serverEnabled || settings.tls?.rpc || isLoopback(rpcAddress) ? [] : [`RPC listens on ${rpcAddress}`]),
   ];
   if (open.length === 0) return;
   const danger = isEnforced
@@ -183,11 +195,11 @@ interface Signals {
   readonly second: AbortSignal;
 }
 
-function signals(): Signals {
+function signals(names: readonly NodeJS.Signals[]): Signals {
   const hurry = new AbortController();
   const first = new Promise<string>((resolve) => {
     let count = 0;
-    for (const name of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
+    for (const name of names) {
       process.on(name, () => {
         count++;
         if (count === 1) resolve(name);

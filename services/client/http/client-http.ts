@@ -49,7 +49,8 @@ export class ClientHttp {
   }
 
   /** Resolves with the port on which the server listens. */
-  listen(host: string, port: number): Promise<Result<number>> {
+  listen(host: string, port: number, tls?: { secureHttp(listener: Server): void }): Promise<Result<number>> {
+    tls?.secureHttp(this.#server);
     return new Promise((resolve) => {
       this.#server.once("error", (error: NodeJS.ErrnoException) => {
         const isTaken = error.code === "EADDRINUSE";

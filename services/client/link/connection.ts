@@ -1,4 +1,5 @@
-import { Client, type ClientDuplexStream, credentials, type ServiceError } from "@grpc/grpc-js";
+import type { SecureContext } from "node:tls";
+import { Client, type ClientDuplexStream, credentials, type ServiceError, type VerifyOptions } from "@grpc/grpc-js";
 import { MESSAGE_BYTES_MAX, type Method, REQUEST_BYTES_MAX } from "#core/rpc";
 
 /** The interval between pings. If the server does not answer one, it counts as gone. */
@@ -10,6 +11,11 @@ const RECONNECT_MAX_MS = 5_000;
 /** A stream of messages that are not decoded yet. */
 export type ByteStream = ClientDuplexStream<Buffer, Buffer>;
 
+export interface LinkTls {
+  /** Is called for each connection, because certificates can be reloaded. */
+  toServer(): Required<VerifyOptions> & { readonly secureContext: SecureContext; readonly servername: string };
+}
+
 const asIs = (bytes: Buffer): Buffer => bytes;
 
 /**
@@ -18,20 +24,22 @@ const asIs = (bytes: Buffer): Buffer => bytes;
  */
 export class Connections {
   readonly address: string;
+  readonly #tls: LinkTls | undefined;
   #control: Client | undefined;
   #data: Client | undefined;
 
-  constructor(address: string) {
+  constructor(address: string, tls?: LinkTls) {
+    this.#tls = tls;
     this.address = address;
   }
 
   control(method: Method): ByteStream {
-    this.#control ??= connect(this.address);
+    this.#control ??= connect(this.address, this.#tls);
     return open(this.#control, method);
   }
 
   data(method: Method): ByteStream {
-    this.#data ??= connect(this.address);
+    this.#data ??= connect(this.address, this.#tls);
     return open(this.#data, method);
   }
 
@@ -41,8 +49,13 @@ export class Connections {
   }
 }
 
-function connect(address: string): Client {
-  return new Client(address, credentials.createInsecure(), {
+function connect(address: string, tls: LinkTls | undefined): Client {
+  const secure = tls?.toServer();
+  const channel = secure
+    ? credentials.createFromSecureContext(secure.secureContext, secure)
+    : credentials.createInsecure();
+  return new Client(address, channel, {
+    ...(secure && { "grpc.ssl_target_name_override": secure.servername }),
     "grpc.max_receive_message_length": MESSAGE_BYTES_MAX,
     "grpc.max_send_message_length": REQUEST_BYTES_MAX,
     "grpc.keepalive_time_ms": KEEPALIVE_INTERVAL_MS,

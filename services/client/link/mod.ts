@@ -10,3 +10,4 @@ export type {
   ServerLink,
 } from "./contract.ts";
 export { RpcLink } from "./rpc-link.ts";
+export type { LinkTls } from "./connection.ts";

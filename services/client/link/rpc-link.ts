@@ -23,7 +23,7 @@ import {
   PushReader,
 } from "#core/rpc";
 import { answerCall, type NodeRequests } from "./calls.ts";
-import { Connections } from "./connection.ts";
+import { Connections, type LinkTls } from "./connection.ts";
 import type { AllocationBatch, AllocationUpdate, Heartbeat, Lease, NodeCredentials, ServerLink } from "./contract.ts";
 import { callForDisk } from "./disk-call.ts";
 import { Servers } from "./servers.ts";
@@ -39,6 +39,7 @@ const ANSWERS_AT_ONCE_MAX = 256;
 export interface RpcLinkOptions {
   /** The RPC addresses of the servers, as `host:port`. */
   readonly servers: readonly string[];
+  readonly tls?: LinkTls | undefined;
   readonly region: string;
   readonly introductionToken?: (node: Node) => Result<string> | Promise<Result<string>>;
   /** Answers the requests from servers. Returns undefined until the node is open. */
@@ -161,7 +162,7 @@ export class RpcLink implements ServerLink {
     const address = this.#servers.current;
     if (this.#stream || address === undefined || this.#leaving.signal.aborted) return this.#stream;
     const { region, timers } = this.#options;
-    const connections = new Connections(address);
+    const connections = new Connections(address, this.#options.tls);
     const hooks = {
       told: (down: NodeDown) => this.#told(down),
       ended: (reason: Failure) => this.#lost(connections, reason),

@@ -1,5 +1,5 @@
 import { setMaxListeners } from "node:events";
-import { IncomingMessage } from "node:http";
+import { IncomingMessage, type Server } from "node:http";
 import { type Duplex, Readable } from "node:stream";
 import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from "fastify";
 import { unknownCaller } from "#core/acl";
@@ -73,9 +73,11 @@ export class HttpServer {
   }
 
   /** Resolves with the port on which the server listens. */
-  async listen(host: string, port: number): Promise<Result<number>> {
+  async listen(host: string, port: number, tls?: { secureHttp(listener: Server): void }): Promise<Result<number>> {
+    tls?.secureHttp(this.#app.server);
     try {
-      await this.#app.listen({ host, port });
+      // For "localhost", Fastify would open a second listener, which would not use TLS.
+      await this.#app.listen({ host: tls && host === "localhost" ? "127.0.0.1" : host, port });
       const bound = this.#app.server.address();
       return ok(typeof bound === "object" && bound !== null ? bound.port : port);
     } catch (error) {

@@ -16,7 +16,7 @@ export interface PeersPorts {
   /** The gossip keys, the primary one first. */
   readonly keys: () => readonly Uint8Array[];
   /** With TLS, certificates decide who is a server, and the gossip keys play no part. */
-  readonly tls?: { connect(host: string, port: number): Socket; isServer(stream: ByteStream): boolean } | undefined;
+  readonly tls?: { connect(host: string, port: number): Socket } | undefined;
   readonly timers: Timers;
 }
 
@@ -84,7 +84,7 @@ export class Peers {
     const { identity, tls } = this.#ports;
     stream.on("error", () => undefined);
     if (!this.#isOpen) return stream.refuse("it does not accept other servers");
-    if (tls && !tls.isServer(stream)) return stream.refuse("the caller's certificate is not that of a server");
+    if (tls && !stream.hasServerCertificate) return stream.refuse("the caller's certificate is not that of a server");
     const caller = await this.#inTime(stream, answerGreeting(stream, identity, this.#keys));
     if (!caller.ok) return stream.refuse(caller.failure.message);
     this.#remember(caller.value);

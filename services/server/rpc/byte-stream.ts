@@ -19,6 +19,7 @@ type Done = (error?: Error | null) => void;
 export interface ByteStreamOptions {
   /** The address of the caller. */
   readonly remoteAddress: string;
+  readonly hasServerCertificate?: boolean;
   readonly memory: MemoryPort;
   readonly timers: Timers;
 }
@@ -31,6 +32,7 @@ export class ByteStream extends Duplex {
   /** The address of the caller. If another server relays the stream, it names the original caller. */
   remoteAddress: string;
   readonly memory: MemoryPort;
+  readonly hasServerCertificate: boolean;
   readonly #call: ServerHttp2Stream;
   readonly #timers: Timers;
   readonly #reader: MessageReader;
@@ -45,9 +47,13 @@ export class ByteStream extends Duplex {
     return options.memory.take(STREAM_BYTES) ? new ByteStream(call, options) : undefined;
   }
 
-  private constructor(call: ServerHttp2Stream, { remoteAddress, memory, timers }: ByteStreamOptions) {
+  private constructor(
+    call: ServerHttp2Stream,
+    { remoteAddress, memory, timers, hasServerCertificate = false }: ByteStreamOptions,
+  ) {
     super({ objectMode: true, readableHighWaterMark: 1 });
     this.remoteAddress = remoteAddress;
+    this.hasServerCertificate = hasServerCertificate;
     this.memory = memory;
     this.#call = call;
     this.#timers = timers;

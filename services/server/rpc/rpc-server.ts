@@ -22,6 +22,9 @@ export interface RpcServerOptions {
   readonly disk: (stream: ByteStream) => void;
   readonly http: (stream: ByteStream) => void;
   readonly peer: (stream: ByteStream) => void;
+  readonly tls?:
+    | { secureRpc(listener: NetServer): void; callerIs(role: "server", socket: Socket): boolean }
+    | undefined;
   readonly timers: Timers;
   /** `limits.rpc_max_conns_per_client`; 0 sets no limit of its own. */
   readonly connectionsPerAddress: number;
@@ -48,6 +51,7 @@ export class RpcServer {
     this.#quota = new CallerQuota(options.connectionsPerAddress || CONNECTIONS_MAX);
     this.#listener = createServer({ noDelay: true }, (socket) => this.#connected(socket));
     this.#listener.maxConnections = CONNECTIONS_MAX;
+    options.tls?.secureRpc(this.#listener);
     this.#http2 = createHttp2Server({
       settings: { maxConcurrentStreams: STREAMS_MAX, maxHeaderListSize: HEADER_BYTES_MAX },
       // `RpcMemory` limits the memory. Node's own limit is disabled, because it would refuse the streams of nodes that
@@ -86,7 +90,8 @@ export class RpcServer {
   #opened(session: ServerHttp2Session): void {
     const remoteAddress = session.socket.remoteAddress ?? "";
     const memory = this.#memory.connection(remoteAddress);
-    const { timers } = this.#options;
+    const { timers, tls } = this.#options;
+    const hasServerCertificate = tls?.callerIs("server", session.socket) ?? false;
     this.#sessions.add(session);
     session.once("close", () => this.#sessions.delete(session));
     keepAlive(session, timers);
@@ -95,7 +100,7 @@ export class RpcServer {
       call.on("error", () => undefined);
       if (method === undefined)
         return call.respond({ "content-type": "application/grpc", "grpc-status": UNIMPLEMENTED }, { endStream: true });
-      const stream = ByteStream.accept(call, { remoteAddress, memory, timers });
+      const stream = ByteStream.accept(call, { remoteAddress, memory, timers, hasServerCertificate });
       if (stream === undefined) return call.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
       this.#options[method](stream);
     });

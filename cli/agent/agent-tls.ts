@@ -1,0 +1,132 @@
+import { X509Certificate } from "node:crypto";
+import type { Server, Socket } from "node:net";
+import {
+  connect,
+  createServer,
+  type PeerCertificate,
+  type Server as TlsServer,
+  type TlsOptions,
+  TLSSocket,
+} from "node:tls";
+import { callerOf, CallerQuota } from "#core/api";
+import { type Clock, ok, product, type Result } from "#core/base";
+import type { LinkTls } from "#client/link";
+import type { AgentOptions } from "./options.ts";
+import { hasRole, readTlsFiles, type TlsFiles } from "./tls-files.ts";
+
+/** The time that a caller has for its TLS handshake. */
+const HANDSHAKE_TIMEOUT_MS = 10_000;
+/** The number of unfinished TLS handshakes that one address may have on one port. */
+const HANDSHAKES_MAX = 256;
+
+/** The certificates of an agent, and the listeners and connections that use them. */
+export class AgentTls {
+  readonly #options: AgentOptions;
+  readonly #clock: Clock;
+  readonly #acceptors: TlsServer[] = [];
+  #files: TlsFiles;
+
+  static open(options: AgentOptions, clock: Clock): Result<AgentTls | undefined> {
+    if (!options.settings.tls?.http && !options.settings.tls?.rpc) return ok(undefined);
+    const files = readTlsFiles(options, clock.nowMs());
+    return files.ok ? ok(new AgentTls(options, clock, files.value)) : files;
+  }
+
+  private constructor(options: AgentOptions, clock: Clock, files: TlsFiles) {
+    this.#options = options;
+    this.#clock = clock;
+    this.#files = files;
+  }
+
+  /** Reads the files again for new connections. After a failure, the previous certificates stay in use. */
+  reload(): Result<void> {
+    const files = readTlsFiles(this.#options, this.#clock.nowMs());
+    if (!files.ok) return files;
+    this.#files = files.value;
+    for (const acceptor of this.#acceptors) acceptor.setSecureContext(files.value.options);
+    return ok(undefined);
+  }
+
+  secureHttp(listener: Server): void {
+    this.#secure(listener, { requestCert: this.#options.settings.tls?.verify_https_client ?? false }, () => true);
+  }
+
+  secureRpc(listener: Server): void {
+    const isAgent = (socket: Socket): boolean => this.callerIs("server", socket) || this.callerIs("client", socket);
+    this.#secure(listener, { requestCert: true, ALPNProtocols: ["h2"] }, isAgent);
+  }
+
+  callerIs(role: "server" | "client", socket: Socket): boolean {
+    const raw = socket instanceof TLSSocket && socket.authorized ? socket.getPeerCertificate()?.raw : undefined;
+    return raw !== undefined && hasRole(new X509Certificate(raw), role, this.#options.region);
+  }
+
+  /** Returns the options for a connection that only a server of this region can accept. */
+  toServer(): ReturnType<LinkTls["toServer"]> {
+    const { region } = this.#options;
+    const servername = `server.${region}.${product.name}`;
+    const checkServerIdentity = (_host: string, { raw }: PeerCertificate): Error | undefined =>
+      hasRole(new X509Certificate(raw), "server", region)
+        ? undefined
+        : new Error(`its certificate lacks the name ${servername}`);
+    return { secureContext: this.#files.context, servername, checkServerIdentity, rejectUnauthorized: true };
+  }
+
+  connect(host: string, port: number): Socket {
+    return connect({ ...this.toServer(), host, port, ALPNProtocols: ["h2"] }).setNoDelay();
+  }
+
+  /**
+   * Puts a handshake before the connection handlers of a listener. An HTTPS server would not do, because the API also
+   * serves tunnels and tasks, whose connections do not come through its port and have no handshake of their own.
+   */
+  #secure(listener: Server, options: TlsOptions, isWelcome: (socket: Socket) => boolean): void {
+    const handlers = listener.listeners("connection");
+    const serve = (socket: Socket): void => {
+      for (const handler of handlers) handler.call(listener, socket);
+    };
+    const acceptor = createServer({ ...this.#files.options, ...options, rejectUnauthorized: true });
+    const handshakes = new Handshakes();
+    this.#acceptors.push(acceptor);
+    acceptor.on("tlsClientError", (_error, socket) => socket.destroy());
+    acceptor.on("secureConnection", (socket) => {
+      handshakes.finish(socket);
+      if (isWelcome(socket)) serve(socket);
+      else socket.destroy();
+    });
+    listener.removeAllListeners("connection").on("connection", (socket: Socket) => {
+      if (Reflect.get(socket, "server") !== listener) serve(socket);
+      else if (handshakes.begin(socket)) acceptor.emit("connection", socket);
+      else socket.destroy();
+    });
+  }
+}
+
+/** Limits unfinished handshakes, which the connection limits of HTTP and RPC do not see. */
+class Handshakes {
+  readonly #quota = new CallerQuota(HANDSHAKES_MAX);
+  readonly #pending = new Map<string, () => void>();
+
+  begin(socket: Socket): boolean {
+    const [caller, key] = [callerOf(socket), endpointsOf(socket)];
+    if (!this.#quota.take(caller)) return false;
+    const timer = setTimeout(() => socket.destroy(), HANDSHAKE_TIMEOUT_MS);
+    const release = (): void => {
+      clearTimeout(timer);
+      socket.off("close", release);
+      this.#pending.delete(key);
+      this.#quota.release(caller);
+    };
+    this.#pending.set(key, release);
+    socket.on("error", () => undefined).on("close", release);
+    return true;
+  }
+
+  finish(socket: Socket): void {
+    this.#pending.get(endpointsOf(socket))?.();
+  }
+}
+
+function endpointsOf({ remoteAddress, remotePort, localAddress }: Socket): string {
+  return `${remoteAddress} ${remotePort} ${localAddress}`;
+}

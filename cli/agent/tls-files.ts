@@ -1,0 +1,54 @@
+import { createPrivateKey, X509Certificate } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { createSecureContext, type SecureContext, type SecureContextOptions } from "node:tls";
+import { err, failureOf, ok, product, type Result } from "#core/base";
+import type { AgentOptions } from "./options.ts";
+
+export interface TlsFiles {
+  readonly options: SecureContextOptions;
+  readonly context: SecureContext;
+}
+
+/** Wildcards and the common name do not count, so a role is never granted by accident. */
+export function hasRole(certificate: X509Certificate, role: "server" | "client", region: string): boolean {
+  return [product.name, product.compatibleName].some(
+    (domain) =>
+      certificate.checkHost(`${role}.${region}.${domain}`, { subject: "never", wildcards: false }) !== undefined,
+  );
+}
+
+/** Reads the files of the `tls` block, and refuses them if other agents would. */
+export function readTlsFiles(
+  { settings: { tls = {} }, serverEnabled, region }: AgentOptions,
+  nowMs: number,
+): Result<TlsFiles> {
+  const role = serverEnabled ? "server" : "client";
+  const refused = (reason: string): Result<never> =>
+    err("invalid", `cannot use the certificate ${tls.cert_file}: ${reason}`, {
+      field: "tls",
+      hint: `check the files of the tls block; \`drover tls cert create -${role} -region ${region}\` creates a certificate`,
+    });
+  try {
+    const [ca = "", cert = "", key = ""] = [tls.ca_file, tls.cert_file, tls.key_file].map((path = "") =>
+      readFileSync(path, "utf8"),
+    );
+    const chain = certificatesIn(cert);
+    const [own] = chain;
+    if (!own) return refused("the file contains no certificate in PEM format");
+    if (!own.checkPrivateKey(createPrivateKey(key))) return refused(`${tls.key_file} is not its key`);
+    if (nowMs < Date.parse(own.validFrom) || nowMs > Date.parse(own.validTo))
+      return refused(`it is valid only from ${own.validFrom} to ${own.validTo}`);
+    if (tls.rpc && !hasRole(own, role, region)) return refused(`it lacks the name ${role}.${region}.${product.name}`);
+    if (!certificatesIn(ca).some(({ publicKey }) => chain.some((each) => each.verify(publicKey))))
+      return refused(`no authority in ${tls.ca_file} has signed it`);
+    const options = { ca, cert, key, minVersion: tls.tls_min_version === "tls13" ? "TLSv1.3" : "TLSv1.2" } as const;
+    return ok({ options, context: createSecureContext(options) });
+  } catch (error) {
+    return refused(failureOf(error).message);
+  }
+}
+
+function certificatesIn(pem: string): X509Certificate[] {
+  const blocks = pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
+  return blocks.map((block) => new X509Certificate(block));
+}
