@@ -52,7 +52,7 @@ function regionCapabilities(rules: Rules): ReadonlySet<string> {
   return new Set(granting.flatMap(({ kind, capabilities }) => capabilities.map((name) => `${kind}:${name}`)));
 }
 
-/** No namespace and no variable has a line break in its name, so an asterisk stays on its side. */
+/** Names contain no line breaks, so an asterisk in the namespace cannot match a part of the path, or the reverse. */
 function variableKey(namespace: string, path: string): string {
   return `${namespace}\n${path}`;
 }

@@ -13,7 +13,7 @@ import type { Store } from "#core/store";
 import { ALL_NAMESPACES, type ApiRequest } from "../request.ts";
 import { missingText, namespaceInBody, ownerOf, poolOf, runsOnHost } from "./targets.ts";
 
-/** A glob would also match `*`, and names that contain the separator of the store's keys. */
+/** Other names are denied, because a policy's glob would match even `*` or a name with the store's key separator. */
 const NAMESPACE_NAME = /^[a-zA-Z0-9-]{1,128}$/;
 
 const REGISTRATION_DISABLED = failure(
