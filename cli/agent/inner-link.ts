@@ -27,10 +27,11 @@ interface Parts {
  */
 export function openInnerLink(
   { region, server, disks, client }: Parts,
-  { timers, random, logger }: Machine,
+  { timers, random, logger, rpcTls }: Machine,
 ): InnerLink {
   const link = new MovableLink(inProcessLink(server, disks));
   const remote = new RpcLink({
+    tls: rpcTls,
     servers: [server.peers.address],
     region,
     introductionToken: (node) => introductionOf(node, server),

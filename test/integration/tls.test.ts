@@ -54,6 +54,7 @@ beforeAll(async () => {
   const [first, second] = [await region.add(), await region.add()];
   const joining = `server {\nbootstrap_expect = 2\nretry_join = ["${first.gossipAddress}", "${second.gossipAddress}"]\n}`;
   first.config = second.config = [joining, block("server")];
+  second.config = [...second.config, "client { enabled = true }"];
   await Promise.all([first.start(), second.start()]);
   leader = await until("a leader", async () => {
     const named = await ask(first, "/v1/status/leader");
@@ -62,7 +63,7 @@ beforeAll(async () => {
   writeFileSync(path("client.hcl"), block("client"));
   const args = ["-client", "-config", "client.hcl", "-data-dir", path("client"), "-servers", leader.rpcAddress];
   client = await AgentProcess.start(args, region.folder, undefined, "started");
-  await until("a ready node", async () => (await ask(client, "/v1/nodes")).includes('"ready"'));
+  await until("two ready nodes", async () => (await ask(client, "/v1/nodes")).match(/"ready"/g)?.length === 2);
 }, 120_000);
 
 afterAll(async () => {

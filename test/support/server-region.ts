@@ -72,13 +72,13 @@ export class ServerRegion {
   readonly gossipKey = randomBytes(32).toString("base64");
   readonly servers: RegionServer[] = [];
 
-  private constructor(folder: string) {
+  constructor(folder = mkdtempSync(join(tmpdir(), "drover-region-"))) {
     this.folder = folder;
   }
 
   /** Resolves when the servers have elected a leader. `config` is a further configuration file for all of them. */
   static async start({ count = 3, config = "", folder = "" } = {}): Promise<ServerRegion> {
-    const region = new ServerRegion(folder || mkdtempSync(join(tmpdir(), "drover-region-")));
+    const region = new ServerRegion(folder || undefined);
     for (let added = 0; added < count; added++) await region.add();
     const common = `server {
       bootstrap_expect = ${count}
