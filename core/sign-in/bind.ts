@@ -10,6 +10,7 @@ import { fillPlaceholders, placeholdersOf } from "./name-template.ts";
 type Selector = Result<{ test(claims: MappedClaims): Result<boolean> }>;
 
 const SelectorInput = struct("SelectorInput", { value: map(1, text), list: map(2, list.of(text)) });
+const QUOTED_TEXT = /"(?:[^"\\]|\\.)*"|`[^`]*`/g;
 const selectors = new WeakMap<BindingRule, Selector>();
 
 export function selectorOf(rule: BindingRule): Selector {
@@ -26,14 +27,24 @@ export function grantedToken(store: Store, method: AuthMethod, claims: MappedCla
   const name = fillPlaceholders(method.tokenNameFormat, values).slice(0, LABEL_LENGTH_MAX);
   // Users choose some of their claims, and operators see the name in a terminal.
   const token = { name: name.replace(/[\p{Cc}\p{Cs}]/gu, "?"), global: method.tokenLocality === "global" };
-  const rules = store.signIn.rulesOf(method.name).filter((rule) => matches(rule, claims));
+  const rules = store.signIn
+    .rulesOf(method.name)
+    .filter((rule) => usesMappedClaims(rule, method) && matches(rule, claims));
   if (rules.some(({ bindType }) => bindType === "management")) return ok({ ...token, type: "management" });
   const policies = boundNames(rules, "policy", values).filter((policy) => store.policies.get(policy));
   const roles = boundNames(rules, "role", values).flatMap((role) => store.roles.named(role) ?? []);
   if (policies.length + roles.length > 0) return ok({ ...token, type: "client", policies, roles });
   return err("bad_request", "no role or policy bindings matched", {
-    hint: "ask an operator for a binding rule; with VerboseLogging in the auth method, the server logs your claims",
+    hint: "an operator must check the binding rules, and that their claims are mapped and their roles and policies exist; with VerboseLogging in the auth method, the server logs your claims",
   });
+}
+
+/** A misspelt name equals nothing, so `value.repo != "x"` would otherwise match every user of the provider. */
+function usesMappedClaims({ selector }: BindingRule, { config }: AuthMethod): boolean {
+  const references = selector.replaceAll(QUOTED_TEXT, "").matchAll(/\b(value|list)\.(\w+)/g);
+  return [...references].every(([, kind, name = ""]) =>
+    Object.values((kind === "value" ? config?.claimMappings : config?.listClaimMappings) ?? {}).includes(name),
+  );
 }
 
 /** A selector that takes too long for these claims grants nothing. */

@@ -71,3 +71,15 @@ test("a rate limit affects one key for one period", () => {
     true,
   ]);
 });
+
+test.each([
+  ['value.repository != "value.other"', true],
+  ['value.repo != "acme/shop"', false],
+  ['"banned" not in list.groups', false],
+])("the selector %s grants a token only if it uses mapped claims", (selector, isGranted) => {
+  const store = new Store();
+  store.signIn.putRule(empty(BindingRule, { id: "1", authMethod: "ci", bindType: "management", selector }));
+  const config = empty(AuthMethodConfig, { claimMappings: { repository: "repository" } });
+  const claims = { value: { repository: "acme/shop" }, list: {} };
+  expect(grantedToken(store, empty(AuthMethod, { name: "ci", config }), claims).ok).toBe(isGranted);
+});
