@@ -50,14 +50,14 @@ async function readConfig(context: Context, option: string): Promise<Result<unkn
   const text =
     option === "-" || option.startsWith("@") ? await readInput(context, option.replace(/^@/, "")) : ok(option);
   const config = text.ok ? parseJson(text.value) : text;
-  if (config.ok && typeof config.value === "object") warnAboutUnknownKeys(context, config.value ?? {});
-  return config;
+  if (!config.ok || typeof config.value !== "object") return config;
+  return refuseUnknownKey(config.value ?? {}) ?? config;
 }
 
 /** The API ignores unknown keys, so a misspelt BoundAudiences would silently admit tokens for every audience. */
-function warnAboutUnknownKeys({ io }: Context, config: object): void {
+function refuseUnknownKey(config: object): Result<never> | undefined {
   const known = AuthMethodConfig.entries.map(([name, field]) => wireName(AuthMethodConfig, name, field).toLowerCase());
-  for (const key of Object.keys(config))
-    if (!known.includes(key.toLowerCase()))
-      io.err(`Warning: the configuration key ${JSON.stringify(key)} is unknown and has no effect\n`);
+  const unknown = Object.keys(config).find((key) => !known.includes(key.toLowerCase()));
+  if (unknown === undefined) return undefined;
+  return err("invalid", `the key ${JSON.stringify(unknown)} is unknown; docs/sign-in.md lists the keys`);
 }

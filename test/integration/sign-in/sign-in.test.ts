@@ -172,6 +172,12 @@ test.concurrent("a JWT method discovers its keys and issuer, and takes its rules
   await expect(call(`acl/binding-rule/${rule.ID}`)).rejects.toThrow("404");
 });
 
+test.concurrent("the command refuses a misspelt key in the configuration of a method", async () => {
+  const args = ["acl", "auth-method", "update", "-token", root, "-config", '{"BoundAudience":["a"]}', "public"];
+  const { code, out } = await drover(args, folder, agent.address);
+  expect([code, out]).toEqual([1, expect.stringContaining('the key "BoundAudience" is unknown')]);
+});
+
 test.concurrent("`login` waits for the browser, and works although the old token is invalid", async () => {
   const args = ["login", "-method", "secret", "-oidc-callback-addr", callbackAddress, "-t", "{{.SecretID}}"];
   const env = { DROVER_ADDR: agent.address, DROVER_TOKEN: randomUUID(), BROWSER: "/nonexistent" };
