@@ -1,6 +1,7 @@
 import { celEnv, type CelInput, celType, isCelError, parse, plan } from "@bufbuild/cel";
 import { strings } from "@bufbuild/cel/ext";
 import { err, failureOf, ok, type Result } from "#core/base";
+import { type Reference, unknownField } from "./fields.ts";
 
 type Expression = ReturnType<typeof parse>["expr"];
 
@@ -10,14 +11,17 @@ export type Condition = (valueOf: (variable: string) => CelInput) => Result<bool
 const environment = celEnv({ funcs: strings });
 const TYPE_NAMES = ["bool", "bytes", "double", "int", "list", "map", "null_type", "string", "type", "uint"];
 
-/** Refuses unknown variables and functions, which CEL would notice only when a job reaches them. */
+/** Refuses unknown variables, fields and functions, which CEL would notice only when a job reaches them. */
 export function compileCondition(text: string, variables: readonly string[]): Result<Condition> {
   try {
     const parsed = parse(text);
-    const used = [...new Set(variablesIn(parsed.expr))].filter((name) => !TYPE_NAMES.includes(name));
+    const references = referencesIn(parsed.expr);
+    const used = [...new Set(references.map(([variable]) => variable))].filter((name) => !TYPE_NAMES.includes(name));
     const unknown = used.find((name) => !variables.includes(name));
     if (unknown !== undefined)
       return err("invalid", `There is no variable "${unknown}". This rule can use ${variables.join(", ")}.`);
+    const mistake = references.map(unknownField).find(Boolean);
+    if (mistake !== undefined) return err("invalid", mistake);
     const program = plan(environment, parsed);
     return ok((valueOf) => truthOf(() => program(Object.fromEntries(used.map((name) => [name, valueOf(name)])))));
   } catch (error) {
@@ -41,21 +45,29 @@ function truthOf(evaluate: () => ReturnType<ReturnType<typeof plan>>): Result<bo
   }
 }
 
-/** Lists the variables that an expression does not define itself. Throws if it calls an unknown function. */
-function variablesIn(expression: Expression | undefined): string[] {
+/** Lists the uses of variables that an expression does not define. Throws if it calls an unknown function. */
+function referencesIn(expression: Expression | undefined): Reference[] {
   if (expression === undefined) return [];
   const { case: kind, value } = expression.exprKind;
-  if (kind === "identExpr") return [value.name];
-  if (kind === "selectExpr") return variablesIn(value.operand);
-  if (kind === "listExpr") return value.elements.flatMap(variablesIn);
-  if (kind === "callExpr") return [receiverOf(value.function, value.target), ...value.args].flatMap(variablesIn);
+  const reference = referenceOf(expression);
+  if (reference) return [reference];
+  if (kind === "selectExpr") return referencesIn(value.operand);
+  if (kind === "listExpr") return value.elements.flatMap(referencesIn);
+  if (kind === "callExpr") return [receiverOf(value.function, value.target), ...value.args].flatMap(referencesIn);
   if (kind === "structExpr")
     return value.entries
       .flatMap((entry) => [entry.keyKind.case === "mapKey" ? entry.keyKind.value : undefined, entry.value])
-      .flatMap(variablesIn);
+      .flatMap(referencesIn);
   if (kind !== "comprehensionExpr") return [];
   const own = [value.iterVar, value.iterVar2, value.accuVar];
-  return [...variablesIn(value.iterRange), ...variablesIn(value.loopStep).filter((name) => !own.includes(name))];
+  return [...referencesIn(value.iterRange), ...referencesIn(value.loopStep).filter(([name]) => !own.includes(name))];
+}
+
+function referenceOf({ exprKind: { case: kind, value } }: Expression): Reference | undefined {
+  if (kind === "identExpr") return [value.name];
+  if (kind !== "selectExpr") return undefined;
+  const owner = value.operand && referenceOf(value.operand);
+  return owner && [...owner, value.field];
 }
 
 /** In a call such as `strings.quote(x)`, the first word belongs to the name of the function and is no variable. */

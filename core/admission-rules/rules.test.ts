@@ -74,6 +74,7 @@ test.each<[string, Partial<Task>]>([
 test.each([
   "'release' in caller.Roles && !caller.Management && ns.Meta.tier == '1' && operation == 'register'",
   "previous.TaskGroups[0].Tasks[0].User == 'old' && diff.TaskGroups[0].Tasks[0].Fields[0].Name == 'User'",
+  "[{'own': 1}].all(job, job.own == 1)",
   "group.Count * task.Resources.MemoryMB > 0 && type(job.Priority) == int",
   "task.Artifacts == [] && task.Meta == {} && task.Vault == null && size(job.Payload) == 0",
   "task.Config.image.split(':')[1].matches('^[0-9]+$') && strings.quote('a') != 'a'",
@@ -82,14 +83,18 @@ test.each([
   expect(violations(rule(`!(${condition})`))).toMatchObject([{ message: "No." }]);
 });
 
-test.each([rule("job.Missing == 1"), rule("1 / 0 == 1"), rule("'true'"), rule("true", 'when = "job.Missing"')])(
-  "%s counts as violated",
-  (text) => {
-    expect(violations(text)[0]?.message).toContain("could not be evaluated");
-  },
-);
+test.each([
+  rule("job.Meta.missing == 1"),
+  rule("1 / 0 == 1"),
+  rule("'true'"),
+  rule("true", 'when = "job.Meta.missing"'),
+])("%s counts as violated", (text) => {
+  expect(violations(text)[0]?.message).toContain("could not be evaluated");
+});
 
 test.each([
+  [rule("job.priority <= 50"), 'job has no field "priority". Did you mean "Priority"?'],
+  [rule("!has(task.Resources.Weight)"), 'task.Resources has no field "Weight". Its fields are'],
   [rule("1 +"), "column 3 of the condition"],
   [rule("!has(tsk.User)"), 'no variable "tsk"'],
   [rule("task.User.beginsWith('a')"), 'no function "beginsWith"'],
