@@ -57,3 +57,9 @@ test("an agent without TLS that is called over https is told apart from one that
     failure: { hint: `the agent does not use TLS: try ${address.replace("https", "http")}` },
   });
 });
+
+test.each(["secret\r", "“secret”"])("the token %j is refused before it is sent", async (token) => {
+  const sender = new HttpTransport({ address: "http://127.0.0.1:1", token });
+  for (const answer of [await sender.send({ method: "GET", path: "/" }), await sender.openSocket("/")])
+    expect(answer).toMatchObject({ failure: { hint: expect.stringContaining("Secret ID") as string } });
+});

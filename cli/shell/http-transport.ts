@@ -127,6 +127,10 @@ export class HttpTransport implements ApiTransport {
   #target(
     path: string,
   ): Result<{ start: typeof httpRequest; options: { isPlain: boolean } & Record<string, unknown> }> {
+    if (/[^\t -~]/.test(this.#token))
+      return err("invalid", "the token contains a line break or another invalid character", {
+        hint: "set -token, DROVER_TOKEN or NOMAD_TOKEN to only the Secret ID",
+      });
     if (this.#unix) return ok({ start: httpRequest, options: { ...this.#unix, isPlain: false, path } });
     const url = URL.canParse(this.#address) ? new URL(this.#address) : undefined;
     if (url?.protocol !== "http:" && url?.protocol !== "https:") {
