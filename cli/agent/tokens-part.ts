@@ -9,6 +9,8 @@ import type { AgentOptions } from "./options.ts";
 import { tokenOptions } from "./token-settings.ts";
 
 const RESET_FILE = "server/acl-bootstrap-reset";
+const ACCESS_CONTROL_OFF =
+  "this region has ACL tokens, but access control is off, so every request is allowed; set acl { enabled = true } to turn it on";
 
 export function openTokens(
   { settings }: AgentOptions,
@@ -27,7 +29,11 @@ export function openTokens(
   };
   const tokens = new Tokens(ports, tokenOptions(settings));
   keyring.addUser(tokens);
-  consensus.onLeadership(({ isEstablished }) => tokens.collector.lead(isEstablished));
+  consensus.onLeadership(({ isEstablished }) => {
+    tokens.collector.lead(isEstablished);
+    if (isEstablished && !settings.acl?.enabled && consensus.store.tokens.rows.size > 0)
+      ports.logger.warn(ACCESS_CONTROL_OFF);
+  });
   return tokens;
 }
 

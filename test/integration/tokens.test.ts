@@ -24,9 +24,9 @@ const folder = mkdtempSync(join(tmpdir(), "drover-tokens-"));
 const root = randomUUID();
 let agent: AgentProcess;
 
-async function start(): Promise<void> {
+async function start(flags = ["-acl-enabled"]): Promise<void> {
   agent = await AgentProcess.start(
-    ["-acl-enabled", "-config", "agent.hcl", "-data-dir", join(folder, "data")],
+    [...flags, "-config", "agent.hcl", "-data-dir", join(folder, "data")],
     folder,
     undefined,
     "health",
@@ -165,4 +165,12 @@ test("a file with the right index allows exactly one more bootstrap", async () =
   expect(await bootstrapWith(CreateIndex + 1)).toContain("Invalid bootstrap reset index");
   expect(await bootstrapWith(CreateIndex)).toContain("SecretID");
   expect(await bootstrapWith(CreateIndex)).toContain("Invalid bootstrap reset index");
+});
+
+test("a server with tokens warns if it is restarted without access control", async () => {
+  const warning = "has ACL tokens, but access control is off";
+  expect(agent.output).not.toContain(warning);
+  await agent.stop();
+  await start([]);
+  await until("the warning", async () => agent.output.includes(warning));
 });
