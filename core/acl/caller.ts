@@ -44,7 +44,7 @@ export function lacking({ kind }: Caller, need: string): Failure {
 }
 
 function adviceFor(kind: Caller["kind"]): string {
-  if (kind === "anonymous") return "it has no token, so set NOMAD_TOKEN or use -token";
+  if (kind === "anonymous") return "it has no token, so set DROVER_TOKEN (or NOMAD_TOKEN) or use -token";
   if (kind === "workload") return "bind a policy to the job with `drover acl policy apply -namespace NAME -job ID`";
   if (kind === "node") return "a node may read only what its tasks may read";
   return "ask an administrator for it (`drover acl token self` shows your policies)";

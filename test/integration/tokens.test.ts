@@ -100,6 +100,23 @@ test("a caller cannot tell foreign tokens, policies and roles from missing ones"
   expect(await read("policies")).toBe(before);
 });
 
+test("commands point out policies and namespaces that do not exist", async () => {
+  writeFileSync(join(folder, "rule.hcl"), 'rule "r" { require = "true" message = "No." }');
+  await call("namespace", { Name: "shop" });
+  const apply = `policy apply -token ${root} -level advisory -namespaces shop,shpo,team-* rule rule.hcl`;
+  const { out } = await drover(apply.split(" "), folder, agent.address);
+  const created = await acl("token create -policy one -policy tow");
+  expect((out + created).match(/\S+(?= does not exist)/g)).toEqual(['"shpo"', '"tow"']);
+});
+
+test("a denial in the default namespace suggests -namespace if that would help", async () => {
+  await call("acl/policy/shop", { Name: "shop", Rules: 'namespace "shop" { policy = "read" }' });
+  const hintFor = async (policy: string) =>
+    (await send("jobs", (await newToken({ Policies: [policy] })).SecretID)).headers.get("x-drover-hint");
+  expect(await hintFor("shop")).toContain("-namespace");
+  expect(await hintFor("one")).not.toContain("-namespace");
+});
+
 test("system gc removes expired tokens", async () => {
   const token = await newToken({ ExpirationTTL: "1ms" });
   await until("the token has expired", async () => !(await send("acl/token/self", token.SecretID)).ok);

@@ -32,7 +32,10 @@ export const methodFlags: readonly Flag[] = [
 export async function methodBody(context: Context, name: string, isDefault: boolean): Promise<Result<string>> {
   const { flags } = context;
   const config = await readConfig(context, flags.text("config") ?? "null");
-  if (!config.ok) return err("invalid", `Error loading configuration: ${config.failure.message}`);
+  if (!config.ok)
+    return err("invalid", `Error loading configuration: ${config.failure.message}`, {
+      hint: "-config takes JSON, or @FILE to read it from a file",
+    });
   return ok(
     JSON.stringify({
       Name: name,

@@ -1,5 +1,5 @@
 import { type Command, type Context, failUsage, jsonAndTemplateFlags } from "#cli/shell";
-import { grantFlags, roleLinks, showToken } from "./tokens.ts";
+import { grantFlags, hintAtMissingPolicies, roleLinks, showToken } from "./tokens.ts";
 
 export const command: Command = {
   path: ["acl", "token", "create"],
@@ -27,5 +27,7 @@ async function run(context: Context): Promise<number> {
     Roles: roleLinks(flags),
     ExpirationTTL: flags.text("ttl"),
   });
-  return showToken(context, await api.call("acl.token.create", { body }), "Error creating token: ");
+  const answer = await api.call("acl.token.create", { body });
+  if (answer.ok) await hintAtMissingPolicies(context);
+  return showToken(context, answer, "Error creating token: ");
 }

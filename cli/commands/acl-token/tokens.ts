@@ -2,7 +2,7 @@ import type { ApiResponse } from "#core/api";
 import type { Result } from "#core/base";
 import { AclToken } from "#core/model";
 import { tokenText } from "#cli/render";
-import { type Context, type Flag, type Flags, showAnswer } from "#cli/shell";
+import { type Context, type Flag, type Flags, hint, showAnswer } from "#cli/shell";
 
 export const grantFlags: readonly Flag[] = [
   { name: "name", type: "text", value: "name", help: "Says who or what uses the token." },
@@ -34,4 +34,16 @@ export async function showToken(context: Context, answer: Result<ApiResponse>, p
     decode: (response) => api.objectOf(response, AclToken),
     text: tokenText,
   });
+}
+
+/** The API accepts policies that do not exist yet, so a misspelt name would otherwise go unnoticed. */
+export async function hintAtMissingPolicies(context: Context): Promise<void> {
+  for (const name of context.flags.list("policy").filter(Boolean)) {
+    const policy = await context.api.call("acl.policy.read", { params: { name } });
+    if (!policy.ok && policy.failure.code === "not_found")
+      hint(
+        context,
+        `the policy ${JSON.stringify(name)} does not exist yet; \`drover acl policy list\` shows those that do`,
+      );
+  }
 }

@@ -1,6 +1,6 @@
 import { AclToken } from "#core/model";
 import { type Command, type Context, fail, failUsage, jsonAndTemplateFlags } from "#cli/shell";
-import { grantFlags, roleLinks, showToken } from "./tokens.ts";
+import { grantFlags, hintAtMissingPolicies, roleLinks, showToken } from "./tokens.ts";
 
 export const command: Command = {
   path: ["acl", "token", "update"],
@@ -19,11 +19,9 @@ async function run(context: Context): Promise<number> {
   const known = await context.api.read("acl.token.read", AclToken, { params: { id } });
   if (!known.ok) return fail(context, "Error fetching token: ", known.failure);
   const body = JSON.stringify(changed(known.value, context));
-  return showToken(
-    context,
-    await context.api.call("acl.token.update", { params: { id }, body }),
-    "Error updating token: ",
-  );
+  const answer = await context.api.call("acl.token.update", { params: { id }, body });
+  if (answer.ok) await hintAtMissingPolicies(context);
+  return showToken(context, answer, "Error updating token: ");
 }
 
 function changed(known: AclToken, { flags }: Context): object {

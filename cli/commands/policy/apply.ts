@@ -1,6 +1,6 @@
-import { enforcementLevels } from "#core/model";
+import { enforcementLevels, Namespace } from "#core/model";
 import { encodeValue } from "#core/wire";
-import { type Command, type Context, fail, failUsage } from "#cli/shell";
+import { type Command, type Context, fail, failUsage, hint } from "#cli/shell";
 import { readPolicyFile } from "./policy-file.ts";
 
 export const command: Command = {
@@ -45,5 +45,18 @@ async function run(context: Context): Promise<number> {
   const answer = await api.call("admission.policy.put", { params: { name }, body });
   if (!answer.ok) return fail(context, "Error applying policy: ", answer.failure);
   io.out(`Policy ${JSON.stringify(name)} is now ${level} in ${namespaces.join(", ") || "all namespaces"}\n`);
+  await hintAtUnknownNamespaces(context, namespaces);
   return 0;
+}
+
+/** A misspelt name would leave the intended namespace without the policy. */
+async function hintAtUnknownNamespaces(context: Context, patterns: readonly string[]): Promise<void> {
+  for (const name of patterns.filter((pattern) => !pattern.endsWith("*"))) {
+    const namespace = await context.api.read("namespace.read", Namespace, { params: { name } });
+    if (!namespace.ok && namespace.failure.code === "not_found")
+      hint(
+        context,
+        `the namespace ${JSON.stringify(name)} does not exist yet; \`drover namespace list\` shows those that do`,
+      );
+  }
 }

@@ -88,7 +88,7 @@ function inNamespaces({ source, anyOf }: NamespaceAccess, request: ApiRequest, s
     const { namespace } = request;
     const isAllowed =
       namespace === ALL_NAMESPACES ? isAllowedAnywhere(anyOf, request) : isAllowedIn(namespace, anyOf, request);
-    return verdict(filtered, isAllowed, () => needIn(namespace, anyOf));
+    return verdict(filtered, isAllowed, () => needIn(anyOf, request));
   }
   if (source !== "job" && source !== "volume") return onOwnedObject(source, anyOf, request, store);
   // Strangers must not be able to make the server parse large bodies.
@@ -100,7 +100,7 @@ function inNamespaces({ source, anyOf }: NamespaceAccess, request: ApiRequest, s
 function inOneNamespace(anyOf: Alternatives, request: ApiRequest): Verdict {
   const { namespace } = request;
   const confined = showing(request, (other) => other === namespace);
-  return verdict(confined, isAllowedIn(namespace, anyOf, request), () => needIn(namespace, anyOf));
+  return verdict(confined, isAllowedIn(namespace, anyOf, request), () => needIn(anyOf, request));
 }
 
 /** An object that the caller may not read gets exactly the answer of one that does not exist. */
@@ -174,8 +174,10 @@ function isMet(anyOf: Alternatives, has: (capability: NamespaceCapability) => bo
   return anyOf.some((needed) => (typeof needed === "string" ? has(needed) : needed.every(has)));
 }
 
-function needIn(namespace: string, anyOf: Alternatives): string {
-  return `${capabilityText(anyOf)} in namespace ${JSON.stringify(namespace)}`;
+function needIn(anyOf: Alternatives, request: ApiRequest): string {
+  const need = `${capabilityText(anyOf)} in namespace ${JSON.stringify(request.namespace)}`;
+  const mayHaveForgotten = request.namespace === "default" && isAllowedAnywhere(anyOf, request);
+  return mayHaveForgotten ? `${need} (you have it in another namespace, which -namespace selects)` : need;
 }
 
 function capabilityText(anyOf: Alternatives): string {
