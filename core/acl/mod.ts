@@ -4,7 +4,6 @@ export { Callers } from "./callers.ts";
 export type { NamespaceCapability, PoolCapability, RegionCapability, VariableCapability } from "./capabilities.ts";
 export { refuseJobContent } from "./job-access.ts";
 export { NamespaceIndexes } from "./namespace-indexes.ts";
-export { globMatches } from "./pattern-table.ts";
 export { compileRules, Permissions } from "./permissions.ts";
 export { parseRules } from "./rules.ts";
 export { rulesJson } from "./rules-json.ts";

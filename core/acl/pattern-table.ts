@@ -42,10 +42,6 @@ export class PatternTable {
   }
 }
 
-export function globMatches(pattern: string, name: string): boolean {
-  return pattern.includes("*") ? matches(globOf([pattern, DENIED]), name) : pattern === name;
-}
-
 function globOf([pattern, capabilities]: readonly [string, Capabilities]): Glob {
   const [prefix = "", ...inner] = pattern.split("*");
   const suffix = inner.pop() ?? "";

@@ -1,4 +1,4 @@
-import { err, ok, type Result } from "#core/base";
+import { err, matchesGlob, ok, type Result } from "#core/base";
 import { type AdmissionPolicy, enforcementLevels } from "#core/model";
 
 /** The file of an admission policy may have this many characters. */
@@ -37,5 +37,5 @@ function refuse(field: string, message: string): Result<never> {
 
 export function appliesToNamespace({ namespaces }: AdmissionPolicy, namespace: string): boolean {
   if (namespaces === null || namespaces.length === 0) return true;
-  return namespaces.some((name) => (name.endsWith("*") ? namespace.startsWith(name.slice(0, -1)) : name === namespace));
+  return namespaces.some((pattern) => matchesGlob(namespace, pattern));
 }

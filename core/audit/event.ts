@@ -1,4 +1,4 @@
-import { globMatches } from "#core/acl";
+import { matchesGlob } from "#core/base";
 
 /** Describes a request in the audit log. It contains no token and no body. */
 export interface AuditEvent {
@@ -38,5 +38,5 @@ export function isFilteredOut({ event, path, method }: AuditEvent, filters: read
 }
 
 function matches(text: string, patterns: readonly string[] = []): boolean {
-  return patterns.some((pattern) => globMatches(pattern, text));
+  return patterns.some((pattern) => matchesGlob(text, pattern));
 }

@@ -36,6 +36,7 @@ export {
   ok,
   orThrow,
 } from "./failure.ts";
+export { matchesGlob } from "./glob.ts";
 export { Heap } from "./heap.ts";
 export { isUuid, shortId, UUID_BYTES, uuidBytesFrom, uuidFromBytes, uuidFrom, uuidToBytes } from "./ids.ts";
 export { nearest } from "./nearest.ts";

@@ -1,3 +1,4 @@
+import { matchesGlob } from "#core/base";
 import { codeOf, type Job, nodeEligibilities, nodeStatuses } from "#core/model";
 import type { Store } from "#core/store";
 
@@ -56,18 +57,4 @@ export class Candidacy {
 /** Whether a name matches one of the patterns, in which `*` stands for any characters. */
 export function matchesAny(name: string, globs: readonly string[]): boolean {
   return globs.some((glob) => matchesGlob(name, glob));
-}
-
-function matchesGlob(name: string, glob: string): boolean {
-  const [first, ...rest] = glob.split("*") as [string, ...string[]];
-  if (rest.length === 0) return name === glob;
-  if (!name.startsWith(first)) return false;
-  const last = rest.pop() as string;
-  let at = first.length;
-  for (const part of rest) {
-    const found = name.indexOf(part, at);
-    if (found === -1) return false;
-    at = found + part.length;
-  }
-  return name.length - last.length >= at && name.endsWith(last);
 }

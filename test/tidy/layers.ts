@@ -27,7 +27,7 @@ export const coreLayers: Readonly<Record<string, readonly string[]>> = {
   fsm: [...nounsOnWire, "store", "diff", "keyring", "sign-in", "tokens", "variables"],
   hcl: ["base", "values"],
   jobspec: [...nounsOnWire, "hcl"],
-  audit: ["acl"],
+  audit: ["base"],
   admission: nouns,
   "admission-rules": [...nounsOnWire, "admission", "diff", "drivers", "hcl"],
   config: [...nouns, "hcl"],
