@@ -8,7 +8,7 @@ export { type Context, fail, failUsage, hint, uiHint } from "./context.ts";
 export { type Flag, Flags } from "./flags.ts";
 export { runProcess } from "./main.ts";
 export { runCommand } from "./run.ts";
-export { readInput, readTextFile } from "./text-file.ts";
+export { readInput, readTextFile, writeNewFile } from "./text-file.ts";
 export { untilAnswered } from "./until-answered.ts";
 export { listFlags, nextPageHint, pageQuery } from "./pages.ts";
 export { commandFlags, runRemoteCommand } from "./remote-command.ts";

@@ -1,4 +1,4 @@
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { err, failure, FailureError, failureOf, ok, type Result } from "#core/base";
 import type { Context } from "./context.ts";
 
@@ -22,5 +22,17 @@ export async function readInput({ io }: Context, path: string): Promise<Result<s
   } catch (error) {
     const isMissing = (error as NodeJS.ErrnoException).code === "ENOENT";
     return err("invalid", isMissing ? `open ${path}: no such file or directory` : failureOf(error).message);
+  }
+}
+
+/** Fails if the file exists, so that an example never replaces the user's work. */
+export function writeNewFile(path: string, text: string, mode = 0o666): Result<void> {
+  try {
+    writeFileSync(path, text, { flag: "wx", mode });
+    return ok(undefined);
+  } catch (error) {
+    return err("io", `Failed to write ${JSON.stringify(path)}: ${failureOf(error).message}`, {
+      hint: "name another file",
+    });
   }
 }

@@ -1,7 +1,5 @@
-import { writeFileSync } from "node:fs";
 import { examplePolicy } from "#core/admission";
-import { failureOf } from "#core/base";
-import { type Command, type Context, fail, failUsage } from "#cli/shell";
+import { type Command, type Context, fail, failUsage, writeNewFile } from "#cli/shell";
 
 const DEFAULT_NAME = "example.policy.hcl";
 
@@ -19,11 +17,8 @@ async function run(context: Context): Promise<number> {
   const { args, io } = context;
   if (args.length > 1) return failUsage(context, "This command takes no arguments or one: <filename>");
   const path = args[0] ?? DEFAULT_NAME;
-  try {
-    writeFileSync(path, examplePolicy, { flag: "wx" });
-  } catch (error) {
-    return fail(context, `Failed to write ${JSON.stringify(path)}: `, failureOf(error));
-  }
+  const written = writeNewFile(path, examplePolicy);
+  if (!written.ok) return fail(context, "", written.failure);
   io.out(`Example policy written to ${path}\n`);
   return 0;
 }

@@ -1,9 +1,8 @@
-import { writeFileSync } from "node:fs";
-import { failure, failureOf, orThrow } from "#core/base";
+import { orThrow } from "#core/base";
 import { parseQuotaFile } from "#core/jobspec";
 import { QuotaSpec } from "#core/model";
 import { encodeJson, indentJson } from "#core/wire";
-import { type Command, type Context, fail, failUsage } from "#cli/shell";
+import { type Command, type Context, fail, failUsage, writeNewFile } from "#cli/shell";
 
 export const command: Command = {
   path: ["quota", "init"],
@@ -20,12 +19,8 @@ async function run(context: Context): Promise<number> {
   const isJson = context.flags.bool("json");
   const path = context.args[0] ?? (isJson ? "spec.json" : "spec.hcl");
   const text = isJson ? `${indentJson(encodeJson(QuotaSpec, orThrow(parseQuotaFile(EXAMPLE, "example"))))}\n` : EXAMPLE;
-  try {
-    writeFileSync(path, text, { flag: "wx" });
-  } catch (error) {
-    const reason = failure("io", failureOf(error).message, { hint: "name another file" });
-    return fail(context, `Failed to write ${JSON.stringify(path)}: `, reason);
-  }
+  const written = writeNewFile(path, text);
+  if (!written.ok) return fail(context, "", written.failure);
   context.io.out(`Example quota specification written to ${path}\n`);
   return 0;
 }

@@ -1,6 +1,4 @@
-import { writeFileSync } from "node:fs";
-import { failure, failureOf } from "#core/base";
-import { type Command, type Context, fail, failUsage } from "#cli/shell";
+import { type Command, type Context, fail, failUsage, writeNewFile } from "#cli/shell";
 
 export const command: Command = {
   path: ["var", "init"],
@@ -39,12 +37,8 @@ async function run(context: Context): Promise<number> {
   const example = examples.get(format);
   if (example === undefined) return failUsage(context, 'Invalid value for "-out"; valid values are [hcl, json]');
   const path = args[0] ?? `spec.nv.${format}`;
-  try {
-    writeFileSync(path, example, { flag: "wx", mode: 0o600 });
-  } catch (error) {
-    const reason = failure("io", failureOf(error).message, { hint: "name another file" });
-    return fail(context, `Failed to write ${JSON.stringify(path)}: `, reason);
-  }
+  const written = writeNewFile(path, example, 0o600);
+  if (!written.ok) return fail(context, "", written.failure);
   if (!flags.bool("quiet")) io.out(`Example variable specification written to ${path}\n`);
   return 0;
 }

@@ -1,7 +1,5 @@
-import { writeFileSync } from "node:fs";
-import { failure, failureOf } from "#core/base";
 import { csiNotBuilt } from "#core/jobspec";
-import { type Command, type Context, fail, failUsage } from "#cli/shell";
+import { type Command, type Context, fail, failUsage, writeNewFile } from "#cli/shell";
 import { typeFlag, typeOf } from "./find.ts";
 
 export const command: Command = {
@@ -61,12 +59,8 @@ async function run(context: Context): Promise<number> {
   if (type.value === "csi") return fail(context, "", csiNotBuilt().failure);
   const isJson = flags.bool("json");
   const path = args[0] ?? (isJson ? "volume.json" : "volume.hcl");
-  try {
-    writeFileSync(path, isJson ? `${JSON.stringify(JSON_FORM, null, 2)}\n` : HCL, { flag: "wx" });
-  } catch (error) {
-    const reason = failure("io", failureOf(error).message, { hint: "name another file" });
-    return fail(context, `Failed to write ${JSON.stringify(path)}: `, reason);
-  }
+  const written = writeNewFile(path, isJson ? `${JSON.stringify(JSON_FORM, null, 2)}\n` : HCL);
+  if (!written.ok) return fail(context, "", written.failure);
   if (!flags.bool("quiet")) io.out(`Example volume specification written to ${path}\n`);
   return 0;
 }
