@@ -3,3 +3,4 @@
  * An expression names fields as the API spells them.
  */
 export { compileFilter } from "./compile.ts";
+export { filterFields } from "./fields.ts";

@@ -1,5 +1,6 @@
 import { err, type Result } from "#core/base";
-import type { BindingRule } from "#core/model";
+import { filterFields } from "#core/filter";
+import type { AuthMethod, BindingRule } from "#core/model";
 import type { Store } from "#core/store";
 import { firstRefusal, LABEL_LENGTH_MAX, NAME_FORM, NAME_HINT } from "#core/tokens";
 import { selectorOf } from "./bind.ts";
@@ -21,6 +22,7 @@ export function checkBindingRule({ signIn }: Store, rule: BindingRule): Result<n
   const { authMethod, bindType, bindName } = rule;
   const [method, known, selector] = [signIn.methods.get(authMethod), signIn.rules.get(rule.id), selectorOf(rule)];
   const unknown = method && unknownPlaceholder(bindName, method.config);
+  const unmapped = method && selector.ok ? unmappedClaim(rule, method) : undefined;
   const sample = fillPlaceholders(bindName, new Map(placeholdersOf(bindName).map((name) => [name, "x"])));
   const isManagement = bindType === "management";
   return firstRefusal("binding rule", [
@@ -49,7 +51,22 @@ export function checkBindingRule({ signIn }: Store, rule: BindingRule): Result<n
       `selector is invalid: ${selector.ok ? "" : selector.failure.message}`,
       'write tests such as value.user == "ada" or "ops" in list.groups',
     ],
+    [
+      unmapped !== undefined,
+      `the selector uses the unknown variable ${unmapped}`,
+      "correct the name, or add the claim to the method's ClaimMappings (value.NAME) or ListClaimMappings (list.NAME)",
+    ],
   ]);
+}
+
+/** With a misspelt name, a selector such as `"guests" not in list.grups` would match every user. */
+function unmappedClaim({ selector }: BindingRule, { config }: AuthMethod): string | undefined {
+  if (selector === "") return undefined;
+  const namesIn = (kind: string | undefined): string[] =>
+    Object.values((kind === "list" ? config?.listClaimMappings : config?.claimMappings) ?? {});
+  return filterFields(selector)
+    .find(([kind, name]) => name !== undefined && !namesIn(kind?.toLowerCase()).includes(name))
+    ?.join(".");
 }
 
 /** The state machine runs these checks, because the method or the rule may be deleted while the write is on its way. */

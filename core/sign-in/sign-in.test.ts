@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { AclPolicy, AuthMethod, AuthMethodConfig, BindingRule } from "#core/model";
+import { AclPolicy, AuthMethod, AuthMethodConfig, BindingRule, StoredAuthMethod } from "#core/model";
 import { empty } from "#core/schema";
 import { Store } from "#core/store";
-import { claimsFault, grantedToken, isAllowedRedirect, mappedClaims, RateWindow } from "./mod.ts";
+import { checkBindingRule, claimsFault, grantedToken, isAllowedRedirect, mappedClaims, RateWindow } from "./mod.ts";
 
 test.each([
   [{ exp: 941 }, {}, true],
