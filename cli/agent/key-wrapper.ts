@@ -9,7 +9,7 @@ export interface OpenWrapper {
   readonly close: () => void;
 }
 
-/** Connects to the providers that the `keyring` blocks name. Keys on disk can always be read, so that they can move. */
+/** Connects to the providers that the `keyring` blocks name. Keys on disk stay readable, so they can be migrated. */
 export async function openKeyWrapper(
   { keyring: blocks = {} }: AgentSettings,
   keystore: string,

@@ -16,7 +16,7 @@ interface Combination {
   readonly policyNames: readonly string[];
 }
 
-/** Finds the permissions of callers who have proved who they are. No answer is ever older than the store. */
+/** Finds the permissions of callers who have proved who they are. Every change of the store applies at once. */
 export class Callers {
   /** Rows never change, so entries that are keyed by a row disappear when it is replaced. */
   readonly #rules = new WeakMap<AclPolicy, Rules>();

@@ -19,7 +19,7 @@ const DENIED: Capabilities = new Set([DENY]);
 export class PatternTable {
   readonly #merged = new Map<string, Capabilities>();
   readonly #globs: readonly Glob[];
-  /** Everything that the table contains for any name. */
+  /** The capabilities of all rules together, whatever their patterns. */
   readonly anywhere: Capabilities;
 
   constructor(rules: readonly (readonly [pattern: string, capabilities: readonly string[]])[]) {

@@ -82,7 +82,7 @@ export class View {
     if (unknown !== undefined) return new Unreadable(`contains the unknown setting ${JSON.stringify(unknown)}`);
     return this.#map(declared, (read, key) => {
       const value = ownMember(written, key) ?? undefined;
-      // Reading may split a text in the middle of a reference, as it does for devices.
+      // This check comes first, because parsing a setting such as a device may split a `${…}` and so hide it.
       if (this.#untyped(value) === interpolated) return interpolated;
       const setting = read(value, key);
       return setting.ok ? this.#untyped(setting.value) : new Unreadable(`is not valid: ${setting.failure.message}`);

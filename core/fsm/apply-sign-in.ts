@@ -11,7 +11,7 @@ function putMethod(applying: Applying, method: StoredAuthMethod): Result<Outcome
   return ok({});
 }
 
-/** The rules go too, because a later method of the same name must not inherit them. */
+/** The binding rules are deleted too, because a later method of the same name must not inherit them. */
 function deleteMethod({ store: { signIn } }: Applying, { name }: { readonly name: string }): Result<Outcome> {
   if (!signIn.methods.get(name))
     return err("invalid", "ACL auth method not found", { hint: "`drover acl auth-method list` shows the methods" });

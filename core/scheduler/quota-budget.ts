@@ -33,7 +33,7 @@ export class QuotaBudget {
   readonly #quota: QuotaAccount;
   readonly #used: number[];
   readonly #ceilings: Charge;
-  /** The allocations whose new versions are already counted in their stead. */
+  /** The old allocations that no longer count, because their replacements have been charged. */
   readonly #exchanged = new Set<number>();
   readonly #refusals = new Map<string, { readonly reasons: readonly string[]; count: number }>();
   readonly #needed = new Map<string, number>();

@@ -1,4 +1,4 @@
-/** Checks auth methods and binding rules, and decides which token the claims of a user are worth. */
+/** Checks auth methods and binding rules, and decides which roles and policies a user gets. */
 export { grantedToken } from "./bind.ts";
 export { checkAuthMethod, checkMethodFits, completedMethod, durationMsOf, signingAlgorithms } from "./check-method.ts";
 export { checkBindingRule, checkRuleFits, completedRule } from "./check-rule.ts";

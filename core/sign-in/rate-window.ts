@@ -13,7 +13,7 @@ export class RateWindow {
   }
 
   take(key: string, nowMs: number): boolean {
-    // A full table starts a new period, because refusing new keys would let an attacker lock everybody out.
+    // When there are too many keys, all counts are reset, because refusing new keys would let an attacker lock everybody out.
     if (nowMs >= this.#endMs || this.#counts.size >= COUNTED_KEYS_MAX) {
       this.#counts.clear();
       this.#endMs = nowMs + this.#periodMs;

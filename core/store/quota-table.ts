@@ -40,7 +40,7 @@ export class QuotaTable {
     this.#recount(name);
   }
 
-  /** No namespace may still have the quota. */
+  /** The caller must have checked that no namespace uses the quota. */
   delete(name: string): void {
     this.rows.delete(name);
     this.#byName.delete(name);

@@ -33,8 +33,8 @@ export function launchChange(previous: Job | undefined): JobChange | undefined {
 }
 
 /**
- * A failed rollout reverts to the newest stable version without asking the policies. Changing a mark therefore counts
- * as a revert to the version that it puts forward. `versions` begins with the newest.
+ * A failed rollout reverts to the newest stable version without asking the policies. Marking a version thus counts
+ * as a revert to the version that becomes the newest stable one. `versions` begins with the newest.
  */
 export function stabilityChange(
   versions: readonly Job[],

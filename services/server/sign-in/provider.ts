@@ -83,7 +83,7 @@ export class Provider {
     return { keys, fetch, ...(metadata && { metadata }) };
   }
 
-  /** jose pauses only after a successful request. This also repeats a failed answer for a while. */
+  /** jose limits its requests only after a success, so failures are cached here for a while too. */
   #throttled(fetch: ProviderFetch): ProviderFetch {
     let last: { readonly answer: Promise<Response>; readonly untilMs: number } | undefined;
     return async (url, options) => {

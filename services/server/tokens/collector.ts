@@ -4,7 +4,7 @@ import type { TokenPorts } from "./ports.ts";
 
 const INTERVAL_MS = 60_000;
 
-/** Removes expired tokens. They stop working at their expiration time, however late this happens. */
+/** Removes expired tokens. This only frees space, because a token stops working as soon as it expires. */
 export class Collector {
   readonly #ports: TokenPorts;
   readonly #ageMs: number;

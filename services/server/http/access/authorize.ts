@@ -91,7 +91,7 @@ function inNamespaces({ source, anyOf }: NamespaceAccess, request: ApiRequest, s
     return verdict(filtered, isAllowed, () => needIn(anyOf, request));
   }
   if (source !== "job" && source !== "volume") return onOwnedObject(source, anyOf, request, store);
-  // Strangers must not be able to make the server parse large bodies.
+  // The namespace is in the body, which may be large. It is parsed only for callers who have the capability somewhere.
   if (!isAllowedAnywhere(anyOf, request))
     return verdict(request, false, () => `${capabilityText(anyOf)} in the namespace of the ${source}`);
   return inOneNamespace(anyOf, movedTo(namespaceInBody(source, request), request));

@@ -166,7 +166,7 @@ export class Guard {
   }
 }
 
-/** An answer that is filtered with the permissions of its start must not outlive them. */
+/** An answer is filtered with the permissions that the caller had when it began, so it must end when they change. */
 function unlessChanged({ caller }: ApiRequest, now: Verdict): Verdict {
   if (now.refusal || now.request.caller.permissions.version === caller.permissions.version) return now;
   return { ...now, refusal: permissionDenied("the permissions of the token have changed; send the request again") };

@@ -44,7 +44,7 @@ const stream: Handler = ({ queryAll, namespace, caller, options, signal }, ports
   };
 };
 
-/** A team can get any number of tokens by signing in, and of identities by running jobs, so neither is counted alone. */
+/** Streams are not limited for each token or identity, because a team can get any number of those. */
 function ownerOf({ kind, name, policyNames, permissions }: Caller): string | undefined {
   if (permissions.isManagement) return undefined;
   return `${kind} ${kind === "workload" ? name.split(":", 1)[0] : policyNames.join()}`;
