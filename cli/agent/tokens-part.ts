@@ -32,7 +32,7 @@ export function openTokens(
   consensus.onLeadership(({ isEstablished }) => {
     tokens.collector.lead(isEstablished);
     if (isEstablished && !settings.acl?.enabled && consensus.store.tokens.rows.size > 0)
-      ports.logger.warn(ACCESS_CONTROL_OFF);
+      ports.logger.log("warn", ACCESS_CONTROL_OFF);
   });
   return tokens;
 }
