@@ -1,5 +1,5 @@
 import { err, ok, type Result } from "#core/base";
-import { compileFilter } from "#core/filter";
+import { compileFilter, filterFields } from "#core/filter";
 import type { AclToken, AuthMethod, BindingRule } from "#core/model";
 import { list, map, struct, text } from "#core/schema";
 import type { Store } from "#core/store";
@@ -10,7 +10,6 @@ import { fillPlaceholders, placeholdersOf } from "./name-template.ts";
 type Selector = Result<{ test(claims: MappedClaims): Result<boolean> }>;
 
 const SelectorInput = struct("SelectorInput", { value: map(1, text), list: map(2, list.of(text)) });
-const QUOTED_TEXT = /"(?:[^"\\]|\\.)*"|`[^`]*`/g;
 const selectors = new WeakMap<BindingRule, Selector>();
 
 export function selectorOf(rule: BindingRule): Selector {
@@ -29,7 +28,7 @@ export function grantedToken(store: Store, method: AuthMethod, claims: MappedCla
   const token = { name: name.replace(/[\p{Cc}\p{Cs}]/gu, "?"), global: method.tokenLocality === "global" };
   const rules = store.signIn
     .rulesOf(method.name)
-    .filter((rule) => usesMappedClaims(rule, method) && matches(rule, claims));
+    .filter((rule) => matches(rule, claims) && unmappedClaim(rule, method) === undefined);
   if (rules.some(({ bindType }) => bindType === "management")) return ok({ ...token, type: "management" });
   const policies = boundNames(rules, "policy", values).filter((policy) => store.policies.get(policy));
   const roles = boundNames(rules, "role", values).flatMap((role) => store.roles.named(role) ?? []);
@@ -39,12 +38,14 @@ export function grantedToken(store: Store, method: AuthMethod, claims: MappedCla
   });
 }
 
-/** A misspelt name equals nothing, so `value.repo != "x"` would otherwise match every user of the provider. */
-function usesMappedClaims({ selector }: BindingRule, { config }: AuthMethod): boolean {
-  const references = selector.replaceAll(QUOTED_TEXT, "").matchAll(/\b(value|list)\.(\w+)/g);
-  return [...references].every(([, kind, name = ""]) =>
-    Object.values((kind === "value" ? config?.claimMappings : config?.listClaimMappings) ?? {}).includes(name),
-  );
+/** With a misspelt name, a selector such as `"guests" not in list.grups` would match every user. */
+export function unmappedClaim({ selector }: BindingRule, { config }: AuthMethod): string | undefined {
+  if (selector === "") return undefined;
+  const namesIn = (kind: string | undefined): string[] =>
+    Object.values((kind === "list" ? config?.listClaimMappings : config?.claimMappings) ?? {});
+  return filterFields(selector)
+    .find(([kind, name]) => name !== undefined && !namesIn(kind?.toLowerCase()).includes(name))
+    ?.join(".");
 }
 
 /** A selector that takes too long for these claims grants nothing. */

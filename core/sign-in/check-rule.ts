@@ -1,9 +1,8 @@
 import { err, type Result } from "#core/base";
-import { filterFields } from "#core/filter";
-import type { AuthMethod, BindingRule } from "#core/model";
+import type { BindingRule } from "#core/model";
 import type { Store } from "#core/store";
 import { firstRefusal, LABEL_LENGTH_MAX, NAME_FORM, NAME_HINT } from "#core/tokens";
-import { selectorOf } from "./bind.ts";
+import { selectorOf, unmappedClaim } from "./bind.ts";
 import { fillPlaceholders, placeholdersOf, unknownPlaceholder } from "./name-template.ts";
 
 const BINDING_RULES_MAX = 4096;
@@ -57,16 +56,6 @@ export function checkBindingRule({ signIn }: Store, rule: BindingRule): Result<n
       "correct the name, or add the claim to the method's ClaimMappings (value.NAME) or ListClaimMappings (list.NAME)",
     ],
   ]);
-}
-
-/** With a misspelt name, a selector such as `"guests" not in list.grups` would match every user. */
-function unmappedClaim({ selector }: BindingRule, { config }: AuthMethod): string | undefined {
-  if (selector === "") return undefined;
-  const namesIn = (kind: string | undefined): string[] =>
-    Object.values((kind === "list" ? config?.listClaimMappings : config?.claimMappings) ?? {});
-  return filterFields(selector)
-    .find(([kind, name]) => name !== undefined && !namesIn(kind?.toLowerCase()).includes(name))
-    ?.join(".");
 }
 
 /** The state machine runs these checks, because the method or the rule may be deleted while the write is on its way. */

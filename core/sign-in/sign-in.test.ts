@@ -83,3 +83,18 @@ test.each([
   const claims = { value: { repository: "acme/shop" }, list: {} };
   expect(grantedToken(store, empty(AuthMethod, { name: "ci", config }), claims).ok).toBe(isGranted);
 });
+
+test.each([
+  ["", undefined],
+  ['value["user"] == "list.other" and "ops" in list.groups', undefined],
+  ['"guests" not in list.grups', "list.grups"],
+  ['value.user == "ada" or not (value.groups == "guests")', "value.groups"],
+])("the unmapped claim in the selector %j is %s", (selector, unmapped) => {
+  const store = new Store();
+  const config = empty(AuthMethodConfig, { claimMappings: { sub: "user" }, listClaimMappings: { teams: "groups" } });
+  store.signIn.putMethod(empty(StoredAuthMethod, { name: "ci", config }));
+  const result = checkBindingRule(store, empty(BindingRule, { authMethod: "ci", bindType: "management", selector }));
+  expect(result?.ok === false ? result.failure.message : undefined).toEqual(
+    unmapped && expect.stringContaining(`unknown variable ${unmapped}`),
+  );
+});
