@@ -1,3 +1,4 @@
+import { type Caller, lacking } from "#core/acl";
 import {
   type Clock,
   err,
@@ -68,17 +69,23 @@ export class HostVolumes {
   }
 
   /** Makes a new volume, or changes the one whose id is given. */
-  async put(sent: HostVolume, origin: Origin): Promise<Result<Made>> {
+  async put(sent: HostVolume, origin: Origin, caller: Caller): Promise<Result<Made>> {
     const { store, clock, random } = this.#ports;
     const admitted = admitVolume(store(), sent, origin);
     if (!admitted.ok) return admitted;
     const volume = { ...admitted.value, modifyTimeMs: clock.nowMs() };
+    const pool = store().nodes.get(volume.nodeId)?.nodePool ?? volume.nodePool;
+    if (pool !== "" && !caller.permissions.mayRunIn(pool))
+      return {
+        ok: false,
+        failure: lacking(caller, `the node pool ${JSON.stringify(pool)}, which a node_pool rule denies`),
+      };
     if (volume.id !== "") return this.#alone(volume.id, () => this.#change(volume));
     const id = uuidFrom(random);
     return this.#alone(id, async () => {
       // Each placement must see the earlier ones, or simultaneous requests would all choose the same node.
       const reservation = this.#lastReservation.then(() =>
-        this.#reserve({ ...volume, id, createTimeMs: volume.modifyTimeMs }),
+        this.#reserve({ ...volume, id, createTimeMs: volume.modifyTimeMs }, caller),
       );
       this.#lastReservation = Promise.allSettled([reservation]);
       const reserved = await reservation;
@@ -112,9 +119,9 @@ export class HostVolumes {
     return work().finally(() => this.#busy.delete(id));
   }
 
-  async #reserve(wanted: HostVolume): Promise<Result<HostVolume>> {
+  async #reserve(wanted: HostVolume, { permissions }: Caller): Promise<Result<HostVolume>> {
     const { store, propose, isConnected } = this.#ports;
-    const node = wanted.pluginId === "" ? undefined : placeVolume(store(), wanted);
+    const node = wanted.pluginId === "" ? undefined : placeVolume(store(), wanted, permissions);
     if (node?.ok === false) return node;
     const volume = node ? { ...wanted, nodeId: node.value.id, nodePool: node.value.nodePool } : wanted;
     if (!isConnected(volume.nodeId))

@@ -1,3 +1,4 @@
+import type { Permissions } from "#core/acl";
 import { err, ok, ownMember, type Result, shortId } from "#core/base";
 import { hasVolumeNamed, NODE_VOLUMES_MAX } from "#core/fsm";
 import { type HostVolume, type Node, volumePluginAttribute } from "#core/model";
@@ -5,14 +6,14 @@ import { allowsPool, constraintText, meets, TextSearch } from "#core/scheduler";
 import type { Store } from "#core/store";
 
 const NAME_TAKEN = "already has a volume of this name";
-const POOL_FORBIDDEN = "is in a node pool that the namespace does not allow";
+const POOL_FORBIDDEN = "is in a node pool that the namespace or your token does not allow";
 const NODES_NAMED_MAX = 3;
 
 /**
  * Chooses the node for a new volume. Among the suitable nodes it takes the one with the fewest volumes, so that the
  * volumes of a replicated service end up on different machines.
  */
-export function placeVolume(store: Store, volume: HostVolume): Result<Node> {
+export function placeVolume(store: Store, volume: HostVolume, permissions: Permissions): Result<Node> {
   const search = new TextSearch(store.nodes.size);
   const chosen = store.nodes.get(volume.nodeId);
   const pool = chosen
@@ -20,7 +21,7 @@ export function placeVolume(store: Store, volume: HostVolume): Result<Node> {
     : [...store.nodes.values()].filter(({ nodePool }) => ["", nodePool].includes(volume.nodePool));
   const judged = pool.map((node): Judged => {
     const count = store.volumes.ofNode(node.id).length;
-    if (!allowsPool(store.namespaces.get(volume.namespace), node.nodePool))
+    if (!allowsPool(store.namespaces.get(volume.namespace), node.nodePool) || !permissions.mayRunIn(node.nodePool))
       return { node, count, fault: POOL_FORBIDDEN };
     // A node that is named explicitly may be ineligible, so that operators can prepare it before it gets work.
     const fault = unsuitable(node, volume, search) ?? (chosen ? undefined : closed(store, node, volume, count));

@@ -65,6 +65,14 @@ describe.concurrent("tokens", () => {
     expect(await region.get("/v1/volumes/claims?namespace=team")).toMatchObject([{ ID: id }]);
   });
 
+  test("a volume cannot be created in a node pool that the token denies", async () => {
+    const token = await tokenWith(...policiesFor(IN_NAMESPACE, "default"), 'node_pool "*" { policy = "deny" }');
+    const create = (node: string) =>
+      ask(token, "PUT volume/host/create", hostVolume("denied", node, { Namespace: "default" }));
+    expect((await create(await clientNodeId(region))).status).toBe(403);
+    expect((await create("")).text).toMatch(/[1-9] nodes filtered by node pool governance/);
+  });
+
   test("CVE-2023-1782: a client does not lend its own permissions to a request without a token", async () => {
     const requests = [
       "GET nodes",

@@ -66,7 +66,7 @@ function put(origin: "create" | "register"): Handler {
     const { volume } = body.value;
     if (!volume) return failed(failure("bad_request", "the request contains no volume", { field: "Volume" }));
     const namespace = request.sees ? request.namespace : volume.namespace || request.namespace;
-    const made = await ports.volumes.put({ ...volume, namespace }, origin);
+    const made = await ports.volumes.put({ ...volume, namespace }, origin, request.caller);
     if (!made.ok) return failed(made.failure);
     return json(encodeJson(HostVolumeResponse, { ...made.value, warnings: "" }), writeHeaders(made.value.index));
   };
