@@ -40,7 +40,8 @@ async function run(context: Context): Promise<number> {
   const wanted = args[0];
   if (wanted === undefined || args.length > 1)
     return failUsage(context, "This command takes one argument: <deployment id>");
-  const pollMs = Number(parseDuration(flags.text("wait") ?? "1s") ?? 0) / 1e6;
+  const pollNs = parseDuration(flags.text("wait") ?? "1s");
+  const pollMs = typeof pollNs === "number" ? pollNs / 1e6 : 0;
   if (pollMs < 1 || pollMs > POLL_MS_MAX)
     return failUsage(context, "-wait needs a duration from 1ms to 1h, such as 2s");
   const found = await findDeployment(context, wanted);

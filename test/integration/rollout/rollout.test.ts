@@ -245,3 +245,17 @@ test("a rollout that lacks room says so while it waits, and the old instances co
   const versions = allocs.filter(({ ClientStatus }) => ClientStatus === "running").map(({ JobVersion }) => JobVersion);
   expect(versions.toSorted((one, other) => one - other)).toEqual([0, 1, 1]);
 });
+
+test("`deployment status -monitor` accepts only a duration for -wait, and follows the rollout to its end", async () => {
+  await run("watched", "exec sleep 600", "max_parallel = 3", "-detach");
+  const { ID } = await until(
+    "the deployment",
+    async () => (await agent.call<{ ID: string }[]>("/v1/job/watched/deployments"))[0],
+  );
+  const follow = (wait: string) =>
+    drover(["deployment", "status", "-monitor", "-wait", wait, ID], folder, agent.address);
+  expect((await follow("soon")).out).toContain("-wait needs a duration");
+  const { code, out } = await follow("50ms");
+  expect(out).toContain("successful");
+  expect(code).toBe(0);
+});
