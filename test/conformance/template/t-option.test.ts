@@ -40,7 +40,7 @@ test("every command with -json also has -t, unless its -json means something els
   // The `-json` flag of these commands does not print an answer of the API: it selects the format of a file, of
   // events, or of log entries.
   const others =
-    /^(?:job )?(?:run|plan|validate)$|^node pool (?:apply|init)$|^operator raft log$|^mesh canary$|^job logs$|^volume init$/;
+    /^(?:job )?(?:run|plan|validate)$|^(?:node pool|namespace|quota|volume) (?:apply|init)$|^operator raft log$|^mesh canary$|^job logs$|^policy test$/;
   expect(without.map(([name]) => name).filter((name) => !others.test(name))).toEqual([]);
 });
 
