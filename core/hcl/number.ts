@@ -299,15 +299,28 @@ function shortestDigits(value: BigFloat): [string, number] {
   const [middle, exponent] =
     shift >= 0 ? [value.mantissa << BigInt(shift), value.exponent - shift] : [value.mantissa << 1n, value.exponent - 1];
   const inclusive = (middle & 2n) === 0n;
-  // These are the exact digits. If the exponent is negative, the last -exponent digits are the fraction.
-  const unit = exponent >= 0 ? 1n << BigInt(exponent) : 5n ** BigInt(-exponent);
-  const exact = middle * unit;
-  const bounds = [exact - unit, exact, exact + unit].map(String);
+  const { bounds, fractionLength } = decimalBounds(middle, exponent);
   const width = Math.max(...bounds.map((text) => text.length)) + 1;
   const [low, mid, high] = bounds.map((text) => text.padStart(width, "0")) as [string, string, string];
   const digits = shortestBetween(low, mid, high, inclusive);
-  const point = width - (exponent < 0 ? -exponent : 0) - leadingZeros(digits);
+  const point = width - fractionLength - leadingZeros(digits);
   return [digits.replace(/^0+/, "").replace(/0+$/, ""), point];
+}
+
+/**
+ * Returns the digits of `middle` × 2^exponent and of its two neighbours. A tiny number has thousands of digits, but only
+ * those that tell the three apart matter. One last digit says whether the omitted ones were all zero.
+ */
+function decimalBounds(middle: bigint, exponent: number): { bounds: string[]; fractionLength: number } {
+  const exactLength = Math.max(0, -exponent);
+  const keptLength = Math.min(exactLength, Math.ceil(exactLength * Math.log10(2)) + 4);
+  const unit = exponent >= 0 ? 1n << BigInt(exponent) : 5n ** BigInt(keptLength);
+  const omittedBits = exactLength - keptLength;
+  const bounds = [middle - 1n, middle, middle + 1n].map((mantissa) => {
+    const scaled = mantissa * unit;
+    return `${scaled >> BigInt(omittedBits)}${BigInt.asUintN(omittedBits, scaled) === 0n ? 0 : 1}`;
+  });
+  return { bounds, fractionLength: keptLength + 1 };
 }
 
 function leadingZeros(digits: string): number {
