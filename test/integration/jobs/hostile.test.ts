@@ -22,19 +22,22 @@ interface Cost {
  */
 const ANSWER_MS_MAX = 15_000;
 const CPU_MS_MAX = 1000;
-const MEASUREMENTS_MAX = 5;
+const MEASUREMENTS_MAX = 15;
 
 /**
- * Returns the cheapest of several measurements, because other processes on the same core make a text look more
- * expensive than it is.
+ * Returns the cheapest measurement of each text, because other work on the same core makes a text look more expensive
+ * than it is. Such work can last many seconds, so a text is measured again only after all others.
  */
-async function costOf(name: string): Promise<Cost> {
-  let best = await measure(name);
-  for (let count = 1; best.cpuMs >= CPU_MS_MAX && count < MEASUREMENTS_MAX; count++) {
-    const next = await measure(name);
-    if (next.cpuMs < best.cpuMs) best = next;
+async function cheapestCosts(): Promise<[string, Cost][]> {
+  const best = new Map<string, Cost>();
+  const cpuMsOf = (name: string): number => best.get(name)?.cpuMs ?? Infinity;
+  for (let round = 0; round < MEASUREMENTS_MAX; round++) {
+    for (const name of names.filter((each) => cpuMsOf(each) >= CPU_MS_MAX)) {
+      const cost = await measure(name);
+      if (cost.cpuMs < cpuMsOf(name)) best.set(name, cost);
+    }
   }
-  return best;
+  return [...best];
 }
 
 /** Measures a process that only creates the text and parses it. */
@@ -47,8 +50,7 @@ function measure(name: string): Promise<Cost> {
 }
 
 test("every text is parsed within a second of processor time and 256 MB of memory", async () => {
-  const costs: (readonly [string, Cost])[] = [];
-  for (const name of names) costs.push([name, await costOf(name)]);
+  const costs = await cheapestCosts();
   const most = (of: keyof Cost) => costs.toSorted(([, left], [, right]) => right[of] - left[of])[0];
   console.log(`${costs.length} hostile texts; slowest`, most("cpuMs"), "largest", most("rssMb"));
   expect(costs.filter(([, { rssMb }]) => rssMb >= 256)).toEqual([]);
