@@ -31,7 +31,7 @@ export async function openApiSocket(places: TaskPlaces, serve: (socket: Socket) 
     server.close();
     for (const socket of connections) socket.destroy();
   };
-  // An image may run as any user. The folders around the socket decide who reaches it.
+  // The socket is writable for all users, because an image chooses its own user. Its parent folders restrict access.
   const placed = placeSocket(places, (path) => server.listen({ path, writableAll: true }).unref().listening);
   if (placed.ok && placed.value) return ok({ [Symbol.dispose]: close });
   const reason = placed.ok ? systemFailure("listen on", API_SOCKET, await failed) : placed;

@@ -34,7 +34,7 @@ export async function greet(
   const received = await nextMessage(stream);
   const hello = parseHello(received);
   if (!received || !hello) return noAnswer;
-  // Whoever listens at this address could otherwise pass the proof on to a real server.
+  // Without this check, an impostor at this address could pass the proof on to a real server.
   if (hello.address !== address) return err("denied", `it advertises the address ${hello.address}`);
   stream.write(proof(keys[0], "caller", [sent, received]));
   const answer = await nextMessage(stream);

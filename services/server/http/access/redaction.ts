@@ -24,7 +24,7 @@ export function redactedPlan(plan: JobPlanResponse, caller: Caller): JobPlanResp
   };
 }
 
-/** Whoever knows the id of a lock can act as its holder. */
+/** Only management tokens see the id of a lock, because a caller with that id can act as the holder. */
 export function redactedVariable(stored: StoredVariable, { permissions }: Caller): StoredVariable {
   return stored.lock === null || permissions.isManagement ? stored : { ...stored, lock: { ...stored.lock, id: "" } };
 }
