@@ -45,6 +45,8 @@ export class AllocStore {
   readonly #afterwards = new Map<string, (() => void)[]>();
   /** The number of changes that may still be appended to the progress file of each allocation. */
   readonly #appendsLeft = new Map<string, number>();
+  /** The allocations whose final progress has already replaced their file. */
+  readonly #ended = new Set<string>();
   #retry: TimerHandle | undefined;
   #isClosed = false;
 
@@ -70,7 +72,8 @@ export class AllocStore {
   /** The final progress replaces the file, because that reaches the disk sooner and so more often survives a power failure. */
   writeProgress(allocId: string, progress: AllocSnapshot, isFinal = false): void {
     const path = this.#path(allocId, PROGRESS_SUFFIX);
-    const left = isFinal ? 0 : (this.#appendsLeft.get(allocId) ?? 0);
+    const left = isFinal && !this.#ended.has(allocId) ? 0 : (this.#appendsLeft.get(allocId) ?? 0);
+    if (isFinal) this.#ended.add(allocId);
     if (left > 0 && appendChecked(path, VERSIONS.current, progress)) this.#appendsLeft.set(allocId, left - 1);
     else this.#appendsLeft.set(allocId, this.#write(path, progress) ? APPENDS_MAX : 0);
   }
@@ -101,6 +104,7 @@ export class AllocStore {
   /** Removes the allocation before its progress, because an allocation without progress would run again. */
   remove(allocId: string): void {
     this.#appendsLeft.delete(allocId);
+    this.#ended.delete(allocId);
     for (const suffix of [ALLOCATION_SUFFIX, COPY_SUFFIX, PROGRESS_SUFFIX]) {
       const path = this.#path(allocId, suffix);
       rmSync(path, { force: true });
