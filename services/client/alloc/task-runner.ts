@@ -12,6 +12,9 @@ import { launchRequest, lostVariables, ownerOf, scopeOf, validate } from "./laun
 import type { NamedTimers } from "./named-timers.ts";
 import type { AllocStore } from "./store.ts";
 
+/** Without a reason, every call of `abort` would create an exception with a stack trace, which is slow. */
+const TASK_IS_OVER = new DOMException("The task is ending", "AbortError");
+
 const RECOVER_EVERY_MS = 1_000;
 const NO_ROOM = { message: "the disk of the node has no room to record that the task runs", recoverable: true };
 
@@ -107,10 +110,10 @@ export class TaskRunner implements TaskControl {
   follow(): void {
     const { isEnding, isDead, phase, run } = this.#machine;
     const isOver = isEnding || isDead || this.#isDetached;
-    if (isOver) this.#ending.abort();
+    if (isOver) this.#ending.abort(TASK_IS_OVER);
     // A finished task runs again when all tasks of the allocation are restarted.
     else if (this.#ending.signal.aborted) this.#ending = new AbortController();
-    if (isOver) this.#starting?.abort();
+    if (isOver) this.#starting?.abort(TASK_IS_OVER);
     if (isDead || this.#isDetached) this.#closeResources();
     if (!isOver && phase !== "running") return;
     for (const resolve of this.#waitingForRun.splice(0)) resolve(isOver ? undefined : this.runId(run));
