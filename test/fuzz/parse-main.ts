@@ -1,10 +1,8 @@
-/** Reads one hostile text and reports the cost, as in `node dist/test/fuzz/parse-main.js "a sum of many terms"`. */
+/** Parses one job file and reports the cost, as in `node dist/test/fuzz/parse-main.js job.hcl`. */
 import { readFileSync } from "node:fs";
 import { canonicalise, parseJobFile } from "#core/jobspec";
-import { hostileTexts } from "./hostile.ts";
 
-const name = process.argv[2] ?? "";
-const text = hostileTexts[name] ?? readFileSync(name, "utf8");
+const text = readFileSync(process.argv[2] ?? "", "utf8");
 const before = process.cpuUsage();
 const { job, diagnostics } = parseJobFile(text);
 if (job !== undefined) canonicalise(job);

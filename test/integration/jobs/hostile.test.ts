@@ -1,6 +1,6 @@
 /** These tests parse job files that are as expensive to parse as possible, with the command line and with a server. */
 import { execFile } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
@@ -40,10 +40,12 @@ async function cheapestCosts(): Promise<[string, Cost][]> {
   return [...best];
 }
 
-/** Measures a process that only creates the text and parses it. */
+/** Measures a process that only reads the text and parses it. */
 function measure(name: string): Promise<Cost> {
+  const file = join(folder, "hostile.hcl");
+  writeFileSync(file, hostileTexts[name] as string);
   return new Promise((resolve, reject) => {
-    execFile(process.execPath, [entry, name], (error, stdout) =>
+    execFile(process.execPath, [entry, file], (error, stdout) =>
       error ? reject(error) : resolve(JSON.parse(stdout) as Cost),
     );
   });
