@@ -77,30 +77,34 @@ const REPEATED_FILES_MAX = 10;
 const REPEATS_MS = 15 * 60_000;
 const SOAK_MS = 15 * 60_000;
 const BENCH_MS = 5 * 60_000;
-/** Each part is a project of vitest with a filter. The short ones are last, so that both lanes end at about the same time. */
+/** This test measures processor time, which grows when another test runs on the same physical core. */
+const TIMED_TEST = "test/integration/jobs/hostile.test.ts";
+/** Each part is a project of vitest with a filter. The short ones are last, so that all lanes end at about the same time. */
 const PARTS = [
-  ["processes", "test/integration/"],
-  ["processes", "test/conformance/"],
   ["system"],
+  ["processes", "test/integration/", "--shard=1/3", "--exclude", TIMED_TEST],
   ["processes", "test/sim/"],
+  ["processes", "test/integration/", "--shard=2/3", "--exclude", TIMED_TEST],
+  ["processes", "test/integration/", "--shard=3/3", "--exclude", TIMED_TEST],
+  ["processes", "test/conformance/"],
   ["processes", "test/fuzz/"],
 ];
 
 /**
  * Runs all tests. The unit tests run first and alone, because they keep all processors busy. The others often wait for
- * the programs that they start, so two parts run at the same time. In CI, files that failed are
+ * the programs that they start, so three parts run at the same time. In CI, files that failed are
  * repeated alone. After that, CI runs each trial of `npm run soak` once and places 100,000 allocations.
  */
 async function testAll({ isCi }) {
   const folder = mkdtempSync(join(tmpdir(), "drover-test-counts-"));
   const vitest = (project, ...filters) =>
     runCounted(project, bin("vitest"), ["run", "--project", project, ...filters], { folder });
-  const runs = [await vitest("unit")];
+  const runs = [await vitest("unit"), await vitest("processes", TIMED_TEST)];
   const waiting = [...PARTS];
   const lane = async () => {
     while (waiting.length > 0) runs.push(await vitest(...waiting.shift()));
   };
-  await Promise.all([lane(), lane()]);
+  await Promise.all([lane(), lane(), lane()]);
   const unsteady = isCi ? await repeatFailed(runs, vitest) : [];
   if (isCi) {
     const args = [join(root, "dist/test/soak/main.js"), "ci"];
