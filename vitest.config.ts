@@ -4,6 +4,9 @@ import { defineConfig, type TestProjectInlineConfiguration } from "vitest/config
 const SLOW_TESTS =
   "test/{fuzz/{hostile,job-file},sim/{exit-codes,node-versions,mutants/mutants,raft/seeds,scheduler/seeds,gossip/gossip-seeds}}.test.ts";
 
+/** This test runs alone, because it measures processor time, which grows when the same physical core has other work. */
+const TIMED_TEST = "test/integration/jobs/hostile.test.ts";
+
 const conditions = ["source", "node", "import", "module", "default"];
 
 /** The unit tests of a thread share their modules, which saves time. All other tests start real processes. */
@@ -32,21 +35,22 @@ export default defineConfig({
           testTimeout: 30_000,
         },
       },
-      processes("processes", ["test/{conformance,integration}/**/*.test.ts", SLOW_TESTS]),
+      processes("processes", ["test/{conformance,integration}/**/*.test.ts", SLOW_TESTS], [TIMED_TEST]),
+      processes("timed", [TIMED_TEST]),
       processes("system", ["test/system/**/*.test.ts"]),
     ],
   },
 });
 
 /** Returns a project for tests that start real processes. Its files run one after the other. */
-function processes(name: string, files: string[]): TestProjectInlineConfiguration {
+function processes(name: string, files: string[], except: string[] = []): TestProjectInlineConfiguration {
   return {
     extends: true,
     test: {
       name,
       pool: "forks",
       include: files,
-      exclude: ["**/node_modules/**", "dist/**"],
+      exclude: ["**/node_modules/**", "dist/**", ...except],
       testTimeout: 300_000,
       hookTimeout: 120_000,
       fileParallelism: false,

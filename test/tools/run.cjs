@@ -77,15 +77,13 @@ const REPEATED_FILES_MAX = 10;
 const REPEATS_MS = 15 * 60_000;
 const SOAK_MS = 15 * 60_000;
 const BENCH_MS = 5 * 60_000;
-/** This test measures processor time, which grows when another test runs on the same physical core. */
-const TIMED_TEST = "test/integration/jobs/hostile.test.ts";
 /** Each part is a project of vitest with a filter. The short ones are last, so that all lanes end at about the same time. */
 const PARTS = [
   ["system"],
-  ["processes", "test/integration/", "--shard=1/3", "--exclude", TIMED_TEST],
+  ["processes", "test/integration/", "--shard=1/3"],
   ["processes", "test/sim/"],
-  ["processes", "test/integration/", "--shard=2/3", "--exclude", TIMED_TEST],
-  ["processes", "test/integration/", "--shard=3/3", "--exclude", TIMED_TEST],
+  ["processes", "test/integration/", "--shard=2/3"],
+  ["processes", "test/integration/", "--shard=3/3"],
   ["processes", "test/conformance/"],
   ["processes", "test/fuzz/"],
 ];
@@ -99,7 +97,7 @@ async function testAll({ isCi }) {
   const folder = mkdtempSync(join(tmpdir(), "drover-test-counts-"));
   const vitest = (project, ...filters) =>
     runCounted(project, bin("vitest"), ["run", "--project", project, ...filters], { folder });
-  const runs = [await vitest("unit"), await vitest("processes", TIMED_TEST)];
+  const runs = [await vitest("unit"), await vitest("timed")];
   const waiting = [...PARTS];
   const lane = async () => {
     while (waiting.length > 0) runs.push(await vitest(...waiting.shift()));
