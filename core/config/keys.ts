@@ -465,6 +465,6 @@ export const agentKeys = {
   reporting: { kind: "block", keys: reportingKeys },
   keyring: { kind: "labelled", keys: keyringKeys },
   eventlog: { kind: "any" },
-  consul: { kind: "block", keys: consulKeys },
-  vault: { kind: "block", keys: vaultKeys },
+  consul: { kind: "named", keys: consulKeys },
+  vault: { kind: "named", keys: vaultKeys },
 } as const satisfies Keys;

@@ -1,5 +1,4 @@
-import type { Key, Keys } from "./key.ts";
-import type { Tree } from "./read.ts";
+import type { Key, Keys, Tree } from "./key.ts";
 
 /**
  * Adds the settings of a later file to those of an earlier one. Blocks and maps are merged key by key, and lists are
@@ -18,6 +17,7 @@ function mergeValue(base: unknown, over: unknown, key: Key): unknown {
   switch (key.kind) {
     case "block":
       return mergeTrees(base as Tree, over as Tree, key.keys);
+    case "named":
     case "labelled":
       return mergeLabelled(base as Tree, over as Tree, key.keys);
     case "map":
@@ -29,7 +29,7 @@ function mergeValue(base: unknown, over: unknown, key: Key): unknown {
   }
 }
 
-function mergeLabelled(base: Tree, over: Tree, keys: Keys): Tree {
+export function mergeLabelled(base: Tree, over: Tree, keys: Keys): Tree {
   const merged = new Map(Object.entries(base));
   for (const [label, block] of Object.entries(over)) {
     const earlier = merged.get(label);

@@ -17,11 +17,9 @@ import {
   type Span,
 } from "#core/hcl";
 import { parseBytes, parseCoreList, parseDuration } from "#core/values";
-import type { Key, Keys } from "./key.ts";
+import type { Key, Keys, Tree } from "./key.ts";
 import { agentKeys } from "./keys.ts";
-
-/** Settings by key, before they have a type. */
-export type Tree = { readonly [name: string]: unknown };
+import { mergeLabelled } from "./merge.ts";
 
 /** A key that was set, and where. The agent needs the place to warn about keys without an effect. */
 export interface SetKey {
@@ -70,6 +68,12 @@ class Reader {
   #take(tree: Record<string, unknown>, block: Block, key: Key, path: string): void {
     if (key.kind === "block") {
       tree[block.type] = { ...(tree[block.type] as Tree | undefined), ...this.block(block.body, key.keys, `${path}.`) };
+      return;
+    }
+    if (key.kind === "named") {
+      const settings = this.block(block.body, key.keys, `${path}.`);
+      const named = { [(settings["name"] as string | undefined) || "default"]: settings };
+      tree[block.type] = mergeLabelled((tree[block.type] as Tree | undefined) ?? {}, named, key.keys);
       return;
     }
     const label = block.labels[0]?.value ?? "";
@@ -176,7 +180,7 @@ class Reader {
 function schemaOf(keys: Keys): BodySchema {
   const entries = Object.entries(keys);
   const isBlock = ([, key]: [string, Key]): boolean =>
-    key.kind === "block" || key.kind === "labelled" || key.kind === "any";
+    "keys" in key || key.kind === "any";
   const attributes = entries.filter((entry) => !isBlock(entry)).map(([name]) => name);
   const blocks = entries
     .filter(isBlock)

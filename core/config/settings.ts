@@ -1,7 +1,7 @@
-import type { Settings } from "./key.ts";
+import type { Settings, Tree } from "./key.ts";
 import { agentKeys } from "./keys.ts";
 import { mergeTrees } from "./merge.ts";
-import type { ConfigFile, Tree } from "./read.ts";
+import type { ConfigFile } from "./read.ts";
 
 /** The merged settings of all files. */
 export type AgentSettings = Settings<typeof agentKeys>;
