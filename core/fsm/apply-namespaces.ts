@@ -30,11 +30,11 @@ function choiceProblems(choice: Namespace["nodePoolConfiguration"]): string[] {
   return choice?.denied?.includes(fallback) ? [`the default ${JSON.stringify(fallback)} cannot be denied`] : [];
 }
 
-/** Jobs can use only the cluster "default". Every rule with that default allows it, and is therefore obeyed. */
+/** The command line writes "default" into a job that names no cluster, so another default would have no effect. */
 function clusterProblems(choice: Namespace["vaultConfiguration"]): string[] {
   return (choice?.default || "default") === "default"
     ? choiceProblems(choice)
-    : ['Drover has only the cluster "default"'];
+    : ['only the cluster "default" can be the default; name other clusters in the job'];
 }
 
 export function applyNamespacePut({ store, index }: Applying, namespace: Namespace): Result<Outcome> {

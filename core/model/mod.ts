@@ -488,3 +488,5 @@ export { RootKey, RootKeyMeta, SigningKey, WrappedKey } from "./root-key.ts";
 export { shownIdentities } from "./shown-identities.ts";
 export * from "./sign-in.ts";
 export { AutopilotConfiguration } from "./autopilot.ts";
+export { type Outage, outagesOf, withOutages } from "./outages.ts";
+export { consulClusterOf, consulServicesOf, usedClusters } from "./used-clusters.ts";

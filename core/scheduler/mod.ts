@@ -7,7 +7,7 @@ export { computedClassOf } from "./computed-class.ts";
 export { constraintText, meets, TextSearch } from "./constraint.ts";
 export { couldTake } from "./could-take.ts";
 export { type Obstacle, Prospects, type Shortage } from "./obstacles.ts";
-export { allowsOversubscription, allowsPool } from "./pool-settings.ts";
+export { allowsOversubscription, allowsCluster, allowsPool } from "./pool-settings.ts";
 export { runningDescription } from "./rollout.ts";
 export type { GroupPlacements, PlannedPlacement } from "./placements.ts";
 export { type Decision, schedule, scheduleInSteps } from "./schedule.ts";

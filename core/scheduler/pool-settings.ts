@@ -30,3 +30,9 @@ export function allowsPool(namespace: Namespace | undefined, pool: string): bool
       : matchesAny(pool, rules.allowed);
   return !rules.denied?.length || (pool !== "all" && !matchesAny(pool, rules.denied));
 }
+
+/** Whether the `consul` or `vault` block of a namespace lets jobs use a cluster. */
+export function allowsCluster(rules: Namespace["consulConfiguration"] | undefined, cluster: string): boolean {
+  if (!rules || cluster === "default") return true;
+  return rules.allowed ? matchesAny(cluster, rules.allowed) : !matchesAny(cluster, rules.denied ?? []);
+}

@@ -1,6 +1,6 @@
 import { err, ok, type Result } from "#core/base";
 import { explainMissing, missingFeatures } from "#core/features";
-import { type JobValidation, validateJob } from "#core/jobspec";
+import { type JobValidation, validateJob, type ValidateOptions } from "#core/jobspec";
 import { Job, type JobDraft, type Namespace } from "#core/model";
 import { jsonReader } from "#core/wire";
 import { forbiddenUses } from "./namespace-rules.ts";
@@ -12,7 +12,10 @@ export interface Admission {
   readonly warnings: readonly string[];
 }
 
-export interface AdmissionContext {
+/** The clusters of Consul and Vault that the configuration of the server names. */
+export type KnownClusters = Pick<ValidateOptions, "consulClusters" | "vaultClusters">;
+
+export interface AdmissionContext extends KnownClusters {
   readonly region: string;
   /**
    * The namespace from the query or the body. Without one, the namespace of the job itself is used, and then `default`.
@@ -47,6 +50,8 @@ export function check(job: unknown, context: AdmissionContext, known: KnownNames
       namespaceProblems: (stored) => forbiddenUses(rules, stored),
       nodePoolExists: (name) => BUILT_IN_POOLS.has(name) || known.hasNodePool(name),
       allowsOversubscription: known.allowsOversubscription,
+      consulClusters: context.consulClusters ?? [],
+      vaultClusters: context.vaultClusters ?? [],
       allowsMultiregion: false,
     },
   );

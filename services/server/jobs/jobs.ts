@@ -17,7 +17,7 @@ import {
 import { allowsOversubscription } from "#core/scheduler";
 import type { Store } from "#core/store";
 import { decodeBinary } from "#core/wire";
-import { type Admission, type AdmissionContext, check, type KnownNames } from "./admission.ts";
+import { type Admission, type AdmissionContext, check, type KnownClusters, type KnownNames } from "./admission.ts";
 import { dispatchChange, launchChange, registrationChange, scalingChange, stabilityChange } from "./changes.ts";
 import type { CheckedJob } from "./check-text.ts";
 import type { JobChecker } from "./checker.ts";
@@ -44,6 +44,7 @@ export interface JobsPorts extends StatePorts {
   readonly checker: JobChecker;
   readonly comparer: JobComparer;
   readonly policies: AdmissionPolicies;
+  readonly clusters?: KnownClusters;
   /** Resolves in the next turn of the event loop, so that other work can be done in between. */
   readonly nextTurn: () => Promise<void>;
   /** The setting `server.job_max_source_size`, in bytes. */
@@ -145,7 +146,8 @@ export class Jobs {
     wantsJob: boolean,
   ): Promise<Result<Omit<CheckedJob, "job"> & { readonly job: Job | undefined }>> {
     const isLarge = body.length >= LARGE_LENGTH;
-    const checked = isLarge ? await this.#checkLarge(context, body, wantsJob) : check(sent, context, this.#known());
+    const whole = { ...context, ...this.#ports.clusters };
+    const checked = isLarge ? await this.#checkLarge(whole, body, wantsJob) : check(sent, whole, this.#known());
     if (!checked.ok) return checked;
     const { job, errorText } = checked.value;
     if (job === undefined || errorText !== "") return ok({ ...checked.value, job: undefined });

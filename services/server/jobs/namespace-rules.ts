@@ -1,7 +1,7 @@
 import { err, type Result } from "#core/base";
 import { listed } from "#core/jobspec";
-import type { Job, Namespace, Task, TaskGroup } from "#core/model";
-import { allowsPool } from "#core/scheduler";
+import { type Job, type Namespace, type Task, type TaskGroup, usedClusters } from "#core/model";
+import { allowsCluster, allowsPool } from "#core/scheduler";
 
 const CONTAINER_DRIVERS = new Set(["docker", "podman"]);
 
@@ -14,7 +14,15 @@ export function refuseForbidden(namespace: Namespace | undefined, job: Job): Res
 export function forbiddenUses(namespace: Namespace | undefined, job: Job): string[] {
   const uses = namespace?.capabilities ? lackingCapabilities(namespace.capabilities, job.taskGroups ?? []) : [];
   if (!allowsPool(namespace, job.nodePool)) uses.push(`node pool ${JSON.stringify(job.nodePool)}`);
+  uses.push(...forbiddenClusters(namespace, job, "consul"), ...forbiddenClusters(namespace, job, "vault"));
   return uses.map((what) => `used ${what} is not allowed in namespace ${JSON.stringify(job.namespace)}`);
+}
+
+function forbiddenClusters(namespace: Namespace | undefined, job: Job, system: "consul" | "vault"): string[] {
+  const rules = namespace?.[`${system}Configuration`];
+  if (!rules) return [];
+  const used = new Set((job.taskGroups ?? []).flatMap((group) => usedClusters(group)[system]));
+  return [...used].filter((name) => !allowsCluster(rules, name)).map((name) => `${system} cluster ${JSON.stringify(name)}`);
 }
 
 function lackingCapabilities(rules: NonNullable<Namespace["capabilities"]>, groups: readonly TaskGroup[]): string[] {

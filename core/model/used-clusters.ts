@@ -1,0 +1,29 @@
+import type { TaskGroup } from "./group.ts";
+import type { Service } from "./service.ts";
+import type { Task } from "./task.ts";
+
+/** A stored service says "default" if its author has named no cluster, so the `consul` blocks around it decide then. */
+export function consulClusterOf(group: TaskGroup, task?: Task, service?: Service): string {
+  if (service?.cluster && service.cluster !== "default") return service.cluster;
+  return (task?.consul ?? group.consul)?.cluster || "default";
+}
+
+/** Returns the services of a group and of its tasks that are registered with Consul. */
+export function consulServicesOf(group: TaskGroup): { readonly service: Service; readonly task: Task | undefined }[] {
+  return [undefined, ...(group.tasks ?? [])].flatMap((task) =>
+    ((task ?? group).services ?? []).filter(({ provider }) => provider === "consul").map((service) => ({ service, task })),
+  );
+}
+
+/** Returns the clusters that a group may need. Any template may read from Consul. */
+export function usedClusters(group: TaskGroup): { readonly consul: string[]; readonly vault: string[] } {
+  const tasks = group.tasks ?? [];
+  const readers = tasks.filter((task) => task.consul ?? group.consul ?? task.templates?.length);
+  return {
+    consul: [
+      ...consulServicesOf(group).map(({ service, task }) => consulClusterOf(group, task, service)),
+      ...readers.map((task) => consulClusterOf(group, task)),
+    ],
+    vault: tasks.flatMap(({ vault }) => (vault ? [vault.cluster || "default"] : [])),
+  };
+}
