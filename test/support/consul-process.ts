@@ -1,4 +1,4 @@
-import { type ChildProcess, spawn } from "node:child_process";
+import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -12,10 +12,13 @@ export interface ConsulOptions {
   readonly config?: Readonly<Record<string, unknown>>;
   /** Switches on ACLs that deny everything by default. The initial token is then used. */
   readonly acl?: boolean;
+  /** Adds an HTTPS port that demands a client certificate. `agentBlock` and `env` then use it. */
+  readonly tls?: boolean;
 }
 
 interface Ports {
   readonly http: number;
+  readonly https: number;
   readonly grpc: number;
   readonly dns: number;
   readonly serfLan: number;
@@ -24,6 +27,13 @@ interface Ports {
 }
 
 export const CONSUL_TOKEN = "11111111-2222-4333-8444-555555555555";
+/** The token of Drover's agents, with the rules that docs/consul.md recommends. */
+const AGENT_TOKEN = { AccessorID: "aaaaaaaa-2222-4333-8444-555555555555", SecretID: "bbbbbbbb-2222-4333-8444-555555555555" };
+const AGENT_RULES =
+  'agent_prefix "" { policy = "read" } node_prefix "" { policy = "read" } service_prefix "" { policy = "write" }';
+const CERTIFICATE =
+  "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=consul " +
+  "-addext subjectAltName=IP:127.0.0.1 -keyout key.pem -out cert.pem";
 const OUTPUT_MAX = 20_000;
 
 /**
@@ -44,10 +54,12 @@ export class ConsulProcess {
   }
 
   static async start(options: ConsulOptions = {}): Promise<ConsulProcess> {
-    const [http, grpc, dns, serfLan, serfWan, server] = await freeTcpPorts(6);
-    const ports = { http, grpc, dns, serfLan, serfWan, server } as Ports;
+    const [http, https, grpc, dns, serfLan, serfWan, server] = await freeTcpPorts(7);
+    const ports = { http, https, grpc, dns, serfLan, serfWan, server } as Ports;
     const consul = new ConsulProcess(options, ports);
+    if (options.tls) execFileSync("openssl", CERTIFICATE.split(" "), { cwd: consul.folder, stdio: "pipe" });
     await consul.run();
+    await consul.createAgentToken();
     return consul;
   }
 
@@ -57,6 +69,58 @@ export class ConsulProcess {
 
   get output(): string {
     return this.#output;
+  }
+
+  /** The variables with which commands manage this Consul. */
+  get env(): Record<string, string> {
+    const { cert_file: cert, key_file: key } = this.#tlsFiles;
+    return {
+      CONSUL_HTTP_ADDR: this.#options.tls ? `https://127.0.0.1:${this.ports.https}` : this.address,
+      ...(this.#options.acl && { CONSUL_HTTP_TOKEN: CONSUL_TOKEN }),
+      ...(this.#options.tls && { CONSUL_CACERT: cert, CONSUL_CLIENT_CERT: cert, CONSUL_CLIENT_KEY: key }),
+    };
+  }
+
+  /** Returns the `consul` block for the configuration of an agent. With ACLs, workloads can log in after `trust`. */
+  agentBlock(more = ""): string {
+    const { acl, tls } = this.#options;
+    const address = this.env["CONSUL_HTTP_ADDR"];
+    const values = { address, ...(tls && this.#tlsFiles), ...(acl && { token: AGENT_TOKEN.SecretID }) };
+    const lines = Object.entries(values).map(([name, value]) => `${name} = "${value}"`);
+    if (acl) lines.push(...["service", "task"].map((kind) => `${kind}_identity {\naud = ["consul.io"]\nttl = "1h"\n}`));
+    return `consul {\n${lines.join("\n")}\n${more}\n}\n`;
+  }
+
+  /** Creates the same objects as `drover setup consul`, for the region of this agent. */
+  async trust(agentAddress: string): Promise<void> {
+    const { consulSetup } = await import("#cli/setup");
+    const setup = consulSetup(this.env, { url: `${agentAddress}/.well-known/jwks.json`, caPem: "" });
+    if (!setup.ok) throw new Error(setup.failure.message);
+    for (const resource of setup.value.resources) {
+      const created = await resource.create();
+      if (!created.ok) throw new Error(created.failure.message);
+    }
+    setup.value.close();
+  }
+
+  async createAgentToken(): Promise<void> {
+    if (!this.#options.acl) return;
+    const policy = { Name: `drover-agent-${Date.now()}`, Rules: AGENT_RULES };
+    // A new Consul refuses policies for a moment, until it has left its legacy ACL mode.
+    await until("Consul accepts a policy", () => this.call("/acl/policy", policy).catch(() => false));
+    await this.call("/acl/token", { ...AGENT_TOKEN, Policies: [{ Name: policy.Name }] });
+  }
+
+  async revokeAgentToken(): Promise<void> {
+    await this.call(`/acl/token/${AGENT_TOKEN.AccessorID}`, undefined, "DELETE");
+  }
+
+  /** Restarts Consul without its state. Only the token of the agents is created again. */
+  async wipe(): Promise<void> {
+    await this.kill();
+    rmSync(join(this.folder, "data"), { recursive: true });
+    await this.run();
+    await this.createAgentToken();
   }
 
   /** Starts Consul on its folder and ports. Resolves when it is the leader and has its certificate authority. */
@@ -86,11 +150,11 @@ export class ConsulProcess {
     return (text === "" ? undefined : JSON.parse(text)) as T;
   }
 
-  async kill(): Promise<void> {
+  async kill(signal: NodeJS.Signals = "SIGKILL"): Promise<void> {
     const child = this.#child;
     if (!child || child.exitCode !== null || child.signalCode !== null) return;
     const exited = new Promise((resolve) => child.once("exit", resolve));
-    child.kill("SIGKILL");
+    child.kill(signal);
     await exited;
   }
 
@@ -99,15 +163,21 @@ export class ConsulProcess {
     rmSync(this.folder, { recursive: true, force: true });
   }
 
+  get #tlsFiles(): Record<"ca_file" | "cert_file" | "key_file", string> {
+    const certificate = join(this.folder, "cert.pem");
+    return { ca_file: certificate, cert_file: certificate, key_file: join(this.folder, "key.pem") };
+  }
+
   #config(): object {
-    const { http, grpc, dns, serfLan, serfWan, server } = this.ports;
+    const { http, https, grpc, dns, serfLan, serfWan, server } = this.ports;
     const acl = { enabled: true, default_policy: "deny", tokens: { master: CONSUL_TOKEN, agent: CONSUL_TOKEN } };
     return {
       datacenter: this.datacenter,
       node_name: `node-${this.datacenter}`,
       bind_addr: "127.0.0.1",
       client_addr: "127.0.0.1",
-      ports: { http, grpc, dns, serf_lan: serfLan, serf_wan: serfWan, server },
+      ports: { http, grpc, dns, serf_lan: serfLan, serf_wan: serfWan, server, ...(this.#options.tls && { https }) },
+      ...(this.#options.tls && { ...this.#tlsFiles, verify_incoming_https: true }),
       connect: { enabled: true },
       log_level: "warn",
       disable_update_check: true,
