@@ -5,6 +5,7 @@ import { devDirectory, openDataDirectory } from "./data-directory.ts";
 import { reapDeadDevRuns } from "./dead-dev-runs.ts";
 import type { AgentOptions } from "./options.ts";
 import { systemClock, systemRandom, systemTimers } from "#cli/platform";
+import { Outages } from "#client/outages";
 import type { Agent } from "./running-agent.ts";
 import { startServerAgent } from "./server-agent.ts";
 import type { Machine } from "./server-part.ts";
@@ -30,6 +31,7 @@ export async function startAgent(
     random: systemRandom,
     logger,
     stop,
+    outages: new Outages(systemClock, logger),
     httpTls: options.settings.tls?.http ? tls : undefined,
     rpcTls: options.settings.tls?.rpc ? tls : undefined,
   };

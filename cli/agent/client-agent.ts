@@ -13,6 +13,7 @@ import type { Agent } from "./running-agent.ts";
 import { SelfReport } from "./self.ts";
 import { apiReader, connectInProcess } from "./server-api.ts";
 import type { Machine } from "./server-part.ts";
+import { readMetrics } from "./metrics.ts";
 
 /** Starts an agent without a server. It is a node of the servers that its configuration names. */
 export async function startClientAgent(
@@ -35,6 +36,7 @@ export async function startClientAgent(
   const self = new SelfReport(options, { client: () => parts.client, link });
   const http = new ClientHttp({
     self: () => self.self(),
+    metrics: (format) => readMetrics(options, machine, format),
     health: () => ({ ok: link.trouble === undefined, message: link.trouble ?? "ok" }),
     nodeId: () => parts.client?.node.id,
     servers: () => link.servers,

@@ -21,12 +21,22 @@ export function openClient(
   directory: DataDirectory,
   link: ServerLink,
   { readApi, ownApi }: { readonly readApi: ReadApi; readonly ownApi: () => Duplex },
-  { clock, timers, random, logger }: Machine,
+  { clock, timers, random, logger, outages }: Machine,
 ): Promise<Result<ClientNode>> {
   const config = clientConfig(options, directory);
   const taskApi = new TaskApi(ownApi);
   const serveTask = taskApi.serve.bind(taskApi);
-  return ClientNode.open({ config, clock, timers, random, logger: logger.child("client"), link, readApi, serveTask });
+  return ClientNode.open({
+    config,
+    clock,
+    timers,
+    random,
+    logger: logger.child("client"),
+    link,
+    readApi,
+    serveTask,
+    outages,
+  });
 }
 
 /**

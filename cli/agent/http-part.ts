@@ -10,6 +10,7 @@ import type { AgentOptions } from "./options.ts";
 import type { SelfReport } from "./self.ts";
 import type { Machine, ServerPart } from "./server-part.ts";
 import { uiPage } from "./ui-page.ts";
+import { readMetrics } from "./metrics.ts";
 
 const RECONNECT_MS = 5000;
 const LOOK_MS = 50;
@@ -46,6 +47,7 @@ export function httpPorts(
     agent: {
       self: () => self.self(),
       members: () => self.members(),
+      metrics: (format) => readMetrics(options, machine, format),
       health: () => healthOf(server, client()),
       regions: () => [options.region],
       leaderAddress: () => server.membership.leaderAddress(),

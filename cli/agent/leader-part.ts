@@ -20,7 +20,7 @@ interface Term {
 }
 
 type Log = Pick<Consensus, "store" | "propose">;
-type Ports = Omit<Machine, "stop"> & { readonly afterInput: (run: () => void) => void };
+type Ports = Pick<Machine, "clock" | "timers" | "random" | "logger"> & { readonly afterInput: (run: () => void) => void };
 
 /**
  * Creates the duties, the workers and the plan applier anew for each term. Work that outlasts its term keeps the store

@@ -1,5 +1,6 @@
 import type { Clock, Failure, Logger, Random, Timers } from "#core/base";
 import { SliceQueue } from "#server/worker";
+import type { Outages } from "#client/outages";
 import type { AgentTls } from "./agent-tls.ts";
 
 /** A process has one event loop, so it needs only one queue. */
@@ -10,6 +11,7 @@ export interface Machine {
   readonly timers: Timers;
   readonly random: Random;
   readonly logger: Logger;
+  readonly outages: Outages;
   /** Each is set only if the `tls` block turns TLS on for that protocol. */
   readonly httpTls?: AgentTls | undefined;
   readonly rpcTls?: AgentTls | undefined;

@@ -64,7 +64,10 @@ export function createUserServices(
       ...common,
       ...threads,
       policies,
-      clusters: { consulClusters: Object.keys(settings.consul ?? {}), vaultClusters: Object.keys(settings.vault ?? {}) },
+      clusters: {
+        consulClusters: Object.keys(settings.consul ?? {}),
+        vaultClusters: Object.keys(settings.vault ?? {}),
+      },
       nextTurn: () => new Promise((resolve) => setImmediate(resolve)),
       maxSourceBytes,
     }),

@@ -13,3 +13,4 @@ export { ago, timestamp } from "./times.ts";
 export { percentText, sizeText } from "./sizes.ts";
 export { nodeVolumeParts, taskVolumeParts } from "./volumes.ts";
 export { exactTime, tokenText } from "./tokens.ts";
+export { outageParts } from "./outages.ts";

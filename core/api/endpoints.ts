@@ -392,6 +392,14 @@ export const endpoints = {
     query: { type: { type: "text", help: "client or server" } },
     help: "tells whether this agent is healthy",
   },
+  "metrics.read": {
+    methods: READ,
+    path: "/v1/metrics",
+    kind: "local",
+    access: open,
+    query: { format: { type: "text", help: "prometheus" } },
+    help: "the metrics of this agent",
+  },
   "agent.members": {
     methods: READ,
     path: "/v1/agent/members",

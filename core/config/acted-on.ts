@@ -44,6 +44,7 @@ const actedOn = new Set([
   "audit.filter.endpoints",
   "audit.filter.stages",
   "audit.filter.operations",
+  "telemetry.prometheus_metrics",
   "tls.http",
   "tls.ca_file",
   "tls.cert_file",

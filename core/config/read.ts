@@ -179,8 +179,7 @@ class Reader {
 
 function schemaOf(keys: Keys): BodySchema {
   const entries = Object.entries(keys);
-  const isBlock = ([, key]: [string, Key]): boolean =>
-    "keys" in key || key.kind === "any";
+  const isBlock = ([, key]: [string, Key]): boolean => "keys" in key || key.kind === "any";
   const attributes = entries.filter((entry) => !isBlock(entry)).map(([name]) => name);
   const blocks = entries
     .filter(isBlock)

@@ -11,7 +11,9 @@ export function consulClusterOf(group: TaskGroup, task?: Task, service?: Service
 /** Returns the services of a group and of its tasks that are registered with Consul. */
 export function consulServicesOf(group: TaskGroup): { readonly service: Service; readonly task: Task | undefined }[] {
   return [undefined, ...(group.tasks ?? [])].flatMap((task) =>
-    ((task ?? group).services ?? []).filter(({ provider }) => provider === "consul").map((service) => ({ service, task })),
+    ((task ?? group).services ?? [])
+      .filter(({ provider }) => provider === "consul")
+      .map((service) => ({ service, task })),
   );
 }
 

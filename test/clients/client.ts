@@ -7,6 +7,7 @@ import { empty } from "#core/schema";
 import { defaultArtifactSettings } from "#client/artifact";
 import type { AllocationBatch, AllocationUpdate, Lease, ServerLink } from "#client/link";
 import { type ClientConfig, ClientNode, defaultGarbage } from "#client/node";
+import { Outages } from "#client/outages";
 import { defaultNetwork } from "#client/network";
 import { MemoryLogger, realClock, realRandom, realTimers } from "./machine.ts";
 
@@ -28,6 +29,7 @@ export function openClient({
   return ClientNode.open({
     config,
     readApi,
+    outages: new Outages(clock, logger),
     serveTask: (socket) => void socket.destroy(),
     clock,
     timers: realTimers,

@@ -28,7 +28,10 @@ interface Ports {
 
 export const CONSUL_TOKEN = "11111111-2222-4333-8444-555555555555";
 /** The token of Drover's agents, with the rules that docs/consul.md recommends. */
-const AGENT_TOKEN = { AccessorID: "aaaaaaaa-2222-4333-8444-555555555555", SecretID: "bbbbbbbb-2222-4333-8444-555555555555" };
+const AGENT_TOKEN = {
+  AccessorID: "aaaaaaaa-2222-4333-8444-555555555555",
+  SecretID: "bbbbbbbb-2222-4333-8444-555555555555",
+};
 const AGENT_RULES =
   'agent_prefix "" { policy = "read" } node_prefix "" { policy = "read" } service_prefix "" { policy = "write" }';
 const CERTIFICATE =

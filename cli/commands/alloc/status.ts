@@ -1,5 +1,15 @@
 import { type AllocatedTaskResources, type Allocation, Evaluation, isTaskPaused, type TaskState } from "#core/model";
-import { ago, columns, idShower, keyValues, rescheduleState, sizeText, taskVolumeParts, timestamp } from "#cli/render";
+import {
+  ago,
+  columns,
+  idShower,
+  keyValues,
+  outageParts,
+  rescheduleState,
+  sizeText,
+  taskVolumeParts,
+  timestamp,
+} from "#cli/render";
 import { explainWaiting } from "#cli/commands/job";
 import {
   jsonAndTemplateFlags,
@@ -14,6 +24,7 @@ import {
 import { checkTable } from "./checks.ts";
 import { findAllocation, isTooShort } from "./find.ts";
 import { readUsage, type UsageByTask, usageDetails } from "./usage.ts";
+import { readOutages } from "./outages.ts";
 
 export const command: Command = {
   path: ["alloc", "status"],
@@ -101,6 +112,7 @@ function taskNames(alloc: Allocation): string[] {
 async function full(context: Context, alloc: Allocation): Promise<string> {
   const verbose = context.flags.bool("verbose");
   const parts = [basics(alloc, await followUpOf(context, alloc), verbose, context.nowMs())];
+  parts.push(...outageParts(await readOutages(context, alloc), context.nowMs()));
   for (const table of [portTable(alloc), await checkTable(context, alloc)]) if (table !== undefined) parts.push(table);
   const usage = await readUsage(context, alloc);
   for (const name of taskNames(alloc)) parts.push(taskPart(alloc, name, usage, context.flags.bool("stats")));

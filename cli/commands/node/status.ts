@@ -1,6 +1,6 @@
-import { Allocation, Node, NodeListStub } from "#core/model";
+import { Allocation, Node, NodeListStub, outagesOf } from "#core/model";
 import { product, type Result } from "#core/base";
-import { allocationTable, columns, keyValues, nodeVolumeParts, timestamp } from "#cli/render";
+import { allocationTable, columns, keyValues, nodeVolumeParts, outageParts, timestamp } from "#cli/render";
 import {
   jsonAndTemplateFlags,
   type Command,
@@ -106,6 +106,7 @@ async function show(context: Context, wanted: string): Promise<number> {
   const allocs = await context.api.list("node.allocations", Allocation, { params: { id: node.id } });
   if (!allocs.ok) return fail(context, "Error querying node allocations: ", allocs.failure);
   const parts = [basics(node, context.program !== product.compatibleName)];
+  parts.push(...outageParts(outagesOf(node), context.nowMs()));
   if (!flags.bool("short"))
     parts.push(...details(node, allocs.value, flags.bool("verbose")), ...(await hostUsage(context, node)));
   parts.push(`Allocations\n${allocationsOf(allocs.value, flags.bool("verbose"), context.nowMs())}`);

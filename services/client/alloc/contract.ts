@@ -19,6 +19,7 @@ import type { NodeTemplates } from "#client/template";
 import type { NodeVolumes } from "#client/volume";
 import type { Disks } from "#client/migration";
 import type { Networks } from "#client/network";
+import type { Outages } from "#client/outages";
 
 /** A task of an allocation, with the job and the group that it belongs to. */
 export interface TaskInJob {
@@ -43,6 +44,7 @@ export interface AllocEnvironment {
   /** Runs the health checks of services. */
   readonly prober: Prober;
   readonly volumes: NodeVolumes;
+  readonly outages: Outages;
   readonly disks: Disks;
   readonly networks: Networks;
   readonly signIdentity: (name: WorkloadName, signal: AbortSignal) => Promise<Result<string>>;

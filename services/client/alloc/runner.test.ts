@@ -14,6 +14,7 @@ import { Disks } from "#client/migration";
 import { defaultNetwork, Networks } from "#client/network";
 import { ManualTime } from "#test/clients";
 import { sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/support";
+import { Outages } from "#client/outages";
 
 let folder: string;
 beforeEach(() => (folder = mkdtempSync(join(tmpdir(), "drover-runner-"))));
@@ -32,6 +33,7 @@ function runWith(driver: Partial<Driver>, time: ManualTime, job = sampleJob()): 
     signIdentity: () => Promise.reject(new Error("these tasks have no identities")),
     serveTask: () => undefined,
     usableDrivers: new Set(["raw_exec"]),
+    outages: new Outages(time, quiet),
     prober: new Prober(time),
     volumes: new NodeVolumes({
       config: { configured: [], volumesDirectory: folder, pluginDirectory: folder, isCollectedWithNode: false },

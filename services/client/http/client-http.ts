@@ -1,6 +1,13 @@
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Duplex } from "node:stream";
-import { callerHeaders, Connections, type EndpointName, type HostNames, refuseCaller } from "#core/api";
+import {
+  callerHeaders,
+  Connections,
+  type EndpointName,
+  type HostNames,
+  type MetricsAnswer,
+  refuseCaller,
+} from "#core/api";
 import { err, type Failure, httpStatus, ok, type Result } from "#core/base";
 import { AgentAccess } from "./agent-access.ts";
 import { createProxyServer, forwardRequest, forwardUpgrade, noPath, refuse, refuseUpgrade } from "./forward.ts";
@@ -13,6 +20,7 @@ export interface ClientHttpPorts {
   /** The body of `/v1/agent/self` as JSON. */
   readonly self: () => string;
   readonly health: () => { readonly ok: boolean; readonly message: string };
+  readonly metrics: (format: string) => MetricsAnswer;
   /** The id of this agent's node, once the client has started. */
   readonly nodeId: () => string | undefined;
   readonly servers: () => readonly string[];
@@ -86,6 +94,7 @@ export class ClientHttp {
     if (request.method === "GET" && path === "/v1/agent/self")
       return void this.#ifAllowed(request, response, () => this.#json(response, 200, this.#ports.self()));
     if (request.method === "GET" && path === "/v1/agent/health") return this.#health(request, response);
+    if (request.method === "GET" && path === "/v1/metrics") return this.#metrics(request, response);
     if (path === "/v1/agent/servers")
       return void this.#ifAllowed(request, response, () => this.#servers(request, response));
     if (!path?.startsWith("/v1/client/")) return this.#forward(request, response, request.url ?? "/");
@@ -111,6 +120,17 @@ export class ClientHttp {
   #health(request: IncomingMessage, response: ServerResponse): void {
     const client = this.#ports.health();
     const answer = (): void => this.#json(response, client.ok ? 200 : 500, JSON.stringify({ client }));
+    this.#answerOpenly(request, response, answer);
+  }
+
+  #metrics(request: IncomingMessage, response: ServerResponse): void {
+    const { status, isJson, body } = this.#ports.metrics(queryOf(request).get("format") ?? "");
+    const type = isJson ? "application/json" : "text/plain; charset=utf-8";
+    const headers = { ...this.#ports.responseHeaders, "Content-Type": type };
+    this.#answerOpenly(request, response, () => void response.writeHead(status, headers).end(body));
+  }
+
+  #answerOpenly(request: IncomingMessage, response: ServerResponse, answer: () => void): void {
     // A task needs a valid token, but no permission, just as for the list of regions.
     if (TASK_HEADER in request.headers) void this.#ifAllowed(request, response, answer, "regions.list");
     else answer();

@@ -3,7 +3,7 @@ import { mkdirSync } from "node:fs";
 import { cpus, uptime } from "node:os";
 import { join } from "node:path";
 import { type Clock, err, failureOf, type Logger, ok, type Random, type Result, type Timers } from "#core/base";
-import type { Node } from "#core/model";
+import { type Node, withOutages } from "#core/model";
 import { type AllocEnvironment, AllocStore } from "#client/alloc";
 import { Downloader } from "#client/artifact";
 import { Prober } from "#client/checks";
@@ -35,6 +35,7 @@ import { TaskCommands } from "./task-commands.ts";
 import { NodeTokens } from "./tokens.ts";
 import type { Lease, NodeCredentials, ServerLink } from "#client/link";
 import { sleep } from "#client/waiting";
+import type { Outages } from "#client/outages";
 
 export interface ClientNodeOptions {
   readonly config: ClientConfig;
@@ -43,6 +44,7 @@ export interface ClientNodeOptions {
   readonly random: Random;
   readonly logger: Logger;
   readonly link: ServerLink;
+  readonly outages: Outages;
   /** Reads the services that templates ask for. */
   readonly readApi: ReadApi;
   readonly serveTask: AllocEnvironment["serveTask"];
@@ -241,12 +243,16 @@ export class ClientNode {
   }
 
   start(): void {
+    const { outages } = this.#options;
+    const described = (): Node => withOutages(this.#node, outages.all);
+    this.#node = described();
     this.#presence.start();
     this.garbage.start();
     const changed = (node: Node): void => {
       this.#node = node;
       this.#presence.changed();
     };
+    outages.onChange = () => changed(described());
     const watch = { ...this.#options, signal: this.#abort.signal, node: () => this.#node, changed };
     for (const driver of this.#drivers) watchDriver(driver, watch);
     this.volumes.holders.keepOnly([...this.allocations.all].map(({ allocation }) => allocation.id));
@@ -324,6 +330,7 @@ export class ClientNode {
       logger: logger.child("alloc"),
       drivers,
       usableDrivers: { has: (name) => this.#node.drivers?.[name]?.detected === true },
+      outages: this.#options.outages,
       prober: new Prober(timers),
       volumes: this.volumes,
       networks: this.#networks,

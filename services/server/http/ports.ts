@@ -1,5 +1,5 @@
 import type { NamespaceIndexes } from "#core/acl";
-import type { CallerQuota, HostNames } from "#core/api";
+import type { CallerQuota, HostNames, MetricsAnswer } from "#core/api";
 import type { Clock, Failure, Result, Timers } from "#core/base";
 import type { AgentSettings } from "#core/config";
 import type { EventBroker } from "#core/events";
@@ -35,6 +35,7 @@ export interface AgentPort {
   /** The body of `/v1/agent/self` as JSON. */
   self(): string;
   health(): { readonly client?: HealthPart; readonly server?: HealthPart };
+  metrics(format: string): MetricsAnswer;
   members(): string;
   regions(): readonly string[];
   leaderAddress(): string | undefined;

@@ -22,7 +22,9 @@ function forbiddenClusters(namespace: Namespace | undefined, job: Job, system: "
   const rules = namespace?.[`${system}Configuration`];
   if (!rules) return [];
   const used = new Set((job.taskGroups ?? []).flatMap((group) => usedClusters(group)[system]));
-  return [...used].filter((name) => !allowsCluster(rules, name)).map((name) => `${system} cluster ${JSON.stringify(name)}`);
+  return [...used]
+    .filter((name) => !allowsCluster(rules, name))
+    .map((name) => `${system} cluster ${JSON.stringify(name)}`);
 }
 
 function lackingCapabilities(rules: NonNullable<Namespace["capabilities"]>, groups: readonly TaskGroup[]): string[] {

@@ -290,7 +290,7 @@ const agents = [
   ...["schedulers", "host", "monitor"].map((part) => notBuilt(`GET /v1/agent/${part}`, "agent:read")),
   row("WRITE /v1/agent/join?address=127.0.0.1:1", "agent:write"),
   row("WRITE /v1/agent/force-leave?node=other", "agent:write"),
-  notBuilt("GET /v1/metrics", NOTHING),
+  row("GET /v1/metrics", NOTHING),
 ];
 
 function events(topics: string, needs: string): Row[] {

@@ -26,6 +26,11 @@ const health: Handler = (request, ports) => {
   return isHealthy ? json(body) : text(body, 500);
 };
 
+const metrics: Handler = (request, ports) => {
+  const { status, isJson, body } = ports.agent.metrics(request.query("format") ?? "");
+  return isJson ? json(body) : text(body, status);
+};
+
 const collectGarbage: Handler = async (_, ports) => {
   const done = await ports.collectGarbage();
   return done.ok ? { kind: "empty", status: 200 } : failed(done.failure);
@@ -55,6 +60,7 @@ export const agentHandlers = {
   "agent.self": self,
   "agent.members": members,
   "agent.health": health,
+  "metrics.read": metrics,
   "status.leader": leader,
   "status.peers": peers,
   "regions.list": regions,
