@@ -1,5 +1,6 @@
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import type { AgentOptions } from "node:https";
+import { join } from "node:path";
 import { createSecureContext } from "node:tls";
 import { err, failureOf, ok, type Result, Secret } from "#core/base";
 
@@ -16,6 +17,7 @@ interface VaultSettings {
   readonly namespace?: string;
   readonly token?: string;
   readonly tls_ca_cert?: string;
+  readonly ca_path?: string;
   readonly tls_client_cert?: string;
   readonly tls_client_key?: string;
   readonly tls_server_name?: string;
@@ -45,11 +47,17 @@ function tlsFrom(settings: VaultSettings, env: Environment): AgentOptions {
   const servername = settings.tls_server_name || env["VAULT_TLS_SERVER_NAME"];
   return {
     secureContext: createSecureContext({
-      ca: read(settings.tls_ca_cert || env["VAULT_CACERT"]),
+      ca: read(settings.tls_ca_cert || env["VAULT_CACERT"]) ?? readFolder(settings.ca_path || env["VAULT_CAPATH"]),
       cert: read(settings.tls_client_cert || env["VAULT_CLIENT_CERT"]),
       key: read(settings.tls_client_key || env["VAULT_CLIENT_KEY"]),
     }),
     rejectUnauthorized: !(settings.tls_skip_verify ?? /^(?:1|t|true)$/i.test(env["VAULT_SKIP_VERIFY"] ?? "")),
     ...(servername && { servername }),
   };
+}
+
+function readFolder(folder: string | undefined): Buffer[] | undefined {
+  if (!folder) return undefined;
+  const files = readdirSync(folder, { withFileTypes: true }).filter((entry) => !entry.isDirectory());
+  return files.map(({ name }) => readFileSync(join(folder, name)));
 }

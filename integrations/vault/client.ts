@@ -1,54 +1,79 @@
-import { Agent as HttpAgent } from "node:http";
-import { Agent as HttpsAgent } from "node:https";
 import type NodeVault from "node-vault";
-import { err, ok, type Result } from "#core/base";
+import { err, ok, type Result, type Secret } from "#core/base";
 import type { VaultAddress } from "./address.ts";
+import { type Exchange, Transport } from "./transport.ts";
 
 const CALL_TIMEOUT_MS = 5000;
-const CONNECTIONS_MAX = 8;
+const REASON_LENGTH_MAX = 500;
+/** A replica is behind, a rate limit is reached, or the server is a standby. */
+const TEMPORARY_STATUSES = new Set([412, 429, 472, 473]);
 
-/** Sends requests to Vault with one token. */
+interface Call {
+  readonly token: Secret;
+  readonly namespace: string;
+  readonly method: "GET" | "POST" | "DELETE";
+  /** A path below `/v1`, without escapes. */
+  readonly path: string;
+  readonly query?: string;
+  readonly json?: object | undefined;
+}
+
+/** Sends requests to Vault. The results are partial, because something other than Vault may have answered. */
 export class VaultClient {
   readonly #address: VaultAddress;
-  readonly #agents: { readonly httpAgent: HttpAgent; readonly httpsAgent: HttpsAgent };
+  readonly #transport: Transport;
   #package: Promise<NodeVault.client> | undefined;
 
   constructor(address: VaultAddress) {
     this.#address = address;
-    // With its own agent, node-vault would skip the check of certificates even for VAULT_SKIP_VERIFY=false.
-    this.#agents = {
-      httpAgent: new HttpAgent({ maxSockets: CONNECTIONS_MAX }),
-      httpsAgent: new HttpsAgent({ maxSockets: CONNECTIONS_MAX, ...address.tls }),
-    };
+    this.#transport = new Transport(address.tls);
   }
 
-  /** Calls a path below `/v1`. The result is partial, because something other than Vault may have answered. */
-  async call<T>(method: "GET" | "POST" | "DELETE", path: string, json?: object): Promise<Result<Partial<T>>> {
+  /** Uses the token and the namespace of the address. */
+  call<T>(method: Call["method"], path: string, json?: object): Promise<Result<Partial<T>>> {
+    return this.send<T>({ ...this.#address, method, path, json }, CALL_TIMEOUT_MS);
+  }
+
+  async send<T>(call: Call, timeoutMs: number): Promise<Result<Partial<T>>> {
     const client = await (this.#package ??= this.#load());
+    const { method, json } = call;
     try {
-      const options = { ...this.#agents, method, path: `/${path}`, json, timeout: CALL_TIMEOUT_MS };
+      const options = { method, path: targetOf(call), headers: headersOf(call), json, timeout: timeoutMs };
       return ok(((await client.request(options)) || {}) as Partial<T>);
     } catch (error) {
-      return this.#explain(error as Partial<NodeVault.ApiResponseError>, `${method} ${path}`);
+      return this.#explain(error as Partial<NodeVault.ApiResponseError>, `${method} ${call.path}`);
     }
   }
 
   close(): void {
-    for (const agent of Object.values(this.#agents)) agent.destroy();
+    this.#transport.close();
   }
 
   async #load(): Promise<NodeVault.client> {
     const { default: connect } = await import("node-vault");
-    const { url, namespace, token } = this.#address;
+    // The package ignores errors for any path that contains "sys/health", so it is not told the path.
+    const send = async (exchange: Exchange) => ({
+      ...(await this.#transport.exchange(exchange)),
+      request: { path: "" },
+    });
     // The package would otherwise print the bodies of requests, which contain keys, whenever DEBUG is set.
-    return connect({ endpoint: url, namespace, token: token.reveal("authenticate"), debug: () => undefined });
+    const options = {
+      endpoint: this.#address.url,
+      debug: () => undefined,
+      "request-promise": { defaults: () => send },
+    };
+    // The package takes these three from the environment, and would add them to the requests of tasks.
+    return Object.assign(connect(options), { token: "", namespace: "", pathPrefix: "" });
   }
 
   /** The error does not become the cause of the failure, because it contains the request with its token. */
   #explain({ response, message = "" }: Partial<NodeVault.ApiResponseError>, request: string): Result<never> {
-    const [vault, reason] = [`Vault at ${this.#address.url}`, message.trim().replace(/\s+/g, " ")];
+    const [vault, reason] = [
+      `Vault at ${this.#address.url}`,
+      message.trim().replace(/\s+/g, " ").slice(0, REASON_LENGTH_MAX),
+    ];
     const status = response?.statusCode;
-    if (status === undefined || status > 500)
+    if (status === undefined || status > 500 || TEMPORARY_STATUSES.has(status))
       return err("unavailable", `${vault} is not available: ${reason || "the connection failed"}`, {
         hint: "check that Vault is running, unsealed and reachable from this machine",
       });
@@ -59,4 +84,19 @@ export class VaultClient {
       });
     return err(status === 404 ? "not_found" : "invalid", refusal);
   }
+}
+
+function targetOf({ path, query }: Call): string {
+  const escaped = path.split("/").map(encodeURIComponent).join("/");
+  return query ? `/${escaped}?${new URLSearchParams(query).toString()}` : `/${escaped}`;
+}
+
+function headersOf({ token, namespace }: Call): Record<string, string> {
+  const revealed = token.reveal("authenticate");
+  return {
+    "Content-Type": "application/json",
+    "X-Vault-Request": "true",
+    ...(revealed && { "X-Vault-Token": revealed }),
+    ...(namespace && { "X-Vault-Namespace": namespace }),
+  };
 }
