@@ -1,0 +1,42 @@
+import type { Failure } from "#core/base";
+
+/** A replacement may restart the task, so a secret that cannot be renewed is used for most of its life. */
+const UNRENEWABLE_RESERVE = 0.15;
+const LIFETIME_MS_MIN = 1_000;
+
+/** The lifetime of a token or a secret. It uses the wall clock, because it must survive a restart of the machine. */
+export interface LeaseTerm {
+  readonly endMs: number;
+  /** The lifetime that Vault granted at first. Every renewal asks for it again. */
+  readonly fullMs: number;
+  /** `exhausted` means that the lease has reached its maximum lifetime. */
+  readonly renewal: "possible" | "exhausted" | "never";
+}
+
+export interface LeaseStep {
+  readonly event: "renew" | "replace";
+  readonly atMs: number;
+}
+
+export function newTerm(nowMs: number, seconds: number, isRenewable: boolean): LeaseTerm {
+  const fullMs = Math.max(seconds * 1000, LIFETIME_MS_MIN);
+  return { endMs: nowMs + fullMs, fullMs, renewal: isRenewable ? "possible" : "never" };
+}
+
+/** Vault shortens renewals near the maximum lifetime. A slightly shorter one may only be the result of rounding. */
+export function renewedTerm({ fullMs }: LeaseTerm, nowMs: number, seconds: number): LeaseTerm {
+  const grantedMs = seconds * 1000;
+  return { endMs: nowMs + grantedMs, fullMs, renewal: grantedMs > fullMs / 2 ? "possible" : "exhausted" };
+}
+
+/** A lease is renewed after two thirds of its time. The last third is left for retries, or for changing to a new secret. */
+export function nextLeaseStep({ endMs, fullMs, renewal }: LeaseTerm): LeaseStep {
+  const reserveMs = renewal === "never" ? fullMs * UNRENEWABLE_RESERVE : fullMs / 3;
+  return { event: renewal === "possible" ? "renew" : "replace", atMs: Math.round(endMs - reserveMs) };
+}
+
+/** Vault answers with status 400 both for a lease that is gone and for a database that is briefly down, so the text decides. */
+export function isLeaseGone({ code, message }: Failure): boolean {
+  const texts = /(?:lease|token) (?:not found|expired)|invalid lease|not renewable|past the max TTL/;
+  return code === "denied" || texts.test(message);
+}
