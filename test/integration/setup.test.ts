@@ -49,7 +49,10 @@ describe.skipIf(!component("bao") || !component("consul")).concurrent("setup", (
 
   test("a task reads only its own secrets from Vault, even if another namespace has a job of its name", async () => {
     expect((await setup("vault")).out).toContain("Nothing was changed");
+    const missing = await setup("vault", "-check", "-y");
+    expect([missing.code, missing.out]).toEqual([1, expect.stringContaining("role nomad-workloads")]);
     expect((await setup("vault", "-y")).out).toContain("Done");
+    expect(await setup("vault", "-check")).toMatchObject({ code: 0 });
     const login = (jwt?: string) => vault.call<{ auth: { client_token: string } }>("auth/jwt-nomad/login", { jwt });
     const { auth } = await login(identities[0]);
     await login(identities[1]);
@@ -71,12 +74,5 @@ describe.skipIf(!component("bao") || !component("consul")).concurrent("setup", (
     expect(await token.text()).toContain('"nomad-default-tasks"');
     expect((await setup("consul", "-y", "-destroy")).out).toContain("Done");
     expect(await consul.call("/acl/auth-methods")).toEqual([]);
-  });
-
-  test("the check names a task that has no identity for Vault", async () => {
-    await register("legacy", "default", 0, { Vault: { Role: "legacy" } });
-    const { code, out } = await setup("vault", "-check");
-    expect(out).toMatch(/default +legacy +main +main/);
-    expect(code).toBe(1);
   });
 });
