@@ -38,3 +38,4 @@ export { judge } from "./rbac-judge.ts";
 export { type Instance, ThreeNodes } from "./three-nodes.ts";
 export { askWeb, WebJob } from "./web-job.ts";
 export { RegionServer, ServerRegion } from "./server-region.ts";
+export { PostgresProcess, postgresProgram } from "./postgres-process.ts";

@@ -1,5 +1,6 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
+import { orThrow } from "#core/base";
 import { until } from "./agent-process.ts";
 import { component } from "./components.ts";
 import { freeTcpPorts } from "./free-ports.ts";
@@ -34,6 +35,63 @@ export class VaultProcess {
     const text = await answer.text();
     if (!answer.ok) throw new Error(`${path}: ${answer.status} ${text}`);
     return JSON.parse(text || "null") as T;
+  }
+
+  /** Returns the `vault` block for the configuration of an agent. Tasks can log in after `trust`. */
+  agentBlock(more = ""): string {
+    return `vault {\nenabled = true\naddress = "${this.address}"\n${more}\n}\n`;
+  }
+
+  /** Creates the same objects as `drover setup vault`, for the region of this agent. */
+  async trust(agentAddress: string, namespace = ""): Promise<void> {
+    const { vaultSetup } = await import("#cli/setup");
+    const env = { VAULT_ADDR: this.address, VAULT_TOKEN: this.token, VAULT_NAMESPACE: namespace };
+    const setup = orThrow(vaultSetup(env, { url: `${agentAddress}/.well-known/jwks.json`, caPem: "" }, "secret"));
+    for (const resource of setup.resources) orThrow(await resource.create());
+    setup.close();
+  }
+
+  /** Creates a role with which every task may log in, and read and write these paths. */
+  async addRole(name: string, paths: readonly string[], settings: object = {}): Promise<void> {
+    const policy = paths.map((path) => `path "${path}" { capabilities = ["read", "list", "update"] }`).join("\n");
+    await this.call(`sys/policies/acl/${name}`, { policy });
+    const role = { role_type: "jwt", bound_audiences: ["vault.io"], user_claim: "sub", token_period: "30m" };
+    await this.call(`auth/jwt-nomad/role/${name}`, { ...role, token_policies: [name], ...settings });
+  }
+
+  async connectDatabase(url: string): Promise<void> {
+    await this.call("sys/mounts/database", { type: "database" });
+    await this.call("database/config/postgres", {
+      plugin_name: "postgresql-database-plugin",
+      connection_url: url,
+      allowed_roles: "*",
+      username_template: "v-{{.RoleName}}-{{random 8}}",
+    });
+  }
+
+  /** Lets `database/creds/NAME` create users whose names begin with `v-NAME-`. */
+  async addDatabaseRole(name: string, ttlSeconds: number, maxTtlSeconds = 3600): Promise<void> {
+    await this.call(`database/roles/${name}`, {
+      db_name: "postgres",
+      creation_statements: `SET password_encryption = md5; CREATE ROLE "{{name}}" LOGIN PASSWORD '{{password}}'`,
+      revocation_statements: 'DROP ROLE IF EXISTS "{{name}}"',
+      default_ttl: ttlSeconds,
+      max_ttl: maxTtlSeconds,
+    });
+  }
+
+  /** Returns the names below a path. Vault answers with 404 if there are none. */
+  async list(path: string): Promise<string[]> {
+    try {
+      return (await this.call<{ data: { keys?: string[] } }>(`${path}?list=true`)).data.keys ?? [];
+    } catch (error) {
+      if (String(error).includes(": 404 ")) return [];
+      throw error;
+    }
+  }
+
+  async seal(): Promise<void> {
+    await this.call("sys/seal", {});
   }
 
   async unseal(): Promise<void> {
