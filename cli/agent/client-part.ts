@@ -12,11 +12,12 @@ import { hostNetworksOf, networkConfig } from "./network-settings.ts";
 import type { AgentOptions } from "./options.ts";
 import { systemTimers } from "#cli/platform";
 import type { Machine } from "./server-part.ts";
+import { vaultClusters } from "./vault-settings.ts";
 
 const DEV_KILL_TIMEOUT_MS = 3000;
 const LEAVE_DEADLINE_MS = 5000;
 
-export function openClient(
+export async function openClient(
   options: AgentOptions,
   directory: DataDirectory,
   link: ServerLink,
@@ -24,10 +25,13 @@ export function openClient(
   { clock, timers, random, logger, outages }: Machine,
 ): Promise<Result<ClientNode>> {
   const config = clientConfig(options, directory);
+  const vault = await vaultClusters(options.settings);
+  if (!vault.ok) return vault;
   const taskApi = new TaskApi(ownApi);
   const serveTask = taskApi.serve.bind(taskApi);
   return ClientNode.open({
     config,
+    vaultClusters: vault.value,
     clock,
     timers,
     random,

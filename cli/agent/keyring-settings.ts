@@ -1,6 +1,7 @@
 import { err, type Result } from "#core/base";
 import type { AgentSettings } from "#core/config";
 import type { IdentityOptions, UpkeepRules } from "#server/keyring";
+import { vaultIdentities } from "./vault-settings.ts";
 
 const MINUTE = 60_000;
 const HOUR = 60 * MINUTE;
@@ -13,11 +14,12 @@ export function upkeepRules({ server = {} }: AgentSettings): UpkeepRules {
   };
 }
 
-export function identityOptions({ server = {}, acl }: AgentSettings, region: string): IdentityOptions {
+export function identityOptions({ server = {}, acl, vault }: AgentSettings, region: string): IdentityOptions {
   const { client_introduction: introduction = {} } = server;
   return {
     region,
     issuer: server.oidc_issuer || undefined,
+    vault: vaultIdentities(vault),
     introduction: {
       // A node receives the jobs and secrets of every team, so strangers must not be able to register one.
       enforcement: introduction.enforcement ?? (acl?.enabled ? "strict" : "warn"),

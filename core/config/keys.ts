@@ -1,6 +1,7 @@
 import { auditKeys } from "./audit-keys.ts";
 import type { Keys } from "./key.ts";
 import { keyringKeys } from "./keyring-keys.ts";
+import { vaultKeys } from "./vault-keys.ts";
 
 /**
  * This file lists every key of the agent's configuration, block by block. The keys are those of Nomad
@@ -270,23 +271,6 @@ const consulKeys = {
   service_auth_method: { kind: "text" },
   task_identity: { kind: "any" },
   task_auth_method: { kind: "text" },
-} as const satisfies Keys;
-
-const vaultKeys = {
-  name: { kind: "text" },
-  enabled: { kind: "bool" },
-  create_from_role: { kind: "text" },
-  namespace: { kind: "text" },
-  address: { kind: "text" },
-  jwt_auth_backend_path: { kind: "text" },
-  ca_file: { kind: "text" },
-  ca_path: { kind: "text" },
-  cert_file: { kind: "text" },
-  key_file: { kind: "text" },
-  tls_skip_verify: { kind: "bool" },
-  tls_server_name: { kind: "text" },
-  default_identity: { kind: "any" },
-  token: { kind: "text" },
 } as const satisfies Keys;
 
 const pluginKeys = {

@@ -48,7 +48,7 @@ const template = block(
 
 export const vault = block(
   Vault,
-  "policies role namespace cluster env disable_file change_mode change_signal allow_token_expiration",
+  "policies role namespace cluster env disable_file change_mode change_signal allow_token_expiration on_outage",
   { finish: (draft) => withDefaults(draft, { env: true, disableFile: false, changeMode: "restart" }) },
 );
 

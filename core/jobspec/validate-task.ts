@@ -165,12 +165,14 @@ function taskConstraintFaults(task: Task): Problems {
 
 function vaultFaults({ vault }: Task): Problems {
   if (vault === null) return [];
-  const { changeMode, changeSignal } = vault;
+  const { changeMode, changeSignal, onOutage, namespace } = vault;
   return failed(
     "Vault",
     firstOf(
       [changeMode === "signal" && changeSignal === "", `Signal must be specified when using change mode "signal"`],
       [!["signal", "noop", "restart"].includes(changeMode), `Unknown change mode ${quoted(changeMode)}`],
+      [!["", "keep", "stop"].includes(onOutage), `on_outage must be "keep" or "stop", not ${quoted(onOutage)}`],
+      [/[^!-~]/.test(namespace), `namespace ${quoted(namespace)} may contain only ASCII characters and no spaces`],
     ),
   );
 }

@@ -71,7 +71,6 @@ function tasksOf(
 
 function integrationProblems(job: Job, options: ValidateOptions): Problems {
   const vaults = tasksOf(job).flatMap(({ task }) => (task.vault === null ? [] : [{ task, vault: task.vault }]));
-  const namespaces = [...new Set(vaults.map(({ vault }) => vault.namespace).filter((name) => name !== ""))];
   const known = options.vaultClusters ?? [];
   const unknown = vaults.filter(({ vault }) => vault.cluster !== "default" && !known.includes(vault.cluster));
   const consul = [
@@ -90,16 +89,10 @@ function integrationProblems(job: Job, options: ValidateOptions): Problems {
         `Task ${task.name} uses Vault cluster ${vault.cluster} but does not have an identity named vault_${vault.cluster} and no default identity is provided in agent configuration`,
       ]),
     ]),
-    ...when(
-      [
-        namespaces.length > 0,
-        `multiple Vault namespaces requires Nomad Enterprise, Namespaces: ${namespaces.join(", ")}`,
-      ],
-      [
-        consul.some((cluster) => !knownConsul.includes(cluster as string)),
-        "non-default Consul cluster requires Nomad Enterprise",
-      ],
-    ),
+    ...when([
+      consul.some((cluster) => !knownConsul.includes(cluster as string)),
+      "non-default Consul cluster requires Nomad Enterprise",
+    ]),
   ];
 }
 

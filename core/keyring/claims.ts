@@ -2,6 +2,7 @@ import { err, ok, ownMember, type Result, shortId } from "#core/base";
 import { type Job, type Node, shownIdentities, type Task, type WorkloadIdentity } from "#core/model";
 import { readAllocation, type Store } from "#core/store";
 import { mayRunTasks, nodeIdentityTtlMs } from "./rotation.ts";
+import { type VaultIdentities, vaultIdentity } from "./vault-claims.ts";
 
 /** The audience of tokens that are meant for the servers themselves. */
 const OWN_AUDIENCE = "nomadproject.io";
@@ -27,6 +28,7 @@ export function workloadToken(
   node: Node,
   { allocId, task: taskName, name }: IdentityName,
   region: string,
+  vaultDefaults?: VaultIdentities,
 ): Result<TokenDraft & { readonly createIndex: number }> {
   const { allocations, nodes } = store;
   const slot = allocations.slotOf(allocId);
@@ -34,10 +36,12 @@ export function workloadToken(
     return err("denied", `allocation ${shortId(allocId)} does not belong to this node`);
   const { job, group } = allocations.versionAt(slot);
   const task = group.tasks?.find((each) => each.name === taskName);
-  const identity = task && shownIdentities(task).find((each) => each.name === name);
+  const jobId = familyId(job);
+  const vault =
+    task && vaultIdentity({ region, job, jobId, group: group.name, task, allocId, node }, name, vaultDefaults);
+  const identity = task && (vault?.identity ?? shownIdentities(task).find((each) => each.name === name));
   if (!identity) return err("denied", `allocation ${shortId(allocId)} has no such identity with env or file`);
   if (!mayUseIdentity(store, slot, taskName)) return err("denied", `allocation ${shortId(allocId)} has ended`);
-  const jobId = familyId(job);
   const claims = {
     sub: [region, job.namespace, jobId, group.name, task.name, name].map(escaped).join(":"),
     aud: identity.audience?.length === 1 ? identity.audience[0] : (identity.audience ?? undefined),
@@ -45,7 +49,8 @@ export function workloadToken(
     nomad_job_id: jobId,
     nomad_allocation_id: allocId,
     nomad_task: task.name,
-    extra_claims: extraClaims(store, job, identity),
+    ...vault?.claims,
+    extra_claims: extraClaims(store, job, identity, vault?.extraClaims),
   };
   return ok({ claims, ttlMs: identity.ttlNs / 1e6, createIndex: allocations.columns.createIndex.get(slot) });
 }
@@ -72,12 +77,17 @@ function escaped(part: string): string {
   return part.replace(/[%:]/g, encodeURIComponent);
 }
 
-/** The namespace defines the values. A job can only choose among the optional ones. */
-function extraClaims({ namespaces }: Store, job: Job, identity: WorkloadIdentity): Claims | undefined {
+/** The namespace and the servers define the values. A job can only choose among the optional ones. */
+function extraClaims(
+  { namespaces }: Store,
+  job: Job,
+  identity: WorkloadIdentity,
+  configured: readonly (readonly [string, string])[] = [],
+): Claims | undefined {
   const namespace = namespaces.get(job.namespace);
   const chosen = new Set(identity.extraClaims);
   const optional = Object.entries(namespace?.optionalExtraClaims ?? {}).filter(([name]) => chosen.has(name));
-  const all = [...optional, ...Object.entries(namespace?.requiredExtraClaims ?? {})];
+  const all = [...optional, ...Object.entries(namespace?.requiredExtraClaims ?? {}), ...configured];
   return all.length === 0 ? undefined : Object.fromEntries(all);
 }
 

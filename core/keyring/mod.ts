@@ -14,3 +14,4 @@ export {
   workloadToken,
 } from "./claims.ts";
 export { isExpendable, mayRunTasks, nextRotationStep, type RotationRules, signingUse } from "./rotation.ts";
+export type { VaultIdentities } from "./vault-claims.ts";

@@ -1,3 +1,4 @@
+import { LEASE_END_DETAIL, leaseCountdown } from "#core/leases";
 import { type AllocatedTaskResources, type Allocation, Evaluation, isTaskPaused, type TaskState } from "#core/model";
 import {
   ago,
@@ -114,10 +115,18 @@ async function full(context: Context, alloc: Allocation): Promise<string> {
   const parts = [basics(alloc, await followUpOf(context, alloc), verbose, context.nowMs())];
   parts.push(...outageParts(await readOutages(context, alloc), context.nowMs()));
   for (const table of [portTable(alloc), await checkTable(context, alloc)]) if (table !== undefined) parts.push(table);
+  parts.push(...taskNames(alloc).flatMap((name) => vaultCountdown(alloc, name, context.nowMs())));
   const usage = await readUsage(context, alloc);
   for (const name of taskNames(alloc)) parts.push(taskPart(alloc, name, usage, context.flags.bool("stats")));
   if (verbose) parts.push(...placement(alloc));
   return parts.join("\n\n");
+}
+
+function vaultCountdown(alloc: Allocation, task: string, nowMs: number): string[] {
+  const state = alloc.taskStates?.[task];
+  const leaseEnd = state?.events?.flatMap(({ details }) => details?.[LEASE_END_DETAIL] ?? []).at(-1);
+  if (!leaseEnd || state?.state === "dead") return [];
+  return [`Task ${JSON.stringify(task)} runs without Vault, and ${leaseCountdown(Number(leaseEnd), nowMs)}.`];
 }
 
 function basics(alloc: Allocation, followUp: Evaluation | undefined, verbose: boolean, nowMs: number): string {

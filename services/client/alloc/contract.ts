@@ -16,6 +16,7 @@ import type { Downloader } from "#client/artifact";
 import type { Prober } from "#client/checks";
 import type { Driver } from "#client/driver/contract";
 import type { NodeTemplates } from "#client/template";
+import type { NodeVault } from "#client/vault";
 import type { NodeVolumes } from "#client/volume";
 import type { Disks } from "#client/migration";
 import type { Networks } from "#client/network";
@@ -53,6 +54,8 @@ export interface AllocEnvironment {
   readonly allocDirectory: string;
   readonly stateDirectory: string;
   readonly region: string;
+  /** Undefined on a node without an enabled `vault` block. */
+  readonly vault?: NodeVault | undefined;
   readonly downloader: Downloader;
   readonly templates: () => Promise<NodeTemplates>;
   /** The current `max_kill_timeout`. A `-dev` agent lowers it when it stops. */

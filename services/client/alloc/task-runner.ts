@@ -115,6 +115,7 @@ export class TaskRunner implements TaskControl {
     else if (this.#ending.signal.aborted) this.#ending = new AbortController();
     if (isOver) this.#starting?.abort(TASK_IS_OVER);
     if (isDead || this.#isDetached) this.#closeResources();
+    if (isDead) this.#host.environment.vault?.release(this.#allocId, this.name);
     if (!isOver && phase !== "running") return;
     for (const resolve of this.#waitingForRun.splice(0)) resolve(isOver ? undefined : this.runId(run));
   }

@@ -14,6 +14,7 @@ import { Networks } from "#client/network";
 import { SupervisorLink } from "#client/supervisor";
 import { passedOn, removeTree } from "#client/task";
 import type { ReadApi } from "#client/template";
+import type { NodeVault, VaultClusterConfig } from "#client/vault";
 import { NodeVolumes } from "#client/volume";
 import { Allocations } from "./allocations.ts";
 import { bootId } from "#client/process";
@@ -28,6 +29,7 @@ import { lazyTemplates } from "./lazy-templates.ts";
 import { lockDirectory } from "./lock.ts";
 import { NodeLogs } from "./node-logs.ts";
 import { type NodeMeta, nodeMeta, nodeRecord, withForgotten } from "./node-record.ts";
+import { openVault } from "./open-vault.ts";
 import { Presence } from "./presence.ts";
 import { RegionMemory } from "./region-memory.ts";
 import { StatusReporter } from "./reporter.ts";
@@ -48,6 +50,7 @@ export interface ClientNodeOptions {
   /** Reads the services that templates ask for. */
   readonly readApi: ReadApi;
   readonly serveTask: AllocEnvironment["serveTask"];
+  readonly vaultClusters?: readonly VaultClusterConfig[];
   /** The built program of the supervisor. Only tests set it. */
   readonly supervisorEntry?: string | undefined;
 }
@@ -88,6 +91,7 @@ export class ClientNode {
   readonly #supervisor: SupervisorLink;
   readonly #drivers: readonly Driver[];
   readonly #networks: Networks;
+  readonly #vault: NodeVault | undefined;
   readonly #presence: Presence;
   readonly #reporter: StatusReporter;
   readonly #abort: AbortController;
@@ -110,12 +114,13 @@ export class ClientNode {
     this.#lock = parts.lock;
     this.volumes = parts.volumes;
     this.#networks = parts.networks;
+    this.#vault = parts.vault;
     this.#identity = parts.identity;
     this.tokens = new NodeTokens(link, this.#credentials, clock);
     this.#region = parts.region;
     this.#contact = parts.contact;
     this.#node = withForgotten(
-      parts.networks.describe(parts.volumes.describe(parts.node)),
+      parts.networks.describe(parts.volumes.describe(parts.vault?.describe(parts.node) ?? parts.node)),
       this.#region.forgottenCount,
     );
     this.#maxKillTimeoutMs = config.maxKillTimeoutMs;
@@ -218,7 +223,10 @@ export class ClientNode {
     const node = nodeRecord(config, identity.value, fingerprint.value);
     const networks = await Networks.open({ config: config.network, stateDirectory, drivers, timers, logger });
     if (!networks.ok) return networks;
+    const vault = await openVault(stateDirectory, options);
+    if (!vault.ok) return vault;
     const client = new ClientNode(options, {
+      vault: vault.value,
       networks: networks.value,
       abort,
       supervisor,
@@ -257,10 +265,9 @@ export class ClientNode {
     for (const driver of this.#drivers) watchDriver(driver, watch);
     this.volumes.holders.keepOnly([...this.allocations.all].map(({ allocation }) => allocation.id));
     this.volumes.start(() => changed(this.volumes.describe(this.#node)));
-    this.#networks.watch({
-      isLive: (allocId) => this.allocations.get(allocId)?.isDone === false,
-      changed: () => changed(this.#networks.describe(this.#node)),
-    });
+    const isLive = (allocId: string): boolean => this.allocations.get(allocId)?.isDone === false;
+    this.#networks.watch({ isLive, changed: () => changed(this.#networks.describe(this.#node)) });
+    this.#vault?.start({ ...watch, isLive });
   }
 
   get meta(): NodeMeta {
@@ -299,6 +306,7 @@ export class ClientNode {
     this.#reporter.stop();
     if (!options.stopTasks) this.#logRunning(options.stopCommand);
     this.allocations.detachAll();
+    await this.#vault?.close(options.stopTasks);
     if (options.stopTasks) for (const driver of this.#drivers) await driver.settle?.();
     if (options.stopTasks) await this.#supervisor.leave();
     this.#supervisor.close();
@@ -340,6 +348,7 @@ export class ClientNode {
       allocDirectory: config.allocDirectory,
       stateDirectory: config.stateDirectory,
       region: config.region,
+      vault: this.#vault,
       downloader: new Downloader(config.artifact, timers),
       templates: lazyTemplates({
         ...this.#options,
@@ -438,6 +447,7 @@ export class ClientNode {
 }
 
 interface Parts {
+  readonly vault: NodeVault | undefined;
   readonly networks: Networks;
   readonly abort: AbortController;
   readonly supervisor: SupervisorLink;

@@ -56,7 +56,10 @@ export function check(job: unknown, context: AdmissionContext, known: KnownNames
     },
   );
   if (checked.fatal !== undefined) return err("invalid", checked.fatal);
-  return ok({ ...checked, warnings: [...checked.warnings, ...unsupported(draft.value, known)] });
+  return ok({
+    ...checked,
+    warnings: [...checked.warnings, ...unsupported(draft.value, known), ...vaultWarnings(checked.job, context)],
+  });
 }
 
 /**
@@ -67,4 +70,11 @@ function unsupported(job: JobDraft, { hasDriver }: KnownNames): string[] {
   return missingFeatures(job, hasDriver)
     .filter(({ effect }) => effect === "fails")
     .map((missing) => `${missing.field}: ${explainMissing(missing)}`);
+}
+
+/** This is not an error, because only the nodes talk to Vault. */
+function vaultWarnings(job: Job, { vaultClusters = [] }: KnownClusters): string[] {
+  const usesVault = job.taskGroups?.some(({ tasks }) => tasks?.some(({ vault }) => vault?.cluster === "default"));
+  if (!usesVault || vaultClusters.includes("default")) return [];
+  return ["The job uses Vault, but the servers have no vault block. It runs only on nodes that have one"];
 }

@@ -5,6 +5,7 @@ import {
   introductionFault,
   nodeToken,
   type TokenDraft,
+  type VaultIdentities,
   workloadToken,
 } from "#core/keyring";
 import type { Node, RootKey } from "#core/model";
@@ -22,6 +23,7 @@ const INTRODUCTION_HINT =
 export interface IdentityOptions {
   readonly region: string;
   readonly issuer: string | undefined;
+  readonly vault?: VaultIdentities;
   readonly introduction: { readonly enforcement: string; readonly defaultTtlMs: number; readonly maxTtlMs: number };
 }
 
@@ -54,7 +56,7 @@ export class Identities {
     const readable = await this.#ports.keys.material.dataKey(active.value);
     if (!readable.ok) return err("unavailable", readable.failure.message, { hint: readable.failure.hint });
     if (!workload) return this.#signNode(node.value, active.value);
-    const draft = workloadToken(this.#ports.store(), node.value, workload, this.#options.region);
+    const draft = workloadToken(this.#ports.store(), node.value, workload, this.#options.region, this.#options.vault);
     if (!draft.ok) return draft;
     if (draft.value.ttlMs > 0) return this.#signExpiring(draft.value, active.value);
     return this.#signLasting(draft.value.claims, draft.value.createIndex, active.value);

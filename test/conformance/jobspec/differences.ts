@@ -56,3 +56,6 @@ export const apiTexts: Readonly<Record<string, { readonly why: string; readonly 
     text: /^Failed to parse job: input\.hcl:1,5-6: Invalid expression; Expected the start of an expression, but found an invalid expression token\.$/,
   },
 };
+
+/** The recorded server refused these jobs because Vault namespaces need a licence there. Drover must accept them. */
+export const acceptedWithoutLicence: readonly string[] = ["vault-full", "vault-namespace-enterprise"];

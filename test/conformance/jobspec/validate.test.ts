@@ -3,7 +3,7 @@ import { parseJobFile, type ValidateOptions, validateJob } from "#core/jobspec";
 import { Job } from "#core/model";
 import { jsonReader } from "#core/wire";
 import { exactJson, isPresent, namesEnding, read } from "./cases.ts";
-import { rejectionDifferences, stricter, validationDifferences } from "./differences.ts";
+import { acceptedWithoutLicence, rejectionDifferences, stricter, validationDifferences } from "./differences.ts";
 
 interface Golden {
   readonly HTTPStatus?: number;
@@ -35,6 +35,7 @@ describe.skipIf(!isPresent)("job validation", () => {
       if (!draft.ok) throw new Error(draft.failure.message);
       const recorded = read(`${name}.reject.txt`).replace(/^HTTP \d+\n/, "");
       const { errorText } = validateJob(draft.value, options);
+      if (acceptedWithoutLicence.includes(name)) return errorText !== "";
       const own = rejectionDifferences[name];
       return own ? !own.text.test(errorText) : sortedLines(errorText) !== sortedLines(recorded);
     });
@@ -51,7 +52,7 @@ describe.skipIf(!isPresent)("job validation", () => {
       const { job, diagnostics } = parseJobFile(read(`validate/${name}.hcl`), { file: `${name}.hcl` });
       if (job === undefined) throw new Error(`${name}: ${diagnostics[0]?.summary}`);
       const result = validateJob(job, options);
-      const refusal = golden.HTTPBody ?? golden.Error ?? "";
+      const refusal = acceptedWithoutLicence.includes(name) ? "" : (golden.HTTPBody ?? golden.Error ?? "");
       const ours = result.fatal ?? result.errorText;
       const outcome = [refusal !== "", (golden.Warnings ?? "") !== ""];
       const own = [ours !== "", result.fatal === undefined && result.warningText !== ""];

@@ -243,10 +243,10 @@ test("an allocation of a deployment is healthy once it has run long enough, and 
 });
 
 test("a feature that is missing fails the task with its name and place", async () => {
-  const task = shellTask("main", "true", { vault: { role: "web" } as Task["vault"] });
+  const task = shellTask("main", "true", { csiPluginConfig: { id: "disks" } as Task["csiPluginConfig"] });
   const update = await reached(place("service", [task]), "failed");
   expect(transcript(update).at(-1)).toBe(
-    `Failed Validation: this version does not act on vault (job "job${lastId}", group "web", task "main")`,
+    `Failed Validation: this version does not act on csi_plugin (job "job${lastId}", group "web", task "main")`,
   );
 });
 

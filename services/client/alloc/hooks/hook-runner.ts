@@ -71,8 +71,8 @@ export class HookRunner {
   resume(hook: TaskHook, context: TaskContext): void {
     const key = { hook: hook.name, task: context.task.name };
     const memory = this.memory(key);
-    if (hook.recall && memory.state !== undefined) this.#unstored.set(textOf(key), hook.recall(context, memory.state));
     hook.resume?.(context, memory);
+    if (hook.recall && memory.state !== undefined) this.#unstored.set(textOf(key), hook.recall(context, memory.state));
   }
 
   /** Whether something has to be undone when the tasks have ended. */

@@ -5,6 +5,7 @@ import { identities } from "./identities.ts";
 import { secrets } from "./secrets.ts";
 import { taskApi } from "./task-api.ts";
 import { templates } from "./templates.ts";
+import { vault } from "./vault.ts";
 import { holdVolumes, mountVolumes } from "./volumes.ts";
 import { diskMigration } from "./migration.ts";
 import { groupNetwork, hostDns } from "./network.ts";
@@ -31,6 +32,7 @@ export const hookList: HookList = {
     // The following hooks fill the folders. Each one may use or replace the files of those before it.
     identities,
     dispatchPayload,
+    vault,
     // Artifacts and templates may refer to secrets.
     secrets,
     artifacts,

@@ -5,6 +5,7 @@ import { isVariablePath } from "#core/variables";
 import { interpolate } from "#client/task";
 import type { TaskContext, TaskHook } from "./contract.ts";
 import { ABORTED } from "./hook-runner.ts";
+import { vaultItems } from "./vault-secret.ts";
 
 const SECRETS_MAX = 64;
 const SERVER_PATIENCE_MS = 5_000;
@@ -12,7 +13,7 @@ const SERVER_PATIENCE_MS = 5_000;
 /** The variables that a task has last read, by their paths. The key is the signal that aborts when the task ends for good. */
 const lastRead = new WeakMap<AbortSignal, Map<string, Variable>>();
 
-/** Reads the variables that the `secret` blocks of a task name. Their items are kept only in memory. */
+/** Reads the variables and Vault secrets that the `secret` blocks of a task name. The hook does not store their items. */
 export const secrets: TaskHook = {
   name: "secrets",
   repeats: "every-start",
@@ -24,16 +25,23 @@ export const secrets: TaskHook = {
       return err("too_many", `a task may have at most ${SECRETS_MAX} secret blocks; put more items into each variable`);
     const found = new Map<string, Readonly<Record<string, string>>>();
     for (const block of blocks) {
-      const path = pathOf(block, context);
-      if (!path.ok) return err("invalid", `secret "${block.name}": ${path.failure.message}`);
-      const variable = await awaitVariable(block.name, path.value, context);
-      if (!variable) return ABORTED;
-      if (!variable.ok) return err("denied", `secret "${block.name}": ${variable.failure.message}`);
-      found.set(block.name, variable.value.items ?? {});
+      const items = await (block.provider === "vault" ? vaultItems(block, context) : variableItems(block, context));
+      if (!items) return ABORTED;
+      if (!items.ok) return err(items.failure.code, `secret "${block.name}": ${items.failure.message}`);
+      found.set(block.name, items.value);
     }
     return ok({ secrets: found });
   },
 };
+
+async function variableItems(
+  block: TaskSecret,
+  context: TaskContext,
+): Promise<Result<Record<string, string>> | undefined> {
+  const path = pathOf(block, context);
+  const variable = path.ok ? await awaitVariable(block.name, path.value, context) : path;
+  return variable?.ok ? ok(variable.value.items ?? {}) : variable;
+}
 
 function pathOf({ path: written, config }: TaskSecret, context: TaskContext): Result<string> {
   const own = context.allocation.namespace;

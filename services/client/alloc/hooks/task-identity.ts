@@ -2,11 +2,11 @@ import { join } from "node:path";
 import { err, failureOf, ok, type Result, retryClass } from "#core/base";
 import type { WorkloadIdentity } from "#core/model";
 import { events } from "#core/runner";
-import { writeInside } from "#client/confined";
 import { interpolate } from "#client/task";
 import { sleep } from "#client/waiting";
 import type { HookMemory, HookResult, TaskContext } from "./contract.ts";
 import { destinationOnNode } from "./destination.ts";
+import { writeToken } from "./token-file.ts";
 
 /** A task that already has a token waits this long for a new one before it restarts. */
 const RESTART_PATIENCE_MS = 2_000;
@@ -135,15 +135,7 @@ export class TaskIdentity {
     const { name, filepath } = this.#block;
     const usual = join(context.taskPlaces.secrets, name === "default" ? "nomad_token" : `nomad_${name}.jwt`);
     const path = filepath === "" ? usual : destinationOnNode(interpolate(filepath, context.scope()), context);
-    const owner = context.owner();
-    // An image chooses its own user. The folder of such a task is closed to the users of the node.
-    const mode = context.driver.capabilities.filesystem === "image" ? 0o644 : 0o600;
-    return writeInside(context.taskPlaces.root, path, token, {
-      mode,
-      uid: owner?.uid,
-      gid: owner?.gid,
-      folderOwner: owner,
-    });
+    return writeToken(context, path, token);
   }
 
   get #stored(): StoredToken | undefined {

@@ -1,0 +1,141 @@
+import { createHash } from "node:crypto";
+import { join } from "node:path";
+import { assert, err, failureOf, ok, type Result, type Secret } from "#core/base";
+import { LEASE_END_DETAIL } from "#core/leases";
+import type { Vault } from "#core/model";
+import { events } from "#core/runner";
+import type { TaskSecrets, TaskSession, VaultTask } from "#client/vault";
+import type { Additions, HookMemory, TaskContext, TaskHook } from "./contract.ts";
+import { writeToken } from "./token-file.ts";
+
+interface VaultState {
+  /** The hash of the token that the task has been told about, so that the next agent finishes an interrupted change. */
+  readonly tokenHash?: string;
+  readonly knowsOfOutage?: boolean;
+}
+
+/** Gives a task its Vault token. The task runner has it revoked, because a task needs its secrets while it shuts down. */
+export const vault: TaskHook<VaultState> = {
+  name: "vault",
+  repeats: "every-start",
+  isNeeded: ({ task }) => task.vault !== null,
+  async run(context, memory) {
+    const task = new TaskWithVault(context, memory);
+    const session = task.openSession();
+    const cluster = JSON.stringify(task.block.cluster);
+    if (!session) return err("invalid", `Vault: enable the cluster ${cluster} in the configuration of this node`);
+    const token = await session.token.forStart(context.signal);
+    const given = token.ok ? task.give(token.value) : token;
+    if (given.ok) return ok(additionsFor(context));
+    const hint = token.ok ? "" : "; check the role, and run `drover setup vault -check`";
+    return { ok: false, failure: { message: `Vault: ${given.failure.message}${hint}`, recoverable: true } };
+  },
+  resume(context, memory) {
+    const task = new TaskWithVault(context, memory);
+    if (task.openSession()) task.tokenChanged();
+  },
+  recall: (context) => additionsFor(context),
+};
+
+/** Returns undefined for a task without a `vault` block. */
+export function vaultSecretsOf(context: TaskContext): TaskSecrets | undefined {
+  return sessionOf(context);
+}
+
+function sessionOf({ environment, allocation, task }: TaskContext): TaskSession | undefined {
+  return environment.vault?.sessionOf(allocation.id, task.name);
+}
+
+function additionsFor(context: TaskContext): Additions {
+  const session = sessionOf(context);
+  const token = session?.token.grant?.caller.token;
+  if (!session || !token || !context.task.vault?.env) return {};
+  const env = { VAULT_TOKEN: token.reveal("task"), ...(session.namespace && { VAULT_NAMESPACE: session.namespace }) };
+  // A task in its own network may need another address than the agent does.
+  return { env: context.task.env?.["VAULT_ADDR"] ? env : { ...env, VAULT_ADDR: session.address } };
+}
+
+class TaskWithVault implements VaultTask {
+  readonly name: string;
+  readonly block: Vault;
+  readonly #context: TaskContext;
+  readonly #memory: HookMemory<VaultState>;
+
+  constructor(context: TaskContext, memory: HookMemory<VaultState>) {
+    const { task, job } = context;
+    assert(task.vault, "the hook runs only for tasks with a vault block");
+    this.name = task.name;
+    this.block = { ...task.vault, namespace: task.vault.namespace || job.vaultNamespace };
+    this.#context = context;
+    this.#memory = memory;
+  }
+
+  openSession(): TaskSession | undefined {
+    const { environment, allocation } = this.#context;
+    return sessionOf(this.#context) ?? environment.vault?.openSession(allocation.id, this);
+  }
+
+  give(token: Secret): Result<unknown> {
+    this.#remember({ tokenHash: hashOf(token) });
+    return this.#writeFile(token);
+  }
+
+  signIdentity(signal: AbortSignal): Promise<Result<string>> {
+    const { environment, allocation } = this.#context;
+    const name = `vault_${this.block.cluster}`;
+    return environment.signIdentity({ allocId: allocation.id, task: this.name, name }, signal);
+  }
+
+  tell(message: string, details: Readonly<Record<string, string>> = {}): void {
+    const leaseEnd = details[LEASE_END_DETAIL];
+    // The flag covers the events on both sides, so that a crash cannot leave a countdown that never ends.
+    if (leaseEnd) this.#remember({ knowsOfOutage: true });
+    this.#context.emit({ ...events.hookMessage(`Vault: ${message}`), details });
+    if (leaseEnd === "") this.#remember({ knowsOfOutage: false });
+  }
+
+  knowsOfOutage(): boolean {
+    return this.#memory.state?.knowsOfOutage === true;
+  }
+
+  tokenChanged(): void {
+    this.#applyChangeMode().catch((error: unknown) => this.stop(failureOf(error).message));
+  }
+
+  stop(reason: string): void {
+    this.#context.control.fail(events.killingFailed(`Vault: ${reason}`));
+  }
+
+  async #applyChangeMode(): Promise<void> {
+    const { control } = this.#context;
+    const runId = await control.running();
+    const token = sessionOf(this.#context)?.token.grant?.caller.token;
+    if (runId === undefined || !token || hashOf(token) === this.#memory.state?.tokenHash) return;
+    const written = this.#writeFile(token);
+    if (!written.ok) this.tell(`the new token cannot be written: ${written.failure.message}`);
+    const reason = "Vault: new Vault token acquired";
+    if (this.block.changeMode === "restart") control.restart(reason);
+    if (this.block.changeMode === "signal") await this.#signal(runId, reason);
+    this.#remember({ tokenHash: hashOf(token) });
+  }
+
+  async #signal(runId: string, reason: string): Promise<void> {
+    const signal = this.block.changeSignal.toUpperCase();
+    this.#context.emit(events.signaling(signal, reason));
+    const sent = await this.#context.driver.signal(runId, signal);
+    if (!sent.ok && sent.failure.code !== "not_found") this.tell(`${signal} cannot be sent: ${sent.failure.message}`);
+  }
+
+  #writeFile(token: Secret): Result<unknown> {
+    if (this.block.disableFile) return ok(undefined);
+    return writeToken(this.#context, join(this.#context.taskPlaces.secrets, "vault_token"), token.reveal("task"));
+  }
+
+  #remember(changes: VaultState): void {
+    this.#memory.save({ ...this.#memory.state, ...changes });
+  }
+}
+
+function hashOf(token: Secret): string {
+  return createHash("sha256").update(token.reveal("disk")).digest("base64url");
+}

@@ -1,0 +1,80 @@
+import type { Clock, Failure, Logger, Random, Result, Secret, Timers } from "#core/base";
+import type { SecretRequest, VaultBody } from "#core/leases";
+import type { Vault } from "#core/model";
+
+/** The methods are never called before `watch` has returned. */
+export interface SecretObserver {
+  /** Receives the first answer, and each one with other content. The body is undefined if the path has no secret. */
+  changed(body: VaultBody | undefined): void;
+  /** Vault has refused the request. The watch keeps trying. An outage is not reported here. */
+  failed(failure: Failure): void;
+}
+
+/** The times are those of the wall clock. */
+export interface SecretStatus {
+  readonly next: { readonly event: "renew" | "replace" | "read" | "retry"; readonly atMs: number } | undefined;
+  readonly leaseEndMs: number | undefined;
+  /** The reason why the last request has failed. */
+  readonly problem: string | undefined;
+}
+
+export interface SecretWatch {
+  stop(): void;
+  status(): SecretStatus;
+  /** Reads the secret again, unless that would create a new lease or repeat a write. */
+  refresh(): Promise<void>;
+}
+
+/** The secrets that one task may read. */
+export interface TaskSecrets {
+  watch(request: SecretRequest, observer: SecretObserver): SecretWatch;
+}
+
+export interface VaultCaller {
+  readonly token: Secret;
+  readonly namespace: string;
+}
+
+export interface VaultCall extends VaultCaller {
+  readonly method: "GET" | "POST";
+  readonly path: string;
+  readonly query?: string;
+  readonly json?: object | undefined;
+}
+
+/** Sends requests to one cluster. A failure with the code `unavailable` is worth another attempt. */
+interface VaultApi {
+  send(call: VaultCall, timeoutMs: number): Promise<Result<VaultBody>>;
+  close(): void;
+}
+
+/** A `vault` block of the agent's configuration. */
+export interface VaultClusterConfig {
+  readonly name: string;
+  readonly address: string;
+  readonly namespace: string;
+  readonly authPath: string;
+  readonly defaultRole: string;
+  /** The time after which a secret without a lease is read again. */
+  readonly rereadMs: number;
+  readonly api: VaultApi;
+}
+
+export interface VaultPorts {
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly random: Random;
+  readonly logger: Logger;
+}
+
+/** A task, as its session with Vault sees it. */
+export interface VaultTask {
+  readonly name: string;
+  readonly block: Vault;
+  signIdentity(signal: AbortSignal): Promise<Result<string>>;
+  tell(message: string, details?: Readonly<Record<string, string>>): void;
+  /** Whether the events of the task show an outage that has not ended. An earlier agent may have added them. */
+  knowsOfOutage(): boolean;
+  tokenChanged(): void;
+  stop(reason: string): void;
+}

@@ -1,0 +1,135 @@
+import { type Failure, ok, type Result } from "#core/base";
+import { rereadDelayMs, type SecretRequest, type VaultBody, vaultRetryMs } from "#core/leases";
+import { encodeValue } from "#core/wire";
+import { Alarm } from "./alarm.ts";
+import type { VaultCluster } from "./cluster.ts";
+import type { SecretObserver, SecretStatus, SecretWatch } from "./contract.ts";
+import type { Grant } from "./grant.ts";
+import type { LastAnswers } from "./last-answers.ts";
+import type { Reading, SecretReader } from "./reader.ts";
+
+const ABSENT = "absent";
+
+export interface FollowerParts {
+  readonly cluster: VaultCluster;
+  readonly reader: SecretReader;
+  readonly answers: LastAnswers;
+}
+
+/** Follows one secret for one observer. Stopping it leaves the lease alone, because the task may still use the secret. */
+export class SecretFollower implements SecretWatch {
+  readonly #parts: FollowerParts;
+  readonly #request: SecretRequest;
+  readonly #key: string;
+  readonly #observer: SecretObserver;
+  readonly #alarm: Alarm;
+  readonly #refreshes: (() => void)[] = [];
+  #grant: Grant | undefined;
+  #content: string | undefined;
+  #next: SecretStatus["next"];
+  #problem: string | undefined;
+  #failures = 0;
+
+  constructor(parts: FollowerParts, request: SecretRequest, observer: SecretObserver) {
+    this.#parts = parts;
+    this.#request = request;
+    this.#key = parts.reader.keyOf(request);
+    this.#observer = observer;
+    this.#alarm = new Alarm(parts.cluster.ports.timers);
+  }
+
+  async follow(): Promise<void> {
+    while (!this.#alarm.isStopped()) {
+      const refreshes = this.#refreshes.splice(0);
+      const read = await this.#read();
+      for (const done of refreshes) done();
+      if (this.#refreshes.length === 0) await (read.ok ? this.#awaitChange(read.value) : this.#awaitRetry());
+    }
+    for (const done of this.#refreshes) done();
+  }
+
+  stop(): void {
+    this.#alarm.stop();
+    this.#parts.answers.release(this.#key);
+  }
+
+  status(): SecretStatus {
+    const step = this.#grant?.isUsable ? this.#grant.nextStep : this.#next;
+    const endMs = this.#grant?.endMs;
+    return {
+      next: step && { event: step.event, atMs: step.atMs },
+      leaseEndMs: endMs === Infinity ? undefined : endMs,
+      problem: this.#parts.cluster.outage ?? this.#problem ?? this.#grant?.problem,
+    };
+  }
+
+  async refresh(): Promise<void> {
+    if (this.#alarm.isStopped()) return;
+    this.#alarm.ring();
+    await new Promise<void>((done) => this.#refreshes.push(done));
+  }
+
+  async #read(): Promise<Result<Reading>> {
+    const { reader, answers } = this.#parts;
+    const last = answers.get(this.#key);
+    const read = await reader.read(this.#request, this.#key, last !== undefined && !last.lease_id);
+    if (this.#alarm.isStopped()) return read;
+    const result = read.ok ? this.#deliver(read.value) : read;
+    this.#problem = result.ok ? undefined : result.failure.message;
+    if (!result.ok) this.#report(result.failure);
+    return result;
+  }
+
+  #deliver(reading: Reading): Result<Reading> {
+    const { body, grant } = reading;
+    const content = encodeValue([body.lease_id ?? "", body.data ?? null, body.auth ?? null]);
+    const kept = this.#parts.answers.set(this.#key, body, content.length);
+    if (!kept.ok) return kept;
+    this.#grant = grant;
+    this.#announce(content, body);
+    return ok(reading);
+  }
+
+  #announce(content: string, body: VaultBody | undefined): void {
+    if (content === this.#content) return;
+    this.#content = content;
+    this.#observer.changed(body);
+  }
+
+  #report(failure: Failure): void {
+    if (failure.code === "unavailable") return this.#deliverLastGood();
+    this.#parts.answers.delete(this.#key);
+    const isRead = this.#request.kind === "read" || this.#request.kind === "list";
+    if (failure.code === "not_found" && isRead) return this.#announce(ABSENT, undefined);
+    // The observer must hear of the next success, even if the secret is the same as before.
+    this.#content = "";
+    this.#observer.failed(failure);
+  }
+
+  #deliverLastGood(): void {
+    const { cluster, reader, answers } = this.#parts;
+    if (this.#content !== undefined || cluster.outage === undefined) return;
+    const body = answers.get(this.#key);
+    const last = reader.held(this.#key) ?? (body && { body });
+    if (last) this.#deliver(last);
+  }
+
+  async #awaitChange({ body, grant }: Reading): Promise<void> {
+    const { config, ports } = this.#parts.cluster;
+    this.#failures = 0;
+    if (!grant) return this.#sleep("read", rereadDelayMs(body, config.rereadMs * (1 - ports.random.fraction() / 10)));
+    if (grant.isUsable) await this.#alarm.sleep(Infinity, grant.listeners);
+  }
+
+  #awaitRetry(): Promise<void> {
+    const { outage, listeners, ports } = this.#parts.cluster;
+    if (outage === undefined) return this.#sleep("retry", vaultRetryMs(this.#failures++, ports.random));
+    this.#next = undefined;
+    return this.#alarm.sleep(Infinity, listeners);
+  }
+
+  #sleep(event: "read" | "retry", delayMs: number): Promise<void> {
+    this.#next = { event, atMs: Math.round(this.#parts.cluster.ports.clock.nowMs() + delayMs) };
+    return this.#alarm.sleep(delayMs);
+  }
+}

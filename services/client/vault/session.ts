@@ -1,0 +1,84 @@
+import { failureOf } from "#core/base";
+import { LEASE_END_DETAIL, leaseCountdown, outageVerdict, type SecretRequest } from "#core/leases";
+import { Alarm } from "./alarm.ts";
+import type { VaultCluster } from "./cluster.ts";
+import type { SecretObserver, SecretWatch, TaskSecrets, VaultTask } from "./contract.ts";
+import { type FollowerParts, SecretFollower } from "./follower.ts";
+import { LastAnswers } from "./last-answers.ts";
+import type { SessionScope } from "./login.ts";
+import type { SecretManager } from "./manager.ts";
+import { SecretReader } from "./reader.ts";
+import { TaskToken } from "./token.ts";
+
+/** A timer may fire a little early by the wall clock, which would repeat an event. */
+const TIMER_MARGIN_MS = 10;
+
+/** Connects one task with Vault, from its first start until it has ended for good. */
+export class TaskSession implements TaskSecrets {
+  readonly token: TaskToken;
+  readonly #scope: SessionScope;
+  readonly #parts: FollowerParts;
+  readonly #followers = new Set<SecretFollower>();
+  readonly #abort = new AbortController();
+  readonly #alarm: Alarm;
+
+  constructor(task: VaultTask, cluster: VaultCluster, manager: SecretManager) {
+    const namespace = task.block.namespace || cluster.config.namespace;
+    this.#scope = { task, cluster, manager, namespace, signal: this.#abort.signal };
+    this.#alarm = new Alarm(cluster.ports.timers);
+    this.token = new TaskToken(this.#scope);
+    this.#parts = { cluster, reader: new SecretReader(this.#scope, this.token), answers: new LastAnswers() };
+    void this.#run(() => this.token.keepLoggedIn());
+    void this.#run(() => this.#followOutages());
+  }
+
+  get address(): string {
+    return this.#scope.cluster.config.address;
+  }
+
+  get namespace(): string {
+    return this.#scope.namespace;
+  }
+
+  watch(request: SecretRequest, observer: SecretObserver): SecretWatch {
+    const follower = new SecretFollower(this.#parts, request, observer);
+    if (this.#abort.signal.aborted) follower.stop();
+    this.#followers.add(follower);
+    void this.#run(() => follower.follow()).then(() => this.#followers.delete(follower));
+    return follower;
+  }
+
+  close(): void {
+    this.#abort.abort();
+    this.#alarm.stop();
+    for (const follower of this.#followers) follower.stop();
+  }
+
+  /** A job chooses the requests, so an error that they cause must end its task and not the agent. */
+  #run(work: () => Promise<void>): Promise<void> {
+    return this.#scope.manager.during(work).catch((error: unknown) => this.#scope.task.stop(failureOf(error).message));
+  }
+
+  async #followOutages(): Promise<void> {
+    const { task, cluster } = this.#scope;
+    await (task.knowsOfOutage() ? cluster.check() : Promise.resolve());
+    while (!this.#alarm.isStopped()) {
+      const { outage } = cluster;
+      if (outage === undefined && task.knowsOfOutage())
+        task.tell("the cluster is available again", { [LEASE_END_DETAIL]: "" });
+      const delayMs = outage !== undefined && this.token.grant ? this.#applyPolicy(outage) : Infinity;
+      await this.#alarm.sleep(delayMs, cluster.listeners);
+    }
+  }
+
+  /** Acts on `on_outage`, and returns the time until the next decision. */
+  #applyPolicy(outage: string): number {
+    const { task, cluster, manager } = this.#scope;
+    const [endMs, nowMs] = [manager.firstEndMs(task.name), cluster.ports.clock.nowMs()];
+    const verdict = outageVerdict(task.block.onOutage, endMs, nowMs);
+    const countdown = leaseCountdown(endMs, nowMs);
+    if (verdict === "stop") task.stop(`${outage}. The task stops because on_outage is "stop" and ${countdown}`);
+    else task.tell(`${outage}. The task keeps its secrets, and ${countdown}`, { [LEASE_END_DETAIL]: String(endMs) });
+    return verdict === "wait" ? endMs - nowMs + TIMER_MARGIN_MS : Infinity;
+  }
+}

@@ -1,0 +1,34 @@
+/** Limits the work that runs at once. The owners take turns, so that one with 10,000 requests does not delay the others. */
+export class Turns {
+  readonly #waiting = new Map<string, (() => void)[]>();
+  #free: number;
+
+  constructor(limit: number) {
+    this.#free = limit;
+  }
+
+  async run<T>(owner: string, work: () => Promise<T>): Promise<T> {
+    if (this.#free > 0) this.#free--;
+    else await new Promise<void>((begin) => this.#enqueue(owner, begin));
+    try {
+      return await work();
+    } finally {
+      this.#passOn();
+    }
+  }
+
+  #enqueue(owner: string, begin: () => void): void {
+    const queue = this.#waiting.get(owner);
+    if (queue) queue.push(begin);
+    else this.#waiting.set(owner, [begin]);
+  }
+
+  #passOn(): void {
+    const [first] = this.#waiting;
+    if (!first) return void this.#free++;
+    const [owner, queue] = first;
+    this.#waiting.delete(owner);
+    queue.shift()?.();
+    if (queue.length > 0) this.#waiting.set(owner, queue);
+  }
+}
