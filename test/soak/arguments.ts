@@ -10,6 +10,9 @@ export interface SoakArguments {
   readonly times: number;
   /** The number of times that a takeover trial kills the agent while tasks of all drivers run. */
   readonly kills: number;
+  readonly rounds: number | undefined;
+  /** The number of trials that run side by side. */
+  readonly parallel: number | undefined;
   readonly seed: number;
   /** No trial begins after this number of minutes. */
   readonly minutes: number | undefined;
@@ -19,12 +22,14 @@ export interface SoakArguments {
 
 export const usage = `usage: npm run soak -- faults [options]   repeat every fault on a busy machine, and add the result to docs/evidence.md
        npm run soak -- rollout [options]  kill agents 100 times during rollouts (ten trials), and add the result too
-       npm run soak -- region [options]   kill and pause the servers of a region 500 times each (five trials)
+       npm run soak -- region [options]   kill, pause and cut off servers, and damage their disks (five trials each); needs root
        npm run soak -- ci                 every fault once
        npm run soak -- takeover [options] kill an agent 1,000 times (ten trials) while tasks of all drivers run; needs root
 
   -times N    repeat each fault N times (default 20)
-  -kills N    kill N times in each trial of takeover or region (default 100 with these commands, otherwise 5)
+  -kills N    kill N times in each trial of takeover (default 100 with that command, otherwise 5)
+  -rounds N   disturb each region N times (the default depends on the fault)
+  -parallel N run N trials side by side (default 3, or 1 for takeover)
   -minutes N  begin no trial after N minutes
   -seed N     begin with this seed (default: chosen at random)
   -only ITEM  one fault, by its name or the number of its group
@@ -50,6 +55,8 @@ export function parseSoakArguments(args: readonly string[], anySeed: () => numbe
       options: {
         times: { type: "string" },
         kills: { type: "string" },
+        rounds: { type: "string" },
+        parallel: { type: "string" },
         minutes: { type: "string" },
         seed: { type: "string" },
         only: { type: "string" },
@@ -63,14 +70,16 @@ export function parseSoakArguments(args: readonly string[], anySeed: () => numbe
     const times = wholeNumber("times", values.times) ?? usualTimes;
     const seed = wholeNumber("seed", values.seed) ?? anySeed();
     const minutes = wholeNumber("minutes", values.minutes);
-    const kills = wholeNumber("kills", values.kills) ?? (name === "takeover" || name === "region" ? 100 : 5);
+    const kills = wholeNumber("kills", values.kills) ?? (name === "takeover" ? 100 : 5);
     return ok({
       isShort,
       times,
       kills,
+      rounds: wholeNumber("rounds", values.rounds),
+      parallel: wholeNumber("parallel", values.parallel),
       seed,
       minutes,
-      only: name === "rollout" || name === "takeover" || name === "region" ? name : values.only,
+      only: values.only ?? (name === "faults" || isShort ? undefined : name),
     });
   } catch (error) {
     return err("bad_request", (error as Error).message);

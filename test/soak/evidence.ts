@@ -3,10 +3,13 @@ import { appendFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { checkout } from "#test/support";
 import type { RunCounts } from "#test/tools";
+import type { Figures } from "./figures.ts";
 
 export interface Tally {
   passed: number;
   skipped: number;
+  /** The figures of the trials that have passed. */
+  readonly figures: Figures;
   readonly failures: { readonly summary: string; readonly text: string }[];
 }
 
@@ -18,10 +21,11 @@ export interface Run {
 }
 
 /** Adds a row to the table at the end of docs/evidence.md. */
-export function recordEvidence(run: Run, { passed, skipped, failures }: Tally): void {
+export function recordEvidence(run: Run, { passed, skipped, failures, figures }: Tally): void {
+  const what = figures.describe() ? `${run.what} (${figures.describe()})` : run.what;
   const findings = failures.map(({ summary }) => summary.replaceAll("|", "\\|"));
   const day = run.started.toISOString().slice(0, 16).replace("T", " ");
-  const cells = [day, run.commit, run.what, run.seed, passed, skipped, failures.length, findings.join("; ") || "none"];
+  const cells = [day, run.commit, what, run.seed, passed, skipped, failures.length, findings.join("; ") || "none"];
   appendFileSync(join(checkout, "docs/evidence.md"), `| ${cells.join(" | ")} |\n`);
 }
 

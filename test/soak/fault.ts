@@ -1,4 +1,5 @@
 import type { Prng } from "#core/base";
+import type { Figures } from "./figures.ts";
 
 /** One repetition of a fault. It has its own folder, and random numbers that depend only on its seed. */
 export interface Trial {
@@ -6,6 +7,9 @@ export interface Trial {
   readonly random: Prng;
   /** The number of rounds, for a fault that kills an agent again and again. */
   readonly kills: number;
+  /** Replaces the number of rounds that a fault of a region has by default. */
+  readonly rounds: number | undefined;
+  readonly figures: Figures;
   /**
    * Registers a cleanup, which runs when the trial has ended, whatever its outcome. The last one that was registered
    * runs first.

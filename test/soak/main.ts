@@ -6,9 +6,10 @@ import { damagedIdentity, fullDisk } from "./disk-faults.ts";
 import { hostileArchives, swappedLinks } from "./escape-faults.ts";
 import { currentCommit, writeCounts, recordEvidence, type Tally } from "./evidence.ts";
 import type { Fault } from "./fault.ts";
+import { Figures } from "./figures.ts";
 import { keepProcessorsBusy } from "./load.ts";
 import { flippedByte, secondStart, truncatedLog } from "./log-faults.ts";
-import { failingServers } from "./region-fault.ts";
+import { regionFaults, shortRegionFault } from "./region/faults.ts";
 import { killedInRollout } from "./rollout-fault.ts";
 import { takeover } from "./takeover.ts";
 import { finishedWhileCutOff, forgottenRegion, replayingServer, stoppedAgent } from "./task-faults.ts";
@@ -29,7 +30,8 @@ const groups: readonly (readonly Fault[])[] = [
   [killedInRollout],
   [hostileArchives, swappedLinks],
   [takeover],
-  [failingServers],
+  [shortRegionFault],
+  regionFaults,
 ];
 
 /** Several trials can run at the same time, because they mostly wait. */
@@ -40,21 +42,18 @@ function write(text: string): void {
   process.stdout.write(`${text}\n`);
 }
 
-function countsKills(only: string | undefined): boolean {
-  return only === takeover.name || only === failingServers.name;
-}
-
 function chosen(only: string | undefined): readonly Fault[] {
   if (only === undefined) return groups.flat().filter((fault) => !fault.isLong);
+  if (only === "region") return regionFaults;
   return groups[Number(only) - 1] ?? groups.flat().filter((fault) => fault.name === only);
 }
 
 /** Runs every fault once before it repeats any of them, so that an interrupted run has tried as many as possible. */
 async function runAll(
   faults: readonly Fault[],
-  { times, kills, seed, only, minutes = Infinity }: SoakArguments,
+  { times, kills, rounds, parallel, seed, only, minutes = Infinity }: SoakArguments,
 ): Promise<Tally> {
-  const tally: Tally = { passed: 0, skipped: 0, failures: [] };
+  const tally: Tally = { passed: 0, skipped: 0, failures: [], figures: new Figures() };
   const pending = Array.from({ length: times }, (_, repetition) =>
     faults.map((fault) => ({ fault, seed: seed + repetition })),
   ).flat();
@@ -63,12 +62,15 @@ async function runAll(
     for (let next = pending.shift(); next !== undefined; next = pending.shift()) {
       const startedMs = performance.now();
       if (startedMs > endMs) return;
-      const outcome = await runTrial(next.fault, next.seed, kills);
+      const figures = new Figures();
+      const outcome = await runTrial(next.fault, next.seed, { kills, rounds, figures });
       note(tally, next.fault, next.seed, outcome, performance.now() - startedMs);
+      if (figures.describe()) write(`  ${figures.describe()}`);
+      if (outcome.type === "passed") tally.figures.add(figures);
     }
   };
-  // A single trial of these faults already keeps the processors busy.
-  const lanes = countsKills(only) ? 1 : TRIALS_AT_ONCE;
+  // A single takeover trial already keeps the processors busy.
+  const lanes = parallel ?? (only === takeover.name ? 1 : TRIALS_AT_ONCE);
   await Promise.all(Array.from({ length: lanes }, lane));
   return tally;
 }
@@ -103,12 +105,11 @@ async function main(argv: readonly string[]): Promise<number> {
   }
   const { isShort, seed, times, kills, only } = parsed.value;
   write(`${faults.length} faults, each ${times} times, from seed ${seed}`);
-  const what = countsKills(only) ? `${only} with ${kills} kills in each trial` : (only ?? "all faults");
+  const what = only === takeover.name ? `${only} with ${kills} kills in each trial` : (only ?? "all faults");
   const run = isShort ? undefined : { started: new Date(), commit: currentCommit(), what, seed };
   // These faults start many agents or an emulator, or never wait, and so keep the processors busy by themselves.
-  const isBusy = [failingServers, killedInRollout, takeover, unifiedCgroups, swappedLinks].some(
-    ({ name }) => name === only,
-  );
+  const busy = [shortRegionFault, ...regionFaults, killedInRollout, takeover, unifiedCgroups, swappedLinks];
+  const isBusy = faults.every((fault) => busy.includes(fault));
   const load = run && !isBusy ? keepProcessorsBusy() : undefined;
   const tally = await runAll(faults, parsed.value);
   load?.[Symbol.dispose]();

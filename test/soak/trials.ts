@@ -1,10 +1,10 @@
 import { spawnSync } from "node:child_process";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Prng } from "#core/base";
 import { killStrays } from "#test/support";
-import { type Fault, Skip } from "./fault.ts";
+import { type Fault, Skip, type Trial } from "./fault.ts";
 
 export type Outcome =
   | { readonly type: "passed" }
@@ -18,21 +18,25 @@ const open = new Set<string>();
 export function abandonTrials(): void {
   for (const folder of open) {
     killStrays(folder);
-    // Some trials mount a small disk there, which would keep the folder from being removed.
-    spawnSync("umount", ["--lazy", join(folder, "disk")]);
+    // Some trials mount disks there, which would keep the folder from being removed.
+    spawnSync("umount", ["--lazy", ...readdirSync(folder).map((name) => join(folder, name))]);
     rmSync(folder, { recursive: true, force: true, maxRetries: 10 });
   }
 }
 
 /** Runs a fault once. If it fails, its folder is kept, with the logs of its agents and the reason. */
-export async function runTrial(fault: Fault, seed: number, kills: number): Promise<Outcome> {
+export async function runTrial(
+  fault: Fault,
+  seed: number,
+  given: Pick<Trial, "kills" | "rounds" | "figures">,
+): Promise<Outcome> {
   const folder = mkdtempSync(join(tmpdir(), `drover-soak-${fault.name}-`));
   open.add(folder);
   const cleanups: (() => Promise<unknown> | void)[] = [];
   const afterwards = (cleanup: () => Promise<unknown> | void): void => void cleanups.unshift(cleanup);
   let outcome: Outcome = { type: "passed" };
   try {
-    await fault.run({ folder, random: new Prng(seed), kills, afterwards });
+    await fault.run({ folder, random: new Prng(seed), ...given, afterwards });
   } catch (error) {
     outcome = outcomeOf(error, folder);
   }

@@ -9,6 +9,8 @@ const LEAVE_MS = 15_000;
 const OUTPUT_MAX = 40_000;
 
 export interface AgentPorts {
+  /** The address on which the agent listens, if that is not 127.0.0.1. */
+  readonly host?: string;
   readonly http: number;
   readonly rpc: number;
   readonly serf: number;
@@ -26,7 +28,7 @@ export class AgentProcess {
 
   private constructor(child: ChildProcess, ports: AgentPorts, folder: string) {
     this.#child = child;
-    this.address = `http://127.0.0.1:${ports.http}`;
+    this.address = `http://${hostOf(ports)}:${ports.http}`;
     const log = createWriteStream(join(folder, `agent-${child.pid}.log`));
     // The test may have removed its folder already.
     log.on("error", () => {});
@@ -40,7 +42,7 @@ export class AgentProcess {
   }
 
   /**
-   * Starts an agent on loopback with these arguments. Resolves when it has reached the state `until`. `wrapper` is a
+   * Starts an agent with these arguments. Resolves when it has reached the state `until`. `wrapper` is a
    * command such as nsenter, which replaces itself with the agent.
    */
   static async start(
@@ -51,7 +53,7 @@ export class AgentProcess {
     wrapper: readonly string[] = [],
   ): Promise<AgentProcess> {
     const own = ports ?? (await freePorts());
-    const flags = ["-bind", "127.0.0.1", "-http-port", own.http, "-rpc-port", own.rpc, "-serf-port", own.serf];
+    const flags = ["-bind", hostOf(own), "-http-port", own.http, "-rpc-port", own.rpc, "-serf-port", own.serf];
     const [program, ...words] = [
       ...wrapper,
       process.execPath,
@@ -141,6 +143,10 @@ export class AgentProcess {
       () => false,
     );
   }
+}
+
+export function hostOf({ host = "127.0.0.1" }: AgentPorts): string {
+  return host;
 }
 
 export async function freePorts(): Promise<AgentPorts> {

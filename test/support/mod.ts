@@ -37,5 +37,5 @@ export { GovernedServer } from "./governed-server.ts";
 export { judge } from "./rbac-judge.ts";
 export { type Instance, ThreeNodes } from "./three-nodes.ts";
 export { askWeb, WebJob } from "./web-job.ts";
-export { RegionServer, ServerRegion } from "./server-region.ts";
 export { PostgresProcess, postgresProgram } from "./postgres-process.ts";
+export { type AgentPlace, RegionServer, ServerRegion } from "./server-region.ts";

@@ -2,11 +2,18 @@ import { randomBytes } from "node:crypto";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type AgentPorts, AgentProcess, freePorts, until } from "./agent-process.ts";
+import { type AgentPorts, AgentProcess, freePorts, hostOf, until } from "./agent-process.ts";
+
+/** Says where an agent runs. `wrapper` is a command such as nsenter. */
+export interface AgentPlace {
+  readonly ports: AgentPorts;
+  readonly wrapper?: readonly string[];
+}
 
 /** One server of a `ServerRegion`. It keeps its ports and its data when it restarts. */
 export class RegionServer {
   readonly name: string;
+  readonly host: string;
   readonly address: string;
   readonly rpcAddress: string;
   readonly gossipAddress: string;
@@ -15,16 +22,19 @@ export class RegionServer {
   config: readonly string[] = [];
   readonly #folder: string;
   readonly #ports: AgentPorts;
+  readonly #wrapper: readonly string[];
   #agent: AgentProcess | undefined;
 
-  constructor(name: string, folder: string, ports: AgentPorts) {
+  constructor(name: string, folder: string, { ports, wrapper = [] }: AgentPlace) {
     this.name = name;
-    this.address = `http://127.0.0.1:${ports.http}`;
-    this.rpcAddress = `127.0.0.1:${ports.rpc}`;
-    this.gossipAddress = `127.0.0.1:${ports.serf}`;
+    this.host = hostOf(ports);
+    this.address = `http://${this.host}:${ports.http}`;
+    this.rpcAddress = `${this.host}:${ports.rpc}`;
+    this.gossipAddress = `${this.host}:${ports.serf}`;
     this.dataDir = join(folder, name);
     this.#folder = folder;
     this.#ports = ports;
+    this.#wrapper = wrapper;
   }
 
   get agent(): AgentProcess {
@@ -49,7 +59,7 @@ export class RegionServer {
       return ["-config", path];
     });
     const args = [...files, "-server", "-node", this.name, "-data-dir", this.dataDir];
-    this.#agent = await AgentProcess.start(args, this.#folder, this.#ports, "started");
+    this.#agent = await AgentProcess.start(args, this.#folder, this.#ports, "started", this.#wrapper);
   }
 
   async kill(): Promise<void> {
@@ -77,9 +87,9 @@ export class ServerRegion {
   }
 
   /** Resolves when the servers have elected a leader. `config` is a further configuration file for all of them. */
-  static async start({ count = 3, config = "", folder = "" } = {}): Promise<ServerRegion> {
+  static async start({ count = 3, config = "", folder = "", places = [] as AgentPlace[] } = {}): Promise<ServerRegion> {
     const region = new ServerRegion(folder || undefined);
-    for (let added = 0; added < count; added++) await region.add();
+    for (let added = 0; added < count; added++) await region.add(places[added]);
     const common = `server {
       bootstrap_expect = ${count}
       encrypt = "${region.gossipKey}"
@@ -99,8 +109,12 @@ export class ServerRegion {
   }
 
   /** Prepares another server with the configuration of the first one, but does not start it. */
-  async add(): Promise<RegionServer> {
-    const server = new RegionServer(`server-${this.servers.length + 1}`, this.folder, await freePorts());
+  async add(place?: AgentPlace): Promise<RegionServer> {
+    const server = new RegionServer(
+      `server-${this.servers.length + 1}`,
+      this.folder,
+      place ?? { ports: await freePorts() },
+    );
     server.config = this.servers[0]?.config ?? [];
     this.servers.push(server);
     return server;

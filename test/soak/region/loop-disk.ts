@@ -1,0 +1,64 @@
+import { appendFileSync, mkdirSync, renameSync, rmSync, statfsSync } from "node:fs";
+import { join } from "node:path";
+import { isOutOfSpace } from "#server/log";
+import { runProgram } from "./programs.ts";
+
+const MIB = 1024 * 1024;
+
+/** An ext4 file system in a sparse file. Unlike a tmpfs, it can become read-only while files are open for writing. */
+export class LoopDisk {
+  readonly #path: string;
+  readonly #image: string;
+  readonly #ballast: string;
+
+  constructor(path: string) {
+    this.#path = path;
+    this.#image = `${path}.ext4`;
+    this.#ballast = join(path, "ballast");
+  }
+
+  async create(): Promise<void> {
+    mkdirSync(this.#path);
+    await runProgram(["mkfs.ext4", "-q", "-m", "0", "-N", "1024", "-J", "size=4", this.#image, "3G"]);
+    await this.#mount();
+  }
+
+  /** Leaves one MiB, which is enough for small files but not for a segment of the log. */
+  fillAlmost(): Promise<void> {
+    const { bavail, bsize } = statfsSync(this.#path);
+    return runProgram(["fallocate", "--length", String(bavail * bsize - MIB), this.#ballast]);
+  }
+
+  fillRest(): void {
+    try {
+      for (;;) appendFileSync(this.#ballast, Buffer.alloc(4096));
+    } catch (error) {
+      if (!isOutOfSpace(error)) throw error;
+    }
+  }
+
+  free(): void {
+    rmSync(this.#ballast);
+  }
+
+  /** Aborts the journal, as the kernel does after an error of the device. */
+  makeReadOnly(): Promise<void> {
+    return runProgram(["mount", "-o", "remount,abort", this.#path]);
+  }
+
+  /** Mounts a copy, because the mount namespace of another test may keep the aborted file system alive. */
+  async makeWritable(): Promise<void> {
+    await this.unmount();
+    await runProgram(["cp", "--sparse=always", this.#image, `${this.#image}.new`]);
+    renameSync(`${this.#image}.new`, this.#image);
+    await this.#mount();
+  }
+
+  unmount(): Promise<void> {
+    return runProgram(["umount", "--lazy", this.#path]);
+  }
+
+  #mount(): Promise<void> {
+    return runProgram(["mount", "-o", "loop,errors=remount-ro", this.#image, this.#path]);
+  }
+}

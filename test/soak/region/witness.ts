@@ -1,0 +1,60 @@
+import assert from "node:assert/strict";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { identify, isSame, type ProcessIdentity } from "#client/process";
+import { type AgentPlace, AgentProcess, type AllocRow, scriptJob, type ServerRegion, until } from "#test/support";
+import type { Trial } from "../fault.ts";
+import { ask, readJson } from "./requests.ts";
+
+/** A real client with one task and the default heartbeats. No fault of the servers may affect it. */
+export class Witness {
+  readonly #region: ServerRegion;
+  readonly #task: ProcessIdentity;
+
+  private constructor(region: ServerRegion, task: ProcessIdentity) {
+    this.#region = region;
+    this.#task = task;
+  }
+
+  static async start(region: ServerRegion, place: AgentPlace, { folder, afterwards }: Trial): Promise<Witness> {
+    // The client has to learn the other servers from the first one.
+    const client = `client {\n enabled = true\n servers = ["${region.servers[0]?.rpcAddress}"]\n}`;
+    writeFileSync(join(folder, "client.hcl"), `${client}\nplugin "raw_exec" {\n config { enabled = true }\n}\n`);
+    const args = ["-config", "client.hcl", "-data-dir", join(folder, "client")];
+    const agent = await AgentProcess.start(args, folder, place.ports, "node", place.wrapper);
+    afterwards(() => agent.kill());
+    const path = join(folder, "witness.pid");
+    await register(
+      region,
+      scriptJob("witness", `echo $$ >${path}.new; mv ${path}.new ${path}; while sleep 5; do :; done`),
+    );
+    const task = await until("the task runs", () => existsSync(path) && identify(Number(readFileSync(path, "utf8"))));
+    return new Witness(region, task);
+  }
+
+  checkTask(): void {
+    assert.ok(isSame(this.#task), "the task of the healthy node was stopped");
+  }
+
+  /** Checks that the node was never down, and that it still receives work and reports the result. */
+  async checkNode(): Promise<void> {
+    const server = await this.#region.leader();
+    const [node] = await readJson<{ ID: string }[]>(server, "/v1/nodes");
+    const { Events } = await readJson<{ Events: { Message: string }[] }>(server, `/v1/node/${node?.ID}`);
+    assert.doesNotMatch(
+      Events.map(({ Message }) => Message).join(),
+      /heartbeat/i,
+      "the healthy node was marked as down",
+    );
+    const statuses = async (job: string): Promise<string> =>
+      (await readJson<AllocRow[]>(server, `/v1/job/${job}/allocations`)).map((row) => row.ClientStatus).join();
+    await register(this.#region, scriptJob("last", "true", { type: "batch" }));
+    await until("the node runs another job", async () => (await statuses("last")) === "complete");
+    assert.equal(await statuses("witness"), "running", "the allocation of the healthy node was replaced");
+    this.checkTask();
+  }
+}
+
+function register(region: ServerRegion, job: object): Promise<unknown> {
+  return until("a job is accepted", async () => (await ask(await region.leader(), "/v1/jobs", job)).status === 200);
+}
