@@ -172,9 +172,19 @@ describe("the log", () => {
     append(writer, batch(31, 41, 1, { truncateAfter: 40 }));
     expect(indexes(recover(disk).entries)).toEqual(Array.from({ length: 41 }, (_, position) => position + 1));
     append(writer, batch(32, 101, 1, { reset: { index: 100, term: 1 } }));
-    expect(indexes(recover(disk).entries)).toEqual([101]);
-    expect(recover(disk).recovery.baseIndex).toBe(100);
-    expect(recover(disk).recovery.segments.length).toBeGreaterThan(2);
+    expect(indexes(recover(disk, 100).entries)).toEqual([101]);
+    expect(recover(disk, 100).recovery.baseIndex).toBe(100);
+    expect(recover(disk, 100).recovery.segments.length).toBeGreaterThan(2);
+  });
+
+  it.each([0, 2])("reports damage if a snapshot from the leader is lost and %i entries follow it", (count) => {
+    const disk = new SimulatedDisk();
+    append(open(disk), batch(1, 1, 20));
+    append(open(disk), batch(1, 101, count, { reset: { index: 100, term: 1 } }));
+    const hardState = { mustReach: 100 + count };
+    expect(recover(disk, 10)).toMatchObject({ entries: [], recovery: { hardState, findings: [{ type: "damage" }] } });
+    append(open(disk, 10), batch(1, 11, 1));
+    expect(recover(disk, 10)).toMatchObject({ entries: [{ index: 11 }], recovery: { hardState, findings: [] } });
   });
 
   it("recycles released segments without ever reading their old records as new ones", () => {

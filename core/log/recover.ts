@@ -158,11 +158,27 @@ class LogRecovery {
       this.#begin(base.index, base.term);
       return;
     }
-    this.#begin(this.#snapshotIndex, 0);
-    this.#end = { sequence: 0, offset: 0, index: this.#snapshotIndex, term: 0 };
     const message = `${segmentName(base.sequence)} is missing or unreadable, and no snapshot holds its entries`;
     this.#damage(base.sequence, 0, message);
-    this.#highestSeen = base.index;
+    this.#endAtSnapshot(base.index);
+  }
+
+  /** Discards the whole log, because the entries between the snapshot and `lostIndex` are missing. */
+  #endAtSnapshot(lostIndex: number): void {
+    this.#begin(this.#snapshotIndex, 0);
+    this.#end = { sequence: 0, offset: 0, index: this.#snapshotIndex, term: 0 };
+    this.#segments.length = 0;
+    this.#highestSeen = Math.max(this.#highestSeen, lostIndex);
+  }
+
+  /** A reset stands for the entries of a snapshot from the leader, which this server has acknowledged. */
+  #reset(sequence: number, index: number, term: number): void {
+    if (index > this.#snapshotIndex) this.#highestSeen = Math.max(this.#highestSeen, index);
+    if (this.#isDamaged) return;
+    if (index <= this.#snapshotIndex) return this.#begin(index, term);
+    const message = `${segmentName(sequence)} continues a snapshot up to entry ${index}, which is missing or unreadable`;
+    this.#damage(sequence, this.#end.offset, message);
+    this.#endAtSnapshot(index);
   }
 
   #readSegment(header: SegmentHeader, next: SegmentHeader | undefined): void {
@@ -270,9 +286,7 @@ class LogRecovery {
     return {
       entry: (index, term, kind, data, offset) => this.#entry(sequence, offset, index, term, kind, data),
       truncate: (index) => this.#truncate(index),
-      reset: (index, term) => {
-        if (!this.#isDamaged) this.#begin(index, term);
-      },
+      reset: (index, term) => this.#reset(sequence, index, term),
       hardState: (state) => this.#noteHardState(state),
       batch: (_timeMs, _count, offset) => {
         this.#advanceEnd(sequence, offset);
