@@ -49,7 +49,9 @@ export function handleChunkSaved(server: Server, snapshotId: string, nextOffset:
   if (incoming === undefined || incoming.snapshot.id !== snapshotId) return;
   incoming.isSaving = false;
   incoming.nextOffset = nextOffset;
-  answer(server, incoming.snapshot, nextOffset, false);
+  // After a failure of the disk, an answer would make the leader start again at once, and without end. Without an answer,
+  // it waits for one election timeout.
+  if (nextOffset > 0) answer(server, incoming.snapshot, nextOffset, false);
 }
 
 /**
