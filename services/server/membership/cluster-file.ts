@@ -1,5 +1,5 @@
 import { existsSync, readFileSync } from "node:fs";
-import { err, type Failure, failure, FailureError, failureOf, ok, type Result } from "#core/base";
+import { crc32c, err, type Failure, failure, FailureError, failureOf, ok, type Result } from "#core/base";
 import type { Pledge } from "#core/membership";
 import type { Configuration } from "#core/raft";
 import { replaceFile } from "#server/keyring";
@@ -30,7 +30,7 @@ export class ClusterFile {
 
   static open(path: string, stop: (reason: Failure) => void): Result<ClusterFile> {
     try {
-      const record = existsSync(path) ? (JSON.parse(readFileSync(path, "utf8")) as ClusterRecord) : {};
+      const record = existsSync(path) ? parseRecord(readFileSync(path, "utf8")) : {};
       return ok(new ClusterFile(path, record, stop));
     } catch (error) {
       return err("corrupt", `${path}: ${failureOf(error).message}`, {
@@ -48,7 +48,7 @@ export class ClusterFile {
     const record = { ...this.#record, ...changes };
     if (JSON.stringify(record) === JSON.stringify(this.#record)) return;
     try {
-      replaceFile(this.#path, JSON.stringify(record));
+      replaceFile(this.#path, JSON.stringify({ ...record, checksum: checksumOf(record) }));
     } catch (error) {
       const reason = failure("io", `${this.#path}: ${failureOf(error).message}`, {
         hint: "check the disk of data_dir",
@@ -58,4 +58,15 @@ export class ClusterFile {
     }
     this.#record = record;
   }
+}
+
+/** With a changed cluster id, a server would run but ignore all others. Files of earlier versions have no checksum. */
+function parseRecord(text: string): ClusterRecord {
+  const { checksum, ...record } = JSON.parse(text) as ClusterRecord & { readonly checksum?: number };
+  if (checksum === undefined || checksum === checksumOf(record)) return record;
+  throw new FailureError(failure("corrupt", "the file does not match its checksum"));
+}
+
+function checksumOf(record: ClusterRecord): number {
+  return crc32c(Buffer.from(JSON.stringify(record)));
 }
