@@ -41,8 +41,8 @@ export async function openCluster(
   const send = (message: Message): void => transport.send(message);
   const opened = await openConsensus({ options, directory, identity, file, address, send }, machine);
   if (!opened.ok) return opened;
-  const { consensus } = opened.value;
-  const membership = membershipOf(options, stored.value, { consensus, peers }, machine);
+  const { consensus, disk } = opened.value;
+  const membership = membershipOf(options, stored.value, { consensus, peers, disk }, machine);
   const transport: RaftTransport = new RaftTransport({
     peers,
     timers,
@@ -83,7 +83,7 @@ function openStored(
 function membershipOf(
   options: AgentOptions,
   { identity: { serverId: id, clusterId: ownClusterId }, file, gossipKeys, acceptsPeers }: Stored,
-  { consensus, peers }: Pick<ClusterPart, "consensus" | "peers">,
+  { consensus, peers, disk }: Pick<ClusterPart, "consensus" | "peers" | "disk">,
   machine: Machine,
 ): Membership {
   const { settings, nodeName, region } = options;
@@ -94,7 +94,8 @@ function membershipOf(
   const tags = tagsOf(options, id, peers.address);
   const pool = new GossipPool({ name, address, tags, label: region, keys: gossipKeys.keys }, ports);
   const own = { ...clusterSettings(settings), id, name, ownClusterId, acceptsPeers, bind };
-  return new Membership({ ...ports, options: own, consensus, peers, pool, file, gossipKeys });
+  const isDiskFull = (): boolean => disk.refusal !== undefined;
+  return new Membership({ ...ports, options: own, consensus, peers, pool, file, gossipKeys, isDiskFull });
 }
 
 /** Tools read these tags from the list of members, so they have the same names as in Nomad. */

@@ -76,6 +76,12 @@ export class Autopilot {
   }
 }
 
+/** Returns the id of the server that should take over from a leader whose disk is full. */
+export function chooseSuccessor({ servers }: ClusterHealth): string | undefined {
+  if (!servers.some(({ isLeader, report }) => isLeader && report?.isDiskFull)) return undefined;
+  return servers.find(({ isVoter, isHealthy, report }) => isVoter && isHealthy && !report?.isDiskFull)?.id;
+}
+
 function meetsRules({ report, lastContactMs, trailingEntries }: Observation, rules: AutopilotConfiguration): boolean {
   if (!report || report.mustReach > 0 || report.lastIndex === 0) return false;
   return lastContactMs * NS_PER_MS <= rules.lastContactThresholdNs && trailingEntries <= rules.maxTrailingLogs;

@@ -4,6 +4,7 @@ import { bootstrap } from "#core/raft";
 import {
   Autopilot,
   chooseFounders,
+  chooseSuccessor,
   judgePledge,
   type Observation,
   parsePeersFile,
@@ -88,6 +89,14 @@ test.each<[string, string, Partial<Observation>, object, boolean]>([
   expect(autopilot.nextChange(health, [], { ...rules, ...settings })).toEqual(
     isRemoved ? { type: "remove", server: "z" } : undefined,
   );
+});
+
+test("a leader with a full disk hands over only to a healthy voter that has room", () => {
+  const full = (id: string): Observation => seen(id, { report: report(id, { isDiskFull: true }) });
+  const successor = (...servers: Observation[]) => chooseSuccessor(new Autopilot().observe(servers, rules, 0));
+  expect(successor(full("a"), full("b"), seen("c"))).toBe("c");
+  expect(successor(seen("a"), full("b"), seen("c"))).toBeUndefined();
+  expect(successor(full("a"), seen("b", { isVoter: false }), seen("c", { report: undefined }))).toBeUndefined();
 });
 
 test("a recovery checks its file, and can be repeated after a crash", () => {

@@ -2,7 +2,7 @@
  * Decides which servers belong to a region: when new servers form a cluster, which servers autopilot adds, promotes and
  * removes, and how the survivors continue after the quorum is lost. docs/clusters.md explains the rules.
  */
-export { Autopilot, type ClusterHealth, type Observation } from "./autopilot.ts";
+export { Autopilot, chooseSuccessor, type ClusterHealth, type Observation } from "./autopilot.ts";
 export { chooseFounders, judgePledge, type Pledge } from "./founding.ts";
 export { parsePeersFile, recoveredClusterId, recoveryEntry } from "./recovery.ts";
 export { refuseServer, type ServerReport } from "./report.ts";

@@ -11,6 +11,8 @@ export interface ServerReport {
   readonly bootstrapExpect: number;
   readonly isNonVoter: boolean;
   readonly isLeaving: boolean;
+  /** While its disk is full, a leader refuses the writes of users. */
+  readonly isDiskFull?: boolean;
   readonly lastIndex: number;
   readonly lastTerm: number;
   /** If this is above 0, the log is damaged, and the server does not vote until it has received this entry. */

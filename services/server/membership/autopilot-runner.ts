@@ -1,6 +1,13 @@
 import { err, ok, type Result } from "#core/base";
 import { isReachable } from "#core/gossip";
-import { Autopilot, type ClusterHealth, type Observation, refuseServer, type ServerReport } from "#core/membership";
+import {
+  Autopilot,
+  chooseSuccessor,
+  type ClusterHealth,
+  type Observation,
+  refuseServer,
+  type ServerReport,
+} from "#core/membership";
 import type { AutopilotConfiguration } from "#core/model";
 import type { MembershipChange } from "#core/raft";
 import type { MembershipPorts } from "./ports.ts";
@@ -45,13 +52,21 @@ export class AutopilotRunner {
     return ok(this.#autopilot.observe(this.#observations(), this.rules, clock.monotonicMs()));
   }
 
-  /** Returns true if it has changed the Raft configuration. */
+  /** Returns true if it has changed the Raft configuration or the leader. */
   async advance(): Promise<boolean> {
     const health = this.health();
     if (!health.ok) return false;
+    const successor = chooseSuccessor(health.value);
+    if (successor !== undefined) return this.#handOver(successor);
     this.#repair(health.value);
     const change = this.#autopilot.nextChange(health.value, this.#newcomers(), this.rules);
     return change !== undefined && this.#carryOut(change);
+  }
+
+  async #handOver(id: string): Promise<boolean> {
+    const { consensus, logger } = this.#ports;
+    logger.log("warn", "this server hands over its leadership because its disk is full", { id });
+    return (await consensus.transferLeadership(id)).ok;
   }
 
   async #carryOut(change: MembershipChange): Promise<boolean> {

@@ -34,6 +34,7 @@ export interface MembershipPorts {
   readonly pool: GossipPool;
   readonly file: ClusterFile;
   readonly gossipKeys: GossipKeys;
+  readonly isDiskFull?: () => boolean;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly random: Random;

@@ -31,7 +31,8 @@ export class Reports {
     const { id, name, bootstrapExpect, isNonVoter } = this.#ports.options;
     const { lastIndex, lastTerm, mustReach } = this.#ports.consensus.status();
     const { clusterId, attempt, isLeaving } = this;
-    const log = { lastIndex, lastTerm, mustReach, entryTypes: knownEntryTypes };
+    const isDiskFull = this.#ports.isDiskFull?.() ?? false;
+    const log = { lastIndex, lastTerm, mustReach, isDiskFull, entryTypes: knownEntryTypes };
     const { address } = this.#ports.peers;
     return { id, name, address, clusterId, attempt, bootstrapExpect, isNonVoter, isLeaving, ...log };
   }
