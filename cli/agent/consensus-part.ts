@@ -32,6 +32,7 @@ import type { AgentOptions } from "./options.ts";
 import { applyPeersFile, checkRepairable, replacementHint } from "./raft-recovery.ts";
 
 const SNAPSHOT_THRESHOLD = 8192;
+const SEGMENT_MIB_MAX = 1024;
 
 export interface ConsensusPart {
   readonly consensus: Consensus;
@@ -74,7 +75,7 @@ async function recover(setup: Setup, machine: Machine): Promise<ConsensusPart> {
   const opened = await openLog({
     folder: directory.raft,
     identity,
-    segmentBytes: options.isDev ? DEV_SEGMENT_BYTES : SEGMENT_BYTES,
+    segmentBytes: orThrow(segmentBytesOf(options)),
     snapshotIndex: snapshot?.index ?? 0,
     isOnlyServer: !hasPeers(setup),
     listener: {
@@ -105,6 +106,15 @@ async function recover(setup: Setup, machine: Machine): Promise<ConsensusPart> {
     await log.close();
     throw error;
   }
+}
+
+function segmentBytesOf({ settings, isDev }: AgentOptions): Result<number> {
+  const sizeMib = settings.server?.raft_logstore?.wal?.segment_size_mb;
+  if (!sizeMib) return ok(isDev ? DEV_SEGMENT_BYTES : SEGMENT_BYTES);
+  if (sizeMib > 0 && sizeMib <= SEGMENT_MIB_MAX) return ok(sizeMib * 1024 * 1024);
+  return err("invalid", `server.raft_logstore.wal.segment_size_mb must be between 1 and ${SEGMENT_MIB_MAX}`, {
+    hint: "correct the number, or remove the key",
+  });
 }
 
 function hasPeers({ file }: Setup): boolean {

@@ -105,7 +105,7 @@ const searchKeys = {
 const raftLogstoreKeys = {
   backend: { kind: "text" },
   boltdb: { kind: "any" },
-  wal: { kind: "any" },
+  wal: { kind: "block", keys: { segment_size_mb: { kind: "int" } } },
   disable_log_cache: { kind: "bool" },
   verification: { kind: "any" },
 } as const satisfies Keys;

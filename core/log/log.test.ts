@@ -187,6 +187,17 @@ describe("the log", () => {
     expect(recover(disk, 10)).toMatchObject({ entries: [{ index: 11 }], recovery: { hardState, findings: [] } });
   });
 
+  it("continues with another segment size, and does not recycle files that are too short", () => {
+    const disk = new SimulatedDisk();
+    append(new LogWriter(disk, { identity, segmentBytes: 4096 }, recover(disk).recovery, 0), batch(1, 1, 2));
+    const writer = open(disk);
+    append(writer, batch(1, 3, 1));
+    writer.release(3);
+    writer.prepare();
+    expect(disk.size(spareName(0))).toBe(segmentBytes);
+    expect(indexes(recover(disk, 2).entries)).toEqual([3]);
+  });
+
   it("recycles released segments without ever reading their old records as new ones", () => {
     const disk = new SimulatedDisk();
     let writer = new LogWriter(disk, { identity, segmentBytes: 4096 }, recover(disk).recovery, 0);

@@ -17,7 +17,7 @@ import { encodeSlot, SLOT_BYTES } from "./slots.ts";
 
 export interface LogWriterOptions {
   readonly identity: LogIdentity;
-  /** The size with which files are prepared: 64 MiB, or 1 MiB in development. */
+  /** The size with which files are prepared. */
   readonly segmentBytes: number;
   /** Lets a simulation force rare decisions. This is absent in production. */
   readonly buggify?: Buggify;
@@ -179,7 +179,9 @@ export class LogWriter {
   release(before: number): void {
     while (this.#segments.length > 1 && (this.#segments[0] as LiveSegment).lastIndex < before) {
       const { sequence } = this.#segments.shift() as LiveSegment;
-      if (this.#spares >= this.#sparesMax) this.#disk.remove(segmentName(sequence));
+      // The configured size may have grown since the segment was written.
+      const isShort = (this.#disk.size(segmentName(sequence)) ?? 0) < this.#options.segmentBytes;
+      if (isShort || this.#spares >= this.#sparesMax) this.#disk.remove(segmentName(sequence));
       else this.#disk.rename(segmentName(sequence), spareName(this.#spares++));
     }
     this.#disk.syncFolder();
