@@ -55,8 +55,10 @@ function forward(request: ApiRequest, exchange: Exchange, leader: Duplex): Promi
   return new Promise((resolve) => {
     const headers = headersOf(request, exchange);
     const sent = httpRequest({ createConnection: () => leader, method, path, headers, signal });
-    response.once("close", () => leader.destroy());
+    const hangUp = (): void => void leader.destroy();
+    response.once("close", hangUp);
     sent.on("error", () => {
+      response.off("close", hangUp);
       leader.destroy();
       resolve(false);
     });
