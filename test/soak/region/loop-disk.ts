@@ -19,17 +19,13 @@ export class LoopDisk {
 
   async create(): Promise<void> {
     mkdirSync(this.#path);
-    await runProgram(["mkfs.ext4", "-q", "-m", "0", "-N", "1024", "-J", "size=4", this.#image, "3G"]);
+    await runProgram(["mkfs.ext4", "-q", "-b", "4096", "-m", "0", "-N", "1024", "-J", "size=4", this.#image, "64M"]);
     await this.#mount();
   }
 
-  /** Leaves one MiB, which is enough for small files but not for a segment of the log. */
-  fillAlmost(): Promise<void> {
+  async fill(): Promise<void> {
     const { bavail, bsize } = statfsSync(this.#path);
-    return runProgram(["fallocate", "--length", String(bavail * bsize - MIB), this.#ballast]);
-  }
-
-  fillRest(): void {
+    await runProgram(["fallocate", "--length", String(bavail * bsize - MIB), this.#ballast]);
     try {
       for (;;) appendFileSync(this.#ballast, Buffer.alloc(4096));
     } catch (error) {

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { closeSync, openSync, readdirSync, readSync, rmSync, statSync, writeSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { segmentName } from "#core/log";
 import { type RegionServer, until } from "#test/support";
@@ -10,30 +10,25 @@ import { ask } from "./requests.ts";
 import { readStored } from "./stored-state.ts";
 import type { Testbed } from "./testbed.ts";
 
-/** The load of a trial fills only the beginning of a segment. */
-const USED_BYTES_MAX = 4 * 1024 * 1024;
+const SEGMENT = /\d{12}\.wal$/;
 const ABSTAINS = /does not vote until a leader has repaired it/;
 /** The files in which bits are flipped: segments, snapshots, the term and vote, and all others. */
-const FILE_KINDS = [/\d{12}\.wal$/, /\.snap$/, /\.slots$/, /^(?!raft|snapshots)/];
+const FILE_KINDS = [SEGMENT, /\.snap$/, /\.slots$/, /^(?!raft|snapshots)/];
 
-/** The region must accept writes even if the server with the full disk becomes its leader. */
-export async function fillDisk(testbed: Testbed): Promise<void> {
-  const server = await testbed.victim();
+/** The region must accept writes even if the full disk is that of its leader. */
+export async function fillDisk(testbed: Testbed, round: number): Promise<void> {
+  const { region, random, load } = testbed;
+  const server = round % 2 === 0 ? await region.leader() : oneOf(random, await region.followers());
   const disk = new LoopDisk(server.dataDir);
-  // A start uses up a prepared segment, which would otherwise take 64 MiB of writes.
-  await testbed.kill(server);
-  for (const path of filesOf(server, /spare-\d\.wal$/)) rmSync(path);
+  const isFull = (): boolean => server.agent.output.match(/is full:|has room again/g)?.at(-1) === "is full:";
+  // The same variable is overwritten, which uses up the prepared segments without making the state large.
+  const writeLarge = () => ask(server, "/v1/var/large", { Items: { text: "x".repeat(60_000) } });
   testbed.note("full disks", server);
-  await disk.fillAlmost();
-  await server.start();
-  await until("the server reports its full disk", () => server.agent.output.includes("is full"));
-  // The server may need the last free space for a snapshot, without which it could not be elected.
-  await testbed.recovered();
-  disk.fillRest();
-  await ask(server, `/v1/operator/raft/transfer-leadership?id=${server.id}`, {});
-  for (const each of testbed.region.servers) await testbed.load.write([each]);
+  await disk.fill();
+  await until("the server reports its full disk", () => Promise.all([1, 2, 3, 4].map(writeLarge)).then(isFull));
+  for (const each of region.servers) await load.write([each]);
   disk.free();
-  await until("the server notices the free space", () => server.agent.output.includes("has room again"));
+  await until("the server notices the free space", () => !isFull());
   await testbed.recovered();
 }
 
@@ -100,10 +95,10 @@ export async function damageLastCopy(testbed: Testbed): Promise<void> {
   const path = await load.write([intact]);
   await load.write([intact]);
   await testbed.kill(intact, damaged);
-  const { entries, snapshotIndex, recovery } = readStored(damaged);
+  const { entries, snapshotIndex } = readStored(damaged);
   const isOnlyInLog = entries.some(({ index, data }) => index > snapshotIndex && Buffer.from(data).includes(path));
-  const segment = join(damaged.dataDir, "server/raft", segmentName(recovery.end.sequence));
-  if (isOnlyInLog) edit(segment, (bytes) => bytes.write("K", bytes.indexOf(path)));
+  for (const segment of isOnlyInLog ? filesOf(damaged, SEGMENT) : [])
+    edit(segment, (bytes) => bytes.includes(path) && bytes.write("K", bytes.indexOf(path)));
   await network.heal();
   await damaged.start();
   if (isOnlyInLog) {
@@ -122,9 +117,7 @@ function filesOf({ dataDir }: RegionServer, pattern: RegExp): string[] {
 }
 
 function edit(path: string, change: (bytes: Buffer) => void): void {
-  const [file, buffer] = [openSync(path, "r+"), Buffer.alloc(USED_BYTES_MAX)];
-  const bytes = buffer.subarray(0, readSync(file, buffer));
+  const bytes = readFileSync(path);
   change(bytes);
-  writeSync(file, bytes, 0, bytes.length, 0);
-  closeSync(file);
+  writeFileSync(path, bytes);
 }

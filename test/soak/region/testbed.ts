@@ -19,6 +19,9 @@ server {
   raft_multiplier = ${raftMultiplier}
   raft_snapshot_threshold = 40
   raft_trailing_logs = 10
+  raft_logstore {
+    wal { segment_size_mb = 1 }
+  }
 }
 autopilot {
   server_stabilization_time = "1s"
@@ -128,4 +131,5 @@ export class Testbed {
 
 export function checkAlive({ name, isAlive, agent }: RegionServer): void {
   assert.ok(isAlive, `${name} has stopped by itself\n${agent.output.slice(-3000)}`);
+  assert.doesNotMatch(agent.output, /\(node:\d+\)/, `Node.js has printed a warning in ${name}`);
 }
