@@ -9,6 +9,7 @@ import { Outages } from "#client/outages";
 import type { Agent } from "./running-agent.ts";
 import { startServerAgent } from "./server-agent.ts";
 import type { Machine } from "./server-part.ts";
+import { openConsul } from "./consul-part.ts";
 
 /**
  * Starts an agent with a server, a client, or both. If one part cannot start, the parts that already run are closed
@@ -25,13 +26,12 @@ export async function startAgent(
   const { state_dir: state, alloc_dir: alloc } = options.settings.client ?? {};
   const directory = openDataDirectory(root, { state, alloc });
   if (!directory.ok) return directory;
+  const outages = new Outages(systemClock, logger);
+  const ports = { clock: systemClock, timers: systemTimers, random: systemRandom, logger, outages };
   const machine: Machine = {
-    clock: systemClock,
-    timers: systemTimers,
-    random: systemRandom,
-    logger,
+    ...ports,
     stop,
-    outages: new Outages(systemClock, logger),
+    consul: openConsul(options, ports),
     httpTls: options.settings.tls?.http ? tls : undefined,
     rpcTls: options.settings.tls?.rpc ? tls : undefined,
   };

@@ -14,6 +14,8 @@ import { SelfReport } from "./self.ts";
 import { apiReader, connectInProcess } from "./server-api.ts";
 import type { Machine } from "./server-part.ts";
 import { readMetrics } from "./metrics.ts";
+import { discoverServers } from "./consul-discovery.ts";
+import { startConsul } from "./consul-part.ts";
 
 /** Starts an agent without a server. It is a node of the servers that its configuration names. */
 export async function startClientAgent(
@@ -74,12 +76,22 @@ export async function startClientAgent(
   }
   parts.client = client.value;
   client.value.start();
+  useConsul(options, machine, link, bound.value);
   const leave = async (hurry: AbortSignal): Promise<Result<void>> => {
     const left = await client.value.leave(leaveOptions(options, hurry));
     await close();
     return left;
   };
   return ok({ httpPort: bound.value, directory, leave });
+}
+
+function useConsul(options: AgentOptions, machine: Machine, link: RpcLink, httpPort: number): void {
+  startConsul(options, machine, httpPort);
+  void discoverServers(options, machine, {
+    role: "client",
+    isCutOff: () => link.trouble !== undefined || link.servers.length === 0,
+    found: (addresses) => link.learn(addresses),
+  });
 }
 
 /** The file is read for every registration, so a refused node can be given a token without a restart. */

@@ -22,7 +22,7 @@ export async function openClient(
   directory: DataDirectory,
   link: ServerLink,
   { readApi, ownApi }: { readonly readApi: ReadApi; readonly ownApi: () => Duplex },
-  { clock, timers, random, logger, outages }: Machine,
+  { clock, timers, random, logger, outages, consul }: Machine,
 ): Promise<Result<ClientNode>> {
   const config = clientConfig(options, directory);
   const vault = await vaultClusters(options.settings);
@@ -40,6 +40,7 @@ export async function openClient(
     readApi,
     serveTask,
     outages,
+    consul,
   });
 }
 

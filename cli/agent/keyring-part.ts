@@ -5,6 +5,7 @@ import type { Nodes } from "#server/nodes";
 import type { ClusterPart } from "./cluster-part.ts";
 import { identityOptions, upkeepRules } from "./keyring-settings.ts";
 import type { AgentOptions } from "./options.ts";
+import { consulIdentities } from "./consul-settings.ts";
 
 const FIRST_KEY_WAIT_MS = 1000;
 
@@ -54,7 +55,7 @@ export function openIdentities(
   machine: Machine,
 ): Identities {
   const ports = { ...statePorts(consensus, machine), keys: keyring.keys, identify: nodes.identify.bind(nodes) };
-  return new Identities(ports, identityOptions(settings, region));
+  return new Identities(ports, { ...identityOptions(settings, region), consul: consulIdentities(settings) });
 }
 
 /** The wait is limited, because a stalled disk must not keep the agent from starting. */

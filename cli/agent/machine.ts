@@ -1,6 +1,7 @@
 import type { Clock, Failure, Logger, Random, Timers } from "#core/base";
 import { SliceQueue } from "#server/worker";
 import type { Outages } from "#client/outages";
+import type { AgentConsul } from "#client/consul";
 import type { AgentTls } from "./agent-tls.ts";
 
 /** A process has one event loop, so it needs only one queue. */
@@ -11,6 +12,7 @@ export interface Machine {
   readonly timers: Timers;
   readonly random: Random;
   readonly logger: Logger;
+  readonly consul: AgentConsul;
   readonly outages: Outages;
   /** Each is set only if the `tls` block turns TLS on for that protocol. */
   readonly httpTls?: AgentTls | undefined;

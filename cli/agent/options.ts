@@ -3,6 +3,7 @@ import { parseBytes } from "#core/values";
 import type { HostNames } from "#core/api";
 import { err, ok, type Result } from "#core/base";
 import { refuseClusterSettings } from "./cluster-settings.ts";
+import { joiningBlock, refuseConsulSettings } from "./consul-settings.ts";
 import { refuseKeyringSettings } from "./keyring-settings.ts";
 import { refuseTlsSettings } from "./tls-settings.ts";
 import { refuseTokenSettings } from "./token-settings.ts";
@@ -183,13 +184,14 @@ function check(options: AgentOptions): Result<AgentOptions> {
   }
   const refusal = serverEnabled ? refuseClusterSettings(settings) : undefined;
   if (refusal) return refusal;
-  if (!serverEnabled && options.serverAddresses.length === 0)
+  if (!serverEnabled && options.serverAddresses.length === 0 && !joiningBlock(settings, "client"))
     return err("invalid", "an agent without a server must know a server of its region", {
       field: "client.servers",
-      hint: 'set client { servers = ["ADDRESS:4647"] } or -servers, or enable the server in the same agent',
+      hint: 'set client { servers = ["ADDRESS:4647"] } or -servers, add a consul block, or enable the server in the same agent',
     });
   return (
     refuseTlsSettings(settings, serverEnabled) ??
+    refuseConsulSettings(settings) ??
     refuseKeyringSettings(settings) ??
     refuseTokenSettings(settings) ??
     ok(options)

@@ -73,7 +73,7 @@ export class SelfReport {
       BindAddr: options.bindAddress,
       Client: { Enabled: options.clientEnabled },
       ConfigPaths: [],
-      Consuls: [],
+      Consuls: Object.entries(settings.consul ?? {}).map(([Name, { address }]) => ({ Name, Addr: address ?? "" })),
       DataDir: options.isDev ? "" : options.dataDir,
       Datacenter: options.datacenter,
       DevMode: options.isDev,

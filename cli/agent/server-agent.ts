@@ -22,12 +22,17 @@ import { SelfReport } from "./self.ts";
 import { apiReader, connectInProcess } from "./server-api.ts";
 import { type Machine, openServer, type ServerPart } from "./server-part.ts";
 import { openVolumes } from "./volumes-part.ts";
+import { discoverServers } from "./consul-discovery.ts";
+import { startConsul } from "./consul-part.ts";
+import { ConsulReaper } from "./consul-reaper.ts";
+import { clusterSettings } from "./cluster-settings.ts";
 
 const LEADER_WAIT_MS = 5000;
 
 interface Parts {
   readonly server: ServerPart;
   audit?: AuditLog | undefined;
+  readonly consul: Machine["consul"];
   readonly wrapping: OpenWrapper;
   rpc?: RpcPart;
   http?: HttpServer;
@@ -52,7 +57,7 @@ export async function startServerAgent(
     wrapping.value.close();
     return server;
   }
-  const parts: Parts = { server: server.value, wrapping: wrapping.value };
+  const parts: Parts = { server: server.value, wrapping: wrapping.value, consul: machine.consul };
   const started = await startParts(options, directory, parts, machine);
   if (!started.ok) await closeParts(options, directory, parts);
   return started;
@@ -96,10 +101,29 @@ async function startParts(
   if (server.membership.servers().length === 1) await established(server, machine);
   const client = await startClient(options, directory, parts, rpc.value.disks, machine);
   if (!client.ok) return client;
+  useConsul(options, machine, server, bound.value);
   return ok({
     httpPort: bound.value,
     directory,
     leave: (hurry, isForGood = false) => leaveAll(options, directory, parts, hurry, isForGood),
+  });
+}
+
+function useConsul(
+  options: AgentOptions,
+  machine: Machine,
+  { consensus, membership }: ServerPart,
+  httpPort: number,
+): void {
+  const { acceptsPeers } = clusterSettings(options.settings);
+  startConsul(options, machine, httpPort, acceptsPeers);
+  for (const cluster of machine.consul.clusters.values())
+    if (cluster.settings.isConfigured) void new ConsulReaper(cluster, consensus, machine).run();
+  if (!acceptsPeers) return;
+  void discoverServers(options, machine, {
+    role: "server",
+    isCutOff: () => consensus.leadership.leader === undefined,
+    found: (addresses) => membership.join(addresses),
   });
 }
 
@@ -164,6 +188,7 @@ async function leaveAll(
   isForGood: boolean,
 ): Promise<Result<void>> {
   const left = parts.client ? await parts.client.leave(leaveOptions(options, hurry)) : ok(undefined);
+  if (!parts.client) await parts.consul.close();
   await parts.server.membership.leave(isForGood);
   await closeParts(options, directory, parts);
   return left;

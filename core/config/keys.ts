@@ -1,4 +1,5 @@
 import { auditKeys } from "./audit-keys.ts";
+import { consulKeys } from "./consul-keys.ts";
 import type { Keys } from "./key.ts";
 import { keyringKeys } from "./keyring-keys.ts";
 import { vaultKeys } from "./vault-keys.ts";
@@ -235,42 +236,6 @@ const reportingKeys = {
   export_interval: { kind: "duration" },
   snapshot_retention_time: { kind: "duration" },
   disable_product_usage_reporting: { kind: "bool" },
-} as const satisfies Keys;
-
-const consulKeys = {
-  name: { kind: "text" },
-  server_service_name: { kind: "text" },
-  server_http_check_name: { kind: "text" },
-  server_serf_check_name: { kind: "text" },
-  server_rpc_check_name: { kind: "text" },
-  server_failures_before_critical: { kind: "int" },
-  server_failures_before_warning: { kind: "int" },
-  client_service_name: { kind: "text" },
-  client_http_check_name: { kind: "text" },
-  client_failures_before_critical: { kind: "int" },
-  client_failures_before_warning: { kind: "int" },
-  tags: { kind: "list" },
-  auto_advertise: { kind: "bool" },
-  checks_use_advertise: { kind: "bool" },
-  address: { kind: "text" },
-  grpc_address: { kind: "text" },
-  timeout: { kind: "duration" },
-  token: { kind: "text" },
-  auth: { kind: "text" },
-  ssl: { kind: "bool" },
-  share_ssl: { kind: "bool" },
-  verify_ssl: { kind: "bool" },
-  grpc_ca_file: { kind: "text" },
-  ca_file: { kind: "text" },
-  cert_file: { kind: "text" },
-  key_file: { kind: "text" },
-  server_auto_join: { kind: "bool" },
-  client_auto_join: { kind: "bool" },
-  namespace: { kind: "text" },
-  service_identity: { kind: "any" },
-  service_auth_method: { kind: "text" },
-  task_identity: { kind: "any" },
-  task_auth_method: { kind: "text" },
 } as const satisfies Keys;
 
 const pluginKeys = {

@@ -106,7 +106,11 @@ function httpProbe(
   };
 }
 
-function restartOf({ checkRestart, taskName }: ServiceCheck, service: Service, owner: ServiceOwner): Check["restart"] {
+export function restartOf(
+  { checkRestart, taskName }: ServiceCheck,
+  service: Service,
+  owner: ServiceOwner,
+): Check["restart"] {
   if (checkRestart === null || checkRestart.limit <= 0) return undefined;
   const task = owner ?? (taskName || service.taskName);
   return { limit: checkRestart.limit, graceMs: checkRestart.graceNs / 1e6, tasks: task === "" ? [] : [task] };

@@ -1,5 +1,5 @@
 /** Decides which services an allocation offers and whether they work, and answers questions about their instances. */
-export { type Check, checksOf, type Probe } from "./check.ts";
+export { type Check, checksOf, type Probe, restartOf } from "./check.ts";
 export {
   afterAnswer,
   type CheckAnswer,
@@ -18,5 +18,5 @@ export {
   type DnsRecord,
   serviceAskedFor,
 } from "./dns-answer.ts";
-export { offeredServices } from "./offered.ts";
+export { type OfferedFrom, offeredServices, placeOf, serviceKey } from "./offered.ts";
 export { type Serving, servingNow } from "./serving.ts";

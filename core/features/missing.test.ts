@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { Job, Service, Template, VolumeRequest } from "#core/model";
+import { Job, Template, VolumeRequest } from "#core/model";
 import { empty } from "#core/schema";
 import { decodeJson } from "#core/wire";
 import { sampleGroup, sampleJob, sampleTask } from "#test/support";
@@ -32,14 +32,6 @@ test("each missing block is listed once, with its place in the job and in the AP
   expect(describeMissing(missing.at(-1)!, "web")).toBe(
     `template (job "web", group ${JSON.stringify(group.name)}, task ${JSON.stringify(task.name)})`,
   );
-});
-
-test("a service needs Consul unless it names another provider", () => {
-  const effects = (provider: string) =>
-    missingFeatures(sampleJob({ taskGroups: [sampleGroup({ services: [empty(Service, { provider })] })] }), () => true)
-      .filter(({ block }) => block === "service")
-      .map(({ effect }) => effect);
-  expect([effects(""), effects("consul"), effects("nomad")]).toEqual([["fails"], ["fails"], []]);
 });
 
 test("a driver is missing if neither this version nor a node has it; periodic and parameterized jobs are supported", () => {

@@ -1,4 +1,4 @@
-import type { Service, VolumeRequest } from "#core/model";
+import type { VolumeRequest } from "#core/model";
 import { readsConsul, readsVault } from "./template-calls.ts";
 
 /** A feature that a job may ask for and that this version lacks. */
@@ -21,18 +21,6 @@ export interface Row {
    */
   readonly explanation?: string;
 }
-
-const isOtherCluster = (cluster: string): boolean => cluster !== "" && cluster !== "default";
-/** A service belongs to Consul unless it names another provider. */
-const isOfConsul = ({ provider }: Partial<Service>): boolean => provider !== "nomad";
-const consulServices = {
-  block: "service",
-  path: "services",
-  effect: "fails",
-  isWanted: isOfConsul,
-  explanation:
-    'does not register services with Consul yet. With provider = "nomad" in the service block, it keeps the service itself',
-} as const;
 
 /** An old setting that Nomad silently ignores. */
 const replacedBy = (block: string, name: string) =>
@@ -60,11 +48,7 @@ export const rows: readonly Row[] = [
     isWanted: ({ type }: VolumeRequest) => type !== "host",
     explanation: 'does not support CSI volumes yet. Use a volume with type = "host"',
   },
-  { in: "group", block: "consul.namespace", path: "consul.namespace", effect: "fails" },
-  { in: "group", block: "consul.partition", path: "consul.partition", effect: "fails" },
-  { in: "group", block: "consul.cluster", path: "consul.cluster", effect: "fails", isWanted: isOtherCluster },
   { in: "group", block: "service.connect", path: "services.connect", effect: "fails" },
-  { in: "group", ...consulServices },
   templateThat(readsConsul, "from Consul"),
   templateThat(readsVault, "from Vault"),
   {
@@ -75,7 +59,6 @@ export const rows: readonly Row[] = [
     isWanted: ({ getterSource }: { getterSource: string | null }) => getterSource?.startsWith("hg::") === true,
     explanation: "cannot download with Mercurial. Use http, https, git, s3 or gcs",
   },
-  { in: "task", block: "consul", path: "consul", effect: "fails" },
   {
     in: "task",
     block: "secret",
@@ -88,7 +71,6 @@ export const rows: readonly Row[] = [
   { in: "task", block: "resources.device", path: "resources.devices", effect: "fails" },
   { in: "task", block: "resources.secrets", path: "resources.secretsMb", effect: "fails" },
   { in: "task", block: "service.connect", path: "services.connect", effect: "fails" },
-  { in: "task", ...consulServices },
 
   { in: "group", path: "maxClientDisconnectNs", ...replacedBy("max_client_disconnect", "lost_after") },
   {

@@ -1,11 +1,10 @@
 /** Adds constraints for the features that a group uses, because a node without them could not run the group. */
-import type { Constraint, Job, Service, Task, TaskGroup } from "#core/model";
+import { type Constraint, consulClusterOf, type Job, type Service, type Task, type TaskGroup } from "#core/model";
 
 function atLeast(attribute: string, version: string): Constraint {
   return { lTarget: `\${attr.${attribute}}`, rTarget: `>= ${version}`, operand: "semver" };
 }
 
-const consulVersion = atLeast("consul.version", "1.8.0");
 const cniPlugins = ["bridge", "firewall", "host-local", "loopback", "portmap"];
 
 export function addImpliedConstraints(job: Job): Job {
@@ -13,7 +12,7 @@ export function addImpliedConstraints(job: Job): Job {
 }
 
 function constrainGroup(group: TaskGroup): TaskGroup {
-  const tasks = group.tasks?.map(constrainTask) ?? null;
+  const tasks = group.tasks?.map((task) => constrainTask(group, task)) ?? null;
   const implied = [
     ...vaultConstraints(group),
     ...signalConstraints(group),
@@ -36,9 +35,16 @@ function isSame(a: Constraint, b: Constraint): boolean {
   return a.lTarget === b.lTarget && a.rTarget === b.rTarget && a.operand === b.operand;
 }
 
-function constrainTask(task: Task): Task {
-  const usesConsul = task.services?.some((service) => service.provider === "consul") ?? false;
-  return usesConsul ? { ...task, constraints: withAdded(task.constraints, [consulVersion]) } : task;
+function constrainTask(group: TaskGroup, task: Task): Task {
+  const implied = consulConstraints(group, task);
+  return implied.length > 0 ? { ...task, constraints: withAdded(task.constraints, implied) } : task;
+}
+
+function consulConstraints(group: TaskGroup, task?: Task): Constraint[] {
+  const services = ((task ?? group).services ?? []).filter(({ provider }) => provider === "consul");
+  const clusters = services.map((service) => consulClusterOf(group, task, service));
+  if (task && consulClusterOf(group, task) !== "default") clusters.push(consulClusterOf(group, task));
+  return clusters.map((name) => atLeast(name === "default" ? "consul.version" : `consul.${name}.version`, "1.8.0"));
 }
 
 function vaultConstraints(group: TaskGroup): Constraint[] {
@@ -72,14 +78,17 @@ function serviceConstraints(group: TaskGroup): Constraint[] {
   const implied: Constraint[] = [];
   if (native.length > 0) implied.push({ lTarget: "${attr.nomad.service_discovery}", rTarget: "true", operand: "=" });
   if (native.some((service) => (service.checks ?? []).length > 0)) implied.push(atLeast("nomad.version", "1.4.0"));
-  if (group.services?.some((service) => service.provider === "consul")) implied.push(consulVersion);
-  return implied;
+  return [...implied, ...consulConstraints(group)];
 }
 
 function partitionConstraints(group: TaskGroup): Constraint[] {
   return [group, ...(group.tasks ?? [])].flatMap(({ consul }) =>
-    consul?.partition ? [{ lTarget: "${attr.consul.partition}", rTarget: consul.partition, operand: "=" }] : [],
+    consul?.partition ? [{ lTarget: partitionAttribute(consul.cluster), rTarget: consul.partition, operand: "=" }] : [],
   );
+}
+
+function partitionAttribute(cluster: string): string {
+  return cluster === "" || cluster === "default" ? "${attr.consul.partition}" : `\${attr.consul.${cluster}.partition}`;
 }
 
 function networkConstraints(group: TaskGroup): Constraint[] {

@@ -73,12 +73,12 @@ export function familyId({ id, parentId }: Job): string {
 }
 
 /** Without this, the job `web:api` would match a verifier's rule for the subjects of the job `web`. */
-function escaped(part: string): string {
+export function escaped(part: string): string {
   return part.replace(/[%:]/g, encodeURIComponent);
 }
 
 /** The namespace and the servers define the values. A job can only choose among the optional ones. */
-function extraClaims(
+export function extraClaims(
   { namespaces }: Store,
   job: Job,
   identity: WorkloadIdentity,

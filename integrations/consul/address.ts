@@ -9,6 +9,8 @@ export interface ConsulAddress {
   readonly url: string;
   readonly socketPath: string | undefined;
   readonly token: Secret | undefined;
+  /** `user:password` for a proxy in front of Consul. */
+  readonly basicAuth?: Secret | undefined;
   readonly tls: ConsulTls | undefined;
 }
 
@@ -54,10 +56,11 @@ export function addressFrom(flags: AddressFlags, env: Environment): Result<Consu
       hint: "write host:port, http://…, https://… or unix://…",
     });
   const tls = isSecure ? tlsFrom(env) : ok(undefined);
-  return tls.ok ? ok({ url, socketPath: undefined, token: token.value, tls: tls.value }) : tls;
+  const basicAuth = env["CONSUL_HTTP_AUTH"] ? new Secret(env["CONSUL_HTTP_AUTH"]) : undefined;
+  return tls.ok ? ok({ url, basicAuth, socketPath: undefined, token: token.value, tls: tls.value }) : tls;
 }
 
-function tokenFrom(flags: AddressFlags, env: Environment): Result<Secret | undefined> {
+export function tokenFrom(flags: AddressFlags, env: Environment): Result<Secret | undefined> {
   const file = flags.token === undefined ? (flags.tokenFile ?? fileOf(env)) : undefined;
   if (file !== undefined && file !== "") {
     const text = readText(file, flags.tokenFile === undefined ? "CONSUL_HTTP_TOKEN_FILE" : "-token-file");

@@ -1,4 +1,5 @@
 import { ok, type Result } from "#core/base";
+import type { Registration } from "#core/consul";
 import { callJson, callVoid, part, requestOf } from "./call.ts";
 import type { BlockingQuery } from "./blocking-query.ts";
 import type { Transport } from "./transport.ts";
@@ -107,7 +108,10 @@ export async function readAgentServices(transport: Transport): Promise<Result<re
 }
 
 /** Registers a service instance. Checks that the registration does not contain are removed. */
-export function registerService(transport: Transport, registration: ServiceRegistration): Promise<Result<void>> {
+export function registerService(
+  transport: Transport,
+  registration: ServiceRegistration | Registration,
+): Promise<Result<void>> {
   return callVoid(transport, {
     method: "PUT",
     path: "/agent/service/register",
@@ -131,7 +135,7 @@ export async function deregisterService(transport: Transport, id: string, name: 
 export function updateTtl(
   transport: Transport,
   checkId: string,
-  status: "passing" | "warning" | "critical",
+  status: string,
   output: string,
 ): Promise<Result<void>> {
   return callVoid(transport, {

@@ -1,3 +1,5 @@
+import type { Secret } from "#core/base";
+
 /**
  * A query that Consul answers again when the result changes. Consul calls these blocking queries:
  * https://developer.hashicorp.com/consul/api-docs/features/blocking
@@ -11,5 +13,7 @@ export interface BlockingQuery {
    * agent's own state.
    */
   readonly by: "index" | "hash";
+  /** Replaces the token of the transport. Only queries with the same token are shared. */
+  readonly token?: Secret | undefined;
   readonly needs?: string;
 }

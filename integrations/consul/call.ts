@@ -21,9 +21,9 @@ export async function callExisting<T>(transport: Transport, request: ConsulReque
  * leader may first answer from an outdated state.
  */
 export function requestOf(blockingQuery: BlockingQuery): ConsulRequest {
-  const { path, query, needs } = blockingQuery;
+  const { path, query, needs, token } = blockingQuery;
   const whole = { ...query, ...consistentOf(blockingQuery) };
-  return { method: "GET", path, query: whole, ...(needs !== undefined && { needs }) };
+  return { method: "GET", path, query: whole, ...(token && { token }), ...(needs !== undefined && { needs }) };
 }
 
 /**

@@ -3,7 +3,7 @@
  * use the field names of Consul's API. `Features` says what the agent's version supports. If a token lacks a
  * permission, the error names the missing rule.
  */
-export { type AddressFlags, addressFrom } from "./address.ts";
+export { type AddressFlags, addressFrom, tokenFrom } from "./address.ts";
 export * from "./agent-services.ts";
 export { callExisting, requestOf } from "./call.ts";
 export { readServices } from "./catalogue.ts";
@@ -21,3 +21,4 @@ export { SharedTransport } from "./shared-transport.ts";
 export { checkReadAccess, type ReadAccess } from "./read-access.ts";
 export { type ConsulAnswer, type ConsulRequest, NpmTransport, type Transport } from "./transport.ts";
 export { type Answer, Watches } from "./watches.ts";
+export { LocalAgent } from "./local-agent.ts";

@@ -2,7 +2,7 @@ import { EventEmitter } from "node:events";
 import { Agent as HttpAgent } from "node:http";
 import { Agent as HttpsAgent } from "node:https";
 import NpmConsul from "consul";
-import { err, type Failure, failure, ok, type Result } from "#core/base";
+import { err, type Failure, failure, ok, type Result, type Secret } from "#core/base";
 import type { ConsulAddress } from "./address.ts";
 
 /**
@@ -19,6 +19,8 @@ export interface ConsulRequest {
   readonly query?: Readonly<Record<string, string | readonly string[] | undefined>>;
   /** The body. Bytes are sent as they are, anything else as JSON. */
   readonly body?: unknown;
+  /** Replaces the token of the transport. */
+  readonly token?: Secret | undefined;
   readonly timeoutMs?: number;
   readonly signal?: AbortSignal;
   /**
@@ -106,8 +108,8 @@ export class NpmTransport implements Transport {
     this.#agent.destroy();
   }
 
-  #options({ method, path, query = {}, body }: ConsulRequest): object {
-    const { token } = this.#address;
+  #options({ method, path, query = {}, body, token = this.#address.token }: ConsulRequest): object {
+    const basicAuth = this.#address.basicAuth?.reveal("authenticate");
     const given = Object.entries(query).filter(([, value]) => value !== undefined);
     const isBytes = body instanceof Uint8Array;
     return {
@@ -116,7 +118,10 @@ export class NpmTransport implements Transport {
       // The path is encoded already, except for braces, which the package would take for parameters.
       path: path.replace(/\{/g, "%7B").replace(/\}/g, "%7D"),
       query: Object.fromEntries(given),
-      headers: token === undefined ? {} : { "x-consul-token": token.reveal("authenticate") },
+      headers: {
+        ...(token && { "x-consul-token": token.reveal("authenticate") }),
+        ...(basicAuth && { authorization: `Basic ${Buffer.from(basicAuth).toString("base64")}` }),
+      },
       ...(body !== undefined && { body: isBytes ? Buffer.from(body) : body, type: "json" }),
       buffer: true,
     };

@@ -38,7 +38,7 @@ const WAIT_MS = 30_000;
  */
 const MARGIN_MS = 10_000;
 const RETRY_FIRST_MS = 250;
-const RETRY_MAX_MS = 30_000;
+const RETRY_MAX_MS = 8_000;
 /**
  * Consul may answer a blocking query although nothing has changed. After such answers the query is repeated
  * immediately twice, and then once a second, so that an index that changes often does not cause a busy loop.
@@ -307,6 +307,11 @@ function reasonOf(answer: Result<ConsulAnswer>, blockingQuery: BlockingQuery): F
   return refusalOf(answer.value, requestOf(blockingQuery));
 }
 
-function keyOf({ path, query = {}, by }: BlockingQuery): string {
-  return JSON.stringify([by, path, Object.entries(query).toSorted(([left], [right]) => (left < right ? -1 : 1))]);
+function keyOf({ path, query = {}, by, token }: BlockingQuery): string {
+  return JSON.stringify([
+    by,
+    path,
+    token?.reveal("authenticate"),
+    Object.entries(query).toSorted(([left], [right]) => (left < right ? -1 : 1)),
+  ]);
 }

@@ -9,6 +9,7 @@ import type { AllocationBatch, AllocationUpdate, Lease, ServerLink } from "#clie
 import { type ClientConfig, ClientNode, defaultGarbage } from "#client/node";
 import { Outages } from "#client/outages";
 import { defaultNetwork } from "#client/network";
+import { AgentConsul } from "#client/consul";
 import { MemoryLogger, realClock, realRandom, realTimers } from "./machine.ts";
 
 interface ClientParts {
@@ -26,15 +27,13 @@ export function openClient({
   clock = realClock,
 }: ClientParts): Promise<Result<ClientNode>> {
   const readApi = () => Promise.reject(new Error("the simulated server has no HTTP API"));
+  const ports = { clock, timers: realTimers, random: realRandom, logger, outages: new Outages(clock, logger) };
   return ClientNode.open({
+    ...ports,
     config,
     readApi,
-    outages: new Outages(clock, logger),
+    consul: new AgentConsul(config.name, [], ports),
     serveTask: (socket) => void socket.destroy(),
-    clock,
-    timers: realTimers,
-    random: realRandom,
-    logger,
     link,
   });
 }

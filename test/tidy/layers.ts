@@ -46,6 +46,7 @@ export const coreLayers: Readonly<Record<string, readonly string[]>> = {
   gossip: ["base"],
   membership: [...nouns, "raft"],
   runner: nouns,
+  consul: [...nouns, "store", "keyring", "discovery"],
   discovery: [...nouns, "runner"],
 };
 

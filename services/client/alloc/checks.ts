@@ -8,7 +8,7 @@ export interface CheckHooks {
   /** Called when a check starts passing or stops passing. */
   readonly changed: () => void;
   /** Called when the tasks of a check must be restarted. */
-  readonly restart: (check: Check) => void;
+  readonly restart: (check: Pick<Check, "name" | "restart">) => void;
   /**
    * Returns the shortest uptime of these tasks (of the main tasks if none is named), or undefined if one is not
    * running.

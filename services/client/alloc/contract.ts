@@ -14,6 +14,7 @@ import type { WorkloadName } from "#core/rpc";
 import type { DescribedStatus } from "#core/runner";
 import type { Downloader } from "#client/artifact";
 import type { Prober } from "#client/checks";
+import type { AgentConsul } from "#client/consul";
 import type { Driver } from "#client/driver/contract";
 import type { NodeTemplates } from "#client/template";
 import type { NodeVault } from "#client/vault";
@@ -44,6 +45,7 @@ export interface AllocEnvironment {
   readonly usableDrivers: Pick<ReadonlySet<string>, "has">;
   /** Runs the health checks of services. */
   readonly prober: Prober;
+  readonly consul: AgentConsul;
   readonly volumes: NodeVolumes;
   readonly outages: Outages;
   readonly disks: Disks;

@@ -15,6 +15,7 @@ import { defaultNetwork, Networks } from "#client/network";
 import { ManualTime } from "#test/clients";
 import { sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/support";
 import { Outages } from "#client/outages";
+import { AgentConsul } from "#client/consul";
 
 let folder: string;
 beforeEach(() => (folder = mkdtempSync(join(tmpdir(), "drover-runner-"))));
@@ -32,6 +33,13 @@ function runWith(driver: Partial<Driver>, time: ManualTime, job = sampleJob()): 
     drivers: new Map([["raw_exec", { capabilities: { filesystem: "none", canMount: false }, ...driver } as Driver]]),
     signIdentity: () => Promise.reject(new Error("these tasks have no identities")),
     serveTask: () => undefined,
+    consul: new AgentConsul("test", [], {
+      clock: time,
+      timers: time,
+      random: new Prng(1),
+      logger: quiet,
+      outages: new Outages(time, quiet),
+    }),
     usableDrivers: new Set(["raw_exec"]),
     outages: new Outages(time, quiet),
     prober: new Prober(time),

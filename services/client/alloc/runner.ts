@@ -72,7 +72,10 @@ export class AllocRunner {
     this.#timers = new NamedTimers(environment.timers);
     const hooks = {
       changed: () => this.#transition(() => []),
-      restart: (check: Check) => this.#restartFailing(check),
+      restart: this.#restartFailing.bind(this),
+      liveTasks: () => this.liveTasks(),
+      note: (event: EventDraft) => this.#noteAll(event),
+      awaitsHealth: () => this.#awaitsHealth,
       upMs: (tasks: readonly string[]) => this.#upMs(tasks),
     };
     const isKnownHealthy = restored !== undefined && allocation.deploymentStatus?.healthy === true;
@@ -198,7 +201,7 @@ export class AllocRunner {
   }
 
   /** Restarts the tasks of a check that has failed too often, or all main tasks if it names none. */
-  #restartFailing({ name, restart }: Check): void {
+  #restartFailing({ name, restart }: Pick<Check, "name" | "restart">): void {
     const reason = `healthcheck: check ${JSON.stringify(name)} unhealthy`;
     for (const { spec } of this.#tasksOr(restart?.tasks ?? []))
       this.#feed(spec.name, { kind: "restart", reason, isFailure: true });
@@ -330,7 +333,7 @@ export class AllocRunner {
     this.#isInTransition = true;
     for (let next = this.#transitions.shift(); next !== undefined; next = this.#transitions.shift()) {
       const effects = next();
-      this.#followServices();
+      this.#followServices(effects);
       this.#judgeHealth();
       this.#watchSchedules();
       this.#persist();
@@ -342,8 +345,10 @@ export class AllocRunner {
     this.#isInTransition = false;
   }
 
-  #followServices(): void {
-    const followed = this.#services.follow(this.#inJob(), this.#machine, () => this.#driverAddresses());
+  #followServices(effects: readonly AllocEffect[]): void {
+    const isRecovering = (): boolean =>
+      this.isUnsure || effects.some((each) => each.kind === "task" && each.effect.kind === "recover");
+    const followed = this.#services.follow(this.#inJob(), this.#machine, () => this.#driverAddresses(), isRecovering);
     if (followed.ok) return;
     const event = events.killingFailed(`The services cannot be registered: ${followed.failure.message}`);
     for (const task of this.#tasks.values()) task.fail(event);
@@ -368,6 +373,12 @@ export class AllocRunner {
     this.#ages.clear();
     if (health.kind === "unhealthy" && health.event) this.#noteAll(health.event);
     this.#decideHealth(health.kind === "healthy");
+  }
+
+  get #awaitsHealth(): boolean {
+    return (
+      this.#healthRules()?.healthCheck === "checks" && typeof this.#allocation.deploymentStatus?.healthy !== "boolean"
+    );
   }
 
   #healthRules(): Pick<UpdateStrategy, "healthCheck" | "minHealthyTimeNs" | "healthyDeadlineNs"> | null {

@@ -1,4 +1,5 @@
 import { failureOf, ok, type Result } from "#core/base";
+import { type WorkloadService, workloadServices } from "#core/consul";
 import { type Check, checksOf, offeredServices, type Serving, servingNow } from "#core/discovery";
 import {
   type Allocation,
@@ -12,7 +13,8 @@ import type { AllocMachine, ChecksHealth } from "#core/runner";
 import { empty } from "#core/schema";
 import type { TaskAddress } from "#client/driver/contract";
 import { interpolate, type Scope } from "#client/task";
-import { AllocChecks, type CheckHooks } from "./checks.ts";
+import { AllocChecks } from "./checks.ts";
+import { type ConsulHooks, ConsulServices } from "./consul-services.ts";
 import type { AllocEnvironment, GroupInJob } from "./contract.ts";
 import { scopeOf } from "./launch.ts";
 
@@ -30,14 +32,17 @@ interface Found {
 export class AllocServices {
   readonly #environment: AllocEnvironment;
   readonly #checks: AllocChecks;
+  readonly #hooks: ConsulHooks;
+  #consul: ConsulServices | undefined;
   /** Whether the allocation was healthy when this agent took it over, and its services have not been looked at yet. */
   #isTrusted: boolean;
   #found: Found | undefined;
   #network: AllocNetworkStatus | undefined;
 
-  constructor(environment: AllocEnvironment, hooks: CheckHooks, isTrusted: boolean) {
+  constructor(environment: AllocEnvironment, hooks: ConsulHooks, isTrusted: boolean) {
     this.#environment = environment;
     this.#checks = new AllocChecks(environment, hooks);
+    this.#hooks = hooks;
     this.#isTrusted = isTrusted;
   }
 
@@ -45,24 +50,34 @@ export class AllocServices {
    * Finds out which services the allocation offers after a change. Interpolation takes much longer than the rest of a
    * turn, so it happens only if the allocation or the set of serving tasks have changed.
    */
-  follow(of: GroupInJob, machine: AllocMachine, addressesOf: () => DriverAddresses): Result<unknown> {
+  follow(
+    of: GroupInJob,
+    machine: AllocMachine,
+    addressesOf: () => DriverAddresses,
+    isRecovering: () => boolean,
+  ): Result<unknown> {
     this.#network = this.#environment.networks.statusOf(of.allocation.id) ?? this.#network;
-    if (!hasServices(of.group)) return ok(undefined);
+    if (hasServices(of.group, "consul"))
+      this.#consul ??= new ConsulServices(of.allocation.id, this.#environment, this.#hooks);
+    if (!this.#consul && !hasServices(of.group, "nomad")) return ok(undefined);
+    // A driver knows the address of a task only after it has taken the task over.
+    const isPremature = isRecovering() && !machine.isStopping;
     const serving = servingNow(machine);
     const addresses = addressesOf();
-    const text = JSON.stringify([serving, this.#network, [...addresses]]);
+    const text = JSON.stringify([serving, this.#network, [...addresses], isPremature]);
     if (this.#found?.allocation === of.allocation && this.#found.serving === text) return ok(undefined);
     const found = this.#find(of, serving, addresses);
-    const { offered, checks } = found.ok ? found.value : { offered: [], checks: [] };
+    const { offered, checks, inConsul } = found.ok ? found.value : { offered: [], checks: [], inConsul: [] };
     this.#found = { allocation: of.allocation, serving: text, offered };
     this.#checks.update(checks, this.#isTrusted);
     this.#isTrusted = false;
-    return found;
+    const updated = isPremature ? undefined : this.#consul?.update(inConsul);
+    return updated?.ok === false ? updated : found;
   }
 
   /** Returns the services that the allocation offers, or null if its job has none that Drover registers. */
   offered(group: TaskGroup): readonly OfferedService[] | null {
-    if (!hasServices(group)) return null;
+    if (!hasServices(group, "nomad")) return null;
     const { notReady } = this.#checks;
     return (this.#found?.offered ?? []).map((each) => ({ ...each, notReady: notReady.has(each.key) }));
   }
@@ -73,7 +88,9 @@ export class AllocServices {
   }
 
   get health(): ChecksHealth {
-    return this.#checks.health;
+    const own = this.#checks.health;
+    const other = this.#consul?.health ?? own;
+    return { trouble: own.trouble ?? other.trouble, passingMs: Math.min(own.passingMs, other.passingMs) };
   }
 
   results(name: string): Record<string, CheckResult> {
@@ -82,13 +99,14 @@ export class AllocServices {
 
   stop(): void {
     this.#checks.update([], false);
+    this.#consul?.detach();
   }
 
   #find(
     of: GroupInJob,
     serving: Serving,
     driverAddresses: DriverAddresses,
-  ): Result<{ offered: OfferedService[]; checks: Check[] }> {
+  ): Result<{ offered: OfferedService[]; checks: Check[]; inConsul: WorkloadService[] }> {
     const scopes = new Map<string | undefined, Scope>();
     const scopeFor = (owner: string | undefined): Scope => {
       const task = (of.group.tasks ?? []).find(({ name }) => name === owner) ?? empty(Task);
@@ -105,14 +123,14 @@ export class AllocServices {
       resolve: (text: string, owner: string | undefined) => interpolate(text, scopeFor(owner)),
     };
     try {
-      return ok({ offered: offeredServices(from), checks: checksOf(from) });
+      return ok({ offered: offeredServices(from), checks: checksOf(from), inConsul: workloadServices(from) });
     } catch (thrown) {
       return { ok: false, failure: failureOf(thrown) };
     }
   }
 }
 
-function hasServices({ services, tasks }: TaskGroup): boolean {
-  const all = [...(services ?? []), ...(tasks ?? []).flatMap((task) => task.services ?? [])];
-  return all.some(({ provider }) => provider === "nomad");
+function hasServices(group: TaskGroup, wanted: string): boolean {
+  const offers = ({ services }: TaskGroup | Task) => services?.some(({ provider }) => provider === wanted) === true;
+  return offers(group) || group.tasks?.some(offers) === true;
 }

@@ -79,6 +79,11 @@ export class RpcLink implements ServerLink {
     return this.#servers.all;
   }
 
+  /** Adds servers that were discovered elsewhere. The configured ones stay. */
+  learn(addresses: readonly string[]): void {
+    this.#servers.learn(addresses);
+  }
+
   /** Replaces the known servers. If the one in use is not among them, the link moves to another. */
   setServers(addresses: readonly string[]): void {
     const inUse = this.#connections?.address;

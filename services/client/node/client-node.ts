@@ -3,10 +3,12 @@ import { mkdirSync } from "node:fs";
 import { cpus, uptime } from "node:os";
 import { join } from "node:path";
 import { type Clock, err, failureOf, type Logger, ok, type Random, type Result, type Timers } from "#core/base";
+import { withConsulFacts } from "#core/consul";
 import { type Node, withOutages } from "#core/model";
 import { type AllocEnvironment, AllocStore } from "#client/alloc";
 import { Downloader } from "#client/artifact";
 import { Prober } from "#client/checks";
+import type { AgentConsul } from "#client/consul";
 import type { Driver } from "#client/driver/contract";
 import { fingerprintMachine, watchDriver } from "#client/fingerprint";
 import { Disks } from "#client/migration";
@@ -45,6 +47,7 @@ export interface ClientNodeOptions {
   readonly timers: Timers;
   readonly random: Random;
   readonly logger: Logger;
+  readonly consul: AgentConsul;
   readonly link: ServerLink;
   readonly outages: Outages;
   /** Reads the services that templates ask for. */
@@ -238,7 +241,7 @@ export class ClientNode {
       node,
       drivers,
     });
-    const restored = client.allocations.restore();
+    const restored = client.#restore();
     if (!restored.ok) return restored;
     contact.value.watch(client.allocations);
     const claimed = new Set([...client.allocations.all].flatMap((runner) => runner.claimedRuns()));
@@ -246,13 +249,23 @@ export class ClientNode {
     return ok(client);
   }
 
+  #restore(): Result<void> {
+    const attached = this.#options.consul.attach({
+      id: this.#node.id,
+      stateDirectory: this.#options.config.stateDirectory,
+      sign: (name, signal) => this.tokens.sign(name, signal),
+      isLive: (allocId) => this.allocations.get(allocId)?.isDone === false,
+    });
+    return attached.ok ? this.allocations.restore() : attached;
+  }
+
   get node(): Node {
     return this.#node;
   }
 
   start(): void {
-    const { outages } = this.#options;
-    const described = (): Node => withOutages(this.#node, outages.all);
+    const { outages, consul } = this.#options;
+    const described = (): Node => withOutages(withConsulFacts(this.#node, consul.facts), outages.all);
     this.#node = described();
     this.#presence.start();
     this.garbage.start();
@@ -260,6 +273,7 @@ export class ClientNode {
       this.#node = node;
       this.#presence.changed();
     };
+    consul.onFacts = () => changed(described());
     outages.onChange = () => changed(described());
     const watch = { ...this.#options, signal: this.#abort.signal, node: () => this.#node, changed };
     for (const driver of this.#drivers) watchDriver(driver, watch);
@@ -298,7 +312,7 @@ export class ClientNode {
     this.volumes.close();
     this.#networks.stop();
     const stopped = options.stopTasks ? await this.#stopTasks(options) : ok(undefined);
-    await this.#flushReports(options.hurry);
+    await Promise.all([this.#flushReports(options.hurry), this.#options.consul.close()]);
     this.#watch?.[Symbol.dispose]();
     this.#abort.abort();
     this.#presence.stop();
@@ -338,6 +352,7 @@ export class ClientNode {
       logger: logger.child("alloc"),
       drivers,
       usableDrivers: { has: (name) => this.#node.drivers?.[name]?.detected === true },
+      consul: this.#options.consul,
       outages: this.#options.outages,
       prober: new Prober(timers),
       volumes: this.volumes,

@@ -1,6 +1,9 @@
 import { err, ok, type Result, uuidFrom } from "#core/base";
 import {
   type Claims,
+  type ConsulIdentities,
+  consulToken,
+  isConsulIdentity,
   introductionClaims,
   introductionFault,
   nodeToken,
@@ -21,6 +24,7 @@ const INTRODUCTION_HINT =
   "create a token with `drover node intro create`, and give it to the agent with -client-intro-token";
 
 export interface IdentityOptions {
+  readonly consul?: ReadonlyMap<string, ConsulIdentities>;
   readonly region: string;
   readonly issuer: string | undefined;
   readonly vault?: VaultIdentities;
@@ -55,6 +59,11 @@ export class Identities {
     // The leader is about to replace a key that cannot be read, so the node should try again instead of failing its task.
     const readable = await this.#ports.keys.material.dataKey(active.value);
     if (!readable.ok) return err("unavailable", readable.failure.message, { hint: readable.failure.hint });
+    if (workload && isConsulIdentity(workload.name)) {
+      const login = consulToken(this.#ports.store(), node.value, workload, this.#options);
+      if (!login.ok) return login;
+      return login.value ? this.#signExpiring(login.value, active.value) : ok("");
+    }
     if (!workload) return this.#signNode(node.value, active.value);
     const draft = workloadToken(this.#ports.store(), node.value, workload, this.#options.region, this.#options.vault);
     if (!draft.ok) return draft;

@@ -24,8 +24,7 @@ export function isOurs(kind: Kind, name: string, step: string, answer: string): 
   );
 }
 
-const MISSING_FEATURE =
-  /^\* Job\..*: Drover \S+ (?:does not support "|has no driver "|does not register services with Consul).*$/;
+const MISSING_FEATURE = /^\* Job\..*: Drover \S+ (?:does not support "|has no driver ").*$/;
 
 /** Removes the warnings about features that are not built yet, because no recording contains them. */
 export function withoutMissingFeatures(text: string): string {

@@ -50,10 +50,10 @@ const files: readonly (readonly [what: string, text: string, line: number, says:
     "cannot read from Consul in templates yet",
   ],
   [
-    "a service of Consul",
-    job({ inTask: 'service {\n name = "x"\n }' }),
-    7,
-    'With provider = "nomad" in the service block',
+    "a sidecar",
+    job({ inTask: 'service {\n name = "x"\n connect { native = true }\n }' }),
+    9,
+    'does not support "service.connect"',
   ],
   ["a driver that is missing", job({ driver: "lxc" }), 6, 'has no driver "lxc"'],
   [

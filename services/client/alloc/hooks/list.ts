@@ -1,4 +1,5 @@
 import { artifacts } from "./artifacts.ts";
+import { consulToken } from "./consul-token.ts";
 import type { HookList } from "./contract.ts";
 import { allocFolders, dispatchPayload, stickyData, taskFolders } from "./folders.ts";
 import { identities } from "./identities.ts";
@@ -30,6 +31,7 @@ export const hookList: HookList = {
     taskApi,
     mountVolumes,
     // The following hooks fill the folders. Each one may use or replace the files of those before it.
+    consulToken,
     identities,
     dispatchPayload,
     vault,

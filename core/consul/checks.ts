@@ -1,0 +1,42 @@
+import type { WatchedCheck } from "./workload-services.ts";
+import type { ListedCheck } from "./registration.ts";
+
+/** Times come from a monotonic clock. */
+export interface CheckVerdict {
+  /** The time since which the status is good enough for a rollout. */
+  readonly passingSinceMs: number | undefined;
+  /** The time since which the status counts towards a restart. */
+  readonly failingSinceMs: number | undefined;
+  readonly isRestartDue: boolean;
+}
+
+interface Observation {
+  /** Undefined while Consul is unavailable or lacks the check. The check then neither passes nor restarts tasks. */
+  readonly result: ListedCheck | undefined;
+  readonly nowMs: number;
+  /** The time for which the tasks have been running. Undefined if one does not run. */
+  readonly upMs: number | undefined;
+}
+
+/** Consul does not report single attempts, so the limit of `check_restart` is converted into a time. */
+export function judgeCheck(
+  check: WatchedCheck,
+  before: CheckVerdict | undefined,
+  { result, nowMs, upMs }: Observation,
+): CheckVerdict {
+  const { restart, onUpdate, intervalMs } = check;
+  const status = result?.Status;
+  const isPassing = status === "passing" || (status === "warning" && onUpdate === "ignore_warnings");
+  const passingSinceMs = isPassing ? (before?.passingSinceMs ?? nowMs) : undefined;
+  const isFailing = status === "critical" || (status === "warning" && check.restartsOnWarning);
+  // After a restart of Consul, a check is critical and has no output until it has run.
+  if (!restart || !result?.Output || !isFailing || upMs === undefined || upMs < restart.graceMs)
+    return { passingSinceMs, failingSinceMs: undefined, isRestartDue: false };
+  const sinceMs = before?.failingSinceMs ?? nowMs;
+  const isRestartDue = nowMs - sinceMs >= intervalMs * (restart.limit - 1);
+  return { passingSinceMs, failingSinceMs: isRestartDue ? undefined : sinceMs, isRestartDue };
+}
+
+export function scriptStatus(exitCode: number): string {
+  return ["passing", "warning"][exitCode] ?? "critical";
+}

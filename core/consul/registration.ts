@@ -1,0 +1,61 @@
+/** These types use the field names of https://developer.hashicorp.com/consul/api-docs/agent/service. */
+import { crc32c, utf8Encode } from "#core/base";
+
+/** Nomad removes unknown services whose ids begin with `_nomad`, so Drover needs a prefix of its own. */
+export const ID_PREFIX = "_drover-";
+
+export interface RegisteredCheck {
+  readonly CheckID: string;
+  readonly [field: string]: unknown;
+}
+
+export interface Registration {
+  readonly ID: string;
+  readonly Name: string;
+  readonly Address: string;
+  readonly Port: number;
+  readonly Tags: readonly string[];
+  readonly Meta: Readonly<Record<string, string>>;
+  readonly Checks: readonly RegisteredCheck[];
+  readonly [field: string]: unknown;
+}
+
+export interface ListedCheck {
+  readonly CheckID: string;
+  readonly Status: string;
+  readonly Output: string;
+}
+
+export interface ListedService {
+  readonly ID: string;
+  readonly Address: string;
+  readonly Port: number;
+  readonly Tags: readonly string[] | null;
+  readonly Meta: Readonly<Record<string, string>> | null;
+  readonly Namespace?: string;
+  readonly Checks?: readonly ListedCheck[];
+}
+
+export function checksum(value: unknown): string {
+  return crc32c(utf8Encode(JSON.stringify(value))).toString(16);
+}
+
+/** An old Consul refuses a field that it does not know even if the field is empty. */
+export function withoutEmpty(fields: object): Record<string, unknown> {
+  return Object.fromEntries(Object.entries(fields).filter(([, value]) => Boolean(value)));
+}
+
+/** A changed check gets a new id, so that it does not inherit the status of the old one. */
+export function registeredCheck(serviceId: string, fields: object, script?: object): RegisteredCheck {
+  const given = withoutEmpty(fields);
+  return { ...given, CheckID: `${serviceId}-check-${checksum([given, script])}` };
+}
+
+export function hostAndPort(host: string, port: number): string {
+  return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
+}
+
+export function splitHostAndPort(text: string, defaultPort: number): { Address: string; Port: number } {
+  const parts = /^(?:\[([^\]]*)\]|([^:]*)):(\d+)$/.exec(text);
+  return parts ? { Address: parts[1] ?? parts[2] ?? "", Port: Number(parts[3]) } : { Address: text, Port: defaultPort };
+}

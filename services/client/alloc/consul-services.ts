@@ -1,0 +1,138 @@
+import { ok, type Result } from "#core/base";
+import { type CheckVerdict, judgeCheck, type ListedCheck, type WatchedCheck, type WorkloadService } from "#core/consul";
+import { type ChecksHealth, type EventDraft, events } from "#core/runner";
+import type { Registry } from "#client/consul";
+import type { CheckHooks } from "./checks.ts";
+import type { AllocEnvironment } from "./contract.ts";
+import { type LiveTask, repeatScript } from "./script-check.ts";
+
+const ANSWER_LENGTH = 200;
+
+export interface ConsulHooks extends CheckHooks {
+  readonly liveTasks: () => readonly LiveTask[];
+  readonly note: (event: EventDraft) => void;
+  /** Whether the health of the allocation is still undecided. */
+  readonly awaitsHealth: () => boolean;
+}
+
+interface Followed {
+  readonly stop: AbortController;
+  verdict?: CheckVerdict;
+  result?: ListedCheck | undefined;
+}
+
+/** Offers the services of one allocation in Consul, runs their script checks, and acts on the results of all checks. */
+export class ConsulServices {
+  readonly #allocId: string;
+  readonly #environment: AllocEnvironment;
+  readonly #hooks: ConsulHooks;
+  readonly #checks = new Map<string, Followed>();
+  #services: readonly (WorkloadService & { readonly registry: Registry })[] = [];
+  #isKnown = false;
+  #hasProblem = false;
+  #wasPassing = false;
+
+  /** The services that a previous agent has registered stay in Consul until the first `update`. */
+  constructor(allocId: string, environment: AllocEnvironment, hooks: ConsulHooks) {
+    this.#allocId = allocId;
+    this.#environment = environment;
+    this.#hooks = hooks;
+    for (const { registry } of environment.consul.clusters.values()) this.#claim(registry, undefined);
+  }
+
+  update(services: readonly WorkloadService[]): Result<unknown> {
+    const { consul } = this.#environment;
+    this.#services = services.flatMap((service) => {
+      const registry = consul.clusters.get(service.cluster)?.registry;
+      return registry ? { ...service, registry } : [];
+    });
+    for (const { registry } of consul.clusters.values()) {
+      const own = this.#services.filter((service) => service.registry === registry);
+      if (own.length > 0) this.#claim(registry, own);
+      else registry.claim(this.#allocId, undefined);
+    }
+    this.#keepChecks(new Set(services.flatMap(({ checks }) => checks.map(({ id }) => id))));
+    for (const { checks, registry } of this.#services)
+      for (const check of checks) if (!this.#checks.has(check.id)) this.#begin(check, registry);
+    this.#isKnown = true;
+    this.#wasPassing = this.health.trouble === undefined;
+    return services.map(({ cluster }) => consul.cluster(cluster)).find((found) => !found.ok) ?? ok(undefined);
+  }
+
+  /** Stops the scripts because the agent stops. The services stay registered, since the tasks keep running. */
+  detach(): void {
+    this.#keepChecks(new Set());
+  }
+
+  get health(): ChecksHealth {
+    if (!this.#isKnown) return { passingMs: 0, trouble: "the agent is still taking over the tasks" };
+    const nowMs = this.#environment.clock.monotonicMs();
+    let passingMs = Infinity;
+    for (const { registration, registry, checks } of this.#services) {
+      const { listed, problem } = registry.stateOf(registration.ID);
+      if (!listed || problem !== undefined)
+        return { passingMs: 0, trouble: `service "${registration.Name}": ${problem ?? "it is not in Consul yet"}` };
+      for (const { id, name } of checks.filter(({ onUpdate }) => onUpdate !== "ignore")) {
+        const { verdict, result } = this.#checks.get(id) ?? {};
+        if (verdict?.passingSinceMs === undefined)
+          return { passingMs: 0, trouble: `check ${JSON.stringify(name)} does not pass: ${answerOf(result)}` };
+        passingMs = Math.min(passingMs, nowMs - verdict.passingSinceMs);
+      }
+    }
+    return { passingMs, trouble: undefined };
+  }
+
+  #claim(registry: Registry, services: readonly WorkloadService[] | undefined): void {
+    const mayRestart = services?.some(({ checks }) => checks.some(({ restart }) => restart)) ?? false;
+    const needsChecks = (): boolean => mayRestart || this.#hooks.awaitsHealth();
+    registry.claim(this.#allocId, { services, needsChecks, synced: () => this.#synced() });
+  }
+
+  #keepChecks(ids: ReadonlySet<string>): void {
+    for (const [id, { stop }] of this.#checks) {
+      if (ids.has(id)) continue;
+      stop.abort();
+      this.#checks.delete(id);
+    }
+  }
+
+  #begin(check: WatchedCheck, registry: Registry): void {
+    const stop = new AbortController();
+    this.#checks.set(check.id, { stop });
+    if (!check.script) return;
+    const report = registry.reportScript.bind(registry, check.id);
+    stop.signal.addEventListener("abort", () => report(undefined));
+    void repeatScript(check, { ...this.#hooks, timers: this.#environment.timers, signal: stop.signal, report });
+  }
+
+  #synced(): void {
+    let firstProblem: string | undefined;
+    for (const { registration, registry, checks } of this.#services) {
+      const { listed, problem } = registry.stateOf(registration.ID);
+      firstProblem ??= problem && `Service "${registration.Name}" cannot be updated: ${problem}`;
+      // A check that cannot be updated says nothing about the task.
+      const results = new Map(problem ? [] : listed?.Checks?.map((result) => [result.CheckID, result]));
+      for (const check of checks) this.#judge(check, results.get(check.id));
+    }
+    const [hasProblem, isPassing] = [firstProblem !== undefined, this.health.trouble === undefined];
+    const isNews = hasProblem !== this.#hasProblem;
+    if (!isNews && isPassing === this.#wasPassing) return;
+    [this.#hasProblem, this.#wasPassing] = [hasProblem, isPassing];
+    if (isNews) this.#hooks.note(events.hookMessage(firstProblem ?? "The services in Consul can be updated again"));
+    this.#hooks.changed();
+  }
+
+  #judge(check: WatchedCheck, result: ListedCheck | undefined): void {
+    const followed = this.#checks.get(check.id);
+    if (!followed) return;
+    const nowMs = this.#environment.clock.monotonicMs();
+    const upMs = check.restart && this.#hooks.upMs(check.restart.tasks);
+    followed.result = result;
+    followed.verdict = judgeCheck(check, followed.verdict, { result, nowMs, upMs });
+    if (followed.verdict.isRestartDue) this.#hooks.restart(check);
+  }
+}
+
+function answerOf(result: ListedCheck | undefined): string {
+  return result?.Output.replace(/\s+/g, " ").trim().slice(0, ANSWER_LENGTH) || "it has not run yet";
+}

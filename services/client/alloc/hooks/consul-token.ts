@@ -1,0 +1,61 @@
+import { join } from "node:path";
+import { ok, type Result, type Secret } from "#core/base";
+import { consulClusterOf } from "#core/model";
+import { events } from "#core/runner";
+import type { ConsulCluster } from "#client/consul";
+import type { Additions, HookResult, TaskContext, TaskHook } from "./contract.ts";
+import { ABORTED } from "./hook-runner.ts";
+import { writeToken } from "./token-file.ts";
+
+/** Gives a task with a `consul` block the token of its identity. A task never gets the token of the agent. */
+export const consulToken: TaskHook = {
+  name: "consul-token",
+  repeats: "every-start",
+  isNeeded: ({ task, group }) => (task.consul ?? group.consul) !== null,
+  run(context) {
+    const cluster = clusterOf(context);
+    if (!cluster.ok) return cluster;
+    return new Promise<HookResult>((resolve) => {
+      const abort = (): void => resolve(ABORTED);
+      context.signal.addEventListener("abort", abort);
+      followToken(context, cluster.value, (result) => {
+        context.signal.removeEventListener("abort", abort);
+        resolve(result);
+      });
+    });
+  },
+  resume(context) {
+    const cluster = clusterOf(context);
+    if (cluster.ok) followToken(context, cluster.value, () => undefined);
+  },
+};
+
+function clusterOf({ environment, group, task }: TaskContext): Result<ConsulCluster> {
+  return environment.consul.cluster(consulClusterOf(group, task));
+}
+
+/** Writes the token into the task's folder after every login. */
+function followToken(context: TaskContext, cluster: ConsulCluster, written: (result: HookResult) => void): void {
+  const workload = { allocId: context.allocation.id, task: context.task.name, service: "" };
+  let accessorId: string | undefined;
+  let isAnnounced = false;
+  const look = (): void => {
+    if (context.signal.aborted) return;
+    const { login, failure = cluster.trouble } = cluster.logins.request(workload);
+    const isWaiting = !login && failure !== undefined;
+    if (isWaiting && !isAnnounced) context.emit(events.hookMessage(`Waiting for a Consul token: ${failure.message}`));
+    isAnnounced = isWaiting;
+    if (!login || login.accessorId === accessorId) return;
+    const result = login.secret ? provideToken(context, login.secret) : ok({});
+    if (result.ok) accessorId = login.accessorId;
+    written(result);
+  };
+  context.control.keepOpen(cluster.logins.listen(look));
+  look();
+}
+
+function provideToken(context: TaskContext, secret: Secret): Result<Additions> {
+  const token = secret.reveal("task");
+  const written = writeToken(context, join(context.taskPlaces.secrets, "consul_token"), token);
+  return written.ok ? ok({ env: { CONSUL_TOKEN: token, CONSUL_HTTP_TOKEN: token } }) : written;
+}

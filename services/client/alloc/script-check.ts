@@ -1,0 +1,62 @@
+import { failureOf, type Timers } from "#core/base";
+import { scriptStatus, type WatchedCheck } from "#core/consul";
+import { formatDuration } from "#core/values";
+import type { Driver } from "#client/driver/contract";
+import { sleep } from "#client/waiting";
+
+/** Consul stores no more of a check's output. */
+const OUTPUT_LENGTH_MAX = 4_096;
+
+export interface LiveTask {
+  readonly task: string;
+  readonly runId: string;
+  readonly driver: Driver;
+}
+
+interface ScriptResult {
+  readonly Status: string;
+  readonly Output: string;
+}
+
+interface ScriptHost {
+  readonly timers: Timers;
+  readonly signal: AbortSignal;
+  readonly liveTasks: () => readonly LiveTask[];
+  readonly report: (result: ScriptResult) => void;
+}
+
+/** Runs the command of a check inside its task until the signal aborts. */
+export async function repeatScript(check: WatchedCheck, host: ScriptHost): Promise<void> {
+  const { timers, signal } = host;
+  while (!signal.aborted) {
+    const over = new AbortController();
+    signal.addEventListener("abort", () => over.abort(), { signal: over.signal });
+    const late = critical(`the script took more than ${formatDuration(check.timeoutMs * 1e6)}`);
+    const result = await Promise.race([
+      runScript(check, host, over.signal).catch((thrown: unknown) => critical(failureOf(thrown).message)),
+      sleep(timers, check.timeoutMs, over.signal).then(() => late),
+    ]);
+    over.abort();
+    if (!host.signal.aborted) host.report(result);
+    await sleep(timers, check.intervalMs, signal);
+  }
+}
+
+async function runScript({ script }: WatchedCheck, host: ScriptHost, signal: AbortSignal): Promise<ScriptResult> {
+  const live = host.liveTasks().find(({ task }) => task === script?.task);
+  if (!live || !script) return critical("the task of the script is not running");
+  if (!live.driver.exec) return critical(`the driver "${live.driver.name}" cannot run commands`);
+  const session = await live.driver.exec(live.runId, { command: script.command, terminal: undefined }, signal);
+  if (!session.ok) return critical(session.failure.message);
+  const { stdin, stdout, stderr, exited } = session.value;
+  let output = "";
+  stdin.end();
+  for (const stream of [stdout, stderr])
+    stream.on("data", (chunk: Buffer) => (output += chunk.subarray(0, OUTPUT_LENGTH_MAX - output.length).toString()));
+  const code = await exited;
+  return { Status: scriptStatus(code), Output: output || `the script exited with code ${code}` };
+}
+
+function critical(Output: string): ScriptResult {
+  return { Status: "critical", Output };
+}

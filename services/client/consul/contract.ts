@@ -1,0 +1,84 @@
+import type { Clock, Failure, Logger, Random, Result, Secret, Timers } from "#core/base";
+import type { CatalogueNode, ConsulFacts, ListedCheck, ListedService, Registration } from "#core/consul";
+import type { WorkloadName } from "#core/rpc";
+import type { Outages } from "#client/outages";
+
+export interface ConsulQuery {
+  /** The path below `/v1`, with its parts already URL-encoded. */
+  readonly path: string;
+  readonly query?: Readonly<Record<string, string | undefined>>;
+  readonly by: "index" | "hash";
+  /** The ACL rule that an error names if the token lacks it. */
+  readonly needs?: string;
+}
+
+export interface ConsulObserver {
+  /** The text is undefined for status 404. */
+  changed(answer: { readonly text: string | undefined }): void;
+  /** Called once when the query begins to fail. The last answer remains valid. */
+  degraded(reason: Failure): void;
+  recovered(): void;
+}
+
+/** Missing members stand for the settings of the agent. An empty token makes a request anonymous. */
+export interface Access {
+  readonly token?: Secret | undefined;
+  readonly namespace?: string | undefined;
+}
+
+export interface IssuedToken {
+  readonly secret: Secret;
+  readonly accessorId: string;
+  /** Tokens with the same text here have the same permissions. */
+  readonly rights: string;
+  readonly ttlMs: number | undefined;
+}
+
+/** The requests to one Consul agent. */
+export interface ConsulApi {
+  describe(): Promise<Result<ConsulFacts>>;
+  /** Lists the services of the Consul agent with their checks. */
+  services(): Promise<Result<ListedService[]>>;
+  register(registration: Registration, access: Access): Promise<Result<unknown>>;
+  deregister(id: string, access: Access): Promise<Result<unknown>>;
+  updateCheck(result: ListedCheck, access: Access): Promise<Result<unknown>>;
+  /** Lists the services of a node as Consul's servers know them. Returns undefined if they do not show the node. */
+  catalogue(node: CatalogueNode): Promise<Result<ListedService[] | undefined>>;
+  watchCatalogue(node: CatalogueNode, changed: () => void): Disposable;
+  removeFromCatalogue(node: CatalogueNode, service: ListedService): Promise<Result<unknown>>;
+  /** Lists the instances of a service in the nearest datacenters, the healthy ones first. */
+  instances(service: string): Promise<Result<ListedService[]>>;
+  login(method: string, identity: string, meta: Readonly<Record<string, string>>): Promise<Result<IssuedToken>>;
+  /** With `stale`, any server may answer, including one that has not heard of a new token yet. */
+  isValid(token: Secret, mode: "stale" | "consistent"): Promise<Result<boolean>>;
+  logout(token: Secret): Promise<Result<unknown>>;
+  watch(query: ConsulQuery, access: Access, observer: ConsulObserver): Disposable;
+  close(): void;
+}
+
+export interface ClusterSettings {
+  readonly name: string;
+  /** False for the default cluster of an agent whose configuration does not mention Consul. */
+  readonly isConfigured: boolean;
+  readonly authMethods: Readonly<Record<"service" | "task", string>>;
+  /** Whether the templates of a task without an identity use the token of the agent. */
+  readonly lendsAgentToken: boolean;
+  connect(): Promise<Result<ConsulApi>>;
+}
+
+export interface ConsulPorts {
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly outages: Outages;
+}
+
+/** The client of the agent, if it has one. */
+export interface ConsulNode {
+  readonly id: string;
+  readonly stateDirectory: string;
+  /** Returns an empty text if the workload has no identity. */
+  sign(name: WorkloadName, signal: AbortSignal): Promise<Result<string>>;
+  isLive(allocId: string): boolean;
+}

@@ -1,0 +1,218 @@
+import { assert, type Failure, failureOf, ok, type Result, type Secret, uuidFrom } from "#core/base";
+import { consulIdentityName } from "#core/keyring";
+import { sleep } from "#client/waiting";
+import type { ClusterSettings, ConsulApi, ConsulNode, ConsulPorts, IssuedToken } from "./contract.ts";
+import type { ClusterFiles, Login, Workload } from "./files.ts";
+
+/** The number of logins, checks of tokens and logouts that run at the same time in one cluster. */
+const LOGINS_AT_ONCE_MAX = 8;
+const RETRY_FIRST_MS = 500;
+const RETRY_MS_MAX = 8_000;
+/** The longest wait until Consul's followers know a new token. */
+const REPLICATION_MS = 10_000;
+const REPLICATION_STEP_MS = 500;
+
+interface Session {
+  readonly workload: Workload;
+  login: Login | undefined;
+  failure?: Failure | undefined;
+  failures: number;
+  retryAtMs: number;
+  isDoubted: boolean;
+}
+
+interface LoginPorts extends ConsulPorts {
+  readonly settings: ClusterSettings;
+  readonly wake: () => void;
+}
+
+/**
+ * Keeps a Consul token for each workload that has asked for one, until its allocation has ended. The work happens in the
+ * background, because a deregistration must not wait for a server that signs an identity.
+ */
+export class Logins {
+  readonly #ports: LoginPorts;
+  readonly #sessions = new Map<string, Session>();
+  readonly #listeners = new Set<() => void>();
+  readonly #lenders = new Map<string, Login>();
+  readonly #queued = new Map<Session, () => Promise<Result<unknown>>>();
+  readonly #busy = new Map<Session, Promise<void>>();
+  readonly #closed = new AbortController();
+  #node: ConsulNode | undefined;
+  #files: ClusterFiles | undefined;
+
+  constructor(ports: LoginPorts) {
+    this.#ports = ports;
+  }
+
+  attach(node: ConsulNode, files: ClusterFiles, stored: readonly Login[]): void {
+    this.#node = node;
+    this.#files = files;
+    for (const login of stored) this.#session(login.workload).login = login;
+  }
+
+  get isUsed(): boolean {
+    return this.#listeners.size > 0;
+  }
+
+  get isWaiting(): boolean {
+    return [...this.#sessions.values()].some(({ login }) => !login);
+  }
+
+  /** Returns the state of a workload's login, and begins the login if this is the first request. */
+  request(workload: Workload): Readonly<Pick<Session, "login" | "failure">> {
+    return this.#session(workload);
+  }
+
+  /**
+   * Returns the same token for all logins with the same permissions, so that they share their watches. The newest one is
+   * chosen, because a rollout stops it last.
+   */
+  sharedToken(own: Login): Secret | undefined {
+    const isEqual = ({ login }: Session): boolean => login?.rights === own.rights;
+    const lender = this.#lenders.get(own.rights) ?? [...this.#sessions.values()].findLast(isEqual)?.login ?? own;
+    this.#lenders.set(own.rights, lender);
+    return lender.secret;
+  }
+
+  /** Calls the listener whenever a token or the availability of Consul may have changed. */
+  listen(listener: () => void): Disposable {
+    this.#listeners.add(listener);
+    return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
+  }
+
+  notify(): void {
+    for (const listener of this.#listeners) listener();
+  }
+
+  /** Consul reports no error for a service whose token was revoked. It only stops updating the catalogue. */
+  doubtAll(): void {
+    for (const session of this.#sessions.values()) session.isDoubted = true;
+  }
+
+  /** Begins the work that is due. The allocations in `registered` still need their tokens to deregister. */
+  tend(api: ConsulApi, hasAcls: boolean, registered: ReadonlySet<string | undefined>): void {
+    const { clock } = this.#ports;
+    for (const session of this.#sessions.values()) {
+      if (this.#busy.has(session) || clock.monotonicMs() < session.retryAtMs) continue;
+      const { login, workload, isDoubted } = session;
+      if (!this.#node?.isLive(workload.allocId)) {
+        if (!registered.has(workload.allocId)) this.#queued.set(session, () => this.#logOut(api, session));
+      } else if (!login || clock.nowMs() >= (login.renewAtMs ?? Infinity))
+        this.#queued.set(session, () => this.#logIn(api, session, hasAcls));
+      else if (isDoubted && hasAcls) this.#queued.set(session, () => this.#verify(api, session));
+    }
+    this.#runQueued();
+  }
+
+  async settled(): Promise<void> {
+    while (this.#busy.size > 0) await Promise.all(this.#busy.values());
+  }
+
+  close(): void {
+    this.#files = undefined;
+    this.#queued.clear();
+    this.#closed.abort();
+  }
+
+  #session(workload: Workload): Session {
+    const known = this.#sessions.get(keyOf(workload));
+    if (known) return known;
+    const session = { workload, login: undefined, failures: 0, retryAtMs: 0, isDoubted: false };
+    this.#sessions.set(keyOf(workload), session);
+    this.#ports.wake();
+    return session;
+  }
+
+  #runQueued(): void {
+    for (const [session, work] of this.#queued) {
+      if (this.#busy.size >= LOGINS_AT_ONCE_MAX) return;
+      this.#queued.delete(session);
+      const failed = work().then((done) => (done.ok ? undefined : done.failure), failureOf);
+      this.#busy.set(
+        session,
+        failed.then((failure) => this.#finished(session, failure)),
+      );
+    }
+  }
+
+  #finished(session: Session, failure: Failure | undefined): void {
+    const { clock, random } = this.#ports;
+    const delayMs = Math.min(RETRY_FIRST_MS * 2 ** session.failures, RETRY_MS_MAX) * (1 - random.fraction() / 2);
+    session.failure = failure;
+    session.failures = failure ? session.failures + 1 : 0;
+    session.retryAtMs = failure ? clock.monotonicMs() + delayMs : 0;
+    this.#busy.delete(session);
+    this.#runQueued();
+  }
+
+  async #logIn(api: ConsulApi, session: Session, hasAcls: boolean): Promise<Result<unknown>> {
+    const { clock, random } = this.#ports;
+    const issued = hasAcls ? await this.#issue(api, session.workload) : ok(undefined);
+    if (!issued.ok) return issued;
+    const { secret, accessorId = "", rights = "", ttlMs } = issued.value ?? {};
+    const renewAtMs = ttlMs === undefined ? undefined : clock.nowMs() + (ttlMs * 2) / 3;
+    // A renewed login replaces the file of the old token, which expires by itself.
+    const id = session.login?.id ?? uuidFrom(random);
+    const login = { id, workload: session.workload, secret, accessorId, rights, renewAtMs };
+    if (hasAcls) this.#files?.writeLogin(login);
+    if (secret) await this.#awaitReplication(api, secret);
+    return ok(this.#replace(session, login));
+  }
+
+  async #issue(api: ConsulApi, { allocId, task, service }: Workload): Promise<Result<IssuedToken | undefined>> {
+    const { name, authMethods } = this.#ports.settings;
+    assert(this.#node, "only a client has workloads");
+    const identity = await this.#node.sign(
+      { allocId, task, name: consulIdentityName(name, service) },
+      this.#closed.signal,
+    );
+    if (!identity.ok) return identity;
+    if (identity.value === "") return ok(undefined);
+    const kind = service === "" ? "task" : "service";
+    const meta = { requested_by: `nomad_${kind}_${service || task}`, node_id: this.#node.id, alloc_id: allocId };
+    return api.login(authMethods[kind], identity.value, meta);
+  }
+
+  async #awaitReplication(api: ConsulApi, secret: Secret): Promise<void> {
+    for (let waitedMs = 0; waitedMs < REPLICATION_MS; waitedMs += REPLICATION_STEP_MS) {
+      const valid = await api.isValid(secret, "stale");
+      if (!valid.ok || valid.value) return;
+      await sleep(this.#ports.timers, REPLICATION_STEP_MS, this.#closed.signal);
+    }
+  }
+
+  async #verify(api: ConsulApi, session: Session): Promise<Result<unknown>> {
+    const { login } = session;
+    session.isDoubted = false;
+    if (!login?.secret) return ok(undefined);
+    const valid = await api.isValid(login.secret, "consistent");
+    if (!valid.ok || valid.value) return valid;
+    this.#files?.removeLogin(login);
+    return ok(this.#replace(session, undefined));
+  }
+
+  async #logOut(api: ConsulApi, session: Session): Promise<Result<unknown>> {
+    const { login, workload } = session;
+    if (login?.secret) {
+      // The watches of other tasks must move to another token first.
+      this.#replace(session, { ...login, rights: `ended ${login.id}` });
+      this.notify();
+      const done = await api.logout(login.secret);
+      if (!done.ok) return done;
+    }
+    if (login) this.#files?.removeLogin(login);
+    return ok(this.#sessions.delete(keyOf(workload)));
+  }
+
+  #replace(session: Session, login: Login | undefined): void {
+    const old = session.login;
+    if (old && this.#lenders.get(old.rights) === old) this.#lenders.delete(old.rights);
+    session.login = login;
+    this.#ports.wake();
+  }
+}
+
+function keyOf({ allocId, task, service }: Workload): string {
+  return `${allocId}/${task}/${service}`;
+}

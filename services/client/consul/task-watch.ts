@@ -1,0 +1,80 @@
+import { type Failure, Secret } from "#core/base";
+import type { ConsulCluster } from "./cluster.ts";
+import type { ConsulObserver, ConsulQuery } from "./contract.ts";
+import type { Workload } from "./files.ts";
+
+const ANONYMOUS = new Secret("");
+
+interface Question {
+  readonly workload: Workload;
+  readonly namespace: string;
+  readonly query: ConsulQuery;
+}
+
+/** Watches a query for a task, and hides changes of the token from the observer. */
+export class TaskWatch implements Disposable {
+  readonly #cluster: ConsulCluster;
+  readonly #question: Question;
+  readonly #observer: ConsulObserver;
+  #listening: Disposable | undefined;
+  #current: { readonly token: Secret | undefined; readonly watch: Disposable } | undefined;
+  #last: { readonly text: string | undefined } | undefined;
+  #isDegraded = false;
+
+  constructor(cluster: ConsulCluster, question: Question, observer: ConsulObserver) {
+    this.#cluster = cluster;
+    this.#question = question;
+    this.#observer = observer;
+    this.#listening = cluster.logins.listen(() => this.#follow());
+    queueMicrotask(() => this.#listening && this.#follow());
+  }
+
+  [Symbol.dispose](): void {
+    this.#listening?.[Symbol.dispose]();
+    this.#listening = undefined;
+    this.#stop();
+  }
+
+  #follow(): void {
+    const { api, logins, settings, trouble } = this.#cluster;
+    const { workload, namespace, query } = this.#question;
+    const { login, failure } = logins.request(workload);
+    if (!api || !login) {
+      this.#stop();
+      return this.#setTrouble(failure ?? trouble);
+    }
+    const token = logins.sharedToken(login) ?? (settings.lendsAgentToken ? undefined : ANONYMOUS);
+    if (this.#current && this.#current.token === token) return;
+    this.#stop();
+    const observer: ConsulObserver = {
+      changed: (answer) => this.#changed(answer),
+      degraded: (reason) => this.#setTrouble(reason),
+      recovered: () => this.#recover(),
+    };
+    this.#current = { token, watch: api.watch(query, { token, namespace }, observer) };
+  }
+
+  #stop(): void {
+    this.#current?.watch[Symbol.dispose]();
+    this.#current = undefined;
+  }
+
+  #changed(answer: { readonly text: string | undefined }): void {
+    this.#recover();
+    if (this.#last && this.#last.text === answer.text) return;
+    this.#last = answer;
+    this.#observer.changed(answer);
+  }
+
+  #setTrouble(reason: Failure | undefined): void {
+    if (!reason || this.#isDegraded) return;
+    this.#isDegraded = true;
+    this.#observer.degraded(reason);
+  }
+
+  #recover(): void {
+    if (!this.#isDegraded) return;
+    this.#isDegraded = false;
+    this.#observer.recovered();
+  }
+}
