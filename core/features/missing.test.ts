@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { Job, Template, VolumeRequest } from "#core/model";
+import { Job, Service, Template, VolumeRequest } from "#core/model";
 import { empty } from "#core/schema";
 import { decodeJson } from "#core/wire";
 import { sampleGroup, sampleJob, sampleTask } from "#test/support";

@@ -14,6 +14,8 @@ export interface ConsulOptions {
   readonly acl?: boolean;
   /** Adds an HTTPS port that demands a client certificate. `agentBlock` and `env` then use it. */
   readonly tls?: boolean;
+  /** Starts a Consul client that joins this server. */
+  readonly clientOf?: ConsulProcess;
 }
 
 interface Ports {
@@ -62,12 +64,16 @@ export class ConsulProcess {
     const consul = new ConsulProcess(options, ports);
     if (options.tls) execFileSync("openssl", CERTIFICATE.split(" "), { cwd: consul.folder, stdio: "pipe" });
     await consul.run();
-    await consul.createAgentToken();
+    if (!options.clientOf) await consul.createAgentToken();
     return consul;
   }
 
   get address(): string {
     return `http://127.0.0.1:${this.ports.http}`;
+  }
+
+  get nodeName(): string {
+    return `node-${this.#options.clientOf ? this.ports.http : this.datacenter}`;
   }
 
   get output(): string {
@@ -131,7 +137,9 @@ export class ConsulProcess {
     const binary = component("consul");
     if (binary === undefined) throw new Error("no consul on this machine");
     writeFileSync(join(this.folder, "config.json"), JSON.stringify(this.#config()));
-    const args = ["agent", "-server", "-bootstrap-expect=1", `-data-dir=${join(this.folder, "data")}`];
+    const { clientOf } = this.#options;
+    const role = clientOf ? [`-join=127.0.0.1:${clientOf.ports.serfLan}`] : ["-server", "-bootstrap-expect=1"];
+    const args = ["agent", ...role, `-data-dir=${join(this.folder, "data")}`];
     const child = spawn(binary, [...args, `-config-file=${join(this.folder, "config.json")}`], {
       stdio: ["ignore", "pipe", "pipe"],
     });
@@ -176,7 +184,7 @@ export class ConsulProcess {
     const acl = { enabled: true, default_policy: "deny", tokens: { master: CONSUL_TOKEN, agent: CONSUL_TOKEN } };
     return {
       datacenter: this.datacenter,
-      node_name: `node-${this.datacenter}`,
+      node_name: this.nodeName,
       bind_addr: "127.0.0.1",
       client_addr: "127.0.0.1",
       ports: { http, grpc, dns, serf_lan: serfLan, serf_wan: serfWan, server, ...(this.#options.tls && { https }) },

@@ -8,7 +8,10 @@ export const command: Command = {
   usage: "[options]",
   help: `Lets tasks log in to Consul with an identity for the audience consul.io. Tasks of the
 default namespace may then read all keys, nodes and services. Existing objects are
-not changed. The command reads CONSUL_HTTP_ADDR and CONSUL_HTTP_TOKEN.`,
+not changed. The command reads CONSUL_HTTP_ADDR and CONSUL_HTTP_TOKEN.
+
+To give every workload such an identity, add the blocks service_identity and
+task_identity to the consul block of the servers.`,
   usesApi: true,
   flags: [
     ...setupFlags,
