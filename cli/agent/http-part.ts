@@ -30,6 +30,8 @@ export function httpPorts(
     route: server.route,
     jobs,
     admissionPolicies: server.admissionPolicies,
+    backups: server.backups,
+    isTemporary: options.isDev && options.dataDir === "",
     keyring: server.keyring,
     membership: server.membership,
     signIn: server.signIn,

@@ -29,7 +29,9 @@ export function openInnerLink(
   { region, server, disks, client }: Parts,
   { timers, random, logger, rpcTls }: Machine,
 ): InnerLink {
-  const link = new MovableLink(inProcessLink(server, disks));
+  // After a restore, the node has to receive all its allocations again. It may have to register first.
+  const watchAgain = (): void => void (link.current === remote || link.moveTo(link.current));
+  const link: MovableLink = new MovableLink(inProcessLink(server, disks, watchAgain));
   const remote = new RpcLink({
     tls: rpcTls,
     servers: [server.peers.address],
@@ -48,8 +50,7 @@ export function openInnerLink(
   };
   moveIfNotAlone();
   server.consensus.onLeadership(moveIfNotAlone);
-  // The node has to receive all its allocations again.
-  server.consensus.onRestored(() => link.current === remote || link.moveTo(link.current));
+  server.consensus.onRestored(watchAgain);
   return { link, close: () => remote.close() };
 }
 

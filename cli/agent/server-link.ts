@@ -4,14 +4,20 @@ import type { DiskRelay, Nodes } from "#server/nodes";
 import type { ServerPart } from "./server-part.ts";
 
 /** Connects a client to the server in the same process. */
-export function inProcessLink({ nodes, identities }: ServerPart, disks: DiskRelay): ServerLink {
+export function inProcessLink(
+  { nodes, identities }: ServerPart,
+  disks: DiskRelay,
+  registeredAnew: () => void,
+): ServerLink {
   let [nodeId, secretId] = ["", ""];
   const reveal = ({ secretId: secret }: NodeCredentials): string => secret.reveal("authenticate");
   return {
-    register(node) {
+    async register(node) {
       nodeId = node.id;
       secretId = node.secretId.reveal("authenticate");
-      return nodes.register(node);
+      const lease = await nodes.register(node);
+      if (lease.ok && !lease.value.known) registeredAnew();
+      return lease;
     },
     heartbeat: (beat) => nodes.heartbeat(beat.nodeId, reveal(beat), beat.status),
     updateAllocations: (updates) => nodes.report(nodeId, secretId, updates.map(packReport)),

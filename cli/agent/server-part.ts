@@ -1,6 +1,7 @@
 import { ok, type Result } from "#core/base";
 import type { Evaluation } from "#core/model";
 import { type Store, Watches } from "#core/store";
+import type { Backups } from "#server/backup";
 import type { Consensus } from "#server/consensus";
 import type { LeaderRoute } from "#server/forwarding";
 import type { Identities, Keyring, KeyWrapper, SharedWrapper } from "#server/keyring";
@@ -11,6 +12,7 @@ import type { Peers } from "#server/peers";
 import type { SignIn } from "#server/sign-in";
 import type { Tokens } from "#server/tokens";
 import type { Variables } from "#server/variables";
+import { openBackups } from "./backup-part.ts";
 import { type ClusterPart, openCluster } from "./cluster-part.ts";
 import type { DataDirectory, ServerIdentity } from "./data-directory.ts";
 import { openIdentities, openKeyring, shareWrappingKeys } from "./keyring-part.ts";
@@ -27,6 +29,7 @@ export type { Machine };
 
 /** The parts of this agent's server. */
 export interface ServerPart extends UserServices {
+  readonly backups: Backups;
   readonly consensus: Consensus;
   readonly keyring: Keyring;
   readonly identities: Identities;
@@ -55,10 +58,12 @@ export async function openServer(
   const sharedWrapper = shareWrappingKeys(wrapper, directory.keystore, cluster.value, machine);
   const keyring = openKeyring(options, sharedWrapper, consensus, machine);
   const tokens = openTokens(options, directory.root, { consensus, keyring, disk }, machine);
-  return ok(assemble(options, machine, { ...cluster.value, sharedWrapper, keyring, tokens }));
+  const backups = openBackups(options, directory, { consensus, keyring, disk }, machine);
+  return ok(assemble(options, machine, { ...cluster.value, sharedWrapper, keyring, tokens, backups }));
 }
 
 interface Storage extends ClusterPart {
+  readonly backups: Backups;
   readonly sharedWrapper: SharedWrapper;
   readonly keyring: Keyring;
   readonly tokens: Tokens;

@@ -2,6 +2,7 @@ import type { WebSocket } from "ws";
 import type { ApiClient, ApiResponse } from "#core/api";
 import { type Failure, product, type Result } from "#core/base";
 import type { Flags } from "./flags.ts";
+import type { RequestExtras } from "./http-transport.ts";
 
 /** The input and output of a command. */
 export interface Io {
@@ -31,7 +32,12 @@ export interface Context {
   /** Opens a WebSocket. It is paused, so that the caller can add its listeners first. */
   readonly openSocket: (path: string) => Promise<Result<WebSocket>>;
   /** Sends any request. The command `operator api` needs this. */
-  readonly send: (method: string, path: string, body: string | undefined) => Promise<Result<ApiResponse>>;
+  readonly send: (
+    method: string,
+    path: string,
+    body: string | undefined,
+    extras?: RequestExtras,
+  ) => Promise<Result<ApiResponse>>;
   readonly address: string;
   readonly namespace: string;
   readonly env: Readonly<Record<string, string | undefined>>;

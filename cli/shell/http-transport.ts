@@ -1,6 +1,7 @@
 import { Agent, type IncomingMessage, request as httpRequest } from "node:http";
 import { request as httpsRequest } from "node:https";
 import type { Socket } from "node:net";
+import type { Readable } from "node:stream";
 import { text } from "node:stream/consumers";
 import type { WebSocket } from "ws";
 import { type ApiRequest, type ApiResponse, type ApiTransport, failureOfResponse } from "#core/api";
@@ -20,6 +21,14 @@ export interface TransportOptions {
   readonly patience?: Patience;
 }
 
+export interface RequestExtras {
+  readonly headers?: Readonly<Record<string, string>>;
+  /** A body that is too large for the memory. */
+  readonly upload?: Readable;
+}
+
+type Request = ApiRequest & RequestExtras;
+
 /** Sends requests over HTTP, HTTPS or a Unix socket. */
 export class HttpTransport implements ApiTransport {
   readonly #address: string;
@@ -35,7 +44,7 @@ export class HttpTransport implements ApiTransport {
     this.#token = token;
   }
 
-  async send(request: ApiRequest): Promise<Result<ApiResponse>> {
+  async send(request: Request): Promise<Result<ApiResponse>> {
     const chunks: Uint8Array[] = [];
     const answer = await this.#exchange(request, undefined, (chunk) => chunks.push(chunk));
     return answer.ok ? ok(responseOf(answer.value, Buffer.concat(chunks).toString("utf8"))) : answer;
@@ -88,7 +97,7 @@ export class HttpTransport implements ApiTransport {
   }
 
   #exchange(
-    request: ApiRequest,
+    request: Request,
     signal: AbortSignal | undefined,
     onChunk: (chunk: Uint8Array, message: IncomingMessage) => void,
   ): Promise<Result<IncomingMessage>> {
@@ -100,6 +109,7 @@ export class HttpTransport implements ApiTransport {
       ...(request.body !== undefined && { "Content-Type": "application/json" }),
       // Node adds no length to a DELETE request, so its body would be read as the next request.
       ...(request.body !== undefined && { "Content-Length": Buffer.byteLength(request.body) }),
+      ...request.headers,
     };
     return new Promise((resolve) => {
       const failed = (error: Error): void => resolve(this.#unreachable(request, error));
@@ -115,7 +125,8 @@ export class HttpTransport implements ApiTransport {
       call.on("error", failed);
       call.on("socket", (socket) => waitFor(socket, silenceAllowed(request.path, this.#patience)));
       call.on("timeout", () => call.destroy(new SilentAgent(call.socket)));
-      call.end(request.body);
+      if (request.upload) request.upload.on("error", (error) => call.destroy(error)).pipe(call);
+      else call.end(request.body);
     });
   }
 

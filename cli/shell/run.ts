@@ -87,7 +87,7 @@ function contextOf(
     api: new ApiClient(transport, { region, namespace }),
     stream: (path, signal, onChunk) => transport.stream(path, signal, onChunk),
     openSocket: (path) => transport.openSocket(path),
-    send: (method, path, body) => transport.send({ method, path, body }),
+    send: (method, path, body, extras) => transport.send({ method, path, body, ...extras }),
     address: addressOf(flags, shell).replace(/\/$/, ""),
     namespace,
     env: shell.env,

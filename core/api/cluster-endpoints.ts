@@ -76,4 +76,20 @@ export const clusterEndpoints = {
     access: inRegion("operator:read"),
     help: "the health of the servers",
   },
+  "operator.snapshot": {
+    methods: READ,
+    path: "/v1/operator/snapshot",
+    kind: "read",
+    access: inRegion("operator:snapshot-save"),
+    help: "the state of the region as an archive",
+  },
+  "operator.restore": {
+    methods: WRITE,
+    path: "/v1/operator/snapshot",
+    kind: "write",
+    access: { scope: "management" },
+    streamsBody: true,
+    query: { force: { type: "bool", help: "accept a snapshot of another region, or one whose keys cannot be read" } },
+    help: "replaces the state of the region with an archive",
+  },
 } as const satisfies Readonly<Record<string, Endpoint>>;

@@ -32,6 +32,8 @@ export interface Endpoint {
   readonly query?: Readonly<Record<string, QueryParameter>>;
   /** Limits the size of the request body. The default is `BODY_BYTES_MAX`. */
   readonly bodyBytesMax?: number;
+  /** The handler reads and limits the body itself, after the caller has been checked. */
+  readonly streamsBody?: true;
   readonly help: string;
 }
 

@@ -18,6 +18,4 @@ export const notBuiltEndpoints = {
   "agent.schedulers": notBuilt(READ, "/v1/agent/schedulers", inRegion("agent:read")),
   "agent.host": notBuilt(READ, "/v1/agent/host", inRegion("agent:read")),
   "agent.monitor": notBuilt(READ, "/v1/agent/monitor", inRegion("agent:read")),
-  "operator.snapshot": notBuilt(READ, "/v1/operator/snapshot", inRegion("operator:snapshot-save")),
-  "operator.restore": notBuilt(WRITE, "/v1/operator/snapshot", { scope: "management" }),
 } as const;

@@ -48,6 +48,7 @@ import {
 import { keyringCommandTypes } from "./keyring-commands.ts";
 import { AllocationReplace, EvaluationsDelete, SummariesRepair } from "./maintenance-commands.ts";
 import { NamespaceDelete, NamespacePut } from "./namespace-commands.ts";
+import { restoreCommandTypes } from "./restore.ts";
 import { ServiceDelete } from "./service-commands.ts";
 import { signInCommandTypes } from "./sign-in-commands.ts";
 import { tokenCommandTypes } from "./token-commands.ts";
@@ -413,6 +414,7 @@ export const commandTypes = {
   ...variableCommandTypes,
   ...volumeCommandTypes,
   ...autopilotCommandTypes,
+  ...restoreCommandTypes,
 } as const;
 
 export type CommandName = keyof typeof commandTypes;

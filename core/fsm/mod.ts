@@ -24,7 +24,7 @@ export {
 export { entryText } from "./entry-text.ts";
 export { encodeEntry } from "./entry.ts";
 export type { Outcome } from "./outcome.ts";
-export { type PersistedState, persist, restore } from "./snapshot.ts";
+export { type PersistedState, persist, persistForBackup, restore, SnapshotReader } from "./snapshot.ts";
 export { stateHash } from "./state-hash.ts";
 export { hasSameSpec } from "./spec.ts";
 export { type Applied, encodeCommand, entryTypeOf, knownEntryTypes, StateMachine } from "./state-machine.ts";

@@ -10,6 +10,8 @@ export interface Outcome {
   /** The number of placements in a plan that came too late, because their node or job no longer exists. */
   readonly refusedPlacements?: number;
   readonly decision?: VariableDecision;
+  /** The state that replaces the current one. */
+  readonly restored?: Store;
 }
 
 /** The context of the log entry that is being applied. */

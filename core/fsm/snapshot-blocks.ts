@@ -24,18 +24,22 @@ export function block(section: number, content: Uint8Array): Uint8Array {
 }
 
 /** Reads the blocks of a file that arrives in pieces of any length. A block is valid until the next one is read. */
-export function* blocks(file: Iterable<Uint8Array>): Generator<Block> {
-  let rest: Uint8Array = new Uint8Array(0);
-  for (const piece of file) {
-    rest = concatBytes([rest, piece]);
+export class BlockReader {
+  #rest: Uint8Array = new Uint8Array(0);
+
+  *push(piece: Uint8Array): Generator<Block> {
+    const bytes = concatBytes([this.#rest, piece]);
     let at = 0;
-    for (let end = blockEnd(rest, at); end !== undefined && end <= rest.length; end = blockEnd(rest, at)) {
-      yield checked(rest.subarray(at, end));
+    for (let end = blockEnd(bytes, at); end !== undefined && end <= bytes.length; end = blockEnd(bytes, at)) {
+      yield checked(bytes.subarray(at, end));
       at = end;
     }
-    rest = rest.subarray(at);
+    this.#rest = bytes.subarray(at);
   }
-  if (rest.length > 0) throw corrupt("the file ends in the middle of a block");
+
+  finish(): void {
+    if (this.#rest.length > 0) throw corrupt("the file ends in the middle of a block");
+  }
 }
 
 /** Returns the offset at which the block that begins at `at` ends, or undefined if its header is not complete yet. */

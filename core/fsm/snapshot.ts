@@ -25,11 +25,11 @@ import {
   StoredVariable,
 } from "#core/model";
 import type { Struct } from "#core/schema";
-import { type FrozenStore, Store, type TableName } from "#core/store";
+import { type FrozenStore, noRestoration, type Restoration, Store, type TableName } from "#core/store";
 import { ByteReader, ByteWriter, encodeBinary, readBinary, writeBinary } from "#core/wire";
 import { AllocationDecoder, allocationBlocks } from "./allocation-rows.ts";
 import { JobRowReader, JobRowWriter } from "./job-rows.ts";
-import { block, blocks, corrupt } from "./snapshot-blocks.ts";
+import { type Block, block, BlockReader, corrupt } from "./snapshot-blocks.ts";
 
 const MAGIC = "DRVRSNAP";
 const FORMAT_VERSION = 1;
@@ -201,9 +201,12 @@ const sharedNumbers: ReadonlyMap<number, number> = new Map([
   [3, 23],
 ]);
 
+const JOB_VERSIONS = 2;
 const HEAD = 63;
 const ALLOCATIONS = 64;
 const INDEXES = 65;
+const RESTORATION = 66;
+const RESTORE_PART = 67;
 const END = 0;
 
 function section<T>(
@@ -225,20 +228,40 @@ export interface PersistedState extends Iterable<Uint8Array>, Disposable {}
  * A reader of format version n accepts n and n-1.
  */
 export function persist(store: Store): PersistedState {
+  return persistWith(store, store.restoration);
+}
+
+/** Leaves out the data about restores, which is valid only together with the log of this region. */
+export function persistForBackup(store: Store): PersistedState {
+  return persistWith(store, noRestoration);
+}
+
+function persistWith(store: Store, restoration: Restoration): PersistedState {
   const frozen = store.freeze();
   return {
-    [Symbol.iterator]: () => pieces(frozen),
+    [Symbol.iterator]: () => pieces(frozen, restoration),
     [Symbol.dispose]: () => frozen[Symbol.dispose](),
   };
 }
 
-function* pieces(store: FrozenStore): Generator<Uint8Array> {
+function* pieces(store: FrozenStore, restoration: Restoration): Generator<Uint8Array> {
   yield block(HEAD, head(store));
   const jobs = new JobRowWriter();
   for (const each of sections) yield* rowBlocks(each, store, jobs);
   for (const content of allocationBlocks(store, BLOCK_BYTES)) yield block(ALLOCATIONS, content);
   yield block(INDEXES, indexes(store));
+  yield* restorationBlocks(restoration);
   yield block(END, new Uint8Array(0));
+}
+
+function* restorationBlocks({ index, indexOffset, uploadId, parts }: Restoration): Generator<Uint8Array> {
+  if (index === 0 && uploadId === "") return;
+  const writer = new ByteWriter();
+  writer.uint(index);
+  writer.uint(indexOffset);
+  writer.text(uploadId);
+  yield block(RESTORATION, writer.finish());
+  for (const part of parts) yield block(RESTORE_PART, part);
 }
 
 function head({ lastIndex, regionId }: FrozenStore): Uint8Array {
@@ -283,62 +306,105 @@ function* rowBlocks({ number, noun, rows }: Section, store: FrozenStore, jobs: J
  * damaged.
  */
 export function restore(file: Iterable<Uint8Array>): Result<Store> {
-  try {
-    return ok(restoreFrom(file));
-  } catch (error) {
-    if (!(error instanceof FailureError)) throw error;
-    const { code, message } = failureOf(error);
-    return err(code === "not_built" ? code : "corrupt", `snapshot: ${message}`);
+  const reader = new SnapshotReader();
+  for (const piece of file) reader.push(piece);
+  return reader.finish();
+}
+
+/** Decodes a snapshot while its pieces arrive. After a damaged piece, it ignores the rest and `finish` fails. */
+export class SnapshotReader {
+  /** The number and the size of the rows that have been read, by the name of their type. */
+  readonly sections = new Map<string, { readonly count: number; readonly bytes: number }>();
+  readonly #store = new Store();
+  readonly #blocks = new BlockReader();
+  readonly #allocations = new AllocationDecoder(this.#store);
+  readonly #jobs = new JobRowReader();
+  #isWhole = false;
+  #failed: Result<never> | undefined;
+
+  push(piece: Uint8Array): void {
+    this.#attempt(() => {
+      for (const each of this.#blocks.push(piece)) this.#read(each);
+    });
+  }
+
+  finish(): Result<Store> {
+    this.#attempt(() => {
+      this.#blocks.finish();
+      if (!this.#isWhole) throw corrupt("the end is missing");
+    });
+    return this.#failed ?? ok(this.#store);
+  }
+
+  #attempt(read: () => void): void {
+    try {
+      if (!this.#failed) read();
+    } catch (error) {
+      if (!(error instanceof FailureError)) throw error;
+      const { code, message } = failureOf(error);
+      this.#failed = err(code === "not_built" ? code : "corrupt", `snapshot: ${message}`);
+    }
+  }
+
+  #read({ section: number, content }: Block): void {
+    if (this.#isWhole) throw corrupt("bytes follow the end");
+    if (this.sections.size === 0 && number !== HEAD) throw corrupt("this is not a snapshot of Drover");
+    this.#isWhole = number === END;
+    if (this.#isWhole) return;
+    const [name, count] = this.#readRows(number, new ByteReader(content));
+    const before = this.sections.get(name) ?? { count: 0, bytes: 0 };
+    this.sections.set(name, { count: before.count + count, bytes: before.bytes + content.length });
+  }
+
+  #readRows(number: number, reader: ByteReader): RowsRead {
+    const store = this.#store;
+    if (number === HEAD) return readHead(store, reader);
+    if (number === INDEXES) return restoreIndexes(store, reader);
+    if (number === RESTORATION || number === RESTORE_PART) return readRestoration(store, number, reader);
+    if (number !== ALLOCATIONS) return restoreRows(store, number, reader, this.#jobs);
+    const before = store.allocations.slotEnd;
+    this.#allocations.readBlock(reader);
+    return ["Allocation", store.allocations.slotEnd - before];
   }
 }
+
+type RowsRead = readonly [type: string, count: number];
 
 function tooNew(message: string): FailureError {
   return new FailureError(failure("not_built", message));
 }
 
-function restoreFrom(file: Iterable<Uint8Array>): Store {
-  const store = new Store();
-  const allocations = new AllocationDecoder(store);
-  const jobs = new JobRowReader();
-  let isWhole = false;
-  let position = 0;
-  for (const { section: number, content } of blocks(file)) {
-    if (isWhole) throw corrupt("bytes follow the end");
-    if (position++ === 0 && number !== HEAD) throw corrupt("this is not a snapshot of Drover");
-    const reader = new ByteReader(content);
-    if (number === HEAD) readHead(store, reader);
-    else if (number === ALLOCATIONS) allocations.readBlock(reader);
-    else if (number === INDEXES) restoreIndexes(store, reader);
-    else if (number === END) isWhole = true;
-    else restoreRows(store, number, reader, jobs);
-  }
-  if (!isWhole) throw corrupt("the end is missing");
-  store.finish();
-  return store;
+function readRestoration(store: Store, number: number, reader: ByteReader): RowsRead {
+  store.restoration =
+    number === RESTORATION
+      ? { index: reader.uint(), indexOffset: reader.uint(), uploadId: reader.text(), parts: [] }
+      : { ...store.restoration, parts: [...store.restoration.parts, new Uint8Array(reader.rest())] };
+  return ["Restoration", 1];
 }
 
-function readHead(store: Store, reader: ByteReader): void {
+function readHead(store: Store, reader: ByteReader): RowsRead {
   if (reader.text() !== MAGIC) throw corrupt("this is not a snapshot of Drover");
   const version = reader.uint();
   if (version > FORMAT_VERSION)
     throw tooNew(`format version ${version} is newer than this program reads (${FORMAT_VERSION})`);
   store.begin(reader.uint());
   store.bootstrapRegion(reader.text());
+  return ["ClusterMetadata", 1];
 }
 
-function restoreRows(store: Store, number: number, reader: ByteReader, jobs: JobRowReader): void {
+function restoreRows(store: Store, number: number, reader: ByteReader, jobs: JobRowReader): RowsRead {
   const known = sections.find((each) => each.number === number || sharedNumbers.get(each.number) === number);
   if (!known) throw tooNew(`this version of Drover does not know section ${number}`);
-  while (!reader.isDone) {
-    if (known.number !== number) {
-      known.put(store, jobs.read(reader) as never);
-      continue;
-    }
-    const row = orThrow(readBinary(known.noun, reader.part()));
+  let count = 0;
+  for (; !reader.isDone; count++) {
+    const row = known.number === number ? orThrow(readBinary(known.noun, reader.part())) : jobs.read(reader);
     known.put(store, row as never);
   }
+  return [known.number === JOB_VERSIONS ? "JobVersion" : known.noun.name, count];
 }
 
-function restoreIndexes(store: Store, reader: ByteReader): void {
-  while (!reader.isDone) store.restoreTableIndex(reader.text() as TableName, reader.uint());
+function restoreIndexes(store: Store, reader: ByteReader): RowsRead {
+  let count = 0;
+  for (; !reader.isDone; count++) store.restoreTableIndex(reader.text() as TableName, reader.uint());
+  return ["Index", count];
 }

@@ -38,6 +38,7 @@ import { decodeEntry, encodeEntry, FLAG_IGNORABLE, type LogEntry, type ReadEntry
 import { statusOf } from "./job-status.ts";
 import type { Applying, Outcome } from "./outcome.ts";
 import { DeploymentCounts } from "./deployment-counts.ts";
+import { restoreRules } from "./restore.ts";
 import { SummaryChanges } from "./summary.ts";
 
 /** The result of applying an entry: the changes to the state, and the answer for the caller who proposed it. */
@@ -92,11 +93,11 @@ export class StateMachine {
    * applied is refused. All servers refuse it in the same way, and the caller who proposed it gets the reason.
    */
   apply(index: number, bytes: Uint8Array): Applied {
-    this.store.begin(index);
+    this.store.begin(index + this.store.restoration.indexOffset);
     const entry = decodeEntry(bytes);
     if (!entry.ok) return { changes: this.store.finish(), outcome: entry };
     const name = namesByNumber.get(entry.value.type);
-    if (name !== undefined) return this.#applyCommand(index, entry.value, name);
+    if (name !== undefined) return this.#applyCommand(entry.value, name);
     if ((entry.value.flags & FLAG_IGNORABLE) === 0) {
       const message = `log entry ${index} has the unknown type ${entry.value.type}: this server is too old for its region`;
       throw new FailureError(failure("not_built", message, { hint: "start a newer version of Drover" }));
@@ -104,12 +105,13 @@ export class StateMachine {
     return { changes: this.store.finish(), outcome: ok({}) };
   }
 
-  #applyCommand(index: number, entry: ReadEntry, name: CommandName): Applied {
+  #applyCommand(entry: ReadEntry, name: CommandName): Applied {
     const payload = readBinary(commandTypes[name].payload as never, entry.content);
     if (!payload.ok) return { changes: this.store.finish(), outcome: payload };
-    const applying = new AppliedEntry(this.store, index, entry.timeMs);
+    const applying = new AppliedEntry(this.store, this.store.lastIndex, entry.timeMs);
     const outcome = rules[name](applying, payload.value as never);
     applying.settle();
+    if (outcome.ok && outcome.value.restored) this.#store = outcome.value.restored;
     return { changes: { ...this.store.finish(), command: name }, outcome };
   }
 }
@@ -211,6 +213,7 @@ const rules: { readonly [N in CommandName]: Rule<N> } = {
   ...variableRules,
   ...volumeRules,
   ...autopilotRules,
+  ...restoreRules,
 };
 
 function updateStatus(applying: Applying, namespace: string, jobId: string): void {

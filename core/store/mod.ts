@@ -38,3 +38,4 @@ export { watchedTable, type WatchKey, Watches, watchKey } from "./watch.ts";
 export { diskSources, isDiskAwaited, isDiskMoving } from "./disks.ts";
 export { isMigrating, transitionAt } from "./transition.ts";
 export { DEFAULT_HOST_NETWORK, hostNetworkAddresses, type NodeAddresses } from "./node-addresses.ts";
+export { noRestoration, type Restoration } from "./restoration.ts";

@@ -29,6 +29,7 @@ import { NodeTable } from "./node-table.ts";
 import { PolicyTable, RoleTable } from "./policy-tables.ts";
 import { Readers } from "./readers.ts";
 import { QuotaTable } from "./quota-table.ts";
+import { noRestoration } from "./restoration.ts";
 import type { RestoredColumns } from "./restored-columns.ts";
 import { RootKeyTable } from "./root-key-table.ts";
 import { RowTable, rowKey, versionKey } from "./row-table.ts";
@@ -83,6 +84,7 @@ export class Store {
   readonly #indexes = new Map<TableName, number>();
   readonly autopilot = new SingleRow<AutopilotConfiguration>("autopilot_config", (change) => this.#note(change));
   readonly #scheduling = new SingleRow<SchedulerConfiguration>("scheduler_config", (change) => this.#note(change));
+  restoration = noRestoration;
   #regionId = "";
   #rowChanges: RowChange[] = [];
   #allocationChanges: AllocationChange[] = [];
@@ -198,9 +200,7 @@ export class Store {
 
   /** Returns the evaluations that are waiting or being processed. */
   openEvaluations(): Evaluation[] {
-    return [...this.#evaluationCounts.open]
-      .map((id) => this.evaluations.get(id))
-      .filter((evaluation) => evaluation !== undefined);
+    return [...this.#evaluationCounts.open].flatMap((id) => this.evaluations.get(id) ?? []);
   }
 
   deploymentsOf(namespace: string, jobId: string): Deployment[] {

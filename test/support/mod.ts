@@ -39,3 +39,4 @@ export { type Instance, ThreeNodes } from "./three-nodes.ts";
 export { askWeb, WebJob } from "./web-job.ts";
 export { PostgresProcess, postgresProgram } from "./postgres-process.ts";
 export { type AgentPlace, RegionServer, ServerRegion } from "./server-region.ts";
+export { hashOfServer, hashOfSnapshot, restoreSnapshot, saveSnapshot } from "./snapshots.ts";

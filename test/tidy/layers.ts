@@ -80,6 +80,7 @@ export const allowedPackages: Readonly<Record<string, readonly string[]>> = {
   "core/admission-rules": ["@bufbuild/cel"],
   "core/hcl": ["@noble/hashes", "bcryptjs", "yaml"],
   "core/template": ["@noble/hashes", "bcryptjs", "handlebars", "yaml"],
+  "services/server/backup": ["aws4fetch", "tar-stream"],
   "services/client/artifact": ["aws4fetch", "tar-stream", "yauzl"],
   "services/client/link": ["@grpc/grpc-js"],
   "services/client/driver/docker": ["dockerode", "tar-stream"],

@@ -11,7 +11,14 @@ import {
   type Timers,
   unreachable,
 } from "#core/base";
-import { type Applied, type Command, encodeCommand, entryTypeOf, type PersistedState } from "#core/fsm";
+import {
+  type Applied,
+  type Command,
+  encodeCommand,
+  entryTypeOf,
+  knownEntryTypes,
+  type PersistedState,
+} from "#core/fsm";
 import {
   type Configuration,
   type Entry,
@@ -31,6 +38,7 @@ import type { ChangeSet, Store } from "#core/store";
 import { ApplyQueue } from "./apply-queue.ts";
 import {
   Proposals,
+  restoreInProgress,
   type Settle,
   tooLargeWrite,
   tooManyWrites,
@@ -118,6 +126,7 @@ export class Consensus {
   #nextRequest = 1;
   #isStepping = false;
   #isStopped = false;
+  #isRestoring = false;
   #leadership = NO_LEADERSHIP;
   #latestRole: RoleEffect | undefined = undefined;
   /** The last entry that the state machine has applied. Raft may already have handed out later ones. */
@@ -244,6 +253,17 @@ export class Consensus {
     this.#allowedTypes = new Set(types);
   }
 
+  get hasOlderServers(): boolean {
+    return knownEntryTypes.some((type) => this.#allowedTypes?.has(type) === false);
+  }
+
+  /** Replaces the state with an uploaded snapshot. Writes are refused meanwhile, because they rely on the old state. */
+  finishRestore(uploadId: string): Promise<Result<Written>> {
+    const written = this.propose({ name: "restoreFinish", payload: { uploadId } });
+    this.#isRestoring = true;
+    return written.finally(() => (this.#isRestoring = false));
+  }
+
   /** Tells Raft that everything up to `epoch` is on disk. */
   durable(epoch: number, index: number, term: number): void {
     this.#step({ type: "durable", epoch, index, term });
@@ -258,6 +278,7 @@ export class Consensus {
 
   /** Writes an entry that is already encoded. Its bytes must not change after this. */
   proposeEntry(bytes: Uint8Array): Promise<Result<Written>> {
+    if (this.#isRestoring) return Promise.resolve(restoreInProgress);
     // Raft accepts or refuses all commands of a turn together, so an oversized one must not be among them.
     if (bytes.length > ENTRY_BYTES_MAX) return Promise.resolve(tooLargeWrite);
     return new Promise((settle) => {
@@ -389,11 +410,21 @@ export class Consensus {
     const { index, term, kind, data } = entry;
     if (kind === "command") {
       const { outcome, changes } = this.#machine.apply(index, data);
-      this.#proposals.applied(index, outcome);
-      for (const listener of this.#applyListeners) listener(changes);
+      this.#proposals.applied(index, changes.index, outcome);
+      if (outcome.ok && outcome.value.restored) this.#announceRestore();
+      else for (const listener of this.#applyListeners) listener(changes);
     }
     this.#applied = { index, term };
     this.#snapshots.applied(data.length);
+  }
+
+  /** A leader ends its duties and begins them again with the restored state, as if it had been elected anew. */
+  #announceRestore(): void {
+    const role = this.#leadership.isEstablished ? this.#latestRole : undefined;
+    if (role) this.#announce({ ...role, established: false });
+    this.#isRestoring = false;
+    for (const listener of this.#restoreListeners) listener();
+    if (role) this.#announce(role);
   }
 
   #freeze(): { readonly head: SnapshotHead; readonly state: PersistedState } {

@@ -22,7 +22,7 @@ export class Proposals {
   /** The oldest is first. This is an array because a short array is much cheaper than a map. */
   readonly #open: Proposal[] = [];
   /** The results of the entries from `#outcomesFrom` on. They are kept only while a proposal waits. */
-  #outcomes: (Result<Outcome> | undefined)[] = [];
+  #outcomes: (Result<Written> | undefined)[] = [];
   #outcomesFrom = 0;
   #bytes = 0;
 
@@ -38,9 +38,11 @@ export class Proposals {
     this.#bytes += proposal.bytes;
   }
 
-  /** Records the result of applying the entry at `index`. */
-  applied(index: number, outcome: Result<Outcome>): void {
-    if (this.#open.length > 0 && index >= this.#outcomesFrom) this.#outcomes[index - this.#outcomesFrom] = outcome;
+  /** Records the result of applying the entry at `index`. After a restore, the index of the state can be higher. */
+  applied(index: number, stateIndex: number, outcome: Result<Outcome>): void {
+    if (this.#open.length === 0 || index < this.#outcomesFrom) return;
+    const written = outcome.ok ? ok({ index: stateIndex, outcome: outcome.value }) : outcome;
+    this.#outcomes[index - this.#outcomesFrom] = written;
   }
 
   /** Answers the callers of a proposal. If it is committed, its entries have been applied before. */
@@ -70,8 +72,7 @@ export class Proposals {
   #resultOf(outcome: ReplyEffect["outcome"], offset: number): Result<Written> {
     if (outcome.type === "committed") {
       const index = outcome.firstIndex + offset;
-      const result = this.#outcomes[index - this.#outcomesFrom] ?? ok({});
-      return result.ok ? ok({ index, outcome: result.value }) : result;
+      return this.#outcomes[index - this.#outcomesFrom] ?? ok({ index, outcome: {} });
     }
     if (outcome.type !== "rejected") return uncertainWrite;
     if (outcome.reason === "too-large") return tooLargeWrite;
@@ -84,6 +85,7 @@ export const uncertainWrite = err(
   "no_leader",
   "leadership was lost while writing; the write may or may not take effect",
 );
+export const restoreInProgress = err("unavailable", "a snapshot is replacing the state", { hint: "try again" });
 export const tooManyWrites = err("too_many", "too many writes are waiting for the log");
 export const tooLargeWrite = err("too_large", "the write is larger than 1 MiB, the most that one log entry holds");
 

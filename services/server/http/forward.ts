@@ -70,19 +70,21 @@ function forward(request: ApiRequest, exchange: Exchange, leader: Duplex): Promi
       copyWebSocket(answer, head, leader, incoming.socket);
       resolve(true);
     });
-    sent.end(bodyBytes);
+    // If the leader refuses an upload early, the rest is discarded, so that the caller gets to read the answer.
+    if (request.upload) request.upload.pipe(sent).once("close", () => incoming.unpipe().resume());
+    else sent.end(bodyBytes);
   });
 }
 
-function headersOf({ bodyBytes, agentNodeId = "" }: ApiRequest, exchange: Exchange): OutgoingHttpHeaders {
+function headersOf({ bodyBytes, upload, agentNodeId = "" }: ApiRequest, exchange: Exchange): OutgoingHttpHeaders {
   const headers = forwardedHeaders(exchange.incoming.headers);
-  // This server has read the whole body already.
+  // These headers concern only the connection from the caller to this server.
   delete headers["transfer-encoding"];
   delete headers["expect"];
   return {
     ...headers,
     ...(exchange.isWebSocket && { connection: "Upgrade", upgrade: "websocket" }),
-    "content-length": bodyBytes.length,
+    ...(!upload && { "content-length": bodyBytes.length }),
     [AGENT_NODE_HEADER]: agentNodeId,
   };
 }

@@ -6,6 +6,7 @@ import type { EventBroker } from "#core/events";
 import type { NodeAnswer, OpenRequest } from "#core/rpc";
 import type { Store, Watches } from "#core/store";
 import type { AuditLog } from "#server/audit";
+import type { Backups } from "#server/backup";
 import type { LeaderRoute } from "#server/forwarding";
 import type { AdmissionPolicies, Deployments, Jobs, Maintenance, Namespaces, Quotas, Services } from "#server/jobs";
 import type { Identities, Keyring } from "#server/keyring";
@@ -57,6 +58,9 @@ export interface HttpPorts {
   readonly route: Pick<LeaderRoute, "isAlone" | "reach" | "atEndOfTerm">;
   readonly jobs: Jobs;
   readonly admissionPolicies: AdmissionPolicies;
+  readonly backups: Backups;
+  /** Whether the state is removed when the agent ends. */
+  readonly isTemporary: boolean;
   readonly keyring: Keyring;
   readonly membership: Membership;
   readonly identities: Identities;

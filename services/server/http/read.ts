@@ -54,9 +54,11 @@ async function answerLater(query: Query, timeout: Timeout, request: ApiRequest, 
 /** Changes in namespaces that the caller may not see neither raise the index nor end the wait. */
 function findVisible(query: Query, { sees }: ApiRequest, { state, namespaceIndexes }: HttpPorts): Result<Found> {
   const found = query.find(state.store());
-  if (!found.ok || !sees) return found;
-  const latest = namespaceIndexes.latest(state.store(), query.watch.map(watchedTable), sees);
-  return ok({ ...found.value, index: Math.min(found.value.index, latest) });
+  if (!found.ok) return found;
+  const latest = sees ? namespaceIndexes.latest(state.store(), query.watch.map(watchedTable), sees) : Infinity;
+  // A restore brings back rows with old indexes, which callers must still notice as a change.
+  const index = Math.max(Math.min(found.value.index, latest), state.store().restoration.index);
+  return index === found.value.index ? found : ok({ ...found.value, index });
 }
 
 function tooManyParked(max: number): Failure {

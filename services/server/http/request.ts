@@ -1,3 +1,4 @@
+import type { Readable } from "node:stream";
 import type { Caller } from "#core/acl";
 import { err, ok, type Result } from "#core/base";
 import { type EndpointName, parseQueryOptions, type PathParams, type QueryOptions, type QueryText } from "#core/api";
@@ -22,6 +23,8 @@ export interface ApiRequest {
   readonly body: string;
   /** The body as it was received, for endpoints that take any bytes. */
   readonly bodyBytes: Uint8Array;
+  /** The unread body, if the endpoint takes it as a stream. */
+  readonly upload?: Readable | undefined;
   /** The address that the request comes from. */
   readonly address: string;
   readonly caller: Caller;

@@ -132,6 +132,7 @@ export class HttpServer {
     app.removeAllContentTypeParsers();
     app.addContentTypeParser("*", (request: FastifyRequest, payload: IncomingMessage) => {
       const endpoint = this.#targets.get(request.raw)?.endpoint;
+      if (endpoint && "streamsBody" in endpoints[endpoint]) return Promise.resolve(undefined);
       return this.#bodies.read(
         payload,
         callerOf(request.raw.socket),
@@ -201,6 +202,7 @@ export class HttpServer {
         queryAll: (name) => url.query.getAll(name),
         body: body.toString("utf8"),
         bodyBytes: body,
+        upload: "streamsBody" in endpoints[endpoint] ? request.raw : undefined,
         nodeCredentials: request.headers["x-drover-node"]?.toString(),
         agentNodeId: (request.headers[AGENT_NODE_HEADER]?.toString() ?? this.#ports.clients.ownNodeId()) || undefined,
         address: callerOf(request.raw.socket),

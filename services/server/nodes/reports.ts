@@ -159,10 +159,18 @@ function triggerOf(
 ): EvaluationTrigger | undefined {
   if (clientStatus === "failed" || clientStatus === "lost") return "alloc-failure";
   const slot = store.allocations.slotOf(id);
+  if (slot !== undefined && clientStatus === "complete" && isWantedByRestore(store, slot)) return "alloc-stop";
   if (slot === undefined || store.allocations.clientAt(slot) !== "unknown") return undefined;
   // A node that is not ready yet gets evaluations for all its live allocations when it becomes ready.
   const isLate = store.nodes.get(nodeId)?.status === "ready";
   return isLate || hasEnded(clientStatus) ? "reconnect" : undefined;
+}
+
+/** A restored snapshot may want a service to run that was stopped after the snapshot had been saved. */
+function isWantedByRestore({ allocations, restoration }: Store, slot: number): boolean {
+  if (allocations.columns.createIndex.get(slot) >= restoration.index) return false;
+  const { type } = allocations.jobAt(slot);
+  return allocations.desiredAt(slot) === "run" && (type === "service" || type === "system");
 }
 
 /** Returns the job of an allocation of the node, unless the allocation had already ended or the job was stopped. */

@@ -339,8 +339,8 @@ const operators = [
   row("WRITE /v1/operator/autopilot/configuration", "operator:write", { body: { MaxTrailingLogs: 250 } }),
   row("DELETE /v1/operator/autopilot/configuration", NOTHING, { answers: /^404 Invalid method/ }),
   row("GET /v1/operator/autopilot/health", "operator:read"),
-  notBuilt("GET /v1/operator/snapshot", "operator:snapshot-save"),
-  notBuilt("WRITE /v1/operator/snapshot", MANAGEMENT),
+  row("GET /v1/operator/snapshot", "operator:snapshot-save"),
+  row("WRITE /v1/operator/snapshot", MANAGEMENT, { answers: /^500 failed to restore from snapshot/ }),
   row("WRITE /v1/system/reconcile/summaries", MANAGEMENT),
   row("WRITE /v1/system/gc", MANAGEMENT),
 ];

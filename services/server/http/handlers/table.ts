@@ -34,6 +34,7 @@ import { scalingHandlers } from "./scaling.ts";
 import { searchHandlers } from "./search.ts";
 import { serviceHandlers } from "./services.ts";
 import { signInHandlers } from "./sign-in.ts";
+import { snapshotHandlers } from "./snapshots.ts";
 import { tokenHandlers } from "./tokens.ts";
 import { variableHandlers } from "./variables.ts";
 import { versionWrites } from "./version-writes.ts";
@@ -75,6 +76,7 @@ export const handlers: Handlers = {
   ...operatorHandlers,
   ...serviceHandlers,
   ...signInHandlers,
+  ...snapshotHandlers,
   ...tokenHandlers,
   ...aclPolicyHandlers,
   ...variableHandlers,

@@ -1,0 +1,72 @@
+import { err, FailureError, ok, type Result } from "#core/base";
+import { bytes, type InferFields, int, struct, text } from "#core/schema";
+import { noRestoration, type Restoration, type Store } from "#core/store";
+import type { Applying, Outcome } from "./outcome.ts";
+import { SnapshotReader } from "./snapshot.ts";
+
+const partFields = { uploadId: text(1), position: int(2), data: bytes(3) };
+const uploadFields = { uploadId: text(1) };
+type Upload = InferFields<typeof uploadFields>;
+
+/** An operator's snapshot travels through the log in parts. One last entry then replaces the state on every server. */
+export const restoreCommandTypes = {
+  restorePart: { number: 260, payload: struct("RestorePart", partFields) },
+  restoreFinish: { number: 261, payload: struct("RestoreFinish", uploadFields) },
+  restoreCancel: { number: 262, payload: struct("RestoreCancel", uploadFields) },
+} as const;
+
+export const restoreRules = { restorePart: addPart, restoreFinish: finish, restoreCancel: cancel };
+
+const interrupted = err("conflict", "a change of leader has interrupted the restore, and the state is unchanged", {
+  hint: "restore the snapshot again",
+});
+
+/** Parts are decoded when they arrive, because decoding a large state at once would block all servers for seconds. */
+const readers = new WeakMap<Restoration, SnapshotReader>();
+
+function addPart({ store }: Applying, { uploadId, position, data }: InferFields<typeof partFields>): Result<Outcome> {
+  const before = position === 0 ? { ...store.restoration, uploadId, parts: [] } : store.restoration;
+  if (before.uploadId !== uploadId || before.parts.length !== position) return interrupted;
+  const [reader, part] = [readerOf(before), new Uint8Array(data)];
+  reader.push(part);
+  store.restoration = { ...before, parts: [...before.parts, part] };
+  readers.set(store.restoration, reader);
+  return ok({});
+}
+
+/** A server that has loaded a snapshot in the middle of a restore has the parts, but has not decoded them yet. */
+function readerOf(restoration: Restoration): SnapshotReader {
+  const known = readers.get(restoration);
+  if (known) return known;
+  const reader = new SnapshotReader();
+  for (const part of restoration.parts) reader.push(part);
+  return reader;
+}
+
+function finish(applying: Applying, upload: Upload): Result<Outcome> {
+  const { restoration } = applying.store;
+  if (restoration.uploadId !== upload.uploadId) return interrupted;
+  const read = readerOf(restoration).finish();
+  cancel(applying, upload);
+  // Newer servers accept this snapshot, so a server that merely refused it would differ from them.
+  if (!read.ok && read.failure.code === "not_built")
+    throw new FailureError({ ...read.failure, hint: "start a newer version of Drover" });
+  return read.ok ? ok({ restored: continuing(read.value, applying) }) : read;
+}
+
+/** Gives the restored state an index above those of both states, so that caches and blocking queries see a change. */
+function continuing(restored: Store, replaced: Applying): Store {
+  const index = Math.max(replaced.index, restored.lastIndex + 1);
+  const indexOffset = replaced.store.restoration.indexOffset + index - replaced.index;
+  restored.restoration = { ...noRestoration, index, indexOffset };
+  restored.begin(index);
+  // The index of the bootstrap says whether access control has been set up, so it must keep its value.
+  for (const [table] of restored.tableIndexes())
+    if (table !== "acl_token_bootstrap") restored.restoreTableIndex(table, index);
+  return restored;
+}
+
+function cancel({ store }: Applying, { uploadId }: Upload): Result<Outcome> {
+  if (store.restoration.uploadId === uploadId) store.restoration = { ...store.restoration, uploadId: "", parts: [] };
+  return ok({});
+}

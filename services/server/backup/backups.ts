@@ -1,0 +1,139 @@
+import { randomUUID } from "node:crypto";
+import { type Clock, err, failureOf, type Logger, ok, type Result } from "#core/base";
+import { persistForBackup } from "#core/fsm";
+import type { RootKey } from "#core/model";
+import type { Consensus, Written } from "#server/consensus";
+import { ARCHIVE_VERSION, type ArchiveMeta, inspectArchive, STATE_BYTES_MAX, writeArchive } from "./archive.ts";
+import { type Pieces, ScratchFile } from "./scratch-file.ts";
+
+/** The number of snapshots that a server prepares or sends at the same time. */
+const SAVES_MAX = 4;
+
+export interface BackupPorts {
+  readonly consensus: Consensus;
+  readonly region: string;
+  /** The folder for temporary files. */
+  readonly folder: string;
+  readonly unwrap: (key: RootKey) => Promise<Result<unknown>>;
+  readonly diskRefusal: () => Result<never> | undefined;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+export class Backups {
+  readonly #ports: BackupPorts;
+  #saves = 0;
+  #isRestoring = false;
+
+  constructor(ports: BackupPorts) {
+    this.#ports = ports;
+    const { consensus } = ports;
+    // The parts that an earlier leader has written would otherwise stay in the state.
+    consensus.onLeadership(({ isEstablished }) => isEstablished && this.#cancel(consensus.store.restoration.uploadId));
+  }
+
+  /** Writes the state of this server to an archive, which exists until `use` has finished. */
+  async save<T>(use: (archive: ScratchFile) => Promise<Result<T>>): Promise<Result<T>> {
+    if (this.#saves >= SAVES_MAX)
+      return err("too_many", `this server is already saving ${SAVES_MAX} snapshots`, { hint: "try again later" });
+    this.#saves++;
+    return this.#withScratchFile(async (archive) => {
+      await this.#write(archive);
+      return use(archive);
+    }).finally(() => this.#saves--);
+  }
+
+  /** Replaces the state of the region. Nothing reaches the log before the whole archive has been verified. */
+  async restore(upload: Pieces, isForced: boolean): Promise<Result<Written>> {
+    if (this.#isRestoring)
+      return err("conflict", "another restore is in progress", { hint: "wait until it has ended" });
+    if (this.#ports.consensus.hasOlderServers)
+      return err("conflict", "a server of the region runs an older version, which may be unable to read the snapshot", {
+        hint: "finish the upgrade of all servers, or remove the old one",
+      });
+    this.#isRestoring = true;
+    return this.#withScratchFile(async (state) => {
+      const meta = await this.#receive(upload, state, isForced);
+      return meta.ok ? this.#replicate(state, meta.value) : meta;
+    }).finally(() => (this.#isRestoring = false));
+  }
+
+  async #write(archive: ScratchFile): Promise<void> {
+    const { consensus, folder, region, clock } = this.#ports;
+    await using state = await ScratchFile.create(folder);
+    const [index, { term }, nowMs] = [consensus.store.lastIndex, consensus.status(), Math.floor(clock.nowMs())];
+    using pieces = persistForBackup(consensus.store);
+    await state.append(pieces);
+    const origin = { Index: index, Term: term, Region: region, Created: new Date(nowMs).toISOString() };
+    const meta = { Version: ARCHIVE_VERSION, ID: `${term}-${index}-${nowMs}`, Size: state.bytes, ...origin };
+    await writeArchive(meta, state, archive);
+  }
+
+  /** The upload is stored before it is decoded, because a request must arrive within a limited time. */
+  async #receive(upload: Pieces, state: ScratchFile, isForced: boolean): Promise<Result<ArchiveMeta>> {
+    await using archive = await ScratchFile.create(this.#ports.folder);
+    for await (const piece of upload) {
+      await archive.append([piece]);
+      if (archive.bytes > STATE_BYTES_MAX) return err("too_large", `a snapshot has at most ${STATE_BYTES_MAX} bytes`);
+    }
+    const content = await inspectArchive(archive.read(), state);
+    if (!content.ok) return content;
+    const { meta, store } = content.value;
+    return isForced ? ok(meta) : this.#checkUsable(meta, store.rootKeys.all);
+  }
+
+  async #checkUsable(meta: ArchiveMeta, keys: readonly RootKey[]): Promise<Result<ArchiveMeta>> {
+    const { region, unwrap } = this.#ports;
+    if (meta.Region !== region)
+      return err("bad_request", `the snapshot belongs to region "${meta.Region}", but this is region "${region}"`, {
+        hint: "check the address of the agent; -force restores the snapshot anyway",
+      });
+    for (const key of keys) {
+      const unwrapped = await unwrap(key);
+      if (unwrapped.ok) continue;
+      const { code, message, hint = "check the key service" } = unwrapped.failure;
+      const remedy = code === "corrupt" ? "snapshots contain no wrapping keys, so copy that file from a backup" : hint;
+      return err("bad_request", message, {
+        hint: `${remedy}; -force restores the snapshot anyway, but its variables stay unreadable without the key`,
+      });
+    }
+    return ok(meta);
+  }
+
+  async #replicate(state: ScratchFile, meta: ArchiveMeta): Promise<Result<Written>> {
+    const { consensus, diskRefusal, logger } = this.#ports;
+    const uploadId = randomUUID();
+    let position = 0;
+    try {
+      for await (const data of state.read()) {
+        const payload = { uploadId, position: position++, data };
+        const written = diskRefusal() ?? (await consensus.propose({ name: "restorePart", payload }));
+        if (!written.ok)
+          return err(written.failure.code, written.failure.message, { hint: "the state is unchanged; try again" });
+      }
+      const finished = await consensus.finishRestore(uploadId);
+      if (finished.ok) logger.log("info", "a snapshot was restored", { id: meta.ID, created: meta.Created });
+      return finished;
+    } finally {
+      this.#cancel(uploadId);
+    }
+  }
+
+  #cancel(uploadId: string): void {
+    const { consensus } = this.#ports;
+    if (uploadId !== "" && consensus.store.restoration.uploadId === uploadId)
+      void consensus.propose({ name: "restoreCancel", payload: { uploadId } });
+  }
+
+  async #withScratchFile<T>(use: (file: ScratchFile) => Promise<Result<T>>): Promise<Result<T>> {
+    const { folder, diskRefusal } = this.#ports;
+    try {
+      await using file = await ScratchFile.create(folder);
+      return diskRefusal() ?? (await use(file));
+    } catch (error) {
+      return err("io", `a temporary copy in ${folder} cannot be completed: ${failureOf(error).message}`, {
+        hint: "make sure that this disk has room for twice the size of the state",
+      });
+    }
+  }
+}

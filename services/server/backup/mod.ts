@@ -1,0 +1,3 @@
+/** Saves the state of a region as an archive, and restores such an archive on all servers through the log. */
+export { type ArchiveContent, inspectArchive } from "./archive.ts";
+export { Backups } from "./backups.ts";

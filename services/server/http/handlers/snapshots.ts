@@ -1,0 +1,34 @@
+import { PassThrough } from "node:stream";
+import { pipeline } from "node:stream/promises";
+import { parseBool } from "#core/api";
+import { failure, ok } from "#core/base";
+import { failed, type Reply } from "../reply.ts";
+import type { Handler, Handlers } from "./handler.ts";
+
+/** The time in which a caller must have downloaded a snapshot. */
+const DOWNLOAD_MAX_MS = 30 * 60_000;
+const TEMPORARY_STATE = failure("invalid", "failed to open snapshot: open is not supported:", {
+  hint: "a development agent removes its keys when it ends, so its snapshots would be unusable; start it with -data-dir",
+});
+
+const save: Handler = ({ signal }, { backups, isTemporary, timers }) => {
+  if (isTemporary) return failed(TEMPORARY_STATE);
+  return new Promise<Reply>((answer) => {
+    const saving = backups.save(async (archive) => {
+      const chunks = new PassThrough();
+      const headers = { Digest: `sha-256=${archive.sha256("base64")}` };
+      answer({ kind: "stream", contentType: "application/x-gzip", headers, chunks });
+      const timeout = timers.after(DOWNLOAD_MAX_MS, () => chunks.destroy());
+      return ok(await pipeline(archive.read(), chunks, { signal }).finally(() => timeout.cancel()));
+    });
+    void saving.then((saved) => saved.ok || answer(failed(saved.failure)));
+  });
+};
+
+const restore: Handler = async ({ upload, query }, { backups }) => {
+  const restored = await backups.restore(upload ?? [], parseBool(query("force") ?? "") === true);
+  if (restored.ok) return { kind: "empty", status: 200 };
+  return failed({ ...restored.failure, message: `failed to restore from snapshot: ${restored.failure.message}` });
+};
+
+export const snapshotHandlers = { "operator.snapshot": save, "operator.restore": restore } satisfies Partial<Handlers>;

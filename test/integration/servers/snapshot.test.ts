@@ -1,0 +1,119 @@
+import { randomBytes } from "node:crypto";
+import { cpSync } from "node:fs";
+import { join } from "node:path";
+import { gunzipSync, gzipSync } from "node:zlib";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import {
+  hashOfServer,
+  hashOfSnapshot,
+  type RegionServer,
+  restoreSnapshot,
+  saveSnapshot,
+  ServerRegion,
+  until,
+} from "#test/support";
+
+interface Variable {
+  readonly Items: { readonly value: string };
+  readonly ModifyIndex: number;
+}
+
+const WITH_CLIENT = `client { enabled = true }
+  server { min_heartbeat_ttl = "1s" }
+  plugin "raw_exec" {
+    config { enabled = true }
+  }`;
+
+let region: ServerRegion;
+let fresh: ServerRegion;
+let follower: RegionServer;
+let single: RegionServer;
+let archive: Buffer;
+let saved: Variable;
+
+const read = ({ agent }: RegionServer, path: string): Promise<Variable> => agent.call(`/v1/var/${path}`);
+const write = ({ agent }: RegionServer, path: string, value: string): Promise<Variable> =>
+  agent.call(`/v1/var/${path}`, { Items: { value } });
+
+async function expectStateEverywhere(hash: number): Promise<void> {
+  for (const { name, address } of region.running)
+    await until(`the state of ${name}`, async () => (await hashOfServer(address).catch(() => 0)) === hash);
+}
+
+beforeAll(async () => {
+  // With these settings, the servers write snapshots of their own in the middle of a restore.
+  region = await ServerRegion.start({ config: "server {\n raft_snapshot_threshold = 3\n raft_trailing_logs = 1\n}" });
+  fresh = await ServerRegion.start({ count: 1, config: WITH_CLIENT });
+  [follower] = (await region.followers()) as [RegionServer];
+  single = await fresh.leader();
+  for (let count = 0; count < 40; count++) await write(follower, `large/${count}`, randomBytes(20_000).toString("hex"));
+  saved = await write(follower, "app", "saved");
+  archive = await saveSnapshot(follower.address);
+});
+
+afterAll(async () => {
+  await region?.close();
+  await fresh?.close();
+});
+
+describe("a region of three servers", () => {
+  test("refuses damaged archives and keeps its state", async () => {
+    await write(follower, "app", "later");
+    const changed = gunzipSync(archive);
+    changed.writeUInt8(changed.readUInt8(100_000) ^ 1, 100_000);
+    await expect(restoreSnapshot(follower.address, gzipSync(changed))).rejects.toThrow("checksums do not match");
+    await expect(restoreSnapshot(follower.address, archive.subarray(0, 500_000))).rejects.toThrow("unexpected end");
+    await expect(restoreSnapshot(follower.address, randomBytes(500_000))).rejects.toThrow("gzip: invalid header");
+    expect((await read(follower, "app")).Items.value).toBe("later");
+  });
+
+  test("restores on all servers, also on one that is down, and wakes blocking queries", async () => {
+    const absent = (await region.followers()).find((server) => server !== follower) as RegionServer;
+    const { ModifyIndex: index } = await write(follower, "app", "later");
+    await absent.kill();
+    const waiting = read(follower, `app?stale&index=${index}`);
+    await restoreSnapshot(follower.address, archive);
+    expect(await waiting).toEqual(saved);
+    await absent.start();
+    await expectStateEverywhere(await hashOfSnapshot(archive));
+  });
+});
+
+describe("a new region", () => {
+  const runningOf = async (job: string): Promise<string[]> =>
+    (await single.agent.call<{ ID: string; ClientStatus: string }[]>(`/v1/job/${job}/allocations`))
+      .filter(({ ClientStatus }) => ClientStatus === "running")
+      .map(({ ID }) => ID);
+
+  async function stop(job: string): Promise<void> {
+    await single.agent.call(`/v1/job/${job}`, undefined, "DELETE");
+    await until("the end of the task", async () => (await runningOf(job)).length === 0);
+  }
+
+  test("asks for the wrapping key, and reads the variables once it has it", async () => {
+    await expect(restoreSnapshot(single.address, archive)).rejects.toThrow(/keystore.*is missing.*copy that file/);
+    cpSync(join(follower.dataDir, "server/keystore"), join(single.dataDir, "server/keystore"), { recursive: true });
+    await restoreSnapshot(single.address, archive);
+    expect(await read(single, "app")).toEqual(saved);
+  });
+
+  test("schedules on its own node, and restarts a service that was stopped after the snapshot", async () => {
+    const task = { Name: "sleep", Driver: "raw_exec", Config: { command: "sleep", args: ["120"] } };
+    const group = { Name: "web", Update: { MaxParallel: 0 }, Tasks: [task] };
+    await single.agent.call("/v1/jobs", { Job: { ID: "web", TaskGroups: [group] } });
+    const first = await until("the task", async () => (await runningOf("web"))[0]);
+    const withService = await saveSnapshot(single.address);
+    await stop("web");
+    await restoreSnapshot(single.address, withService);
+    await until("a replacement", async () => (await runningOf("web")).some((id) => id !== first));
+    await stop("web");
+  });
+
+  test("continues above the indexes of the snapshot, also after a crash", async () => {
+    const written = await write(single, "new", "value");
+    expect(written.ModifyIndex).toBeGreaterThan(saved.ModifyIndex);
+    await single.kill();
+    await single.start();
+    expect(await read(single, "new")).toEqual(written);
+  });
+});

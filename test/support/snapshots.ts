@@ -1,0 +1,23 @@
+import { orThrow } from "#core/base";
+import { stateHash } from "#core/fsm";
+import { inspectArchive } from "#server/backup";
+
+/** Downloads a snapshot. With `isStale`, it contains the state of the server at `address` instead of the leader's. */
+export async function saveSnapshot(address: string, isStale = false): Promise<Buffer> {
+  const answer = await fetch(`${address}/v1/operator/snapshot${isStale ? "?stale" : ""}`);
+  if (!answer.ok) throw new Error(`${answer.status} ${await answer.text()}`);
+  return Buffer.from(await answer.arrayBuffer());
+}
+
+export async function restoreSnapshot(address: string, archive: Uint8Array, query = ""): Promise<void> {
+  const answer = await fetch(`${address}/v1/operator/snapshot${query}`, { method: "PUT", body: archive });
+  if (!answer.ok) throw new Error(`${answer.status} ${await answer.text()}; ${answer.headers.get("x-drover-hint")}`);
+}
+
+export async function hashOfSnapshot(archive: Uint8Array): Promise<number> {
+  return stateHash(orThrow(await inspectArchive([archive])).store);
+}
+
+export async function hashOfServer(address: string): Promise<number> {
+  return hashOfSnapshot(await saveSnapshot(address, true));
+}
