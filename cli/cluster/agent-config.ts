@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { type AgentPlan, HOST } from "./layout.ts";
+import { type AgentPlan, HOST, privatePath } from "./layout.ts";
 
 export interface ClusterPlan {
   readonly folder: string;
@@ -26,6 +26,14 @@ ports {
   serf = ${ports.serf}
 }
 
+tls {
+  http      = true
+  rpc       = true
+  ca_file   = ${quote(privatePath(folder, "ca.pem"))}
+  cert_file = ${quote(privatePath(folder, `${role}.pem`))}
+  key_file  = ${quote(privatePath(folder, `${role}-key.pem`))}
+}
+
 acl {
   enabled = true
 }
@@ -41,6 +49,10 @@ function serverBlock(servers: readonly AgentPlan[], gossipKey: string): string {
   encrypt          = "${gossipKey}"
   # All agents share the processors of one machine, so a leader gets more time than usual.
   raft_multiplier  = 2
+
+  client_introduction {
+    enforcement = "strict"
+  }
 
   server_join {
     retry_join     = ${quote(servers.map(({ ports }) => `${HOST}:${ports.serf}`))}

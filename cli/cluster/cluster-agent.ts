@@ -15,7 +15,7 @@ export class ClusterAgent {
   /** `failed` is called when the agent ends although `kill` was not called. */
   constructor(plan: AgentPlan, cluster: ClusterPlan, failed: (agent: ClusterAgent) => void) {
     this.plan = plan;
-    this.address = `http://${HOST}:${plan.ports.http}`;
+    this.address = `https://${HOST}:${plan.ports.http}`;
     this.logPath = privatePath(cluster.folder, `${plan.name}.log`);
     this.#configPath = privatePath(cluster.folder, `${plan.name}.hcl`);
     this.#failed = failed;

@@ -64,6 +64,10 @@ export class LocalCluster {
     return privatePath(this.#folder);
   }
 
+  get authorityPath(): string {
+    return privatePath(this.#folder, "ca.pem");
+  }
+
   async remove(): Promise<void> {
     this.#control?.close();
     const agents = this.#agents;
@@ -79,6 +83,8 @@ export class LocalCluster {
       if (done.ok) tell(done.value);
       return done;
     });
+    // The commands that only send an action to a cluster do not need to load this.
+    (await import("./certificates.ts")).writeCertificates(this.#folder);
     const agents = await planAgents(this.#options, httpPort);
     const plan = { folder: this.#folder, agents, gossipKey: randomBytes(32).toString("base64") };
     const failed = (agent: ClusterAgent): void => {
@@ -91,7 +97,8 @@ export class LocalCluster {
   async #startServers(): Promise<ApiClient> {
     const servers = this.#agents.filter(({ plan }) => plan.role === "server");
     for (const server of servers) server.start();
-    const api = new ApiClient(new HttpTransport({ address: servers[0]?.address ?? "", token: this.token }));
+    const tls = { ca: this.authorityPath };
+    const api = new ApiClient(new HttpTransport({ address: servers[0]?.address ?? "", token: this.token, tls }));
     await this.#repeat("the servers have elected no leader", async () => {
       const created = await api.call("acl.bootstrap", { body: JSON.stringify({ BootstrapSecret: this.token }) });
       // An earlier attempt may have succeeded without an answer.

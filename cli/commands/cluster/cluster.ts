@@ -12,7 +12,7 @@ export const command: Command = {
   path: ["cluster"],
   summary: "Runs a region of several agents on this machine",
   usage: "[options]",
-  help: `Starts servers and clients on the loopback address, with access control, and prints how to use them.
+  help: `Starts servers and clients on the loopback address, with TLS and access control, and prints how to use them.
 Ctrl-C ends all agents and tasks, and removes their files.
 
 In another terminal, \`cluster kill\`, \`start\`, \`cut\` and \`heal\` let you watch what happens when an agent fails.`,
@@ -57,7 +57,7 @@ function interruption(): AbortSignal {
   return interrupted.signal;
 }
 
-function instructions({ agents, token, files }: LocalCluster, httpPort: number): string {
+function instructions({ agents, token, files, authorityPath }: LocalCluster, httpPort: number): string {
   const option = httpPort === DEFAULT_PORT ? "" : `-http-port ${httpPort} `;
   const target = option + ((agents[1] ?? agents[0])?.plan.name ?? "");
   return `==> The cluster is ready. Every agent answers every request:
@@ -67,6 +67,7 @@ ${agents.map(({ plan, address }) => `    ${plan.name}  ${address}`).join("\n")}
 Use it in another terminal:
 
     export DROVER_ADDR=${agents[0]?.address}
+    export DROVER_CACERT=${authorityPath}
     export DROVER_TOKEN=${token}
     drover server members
     drover node status

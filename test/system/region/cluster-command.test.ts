@@ -1,8 +1,9 @@
 import { spawn } from "node:child_process";
 import { randomInt } from "node:crypto";
 import { once } from "node:events";
-import { existsSync } from "node:fs";
-import { type IncomingMessage, request } from "node:http";
+import { existsSync, readFileSync } from "node:fs";
+import type { IncomingMessage } from "node:http";
+import { request } from "node:https";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { text } from "node:stream/consumers";
@@ -23,7 +24,8 @@ const act = (action: string, name: string) => drover(["cluster", action, ...port
 
 async function send(name: string, path: string, body?: object) {
   const headers = { "X-Nomad-Token": printed("DROVER_TOKEN") };
-  const sent = request(printed(name) + path, { method: body ? "PUT" : "GET", headers, agent: false });
+  const ca = readFileSync(printed("DROVER_CACERT"));
+  const sent = request(printed(name) + path, { method: body ? "PUT" : "GET", headers, ca, agent: false });
   const [answer] = (await once(sent.end(JSON.stringify(body)), "response")) as [IncomingMessage];
   return { status: answer.statusCode, headers: answer.headers, body: await text(answer) };
 }
