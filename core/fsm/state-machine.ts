@@ -47,6 +47,8 @@ export interface Applied {
   readonly outcome: Result<Outcome>;
 }
 
+const ENTRY_VERSION = 1;
+
 const namesByNumber = new Map<number, CommandName>(
   (Object.keys(commandTypes) as CommandName[]).map((name) => [commandTypes[name].number, name]),
 );
@@ -62,7 +64,7 @@ export function entryTypeOf({ name }: Command): number {
 export function encodeCommand(command: Command, context: Pick<LogEntry, "timeMs" | "seed" | "requestId">): Uint8Array {
   const { number, payload } = commandTypes[command.name];
   const { timeMs, seed, requestId } = context;
-  return encodeEntry({ type: number, version: 1, flags: 0, timeMs, seed, requestId }, (writer) =>
+  return encodeEntry({ type: number, version: ENTRY_VERSION, flags: 0, timeMs, seed, requestId }, (writer) =>
     writeBinary(writer, payload as never, command.payload as never),
   );
 }
@@ -96,10 +98,12 @@ export class StateMachine {
     this.store.begin(index + this.store.restoration.indexOffset);
     const entry = decodeEntry(bytes);
     if (!entry.ok) return { changes: this.store.finish(), outcome: entry };
-    const name = namesByNumber.get(entry.value.type);
-    if (name !== undefined) return this.#applyCommand(entry.value, name);
+    const { type, version } = entry.value;
+    const name = namesByNumber.get(type);
+    if (name !== undefined && version <= ENTRY_VERSION) return this.#applyCommand(entry.value, name);
     if ((entry.value.flags & FLAG_IGNORABLE) === 0) {
-      const message = `log entry ${index} has the unknown type ${entry.value.type}: this server is too old for its region`;
+      const unknown = name === undefined ? `the unknown type ${type}` : `version ${version} of type ${type}`;
+      const message = `log entry ${index} has ${unknown}: this server is too old for its region`;
       throw new FailureError(failure("not_built", message, { hint: "start a newer version of Drover" }));
     }
     return { changes: this.store.finish(), outcome: ok({}) };

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { err, type Logger, ok, Prng, type Result, uuidFrom } from "#core/base";
+import { type Command, entryTypeOf, knownEntryTypes } from "#core/fsm";
 import {
   bootstrap,
   configurationOf,
@@ -260,4 +261,16 @@ test("a type of entry that another server does not know is not written", async (
   const written = await region.consensus.propose({ name: "evaluationUpdate", payload: { evaluations: [] } });
   expect(written).toMatchObject({ ok: false, failure: { message: expect.stringContaining("too old") } });
   expect(region.log.held).toEqual([]);
+});
+
+test("a type of entry is written only when every server knows it", async () => {
+  const { consensus, log } = await leading();
+  const command: Command = { name: "regionFound", payload: { regionId: id } };
+  consensus.allowEntryTypes(knownEntryTypes.filter((type) => type !== entryTypeOf(command)));
+  expect(await consensus.propose(command)).toMatchObject({ failure: { message: expect.stringContaining("too old") } });
+  expect([log.held.length, consensus.hasOlderServers]).toEqual([0, true]);
+  consensus.allowEntryTypes(knownEntryTypes);
+  void consensus.propose(command);
+  await Promise.resolve();
+  expect([log.held.length, consensus.hasOlderServers]).toEqual([1, false]);
 });
