@@ -10,6 +10,7 @@ import type { DataDirectory, ServerIdentity } from "./data-directory.ts";
 import type { Machine } from "./machine.ts";
 import type { AgentOptions } from "./options.ts";
 import { renewIfLogIsGone } from "./raft-recovery.ts";
+import { revision } from "./revision.ts";
 
 /** Consensus, and its connections to the other servers. */
 export interface ClusterPart extends ConsensusPart {
@@ -112,7 +113,7 @@ function tagsOf({ settings, datacenter, region }: AgentOptions, id: string, addr
     port: String(port),
     raft_vsn: "3",
     region,
-    revision: "",
+    revision: revision(),
     role: product.compatibleName,
     rpc_addr: host,
     vsn: "1",

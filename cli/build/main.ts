@@ -2,6 +2,7 @@
  * Writes dist/commands.json after a build: for each command its module, summary and options. The stub in bin/ reads
  * that table instead of loading commands, and help and completion come from it.
  */
+import { spawnSync } from "node:child_process";
 import { readdirSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
@@ -97,3 +98,4 @@ const table = {
   commands: Object.fromEntries(entries.map(([name, entry]) => [name, { ...entry, module: bundled.get(entry.module) }])),
 };
 writeFileSync(join(dist, "commands.json"), `${JSON.stringify(table)}\n`);
+writeFileSync(join(dist, "revision"), spawnSync("git", ["rev-parse", "HEAD"], { cwd: dist }).stdout ?? "");
