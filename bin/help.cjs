@@ -13,7 +13,7 @@ function rows(entries) {
 
 function topLevel(table) {
   const known = new Map(Object.entries(table.groups).filter(([name]) => !name.includes(" ")));
-  const isOldName = (name) => /^[a-z]+-/.test(name) || ["init", "inspect", "logs"].includes(name);
+  const isOldName = (name) => /^(?!agent-info)[a-z]+-/.test(name) || ["init", "inspect", "logs"].includes(name);
   for (const [name, entry] of Object.entries(table.commands)) {
     if (!name.includes(" ") && !isOldName(name)) known.set(name, entry.summary);
   }
@@ -49,7 +49,9 @@ function groupUsage(table, program, group) {
   const entries = [...new Map(members.map(([name, entry]) => rowOf(table, prefix, name, entry)))];
   const name = program + " " + group + " <subcommand>";
   const advice = "  `" + name + " -help` explains a subcommand and its options.";
-  return "Usage: " + name + " [options] [args]\n\n" + advice + "\n\nSubcommands:\n" + rows(entries) + "\n";
+  const hasOnlyGroups = entries.every(([word]) => Object.hasOwn(table.groups, prefix + word));
+  const rest = hasOnlyGroups ? " <subcommand> [options]" : " [options] [args]";
+  return "Usage: " + name + rest + "\n\n" + advice + "\n\nSubcommands:\n" + rows(entries) + "\n";
 }
 
 /** Replaces each word with the nearest one that a command can have in this place. Stops at the first argument. */

@@ -1,3 +1,4 @@
+import { product } from "#core/base";
 import { type Command, type Context, fail, failUsage } from "#cli/shell";
 
 export const command: Command = {
@@ -9,7 +10,7 @@ export const command: Command = {
   flags: [
     { name: "X", type: "text", value: "method", help: "The HTTP method." },
     { name: "H", type: "list", value: "header", help: "Adds a header, written as name: value." },
-    { name: "dryrun", type: "bool", help: "Prints the request and does not send it." },
+    { name: "dryrun", type: "bool", help: "Prints the request as a curl command and does not send it." },
     { name: "filter", type: "text", value: "expression", help: "Adds a filter to the query." },
     { name: "verbose", type: "bool", help: "Prints the status line and the headers to the error output." },
   ],
@@ -20,26 +21,62 @@ async function run(context: Context): Promise<number> {
   const { args, flags, io } = context;
   const path = args[0];
   if (path === undefined || args.length > 1) return failUsage(context, "A path or URL is required");
-  const body = flags.has("X") && /^(PUT|POST|DELETE)$/i.test(flags.text("X") ?? "") ? await io.readAll() : undefined;
   const method = (flags.text("X") ?? "GET").toUpperCase();
-  const filter = flags.text("filter");
-  const full =
-    filter === undefined ? path : `${path}${path.includes("?") ? "&" : "?"}filter=${encodeURIComponent(filter)}`;
-  const target = full.startsWith("http")
-    ? new URL(full).pathname + new URL(full).search
-    : full.startsWith("/")
-      ? full
-      : `/${full}`;
+  const target = targetOf(path, flags.text("filter"));
+  const headers: Record<string, string> = {};
+  for (const header of flags.list("H")) {
+    const [, name, value = ""] = /^([\w-]+): *([ -~]*)$/.exec(header) ?? [];
+    if (name === undefined) return failUsage(context, "A header must be written as name: value");
+    headers[name] = value;
+  }
+  const body = ["PUT", "POST", "DELETE"].includes(method) ? (await io.readAll()) || undefined : undefined;
   if (flags.bool("dryrun")) {
-    io.out(`${method} ${context.address}${target}\n`);
+    io.out(curlCommand(context, method, target, body !== undefined));
     return 0;
   }
-  const answer = await context.send(method, target, body === "" ? undefined : body);
+  const answer = await context.send(method, target, body, { headers });
   if (!answer.ok) return fail(context, "Error performing request: ", answer.failure);
   if (flags.bool("verbose")) io.err(`< HTTP ${answer.value.status}\n`);
   io.out(answer.value.body);
-  if (answer.value.status < 400) return 0;
+  // Scripts for Nomad expect success whenever there is a response.
+  if (answer.value.status < 400 || context.program === product.compatibleName) return 0;
   const hint = answer.value.header("x-drover-hint");
   if (hint !== undefined) io.err(`hint: ${hint}\n`);
   return 1;
+}
+
+function targetOf(path: string, filter: string | undefined): string {
+  const target = path.replace(/^(?:https?:\/\/[^/]*)?\/?/, "/");
+  if (filter === undefined) return target;
+  return `${target}${target.includes("?") ? "&" : "?"}filter=${encodeURIComponent(filter)}`;
+}
+
+const CERTIFICATE_OPTIONS = [
+  ["--cacert", "ca-cert", "CACERT"],
+  ["--cert", "client-cert", "CLIENT_CERT"],
+  ["--key", "client-key", "CLIENT_KEY"],
+] as const;
+
+function curlCommand(context: Context, method: string, target: string, hasBody: boolean): string {
+  const words = ["curl", ...(method === "GET" ? [] : [`-X ${quoted(method)}`])];
+  for (const [option, flag, variable] of CERTIFICATE_OPTIONS) {
+    const file = settingWord(context, flag, variable);
+    if (file) words.push(`${option} ${file}`);
+  }
+  const token = settingWord(context, "token", "TOKEN");
+  if (token) words.push(`-H 'X-Nomad-Token: '${token}`);
+  words.push(...context.flags.list("H").map((header) => `-H ${quoted(header)}`));
+  if (hasBody) words.push("--data-binary @-");
+  return `${[...words, quoted(context.address + target)].join(" \\\n  ")}\n`;
+}
+
+/** An environment variable appears by its name, so that the output does not reveal a token. */
+function settingWord({ flags, env }: Context, flag: string, variable: string): string | undefined {
+  const given = flags.text(flag);
+  const name = product.environmentPrefixes.map((prefix) => prefix + variable).find((each) => env[each]);
+  return given === undefined ? name && `"$${name}"` : quoted(given);
+}
+
+function quoted(word: string): string {
+  return /^[\w:/.-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }

@@ -72,10 +72,10 @@ async function run(context: Context): Promise<number> {
 function outdated(checkIndex: number | undefined, modifyIndex: number): ReturnType<typeof err>["failure"] {
   const message =
     checkIndex === undefined
-      ? "somebody else changed the scheduler configuration at the same time"
-      : `check-index ${checkIndex} does not match the current index ${modifyIndex}`;
+      ? "Error setting scheduler configuration: somebody else changed the scheduler configuration at the same time"
+      : `Error performing check index set: check-index ${checkIndex} does not match current state value ${modifyIndex}`;
   const hint = "look at the present settings with operator scheduler get-config, and try again";
-  return err("conflict", `Error setting scheduler configuration: ${message}`, { hint }).failure;
+  return err("conflict", message, { hint }).failure;
 }
 
 /** Returns the settings with the changes that the options ask for. */

@@ -1,7 +1,5 @@
 import type { Command, Context } from "#cli/shell";
 import { jsonAndTemplateFlags, fail, failUsage } from "#cli/shell";
-
-import { AllocListStub, Evaluation, JobListStub, NodeListStub } from "#core/model";
 import { runAllocStatus } from "#cli/commands/alloc";
 import { runEvalStatus } from "#cli/commands/eval";
 import { runStatus } from "#cli/commands/job";
@@ -58,25 +56,21 @@ interface Found {
   readonly failure?: string;
 }
 
-/** Searches all kinds of objects for a prefix. If it cannot be the beginning of a UUID, only jobs are searched. */
-async function search(context: Context, prefix: string): Promise<Found> {
-  const { api, namespace } = context;
-  const jobs = await api.list("jobs.list", JobListStub, { query: { prefix } });
-  if (!jobs.ok) return { matches: [], failure: jobs.failure.message };
-  const matches: (readonly [Kind, string])[] = jobs.value.map((job) => ["jobs", job.id]);
-  if (!/^[0-9a-fA-F-]{2,36}$/.test(prefix)) return { matches };
-  const even = prefix.replaceAll("-", "").length % 2 === 0 ? prefix : prefix.slice(0, -1);
-  const query = { prefix: even, namespace: namespace || "*" };
-  const [allocs, nodes, evaluations] = await Promise.all([
-    api.list("allocations.list", AllocListStub, { query }),
-    api.list("nodes.list", NodeListStub, { query: { prefix: even } }),
-    api.list("evaluations.list", Evaluation, { query }),
-  ]);
-  const add = (kind: Kind, rows: readonly { readonly id: string }[]): void => {
-    for (const { id } of rows) if (id.startsWith(prefix)) matches.push([kind, id]);
-  };
-  if (allocs.ok) add("allocs", allocs.value);
-  if (nodes.ok) add("nodes", nodes.value);
-  if (evaluations.ok) add("evals", evaluations.value);
-  return { matches };
+/** Jobs are searched in one namespace. A UUID is unique, so it is searched in all of them unless the user names one. */
+async function search({ api, namespace }: Context, prefix: string): Promise<Found> {
+  const kinds: Kind[] = /^[0-9a-f-]{2,36}$/.test(prefix) ? ["jobs", "allocs", "nodes", "evals"] : ["jobs"];
+  const matches: (readonly [Kind, string])[] = [];
+  let failure: string | undefined;
+  for (const kind of kinds) {
+    const query = kind === "jobs" ? {} : { namespace: namespace || "*" };
+    const answer = await api.call("search.prefix", { query, body: JSON.stringify({ Prefix: prefix, Context: kind }) });
+    if (answer.ok) matches.push(...idsIn(answer.value.body, kind).map((id) => [kind, id] as const));
+    else if (answer.failure.code !== "denied") return { matches, failure: answer.failure.message };
+    else if (kind === "jobs") failure = answer.failure.message;
+  }
+  return failure !== undefined && matches.length === 0 ? { matches, failure } : { matches };
+}
+
+function idsIn(body: string, kind: Kind): readonly string[] {
+  return (JSON.parse(body) as { Matches: Partial<Record<Kind, string[] | null>> }).Matches[kind] ?? [];
 }
