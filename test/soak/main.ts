@@ -14,6 +14,7 @@ import { killedInRollout } from "./rollout-fault.ts";
 import { takeover } from "./takeover.ts";
 import { finishedWhileCutOff, forgottenRegion, replayingServer, stoppedAgent } from "./task-faults.ts";
 import { abandonTrials, type Outcome, runTrial } from "./trials.ts";
+import { rollingUpgrade } from "./upgrade-fault.ts";
 
 /** The groups of faults. The option `-only` refers to them by number, counted from 1. */
 const groups: readonly (readonly Fault[])[] = [
@@ -32,6 +33,7 @@ const groups: readonly (readonly Fault[])[] = [
   [takeover],
   [shortRegionFault],
   regionFaults,
+  [rollingUpgrade],
 ];
 
 /** Several trials can run at the same time, because they mostly wait. */
@@ -108,7 +110,15 @@ async function main(argv: readonly string[]): Promise<number> {
   const what = only === takeover.name ? `${only} with ${kills} kills in each trial` : (only ?? "all faults");
   const run = isShort ? undefined : { started: new Date(), commit: currentCommit(), what, seed };
   // These faults start many agents or an emulator, or never wait, and so keep the processors busy by themselves.
-  const busy = [shortRegionFault, ...regionFaults, killedInRollout, takeover, unifiedCgroups, swappedLinks];
+  const busy = [
+    shortRegionFault,
+    ...regionFaults,
+    killedInRollout,
+    rollingUpgrade,
+    takeover,
+    unifiedCgroups,
+    swappedLinks,
+  ];
   const isBusy = faults.every((fault) => busy.includes(fault));
   const load = run && !isBusy ? keepProcessorsBusy() : undefined;
   const tally = await runAll(faults, parsed.value);

@@ -51,17 +51,11 @@ export class AgentProcess {
     ports?: AgentPorts,
     until: Readiness = "node",
     wrapper: readonly string[] = [],
+    script = join(checkout, "bin/drover"),
   ): Promise<AgentProcess> {
     const own = ports ?? (await freePorts());
     const flags = ["-bind", hostOf(own), "-http-port", own.http, "-rpc-port", own.rpc, "-serf-port", own.serf];
-    const [program, ...words] = [
-      ...wrapper,
-      process.execPath,
-      join(checkout, "bin/drover"),
-      "agent",
-      ...args,
-      ...flags,
-    ];
+    const [program, ...words] = [...wrapper, process.execPath, script, "agent", ...args, ...flags];
     const child = spawn(String(program), words.map(String), {
       cwd: folder,
       stdio: ["ignore", "pipe", "pipe"],

@@ -20,6 +20,8 @@ export class RegionServer {
   readonly dataDir: string;
   /** The texts of the configuration files for the next start. Later ones override earlier ones. */
   config: readonly string[] = [];
+  /** The program for the next start, if it is not the one of this checkout. */
+  program: string | undefined;
   readonly #folder: string;
   readonly #ports: AgentPorts;
   readonly #wrapper: readonly string[];
@@ -59,7 +61,7 @@ export class RegionServer {
       return ["-config", path];
     });
     const args = [...files, "-server", "-node", this.name, "-data-dir", this.dataDir];
-    this.#agent = await AgentProcess.start(args, this.#folder, this.#ports, "started", this.#wrapper);
+    this.#agent = await AgentProcess.start(args, this.#folder, this.#ports, "started", this.#wrapper, this.program);
   }
 
   async kill(): Promise<void> {
@@ -87,7 +89,13 @@ export class ServerRegion {
   }
 
   /** Resolves when the servers have elected a leader. `config` is a further configuration file for all of them. */
-  static async start({ count = 3, config = "", folder = "", places = [] as AgentPlace[] } = {}): Promise<ServerRegion> {
+  static async start({
+    count = 3,
+    config = "",
+    folder = "",
+    program = "",
+    places = [] as AgentPlace[],
+  } = {}): Promise<ServerRegion> {
     const region = new ServerRegion(folder || undefined);
     for (let added = 0; added < count; added++) await region.add(places[added]);
     const common = `server {
@@ -96,6 +104,7 @@ export class ServerRegion {
       server_join { retry_join = ${JSON.stringify(region.servers.map((server) => server.gossipAddress))} }
     }`;
     for (const server of region.servers) server.config = [common, config];
+    if (program) for (const server of region.servers) server.program = program;
     const starts = region.servers.map((server) => server.start());
     try {
       await Promise.all(starts);
