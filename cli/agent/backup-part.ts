@@ -1,5 +1,7 @@
-import { Backups } from "#server/backup";
+import { ok, type Result } from "#core/base";
+import { Backups, BackupSchedule } from "#server/backup";
 import type { Keyring } from "#server/keyring";
+import { scheduleOptions } from "./backup-settings.ts";
 import type { ConsensusPart } from "./consensus-part.ts";
 import type { DataDirectory } from "./data-directory.ts";
 import type { Machine } from "./machine.ts";
@@ -20,4 +22,18 @@ export function openBackups(
     clock,
     logger: logger.child("snapshot"),
   });
+}
+
+export function openBackupSchedule(
+  { settings }: AgentOptions,
+  { consensus, backups }: Pick<ConsensusPart, "consensus"> & { readonly backups: Backups },
+  { clock, timers, logger }: Machine,
+): Result<BackupSchedule | undefined> {
+  const options = scheduleOptions(settings, process.env);
+  if (!options.ok) return options;
+  if (!options.value) return ok(undefined);
+  const ports = { backups, regionId: () => consensus.store.regionId, clock, timers, logger: logger.child("snapshot") };
+  const schedule = new BackupSchedule(options.value, ports);
+  consensus.onLeadership(({ isEstablished }) => schedule.lead(isEstablished));
+  return ok(schedule);
 }

@@ -3,10 +3,12 @@ import { Callers, uncheckedCaller } from "#core/acl";
 import { assert, ok, type Result } from "#core/base";
 import type { ClientNode } from "#client/node";
 import type { AuditLog } from "#server/audit";
+import type { BackupSchedule } from "#server/backup";
 import { HttpServer } from "#server/http";
 import type { DiskRelay } from "#server/nodes";
 import type { HostVolumes } from "#server/volumes";
 import { openAudit } from "./audit-part.ts";
+import { openBackupSchedule } from "./backup-part.ts";
 import { leaveOptions, openClient } from "./client-part.ts";
 import { type DataDirectory, serverIdentity } from "./data-directory.ts";
 import { type DnsPart, type FindInstances, openDns } from "./dns-part.ts";
@@ -33,6 +35,7 @@ interface Parts {
   readonly server: ServerPart;
   audit?: AuditLog | undefined;
   readonly consul: Machine["consul"];
+  backupSchedule?: BackupSchedule | undefined;
   readonly wrapping: OpenWrapper;
   rpc?: RpcPart;
   http?: HttpServer;
@@ -73,6 +76,9 @@ async function startParts(
   const audit = await openAudit(options.settings, directory, machine);
   if (!audit.ok) return audit;
   parts.audit = audit.value;
+  const schedule = openBackupSchedule(options, server, machine);
+  if (!schedule.ok) return schedule;
+  parts.backupSchedule = schedule.value;
   const self = new SelfReport(options, { server, client: () => parts.client });
   const rpc = await openRpc(
     options,
@@ -201,6 +207,7 @@ async function closeParts(options: AgentOptions, directory: DataDirectory, parts
   parts.rpc?.close();
   await parts.http?.close();
   await parts.server.close();
+  parts.backupSchedule?.lead(false);
   await parts.audit?.close();
   parts.wrapping.close();
   if (options.isDev && options.dataDir === "") rmSync(directory.root, { recursive: true, force: true });

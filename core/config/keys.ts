@@ -2,6 +2,7 @@ import { auditKeys } from "./audit-keys.ts";
 import { consulKeys } from "./consul-keys.ts";
 import type { Keys } from "./key.ts";
 import { keyringKeys } from "./keyring-keys.ts";
+import { snapshotKeys } from "./snapshot-keys.ts";
 import { vaultKeys } from "./vault-keys.ts";
 
 /**
@@ -410,6 +411,7 @@ export const agentKeys = {
   autopilot: { kind: "block", keys: autopilotKeys },
   plugin: { kind: "labelled", keys: pluginKeys },
   limits: { kind: "block", keys: limitsKeys },
+  snapshots: { kind: "block", keys: snapshotKeys },
   audit: { kind: "block", keys: auditKeys },
   reporting: { kind: "block", keys: reportingKeys },
   keyring: { kind: "labelled", keys: keyringKeys },

@@ -34,6 +34,7 @@ export { component, rootComponents } from "./components.ts";
 export { CONSUL_TOKEN, type ConsulOptions, ConsulProcess } from "./consul-process.ts";
 export { freeTcpPorts } from "./free-ports.ts";
 export { GovernedServer } from "./governed-server.ts";
+export { type Minio, minioKeys, startMinio } from "./minio.ts";
 export { judge } from "./rbac-judge.ts";
 export { type Instance, ThreeNodes } from "./three-nodes.ts";
 export { askWeb, WebJob } from "./web-job.ts";

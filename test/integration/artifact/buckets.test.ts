@@ -1,32 +1,24 @@
-import { type ChildProcess, spawn } from "node:child_process";
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { AwsClient } from "aws4fetch";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { systemTimers } from "#cli/platform";
 import { defaultArtifactSettings, Downloader, parseSource } from "#client/artifact";
-import { component, freeTcpPorts, until } from "#test/support";
+import { component, type Minio, minioKeys, startMinio } from "#test/support";
 
 const minio = component("minio");
-const [accessKeyId, secretAccessKey] = ["tester", "a-test-password"];
+const { accessKeyId, secretAccessKey } = minioKeys;
 const keys = { aws_access_key_id: accessKeyId, aws_access_key_secret: secretAccessKey };
 const PUBLIC = { Effect: "Allow", Principal: "*", Action: "s3:GetObject", Resource: "arn:aws:s3:::bucket/public" };
 let folder: string;
 let address: string;
-let server: ChildProcess;
+let server: Minio;
 
 async function startServer(): Promise<void> {
   folder = mkdtempSync(join(tmpdir(), "drover-buckets-"));
-  const host = `127.0.0.1:${(await freeTcpPorts(1))[0]}`;
-  address = `http://${host}`;
-  const quiet = { MINIO_BROWSER: "off", MINIO_UPDATE: "off" };
-  const env = { HOME: folder, MINIO_ROOT_USER: accessKeyId, MINIO_ROOT_PASSWORD: secretAccessKey, ...quiet };
-  server = spawn(minio ?? "", ["server", "--address", host, join(folder, "store")], { env, stdio: "ignore" });
-  const client = new AwsClient({ accessKeyId, secretAccessKey, service: "s3", region: "us-east-1" });
-  const put = async (path: string, body = ""): Promise<boolean> =>
-    (await client.fetch(`${address}/bucket${path}`, { method: "PUT", body })).ok;
-  await until("the bucket exists", () => put("").catch(() => false));
+  server = await startMinio(minio ?? "", folder);
+  address = server.address;
+  const put = (path: string, body: string): Promise<Response> => server.send(path, { method: "PUT", body });
   for (const key of ["site/index", "site/deep/a & b", "site-old", "public"]) await put(`/${key}`, key);
   await put("?policy", JSON.stringify({ Version: "2012-10-17", Statement: [PUBLIC] }));
 }
@@ -51,8 +43,8 @@ async function download(written: string, options = {}, env = {}): Promise<string
 
 describe.skipIf(minio === undefined).concurrent("a bucket of a real S3 server", () => {
   beforeAll(startServer);
-  afterAll(() => {
-    server.kill("SIGKILL");
+  afterAll(async () => {
+    await server.stop();
     rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
   });
 

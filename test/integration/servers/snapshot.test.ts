@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { gunzipSync, gzipSync } from "node:zlib";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import {
+  drover,
   hashOfServer,
   hashOfSnapshot,
   type RegionServer,
@@ -90,10 +91,20 @@ describe("a new region", () => {
     await until("the end of the task", async () => (await runningOf(job)).length === 0);
   }
 
-  test("asks for the wrapping key, and reads the variables once it has it", async () => {
+  test("asks for the wrapping key, and can be forced to continue without the variables", async () => {
     await expect(restoreSnapshot(single.address, archive)).rejects.toThrow(/keystore.*is missing.*copy that file/);
+    await restoreSnapshot(single.address, archive, "?force=true");
+    await expect(read(single, "app")).rejects.toThrow("is missing");
+    await single.agent.call("/v1/operator/keyring/rotate", {});
+    expect((await write(single, "app", "again")).Items.value).toBe("again");
+  });
+
+  test("reads the variables once it has the wrapping key", async () => {
     cpSync(join(follower.dataDir, "server/keystore"), join(single.dataDir, "server/keystore"), { recursive: true });
-    await restoreSnapshot(single.address, archive);
+    const run = (...args: string[]) => drover(["operator", "snapshot", ...args, "backup.snap"], fresh.folder);
+    expect((await run("save", "-address", follower.address)).code).toBe(0);
+    expect((await run("inspect")).out).toContain((await hashOfSnapshot(archive)).toString(16));
+    expect(await run("restore", "-address", single.address)).toEqual({ code: 0, out: "Snapshot Restored\n" });
     expect(await read(single, "app")).toEqual(saved);
   });
 
