@@ -10,3 +10,6 @@ export { type DataDirectory, openDataDirectory, serverIdentity } from "./data-di
 export { openServer, type ServerPart } from "./server-part.ts";
 export { type AgentFlags, type AgentOptions, resolveOptions } from "./options.ts";
 export { loadConfig } from "./load-config.ts";
+export { clusterSettings } from "./cluster-settings.ts";
+export { openScheduling, type SchedulingPart } from "./scheduling-part.ts";
+export { createUserServices, type UserServices } from "./user-services.ts";

@@ -1,13 +1,11 @@
 import { ok, type Result } from "#core/base";
-import type { Evaluation } from "#core/model";
-import { type Store, Watches } from "#core/store";
 import type { Backups } from "#server/backup";
+import type { Watches } from "#core/store";
 import type { Consensus } from "#server/consensus";
 import type { LeaderRoute } from "#server/forwarding";
 import type { Identities, Keyring, KeyWrapper, SharedWrapper } from "#server/keyring";
-import { type NodeChange, nodeEvaluations } from "#server/leader";
 import type { Membership } from "#server/membership";
-import { Nodes } from "#server/nodes";
+import type { Nodes } from "#server/nodes";
 import type { Peers } from "#server/peers";
 import type { SignIn } from "#server/sign-in";
 import type { Tokens } from "#server/tokens";
@@ -17,9 +15,9 @@ import { type ClusterPart, openCluster } from "./cluster-part.ts";
 import type { DataDirectory, ServerIdentity } from "./data-directory.ts";
 import { openIdentities, openKeyring, shareWrappingKeys } from "./keyring-part.ts";
 import { type Machine, slices } from "./machine.ts";
-import { LeaderPart } from "./leader-part.ts";
+import type { LeaderPart } from "./leader-part.ts";
 import type { AgentOptions } from "./options.ts";
-import { openRoute } from "./route-part.ts";
+import { openScheduling } from "./scheduling-part.ts";
 import { openSignIn } from "./sign-in-part.ts";
 import { openTokens } from "./tokens-part.ts";
 import { createUserServices, type UserServices } from "./user-services.ts";
@@ -74,35 +72,16 @@ function assemble(
   machine: Machine,
   { consensus, log, disk, sharedWrapper, keyring, tokens, ...cluster }: Storage,
 ): ServerPart {
-  const { clock, timers, random } = machine;
-  const store = (): Store => consensus.store;
-  const propose: Consensus["propose"] = (command, requestId) => consensus.propose(command, requestId);
-  const watches = new Watches();
-  const leader = new LeaderPart(options.settings, consensus, { ...machine, afterInput: slices.add });
-  const route = openRoute(consensus, cluster, machine);
-  const evaluationsOfNode = (nodeId: string, change?: NodeChange): Evaluation[] =>
-    nodeEvaluations(consensus.store, nodeId, { clock, random }, change);
-  const nodes = new Nodes({
-    store,
-    propose,
-    clock,
-    random,
-    heard: (nodeId) => leader.heard(nodeId),
-    nodeEvaluations: evaluationsOfNode,
-    after: (delayMs, run) => void timers.after(delayMs, run),
-    afterInput: slices.add,
-    current: () => (route.isAlone ? consensus.current().then(ok) : route.confirm()),
-  });
+  const ports = { ...machine, afterInput: slices.add };
+  const { leader, route, nodes, watches, evaluationsOfNode } = openScheduling(
+    options.settings,
+    consensus,
+    cluster,
+    ports,
+  );
   const userServices = createUserServices(options, machine, { consensus, disk, nodeEvaluations: evaluationsOfNode });
   const identities = openIdentities(options, { consensus, keyring, nodes }, machine);
   const variables = openVariables(consensus, keyring, disk, machine);
-  consensus.onApplied((changes) => {
-    leader.changed(changes);
-    watches.notify(changes, consensus.store);
-    nodes.changed(changes);
-  });
-  consensus.onRestored(() => watches.notifyAll());
-  consensus.onLeadership((leadership) => leader.lead(leadership.isEstablished));
   const close = async (): Promise<void> => {
     leader.lead(false);
     keyring.lead(false);

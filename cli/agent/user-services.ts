@@ -35,12 +35,12 @@ export interface UserServices {
 
 interface Parts {
   readonly consensus: Consensus;
-  readonly disk: DiskRoom;
+  readonly disk: Pick<DiskRoom, "refusal">;
   readonly nodeEvaluations: (nodeId: string) => Evaluation[];
 }
 
 export function createUserServices(
-  { settings, maxSourceBytes, region }: AgentOptions,
+  { settings, maxSourceBytes, region }: Pick<AgentOptions, "settings" | "maxSourceBytes" | "region">,
   { clock, timers, random }: { readonly clock: Clock; readonly timers: Timers; readonly random: Random },
   { consensus, disk, nodeEvaluations }: Parts,
 ): UserServices {

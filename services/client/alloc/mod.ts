@@ -3,3 +3,6 @@ export type { AllocEnvironment, AllocReport } from "./contract.ts";
 export { undoAbandoned } from "./hooks/abandoned.ts";
 export { AllocRunner } from "./runner.ts";
 export { AllocStore } from "./store.ts";
+export { Ages } from "./ages.ts";
+export { knownHealth } from "./known-health.ts";
+export { NamedTimers } from "./named-timers.ts";

@@ -36,10 +36,14 @@ const RECONNECT_MAX_MS = 15_000;
 /** The number of requests from servers that this node answers at the same time. */
 const ANSWERS_AT_ONCE_MAX = 256;
 
+type ServerConnections = Pick<Connections, "address" | "control" | "data" | "close">;
+
 export interface RpcLinkOptions {
   /** The RPC addresses of the servers, as `host:port`. */
   readonly servers: readonly string[];
   readonly tls?: LinkTls | undefined;
+  /** The simulator replaces the real connections. */
+  readonly connect?: (address: string) => ServerConnections;
   readonly region: string;
   readonly introductionToken?: (node: Node) => Result<string> | Promise<Result<string>>;
   /** Answers the requests from servers. Returns undefined until the node is open. */
@@ -59,7 +63,7 @@ export class RpcLink implements ServerLink {
   readonly #options: RpcLinkOptions;
   #servers: Servers;
   readonly #leaving = new AbortController();
-  #connections: Connections | undefined;
+  #connections: ServerConnections | undefined;
   #stream: ServerStream | undefined;
   #reader = new PushReader();
   #watch: Watch | undefined;
@@ -167,7 +171,7 @@ export class RpcLink implements ServerLink {
     const address = this.#servers.current;
     if (this.#stream || address === undefined || this.#leaving.signal.aborted) return this.#stream;
     const { region, timers } = this.#options;
-    const connections = new Connections(address, this.#options.tls);
+    const connections = this.#options.connect?.(address) ?? new Connections(address, this.#options.tls);
     const hooks = {
       told: (down: NodeDown) => this.#told(down),
       ended: (reason: Failure) => this.#lost(connections, reason),
@@ -205,7 +209,7 @@ export class RpcLink implements ServerLink {
     if (watched.failure.code !== "not_found") this.#watchLater();
   }
 
-  #lost(connections: Connections, reason: Failure): void {
+  #lost(connections: ServerConnections, reason: Failure): void {
     connections.close();
     if (this.#connections !== connections) return;
     this.#connections = undefined;

@@ -6,7 +6,7 @@ import { restoreFile } from "./snapshot-format.ts";
 
 export interface ReplicationPorts {
   readonly send: (message: Message) => void;
-  readonly folder: SnapshotFolder;
+  readonly folder: Pick<SnapshotFolder, "read" | "readChunk" | "receiveChunk">;
   readonly replaceStore: (store: Store) => void;
   readonly logger: Logger;
 }

@@ -29,7 +29,7 @@ export function* snapshotPieces(head: SnapshotHead, state: Iterable<Uint8Array>)
  * newer version of Drover has written the snapshot.
  */
 export function restoreNewest(
-  folder: SnapshotFolder,
+  folder: Pick<SnapshotFolder, "list" | "read">,
   logger: Logger,
 ): { readonly store: Store; readonly snapshot: SnapshotDescription | undefined } {
   for (const name of folder.list()) {
@@ -43,7 +43,7 @@ export function restoreNewest(
   return { store: new Store(), snapshot: undefined };
 }
 
-export function restoreFile(folder: SnapshotFolder, name: SnapshotName): ReturnType<typeof restoreFrom> {
+export function restoreFile(folder: Pick<SnapshotFolder, "read">, name: SnapshotName): ReturnType<typeof restoreFrom> {
   const content = folder.read(name);
   return content.ok ? restoreFrom(content.value) : content;
 }

@@ -3,7 +3,11 @@ import { Gossip, type GossipEffect, type GossipEvent, type GossipOptions, lanPro
 import { gossipCipher } from "./gossip-cipher.ts";
 import { GossipSockets } from "./gossip-sockets.ts";
 
+export type GossipPort = Pick<GossipSockets, "listen" | "send" | "exchange" | "close">;
+
 interface PoolPorts {
+  /** The simulator replaces the real sockets. */
+  readonly sockets?: GossipPort;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly random: Random;
@@ -20,7 +24,7 @@ const newsTexts = new Map([
 export class GossipPool {
   readonly #gossip: Gossip;
   readonly #ports: PoolPorts;
-  readonly #sockets: GossipSockets;
+  readonly #sockets: GossipPort;
   readonly #listeners: ((member: Member) => void)[] = [];
   #timer: TimerHandle | undefined;
   #isListening = false;
@@ -33,7 +37,7 @@ export class GossipPool {
     const options = { ...own, profile: lanProfile, cipher: gossipCipher, random, incarnation };
     this.#gossip = new Gossip(options, clock.monotonicMs());
     this.#ports = ports;
-    this.#sockets = new GossipSockets(timers);
+    this.#sockets = ports.sockets ?? new GossipSockets(timers);
   }
 
   get members(): Member[] {

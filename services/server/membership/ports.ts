@@ -32,9 +32,9 @@ export interface MembershipPorts {
   readonly consensus: Consensus;
   readonly peers: Peers;
   readonly pool: GossipPool;
-  readonly file: ClusterFile;
-  readonly gossipKeys: GossipKeys;
   readonly isDiskFull?: () => boolean;
+  readonly file: Pick<ClusterFile, "record" | "update">;
+  readonly gossipKeys: Pick<GossipKeys, "list" | "change">;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly random: Random;

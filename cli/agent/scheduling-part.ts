@@ -1,0 +1,55 @@
+import { ok } from "#core/base";
+import type { Evaluation } from "#core/model";
+import { type Store, Watches } from "#core/store";
+import type { Consensus } from "#server/consensus";
+import type { LeaderRoute } from "#server/forwarding";
+import { type NodeChange, nodeEvaluations } from "#server/leader";
+import { Nodes } from "#server/nodes";
+import type { ClusterPart } from "./cluster-part.ts";
+import { LeaderPart } from "./leader-part.ts";
+import type { AgentOptions } from "./options.ts";
+import { openRoute } from "./route-part.ts";
+
+export interface SchedulingPart {
+  readonly leader: LeaderPart;
+  readonly route: LeaderRoute;
+  readonly nodes: Nodes;
+  readonly watches: Watches;
+  readonly evaluationsOfNode: (nodeId: string) => Evaluation[];
+}
+
+/** Connects the leader's duties and the nodes with consensus. The simulator runs this too, so it must do no input or output. */
+export function openScheduling(
+  settings: AgentOptions["settings"],
+  consensus: Consensus,
+  cluster: Pick<ClusterPart, "peers" | "membership" | "identity">,
+  machine: ConstructorParameters<typeof LeaderPart>[2],
+): SchedulingPart {
+  const { clock, timers, random, afterInput } = machine;
+  const store = (): Store => consensus.store;
+  const propose: Consensus["propose"] = (command, requestId) => consensus.propose(command, requestId);
+  const watches = new Watches();
+  const leader = new LeaderPart(settings, consensus, machine);
+  const route = openRoute(consensus, cluster, machine);
+  const evaluationsOfNode = (nodeId: string, change?: NodeChange): Evaluation[] =>
+    nodeEvaluations(consensus.store, nodeId, { clock, random }, change);
+  const nodes = new Nodes({
+    store,
+    propose,
+    clock,
+    random,
+    heard: (nodeId) => leader.heard(nodeId),
+    nodeEvaluations: evaluationsOfNode,
+    after: (delayMs, run) => void timers.after(delayMs, run),
+    afterInput,
+    current: () => (route.isAlone ? consensus.current().then(ok) : route.confirm()),
+  });
+  consensus.onApplied((changes) => {
+    leader.changed(changes);
+    watches.notify(changes, consensus.store);
+    nodes.changed(changes);
+  });
+  consensus.onRestored(() => watches.notifyAll());
+  consensus.onLeadership((leadership) => leader.lead(leadership.isEstablished));
+  return { leader, route, nodes, watches, evaluationsOfNode };
+}
