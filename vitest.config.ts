@@ -2,7 +2,7 @@ import { defineConfig, type TestProjectInlineConfiguration } from "vitest/config
 
 /** With these tests, which start processes or take long, the unit tests would need more than a minute. */
 const SLOW_TESTS =
-  "test/{fuzz/{hostile,job-file},sim/{exit-codes,node-versions,mutants/mutants,raft/seeds,scheduler/seeds,gossip/gossip-seeds}}.test.ts";
+  "test/{fuzz/{hostile,job-file},sim/{exit-codes,node-versions,mutants/mutants,raft/seeds,region/region,scheduler/seeds,gossip/gossip-seeds}}.test.ts";
 
 /** This test runs alone, because it measures processor time, which grows when the same physical core has other work. */
 const TIMED_TEST = "test/integration/jobs/hostile.test.ts";

@@ -4,7 +4,7 @@ import type { Profile } from "./raft/swarm.ts";
 
 /** The parsed arguments of `npm run sim -- …`. */
 export interface SimArguments {
-  readonly command: "tour" | "raft" | "gossip" | "log" | "canary" | "deployment" | "scheduler" | "exhaustive";
+  readonly command: (typeof commands)[number];
   readonly seeds: number;
   readonly seed: number | undefined;
   readonly from: number;
@@ -24,6 +24,7 @@ export interface SimArguments {
 }
 
 export const usage = `usage: npm run sim                          a short tour
+       npm run sim -- region [options]       whole regions with servers, nodes and jobs
        npm run sim -- raft [options]         simulated Raft clusters
        npm run sim -- gossip [options]       simulated gossip pools
        npm run sim -- log                    a power failure at every step of a small log
@@ -52,7 +53,17 @@ exit codes: 0 nothing was found, 1 wrong arguments, 2 an invariant was violated,
 5 too little happened to draw a conclusion
 `;
 
-const commands = ["tour", "raft", "gossip", "log", "canary", "deployment", "scheduler", "exhaustive"] as const;
+const commands = [
+  "tour",
+  "region",
+  "raft",
+  "gossip",
+  "log",
+  "canary",
+  "deployment",
+  "scheduler",
+  "exhaustive",
+] as const;
 const defaultSeeds = new Map([
   ["canary", 10_000],
   ["deployment", 50_000],

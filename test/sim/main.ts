@@ -6,6 +6,7 @@ import { mutants } from "./mutants/patches.ts";
 import { faultKinds } from "./raft/swarm.ts";
 import { exitCodes, type SimOutput } from "./output.ts";
 import { isDeterministic, runRaft } from "./raft-command.ts";
+import { regionFaults } from "./region/scenario.ts";
 
 const output: SimOutput = { write: (text) => void process.stdout.write(text) };
 
@@ -26,7 +27,7 @@ function runMutant(name: string, args: readonly string[]): number {
 }
 
 function listMutants(): number {
-  for (const { name, row, what } of mutants) output.write(`${name.padEnd(28)} ${row.padEnd(8)} ${what}\n`);
+  for (const { name, row, what } of mutants) output.write(`${name.padEnd(28)} ${row.padEnd(10)} ${what}\n`);
   return exitCodes.clean;
 }
 
@@ -66,7 +67,7 @@ async function main(argv: readonly string[]): Promise<number> {
   const args = parsed.value;
   if (args.listMutants) return listMutants();
   if (args.listFaults) {
-    output.write(`${faultKinds.join("\n")}\n`);
+    output.write(`${(args.command === "region" ? regionFaults : faultKinds).join("\n")}\n`);
     return exitCodes.clean;
   }
   if (args.mutant !== undefined && process.env["DROVER_MUTANT"] === undefined) return runMutant(args.mutant, argv);
@@ -78,6 +79,7 @@ async function simulate(args: SimArguments): Promise<number> {
   if (args.command === "tour") return tour(args);
   if (args.command === "raft") return runRaft(args, output);
   if (args.command === "gossip") return (await import("./gossip-command.ts")).runGossip(args, output);
+  if (args.command === "region") return (await import("./region-command.ts")).runRegions(args, output);
   if (args.command === "log") return runLog();
   if (args.command === "deployment") return (await import("./deployment-command.ts")).runDeployments(args, output);
   if (args.command === "scheduler") return (await import("./scheduler-command.ts")).runScheduler(args, output);

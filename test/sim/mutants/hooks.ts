@@ -3,18 +3,23 @@ import type { Mutant } from "./mutant.ts";
 
 type Patch = Pick<Mutant, "name" | "file" | "from" | "to">;
 
-let patch: Patch | undefined;
+const patches: Patch[] = [];
 
-export function initialize(data: Patch): void {
-  patch = data;
+export function initialize(data: readonly Patch[]): void {
+  patches.push(...data);
 }
 
-/** Changes the file that the mutant names. If the text to replace does not occur exactly once, the run fails. */
+/** Changes the files that the mutants name. If a text to replace does not occur exactly once, the run fails. */
 export const load: LoadHook = async (url, context, nextLoad) => {
   const loaded = await nextLoad(url, context);
-  if (patch === undefined || !url.endsWith(`/dist/${patch.file}`)) return loaded;
+  const own = patches.filter(({ file }) => url.endsWith(`/dist/${file}`));
+  if (own.length === 0) return loaded;
   const source = Buffer.from(loaded.source as Uint8Array).toString();
-  const count = source.split(patch.from).length - 1;
-  if (count !== 1) throw new Error(`mutant ${patch.name} matches ${count} times in ${patch.file}`);
-  return { ...loaded, source: source.replace(patch.from, () => (patch as Patch).to), shortCircuit: true };
+  return { ...loaded, source: own.reduce(patched, source), shortCircuit: true };
 };
+
+function patched(source: string, { name, file, from, to }: Patch): string {
+  const count = source.split(from).length - 1;
+  if (count !== 1) throw new Error(`mutant ${name} matches ${count} times in ${file}`);
+  return source.replace(from, () => to);
+}

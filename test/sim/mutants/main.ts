@@ -6,6 +6,5 @@ import { mutants } from "./patches.ts";
 const name = process.env["DROVER_MUTANT"];
 const mutant = mutants.find((candidate) => candidate.name === name);
 if (mutant === undefined) throw new Error(`no mutant is called ${name}`);
-const { file, from, to } = mutant;
-const data: Parameters<typeof initialize>[0] = { name: mutant.name, file, from, to };
+const data: Parameters<typeof initialize>[0] = [mutant];
 register("./hooks.js", import.meta.url, { data });

@@ -12,7 +12,7 @@ export interface Mutant {
   readonly from: string;
   readonly to: string;
   /** The run that finds the bug: a seed, a transcript, or another test. */
-  readonly witness: SeedWitness | ScriptWitness | GossipWitness | LogWitness | SchedulerWitness;
+  readonly witness: SeedWitness | ScriptWitness | GossipWitness | LogWitness | SchedulerWitness | RegionWitness;
 }
 
 export interface SeedWitness {
@@ -28,6 +28,11 @@ export interface GossipWitness {
 /** The seed of a history in which the scheduler and its model disagree. */
 export interface SchedulerWitness {
   readonly history: number;
+}
+
+/** The seed of a region that fails a check. */
+export interface RegionWitness {
+  readonly region: number;
 }
 
 /** A test with a power failure at every disk operation of a small log. */

@@ -2,12 +2,13 @@ import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
+import type { Mutant, RegionWitness } from "./mutant.ts";
 import { mutants } from "./patches.ts";
 
 const root = new URL("../../../", import.meta.url).pathname;
 const main = join(root, "dist/test/sim/main.js");
 
-function witnessArguments(witness: (typeof mutants)[number]["witness"]): string[] {
+function witnessArguments(witness: Exclude<Mutant["witness"], RegionWitness>): string[] {
   if ("script" in witness) return ["raft", "--script", join(root, "test/sim/scripts", witness.script)];
   if ("gossip" in witness) return ["gossip", "--seed", String(witness.gossip)];
   // Any change to the scheduler can change a history, so the search goes on if this seed no longer shows the bug.
@@ -19,11 +20,15 @@ function witnessArguments(witness: (typeof mutants)[number]["witness"]): string[
 describe("the simulator finds every known bug that is put back", () => {
   it("needs a build", () => expect(existsSync(main)).toBe(true));
 
-  for (const mutant of mutants)
+  for (const mutant of mutants) {
+    const { witness } = mutant;
+    // The tests of the regions run these in one process.
+    if ("region" in witness) continue;
     it(`${mutant.name} (${mutant.row}): ${mutant.what}`, () => {
-      const args = [...witnessArguments(mutant.witness), "--mutant", mutant.name];
+      const args = [...witnessArguments(witness), "--mutant", mutant.name];
       const { status, stdout, stderr } = spawnSync(process.execPath, [main, ...args], { encoding: "utf8" });
       expect(stderr + stdout).not.toContain("matches");
       expect([2, 3], stdout.slice(-500)).toContain(status);
     });
+  }
 });

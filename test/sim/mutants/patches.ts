@@ -1,6 +1,7 @@
 import { gossipMutants } from "./gossip-patches.ts";
 import { logMutants } from "./log-patches.ts";
 import { type Mutant, script, seed, world } from "./mutant.ts";
+import { regionMutants } from "./region-patches.ts";
 import { schedulerMutants } from "./scheduler-patches.ts";
 
 const raft = "core/raft/";
@@ -261,4 +262,5 @@ export const mutants: readonly Mutant[] = [
   ...logMutants,
   ...gossipMutants,
   ...schedulerMutants,
+  ...regionMutants,
 ];

@@ -1,0 +1,90 @@
+import { fork, spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, expect, it } from "vitest";
+import { regionMutants } from "../mutants/region-patches.ts";
+import { exitCodes } from "../output.ts";
+import type { RegionResult } from "./run.ts";
+import { regionFaults, type Scenario } from "./scenario.ts";
+
+const SEEDS = 200;
+const CHUNK = 50;
+const built = new URL("../../../dist/test/sim/", import.meta.url).pathname;
+const folder = mkdtempSync(join(tmpdir(), "drover-sim-"));
+const suite = fork(join(built, "region/suite-main.js"), { cwd: folder, execArgv: ["--max-semi-space-size=32"] });
+const ended = new AbortController();
+const clean: RegionResult[] = [];
+
+suite.once("exit", () => ended.abort());
+
+afterAll(() => {
+  suite.kill();
+  rmSync(folder, { recursive: true });
+});
+
+async function sim(line: string): Promise<{ readonly code: number; readonly out: string }> {
+  suite.send(line.split(" "));
+  return (await once(suite, "message", { signal: ended.signal }))[0] as { code: number; out: string };
+}
+
+async function results(line: string): Promise<RegionResult[]> {
+  const { out } = await sim(`${line} --json`);
+  return out
+    .split("\n")
+    .filter(Boolean)
+    .map((each) => JSON.parse(each) as RegionResult);
+}
+
+function average(what: string): number {
+  return clean.reduce((sum, { counts }) => sum + (counts[what] ?? 0), 0) / SEEDS;
+}
+
+for (let from = 1; from <= SEEDS; from += CHUNK)
+  it(`${CHUNK} regions from seed ${from} pass all checks`, async () => {
+    const found = await results(`--from ${from} --seeds ${CHUNK}`);
+    expect(found.filter(({ failure }) => failure)).toEqual([]);
+    clean.push(...found);
+  });
+
+it("these regions do real work and meet every fault", () => {
+  expect(clean).toHaveLength(SEEDS);
+  expect(regionFaults.filter((kind) => average(`fault ${kind}`) === 0)).toEqual([]);
+  const least = {
+    elections: 2,
+    placements: 8,
+    "successful rollouts": 1.5,
+    "snapshots installed": 0.3,
+    "nodes lost": 0.2,
+  };
+  for (const [what, count] of Object.entries(least)) expect(average(what), what).toBeGreaterThan(count);
+});
+
+it("a seed has the same trace when it is repeated, and the same transcript in a new process", async () => {
+  expect(await results("--seeds 5")).toEqual(clean.slice(0, 5));
+  const { stdout } = spawnSync(process.execPath, [join(built, "main.js"), "region", "--seed", "7"], {
+    encoding: "utf8",
+  });
+  expect(stdout).toContain(`no violation; trace ${clean[6]?.hash.toString(16)}`);
+  expect(stdout).toContain("leads in term");
+  expect((await sim("--seed 7")).out).toBe(stdout);
+});
+
+// Any change to a server can change a run, so the search goes on if the pinned seed no longer shows the bug.
+for (const { name, row, what, witness } of regionMutants)
+  it(`finds the mutant ${name} (${row}): ${what}`, async () => {
+    const last = (await results(`--mutant ${name} --from ${witness.region} --seeds 500`)).at(-1) as RegionResult;
+    expect(last.failure).toBeDefined();
+    expect(last.failure?.message).not.toContain("ReferenceError");
+    if (last.seed > SEEDS) expect((await sim(`--seed ${last.seed} --json`)).code).toBe(exitCodes.clean);
+  });
+
+it("shrinks a failure and prints the command that replays it", async () => {
+  const { code, out } = await sim("--mutant holdsNothing");
+  const [, replay = "", file = ""] = /npm run sim -- region (--script (\S+) --mutant \w+)/.exec(out) ?? [];
+  const { scenario } = JSON.parse(readFileSync(join(folder, file), "utf8")) as { scenario: Scenario };
+  expect(code).toBe(exitCodes.safety);
+  expect(scenario.faults.length + scenario.chores.length).toBeLessThan(3);
+  expect(await sim(replay)).toEqual({ code, out: expect.stringContaining("safety: held requests") });
+});

@@ -1,0 +1,122 @@
+import { stateHash } from "#core/fsm";
+import type { Failing } from "../output.ts";
+import { Violation } from "../raft/ledger.ts";
+import { endFaults, injectFault } from "./faults.ts";
+import { Network } from "./network.ts";
+import { Region } from "./region.ts";
+import { type Unrest, unrestOf } from "./rest.ts";
+import type { Scenario } from "./scenario.ts";
+import { Users } from "./users.ts";
+import { NoProgress, World } from "./world.ts";
+
+const QUORUM_MS = 30_000;
+/** Gossip tries to reach failed members only twice a minute. */
+const REST_MS = 120_000;
+/** A deadline from one server's clock can be this far away on the clock of another. */
+const CLOCK_SKEW_MS = 180_000;
+const SHUTDOWN_MS = 20_000;
+const LOOK_MS = 470;
+
+export interface RegionResult {
+  readonly seed: number;
+  readonly hash: number;
+  readonly counts: Readonly<Record<string, number>>;
+  readonly failure: (Failing & { readonly oracle: string }) | undefined;
+}
+
+/** Only one scenario can run in a process at a time, because unhandled errors count as its failure. */
+export async function runScenario(scenario: Scenario, print?: (line: string) => void): Promise<RegionResult> {
+  const world = new World(scenario.seed, print);
+  const region = new Region(new Network(world, scenario.conditions.includes("lossy-network")), 1, scenario);
+  const users = new Users(region);
+  const story = async (): Promise<void> => {
+    await suffer(region, users);
+    await healQuorum(region, users);
+    await healAll(region, users);
+    await shutDown(region);
+  };
+  const failure = await world.run(story).then(() => undefined, failureFrom);
+  const counts = { events: world.events, ...Object.fromEntries(world.counts) };
+  return { seed: scenario.seed, hash: world.hash >>> 0, counts, failure };
+}
+
+async function suffer(region: Region, users: Users): Promise<void> {
+  const { world, scenario } = region;
+  const during = (atMs: number, act: () => void): void => world.at(atMs, () => world.isHostile && act());
+  region.start();
+  for (const fault of scenario.faults) during(fault.atMs, () => injectFault(region, fault));
+  for (const chore of scenario.chores) during(chore.atMs, () => users.perform(chore));
+  for (let look = 1; look * LOOK_MS < scenario.hostileMs; look++)
+    during(look * LOOK_MS, () => void (look % 3 === 0 ? users.write() : users.read()));
+  for (const lost of region.has("lost-node") ? region.nodes.slice(-1) : [])
+    during(lost.host.random.below(scenario.hostileMs), () => {
+      lost.isKeptDown = true;
+      lost.crash(0, false);
+    });
+  await world.sleep(scenario.hostileMs);
+  world.isHostile = false;
+}
+
+/** Founding a cluster needs all expected servers, so one is kept down only if that has already happened. */
+async function healQuorum(region: Region, users: Users): Promise<void> {
+  const { world, fragile } = region;
+  const healedMs = world.nowMs;
+  world.note("phase", "a majority of the servers works again");
+  endFaults(region);
+  fragile.isKeptDown = region.isFounded;
+  if (fragile.isKeptDown) fragile.crash(0, true);
+  region.start();
+  await waitUntilCalm(world, QUORUM_MS, () => {
+    if (users.lastWriteMs >= healedMs) return undefined;
+    void users.write();
+    return ["a majority is enough", "no write is acknowledged"];
+  });
+}
+
+async function healAll(region: Region, users: Users): Promise<void> {
+  const { world, history } = region;
+  world.note("phase", "all servers work again");
+  region.fragile.isKeptDown = false;
+  region.start();
+  await waitUntilCalm(world, REST_MS + (world.counts.has("fault clock-jump") ? CLOCK_SKEW_MS : 0), () => {
+    users.repair();
+    return unrestOf(region).next().value;
+  });
+  history.checkSnapshots();
+  const expected = stateHash(history.store);
+  const odd = region.servers.find((server) => server.process && stateHash(server.process.consensus.store) !== expected);
+  if (odd) throw new Violation("equal states", `the state of ${odd.host.name} differs from the replayed log`);
+}
+
+async function shutDown({ world, nodes, servers, machines }: Region): Promise<void> {
+  world.note("phase", "all agents shut down");
+  for (const { client } of nodes) client?.close();
+  for (const server of servers) void server.process?.close();
+  await waitUntilCalm(world, SHUTDOWN_MS, () => {
+    const busy = machines.find(({ host }) => host.agent?.openTimers);
+    return busy && ["no leaked timers", `${busy.host.name} still has a timer`];
+  });
+}
+
+async function waitUntilCalm(world: World, limitMs: number, look: () => Unrest | undefined): Promise<void> {
+  const endMs = world.nowMs + limitMs;
+  const looks = new Map<string, number>();
+  let lastReason = "";
+  let commonest: Unrest | undefined;
+  for (let unrest = look(); unrest; unrest = look()) {
+    const [, reason] = unrest;
+    // Periodic jobs keep causing passing reasons, so the failure names the one that was seen most often.
+    const count = (looks.get(reason) ?? 0) + 1;
+    if (!commonest || count > (looks.get(commonest[1]) ?? 0)) commonest = unrest;
+    looks.set(reason, count);
+    if (world.nowMs > endMs) throw new NoProgress(commonest[0], `after ${limitMs / 1000} s, ${commonest[1]}`);
+    if (reason !== lastReason) world.note("waiting", (lastReason = reason));
+    await world.sleep(LOOK_MS);
+  }
+}
+
+function failureFrom(error: unknown): RegionResult["failure"] {
+  if (error instanceof Violation) return { type: "safety", oracle: error.oracle, message: error.message };
+  if (error instanceof NoProgress) return { type: "liveness", oracle: error.oracle, message: error.message };
+  return { type: "crash", oracle: "no exceptions", message: (error as Error).stack ?? String(error) };
+}

@@ -1,0 +1,27 @@
+/**
+ * Runs scenarios for `region.test.ts`. All tests share this process, because loading and optimizing a whole server
+ * costs as much as dozens of seeds. Each mutant is compiled in behind a switch.
+ */
+import { register } from "node:module";
+import { orThrow } from "#core/base";
+import { parseSimArguments } from "../arguments.ts";
+import { regionMutants } from "../mutants/region-patches.ts";
+
+const data = regionMutants.map(({ name, file, from, to }) => ({
+  name,
+  file,
+  from,
+  to: `(globalThis.activeMutant === "${name}" ? (${to}) : (${from}))`,
+}));
+register("../mutants/hooks.js", import.meta.url, { data });
+const { runRegions } = await import("../region-command.ts");
+
+async function answer(argv: readonly string[]): Promise<void> {
+  const args = orThrow(parseSimArguments(["region", ...argv]));
+  const texts: string[] = [];
+  Object.assign(globalThis, { activeMutant: args.mutant });
+  const code = await runRegions(args, { write: (text) => void texts.push(text) });
+  process.send?.({ code, out: texts.join("") });
+}
+
+process.on("message", (argv: readonly string[]) => void answer(argv));
