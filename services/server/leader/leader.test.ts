@@ -337,7 +337,8 @@ describe("a node", () => {
     const server = await region(1);
     await server.clock.pass(120_000);
     const { id } = sampleNode(1);
-    await server.nodes.heartbeat(id, "s", "ready");
+    // With a new lease, an idle node would see no reason to report, and would stay down.
+    expect(await server.nodes.heartbeat(id, "s", "ready")).toMatchObject({ ok: false, failure: { code: "conflict" } });
     expect(statusOf(server, 1)).toBe("down");
     const reported = server.nodes.report(id, "s", []);
     await server.clock.pass(100);

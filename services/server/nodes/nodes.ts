@@ -30,6 +30,10 @@ export interface NodeLease {
   readonly known?: boolean;
 }
 
+const reportFirst = err("conflict", "the node has missed a heartbeat, and must report its allocations again", {
+  hint: "the client does that by itself; if it happens often, check the network or raise server.heartbeat_grace",
+});
+
 /** Handles the requests of nodes, and tells them about their allocations. */
 export class Nodes {
   readonly #ports: NodesPorts;
@@ -79,7 +83,9 @@ export class Nodes {
     if (!current.ok) return current;
     const node = this.#authenticate(nodeId, secretId);
     if (!node.ok) return node;
-    if (node.value.status !== "ready" && status === "ready" && !mustReport(node.value)) {
+    if (node.value.status !== "ready" && status === "ready") {
+      // The node cannot know that its heartbeat was late. After a failure, it registers and reports again.
+      if (mustReport(node.value)) return reportFirst;
       const written = await this.#becomeReady(node.value);
       if (!written.ok) return written;
     }
