@@ -1,11 +1,9 @@
 import { spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { parseSimArguments, type SimArguments, usage } from "./arguments.ts";
-import { runCrashPoints } from "./log/crash-points.ts";
 import { mutants } from "./mutants/patches.ts";
 import { faultKinds } from "./raft/swarm.ts";
 import { exitCodes, type SimOutput } from "./output.ts";
-import { isDeterministic, runRaft } from "./raft-command.ts";
 import { regionFaults } from "./region/scenario.ts";
 
 const output: SimOutput = { write: (text) => void process.stdout.write(text) };
@@ -32,13 +30,15 @@ function listMutants(): number {
 }
 
 /** Tests a small log with a power failure at every disk operation. */
-function runLog(): number {
+async function runLog(): Promise<number> {
+  const { runCrashPoints } = await import("./log/crash-points.ts");
   const { points, violation } = runCrashPoints();
   output.write(`${points} power failures: ${violation ?? "nothing that was confirmed is lost"}\n`);
   return violation === undefined ? exitCodes.clean : exitCodes.safety;
 }
 
 async function tour(args: SimArguments): Promise<number> {
+  const { isDeterministic, runRaft } = await import("./raft-command.ts");
   output.write(usage);
   output.write("\nThe tour: three kinds of worlds, ten seconds each at most.\n");
   for (const profile of ["plain", "membership", "disk"] as const) {
@@ -74,10 +74,10 @@ async function main(argv: readonly string[]): Promise<number> {
   return simulate(args);
 }
 
-/** Loads most simulations on demand, because loading all of them takes longer than finding a mutant. */
+/** Loads the simulations on demand, because loading all of them takes longer than finding a mutant. */
 async function simulate(args: SimArguments): Promise<number> {
   if (args.command === "tour") return tour(args);
-  if (args.command === "raft") return runRaft(args, output);
+  if (args.command === "raft") return (await import("./raft-command.ts")).runRaft(args, output);
   if (args.command === "gossip") return (await import("./gossip-command.ts")).runGossip(args, output);
   if (args.command === "region") return (await import("./region-command.ts")).runRegions(args, output);
   if (args.command === "log") return runLog();

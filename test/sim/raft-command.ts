@@ -47,7 +47,7 @@ function runOne(swarm: Swarm, args: SimArguments, output: SimOutput): number {
   const result = runSwarm(swarm, args.verbose ? (line) => output.write(`${line}\n`) : undefined, keep);
   output.write(args.json ? `${asJson(result)}\n` : `${describe(result)}\n`);
   if (result.failure === undefined) return exitCodes.clean;
-  if (!args.verbose) printTail(swarm, output);
+  if (!args.verbose && !args.json) printTail(swarm, output);
   return exitCodes[result.failure.type];
 }
 

@@ -7,6 +7,7 @@ import { mutants } from "./patches.ts";
 
 const root = new URL("../../../", import.meta.url).pathname;
 const main = join(root, "dist/test/sim/main.js");
+const loader = join(root, "dist/test/sim/mutants/main.js");
 
 function witnessArguments(witness: Exclude<Mutant["witness"], RegionWitness>): string[] {
   if ("script" in witness) return ["raft", "--script", join(root, "test/sim/scripts", witness.script)];
@@ -25,8 +26,10 @@ describe("the simulator finds every known bug that is put back", () => {
     // The tests of the regions run these in one process.
     if ("region" in witness) continue;
     it(`${mutant.name} (${mutant.row}): ${mutant.what}`, () => {
-      const args = [...witnessArguments(witness), "--mutant", mutant.name];
-      const { status, stdout, stderr } = spawnSync(process.execPath, [main, ...args], { encoding: "utf8" });
+      const args = [...witnessArguments(witness), "--json"];
+      // The option `--mutant` would do the same in a second process.
+      const options = { encoding: "utf8", env: { ...process.env, DROVER_MUTANT: mutant.name } } as const;
+      const { status, stdout, stderr } = spawnSync(process.execPath, ["--import", loader, main, ...args], options);
       expect(stderr + stdout).not.toContain("matches");
       expect([2, 3], stdout.slice(-500)).toContain(status);
     });

@@ -1,13 +1,24 @@
-import { describe, expect, it } from "vitest";
-import { runSeed } from "./run.ts";
+import { once } from "node:events";
+import { Worker } from "node:worker_threads";
+import { afterAll, describe, expect, it } from "vitest";
+import { runSeed, type SeedResult } from "./run.ts";
 import type { Profile } from "./swarm.ts";
 import { RunTally } from "./tally.ts";
+import type { ChunkTask } from "./worker.ts";
 
 const CHUNK = 200;
 
-function runChunk(profile: Profile, from: number): RunTally {
+/** The built code is faster, because Vitest turns each use of an import into the call of a getter. */
+const worker = new Worker(new URL("../../../dist/test/sim/raft/worker.js", import.meta.url), { execArgv: [] });
+
+afterAll(() => worker.terminate());
+
+async function runChunk(profile: Profile, from: number): Promise<RunTally> {
   const tally = new RunTally();
-  for (let seed = from; seed < from + CHUNK; seed++) tally.add(runSeed(seed, profile));
+  // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a worker thread, not a window
+  worker.postMessage({ from, count: CHUNK, profile } satisfies ChunkTask);
+  const [results] = (await once(worker, "message")) as [SeedResult[]];
+  for (const result of results) tally.add(result);
   return tally;
 }
 
@@ -17,13 +28,13 @@ describe.each([
   ["disk", 200],
 ] as const)("%s worlds", (profile, count) => {
   for (let from = 1; from <= count; from += CHUNK)
-    it(`keep all invariants, from seed ${from}`, () => {
-      const tally = runChunk(profile, from);
+    it(`keep all invariants, from seed ${from}`, async () => {
+      const tally = await runChunk(profile, from);
       expect(tally.failures.map((result) => [result.seed, result.failure?.message])).toEqual([]);
       expect(tally.counting / CHUNK).toBeGreaterThan(0.9);
       expect(tally.acknowledged / CHUNK).toBeGreaterThan(200);
       expect(tally.leaderChanges / CHUNK).toBeGreaterThan(2);
-    }, 60_000);
+    });
 });
 
 it("a seed always has the same trace", () => {
