@@ -121,6 +121,6 @@ export function variableOf(items: Readonly<Record<string, string>>, meta: Struct
   return made;
 }
 
-export function stringMapOf(items: Readonly<Record<string, string>> | undefined): GoMap {
+export function stringMapOf(items: Readonly<Record<string, string>> | null | undefined): GoMap {
   return new GoMap(stringMap, Object.entries(items ?? {}));
 }

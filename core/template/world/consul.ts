@@ -1,26 +1,20 @@
 import { ownMember } from "#core/base";
 import { type CertificateRequest, type MadeCertificate, makeCertificate } from "../certificates/certificate.ts";
 import type { Dependency, DependencyOf } from "../data/dependency.ts";
-import {
-  caRootType,
-  catalogNodeServiceType,
-  catalogNodeType,
-  catalogSnippetType,
-  healthCheckType,
-  healthServiceType,
-  keyPairType,
-  leafCertType,
-  nodeType,
-  serviceAddressType,
-  stringMapOf,
-  weightsType,
-} from "../data/objects.ts";
 import type { Answer } from "../data/snapshot.ts";
-import { timeValue, utcMoment } from "../format/time-value.ts";
 import type { Certificate } from "../session/host.ts";
-import { compareText } from "../values/bytes.ts";
-import { GoMap, Int, int, List, NilPointer, plainText, Struct, strings, type Value } from "../values/value.ts";
-import { absent, found, listAnswer, refused, unsupported, type WorldTools } from "./answers.ts";
+import { refused, type WorldTools } from "./answers.ts";
+import { consulAnswer, keyFolderOf } from "./consul-answers.ts";
+import type {
+  CheckRow,
+  InstanceRow,
+  KeyRow,
+  LeafRow,
+  NodeRow,
+  NodeServices,
+  RootRow,
+  ServiceRow,
+} from "./consul-rows.ts";
 
 type TextMap = Readonly<Record<string, string>>;
 
@@ -64,8 +58,8 @@ export interface ConsulData {
 }
 
 const DATACENTER = "dc1";
-/** Every object in an answer has this index, because a data file has no history of changes. */
-const INDEX = 10;
+/** Every object in an answer has these indexes, because a data file has no history of changes. */
+const INDEXES = { CreateIndex: 10, ModifyIndex: 10 };
 const AUTHORITY_DAYS = 3650;
 const TRUST_DOMAIN = "11111111-2222-3333-4444-555555555555.consul";
 const LEAF_DAYS = 3;
@@ -84,14 +78,6 @@ const agentNode: NodeData = {
 };
 
 const idOf = (service: ServiceData): string => service.id ?? service.name;
-const sorted = (texts: Iterable<string>): string[] => [...texts].sort(compareText);
-
-function statusOf(checks: readonly CheckData[]): string {
-  const isMaintenance = checks.some(({ id }) => id === "_node_maintenance" || id.startsWith("_service_maintenance:"));
-  if (isMaintenance) return "maintenance";
-  const has = (status: string): boolean => checks.some((check) => check.status === status);
-  return has("critical") ? "critical" : has("warning") ? "warning" : "passing";
-}
 
 /** Answers requests to Consul from a data file. */
 export class ConsulWorld {
@@ -103,133 +89,83 @@ export class ConsulWorld {
   constructor(data: ConsulData, tools: WorldTools) {
     this.#data = data;
     this.#tools = tools;
-    this.#nodes = [agentNode, ...(data.nodes ?? [])].sort((left, right) => compareText(left.node, right.node));
+    this.#nodes = [agentNode, ...(data.nodes ?? [])];
   }
 
   answerTo(dependency: Dependency): Answer {
     if ("datacenter" in dependency && dependency.datacenter !== "" && dependency.datacenter !== DATACENTER)
       return refused("Unexpected response code: 500 (No path to datacenter)");
+    const body = this.#bodyFor(dependency);
+    return typeof body === "string" ? refused(body) : consulAnswer(dependency, body);
+  }
+
+  /** Returns the response that Consul would send, or the text of an error. */
+  #bodyFor(dependency: Dependency): unknown {
     switch (dependency.kind) {
       case "key":
-        return this.#key(dependency.path);
+        return ownMember(this.#data.kv, dependency.path) === undefined ? undefined : [this.#key(dependency.path)];
       case "keyList":
-        return this.#keyList(dependency.prefix);
+        return this.#keyList(keyFolderOf(dependency.prefix));
       case "service":
-        return this.#service(dependency);
+        return this.#instances(dependency);
       case "services":
         return this.#services();
       case "nodes":
-        return listAnswer(this.#nodes.map(nodeValue), "*dependency.Node");
+        return this.#nodes.map(nodeRow);
       case "node":
-        return this.#node(dependency.node);
+        return this.#node(dependency.node || agentNode.node);
       case "datacenters":
-        return found(strings([DATACENTER]));
+        return [DATACENTER];
       case "caRoots":
         return this.#roots();
       case "caLeaf":
         return this.#leaf(dependency.service);
       default:
-        return unsupported;
+        return undefined;
     }
   }
 
-  #key(path: string): Answer {
-    const entry = ownMember(this.#data.kv, path);
-    return entry === undefined ? absent : found(typeof entry === "string" ? entry : entry.value);
-  }
-
-  #keyList(prefix: string): Answer {
-    const base = prefix.endsWith("/") || prefix === "" ? prefix : `${prefix}/`;
-    const pairs = sorted(Object.keys(this.#data.kv ?? {}))
-      .filter((path) => path.startsWith(base))
-      .map((path) => this.#pair(path, path.slice(base.length)));
-    return listAnswer(pairs, "*dependency.KeyPair");
-  }
-
-  #pair(path: string, key: string): Struct {
+  #key(path: string): KeyRow {
     const entry = this.#data.kv?.[path] ?? "";
-    const index = new Int("uint64", INDEX);
-    return new Struct(keyPairType, {
-      Path: path,
-      Key: key,
-      Value: typeof entry === "string" ? entry : entry.value,
-      Exists: true,
-      CreateIndex: index,
-      ModifyIndex: index,
-      LockIndex: new Int("uint64", 0),
-      Flags: new Int("uint64", typeof entry === "string" ? 0 : (entry.flags ?? 0)),
-      Session: "",
-    });
+    const { value, flags = 0 } = typeof entry === "string" ? { value: entry } : entry;
+    return { Key: path, Value: value, Flags: flags, ...INDEXES };
   }
 
-  #service(wanted: DependencyOf<"service">): Answer {
+  #keyList(folder: string): KeyRow[] {
+    const paths = Object.keys(this.#data.kv ?? {}).filter((path) => path.startsWith(folder));
+    return paths.map((path) => this.#key(path));
+  }
+
+  #instances(wanted: DependencyOf<"service">): InstanceRow[] {
     const isWanted = (service: ServiceData): boolean => {
-      if (wanted.tag !== "" && service.tags?.includes(wanted.tag) !== true) return false;
       if (!wanted.isConnect) return service.name === wanted.service;
       const isProxy = service.kind === "connect-proxy" && service.destination === wanted.service;
       return isProxy || (service.connect_native === true && service.name === wanted.service);
     };
-    const instances = this.#nodes.flatMap((node) =>
-      (node.services ?? [])
-        .filter(isWanted)
-        .toSorted((left, right) => compareText(idOf(left), idOf(right)))
-        .map((service) => healthService(node, service)),
-    );
-    const kept = instances.filter(
-      ({ values }) => wanted.filters.includes("any") || wanted.filters.includes(plainText(values["Status"])),
-    );
-    return listAnswer(kept, "*dependency.HealthService");
-  }
-
-  #services(): Answer {
-    const tags = new Map<string, Set<string>>();
-    for (const service of this.#nodes.flatMap((node) => node.services ?? [])) {
-      const known = tags.get(service.name) ?? new Set<string>();
-      for (const tag of service.tags ?? []) known.add(tag);
-      tags.set(service.name, known);
-    }
-    const snippets = sorted(tags.keys()).map(
-      (name) =>
-        new Struct(catalogSnippetType, {
-          Name: name,
-          Tags: strings(sorted(tags.get(name) ?? []), "dependency.ServiceTags"),
-        }),
-    );
-    return listAnswer(snippets, "*dependency.CatalogSnippet");
-  }
-
-  #node(name: string): Answer {
-    const node = this.#nodes.find((candidate) => candidate.node === (name === "" ? agentNode.node : name));
-    if (node === undefined)
-      return found(
-        new Struct(catalogNodeType, {
-          Node: new NilPointer("*dependency.Node", nodeType.fields),
-          Services: new List([]),
-        }),
-      );
-    const services = (node.services ?? [])
-      .toSorted((left, right) => compareText(left.name, right.name) || compareText(idOf(left), idOf(right)))
-      .map(nodeService);
-    return found(
-      new Struct(catalogNodeType, {
-        Node: nodeValue(node),
-        Services: new List(services, "*dependency.CatalogNodeService"),
-      }),
+    return this.#nodes.flatMap((node) =>
+      (node.services ?? []).filter(isWanted).map((service) => instanceRow(node, service)),
     );
   }
 
-  #roots(): Answer {
+  #services(): Record<string, string[]> {
+    const tags = new Map<string, string[]>();
+    for (const service of this.#nodes.flatMap((node) => node.services ?? []))
+      tags.set(service.name, [...new Set([...(tags.get(service.name) ?? []), ...(service.tags ?? [])])]);
+    return Object.fromEntries(tags);
+  }
+
+  #node(name: string): NodeServices | null {
+    const node = this.#nodes.find((candidate) => candidate.node === name);
+    if (node === undefined) return null;
+    const services = (node.services ?? []).map((service) => [idOf(service), serviceRow(service)] as const);
+    return { Node: nodeRow(node), Services: Object.fromEntries(services) };
+  }
+
+  #roots(): { Roots: RootRow[] } | string {
     const made = this.#certificateAuthority();
-    if (typeof made === "string") return refused(made);
-    const root = new Struct(caRootType, {
-      ID: colonHex(this.#tools, 20),
-      Name: "Consul CA Root Cert",
-      RootCertPEM: made.certPem,
-      Active: true,
-      CreateIndex: new Int("uint64", INDEX),
-      ModifyIndex: new Int("uint64", INDEX),
-    });
-    return listAnswer([root], "*api.CARoot");
+    if (typeof made === "string") return made;
+    const ID = colonHex(this.#tools, 20);
+    return { Roots: [{ ID, Name: "Consul CA Root Cert", RootCert: made.certPem, Active: true, ...INDEXES }] };
   }
 
   /** Returns the certificate authority of the mesh. It is created on first use. */
@@ -245,25 +181,23 @@ export class ConsulWorld {
     return makeCertificate({ ...request, keyKind: "ecdsa" }, { cryptography, nowMs, random });
   }
 
-  #leaf(service: string): Answer {
+  #leaf(service: string): LeafRow | string {
     const uri = `spiffe://${TRUST_DOMAIN}/ns/default/dc/${DATACENTER}/svc/${service}`;
     const authority = this.#certificateAuthority();
-    if (typeof authority === "string") return refused(authority);
+    if (typeof authority === "string") return authority;
     const made = this.#certificate({ commonName: service, uris: [uri], days: LEAF_DAYS, authority });
-    if (typeof made === "string") return refused(made);
+    if (typeof made === "string") return made;
     const { nowMs } = this.#tools;
-    const leaf = new Struct(leafCertType, {
+    return {
       SerialNumber: made.serial,
       CertPEM: made.certPem,
       PrivateKeyPEM: made.keyPem,
       Service: service,
       ServiceURI: uri,
-      ValidAfter: timeValue(utcMoment(nowMs)),
-      ValidBefore: timeValue(utcMoment(nowMs + LEAF_DAYS * 86_400_000)),
-      CreateIndex: new Int("uint64", INDEX),
-      ModifyIndex: new Int("uint64", INDEX),
-    });
-    return found(leaf, [made.keyPem]);
+      ValidAfter: new Date(nowMs).toISOString(),
+      ValidBefore: new Date(nowMs + LEAF_DAYS * 86_400_000).toISOString(),
+      ...INDEXES,
+    };
   }
 }
 
@@ -271,76 +205,41 @@ function colonHex({ random }: WorldTools, bytes: number): string {
   return Array.from({ length: bytes }, () => random.below(256).toString(16).padStart(2, "0")).join(":");
 }
 
-function nodeValue(node: NodeData): Struct {
-  return new Struct(nodeType, {
+function nodeRow(node: NodeData): NodeRow {
+  return {
     ID: node.id ?? "",
     Node: node.node,
     Address: node.address,
     Datacenter: DATACENTER,
-    TaggedAddresses: stringMapOf(node.tagged_addresses),
-    Meta: stringMapOf(node.meta),
-  });
+    TaggedAddresses: node.tagged_addresses,
+    Meta: node.meta,
+  };
 }
 
-function nodeService(service: ServiceData): Struct {
-  return new Struct(catalogNodeServiceType, {
+function serviceRow(service: ServiceData): ServiceRow {
+  const addresses = Object.entries(service.tagged_addresses ?? {}).map(
+    ([name, { address, port }]) => [name, { Address: address, Port: port }] as const,
+  );
+  return {
     ID: idOf(service),
     Service: service.name,
-    Tags: strings(sorted(service.tags ?? []), "dependency.ServiceTags"),
-    Meta: stringMapOf(service.meta),
-    Port: int(service.port ?? 0),
-    Address: service.address ?? "",
-    EnableTagOverride: service.enable_tag_override ?? false,
-  });
+    Tags: service.tags,
+    Meta: service.meta,
+    Port: service.port,
+    Address: service.address,
+    TaggedAddresses: Object.fromEntries(addresses),
+    Weights: { Passing: service.weights?.passing, Warning: service.weights?.warning },
+    EnableTagOverride: service.enable_tag_override,
+  };
 }
 
-function healthService(node: NodeData, service: ServiceData): Struct {
-  const checks = [...(node.checks ?? []), ...(service.checks ?? [])];
-  const addresses = Object.entries(service.tagged_addresses ?? {}).map(([name, { address, port }]): [string, Value] => [
-    name,
-    new Struct(serviceAddressType, { Address: address, Port: int(port) }),
-  ]);
-  return new Struct(healthServiceType, {
-    Node: node.node,
-    NodeID: node.id ?? "",
-    NodeAddress: node.address,
-    NodeDatacenter: DATACENTER,
-    NodeTaggedAddresses: stringMapOf(node.tagged_addresses),
-    NodeMeta: stringMapOf(node.meta),
-    ServiceMeta: stringMapOf(service.meta),
-    Address: service.address ?? node.address,
-    ServiceTaggedAddresses: new GoMap({ key: "string", element: "api.ServiceAddress" }, addresses),
-    ID: idOf(service),
-    Name: service.name,
-    Tags: strings(sorted(service.tags ?? []), "dependency.ServiceTags"),
-    Checks: new List(
-      checks.map((check) => checkValue(node, service, check)),
-      "*api.HealthCheck",
-      "api.HealthChecks",
-    ),
-    Status: statusOf(checks),
-    Port: int(service.port ?? 0),
-    Weights: new Struct(weightsType, {
-      Passing: int(service.weights?.passing ?? 1),
-      Warning: int(service.weights?.warning ?? 1),
-    }),
-    Namespace: "",
-  });
+function instanceRow(node: NodeData, service: ServiceData): InstanceRow {
+  const owner = { ServiceID: idOf(service), ServiceName: service.name, ServiceTags: service.tags };
+  const ofNode = (node.checks ?? []).map((check) => checkRow(node, check));
+  const ofService = (service.checks ?? []).map((check) => ({ ...checkRow(node, check), ...owner }));
+  return { Node: nodeRow(node), Service: serviceRow(service), Checks: [...ofNode, ...ofService] };
 }
 
-function checkValue(node: NodeData, service: ServiceData, check: CheckData): Struct {
-  const isNodeCheck = node.checks?.includes(check) === true;
-  return new Struct(healthCheckType, {
-    Node: node.node,
-    CheckID: check.id,
-    Name: check.name ?? "",
-    Status: check.status,
-    Notes: check.notes ?? "",
-    Output: check.output ?? "",
-    ServiceID: isNodeCheck ? "" : idOf(service),
-    ServiceName: isNodeCheck ? "" : service.name,
-    ServiceTags: strings(isNodeCheck ? [] : (service.tags ?? [])),
-    Type: "",
-    Namespace: "",
-  });
+function checkRow({ node }: NodeData, { id, name, status, notes, output }: CheckData): CheckRow {
+  return { Node: node, CheckID: id, Name: name, Status: status, Notes: notes, Output: output };
 }

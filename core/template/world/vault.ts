@@ -3,11 +3,8 @@ import type { Dependency, DependencyOf } from "../data/dependency.ts";
 import { certificateType, secretAuthType, secretType, secretWrapType } from "../data/objects.ts";
 import type { Answer } from "../data/snapshot.ts";
 import { compareText } from "../values/bytes.ts";
-import { GoMap, Int, int, JsonNumber, List, NilPointer, Struct, strings, type Value } from "../values/value.ts";
-import { found, refused, unsupported } from "./answers.ts";
-
-type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json } | ExactNumber;
-type JsonObject = Readonly<Record<string, Json>>;
+import { Int, int, List, NilPointer, Struct, strings, type Value } from "../values/value.ts";
+import { absent, found, type Json, type JsonObject, refused, unsupported, valueOfJson } from "./answers.ts";
 
 interface RecordedAnswer {
   readonly method: string;
@@ -127,17 +124,7 @@ export class VaultWorld {
     const data = recorded?.response?.["data"];
     if (data === undefined || data === null || typeof data !== "object")
       return refused(apiError("PUT", path, 400, `unknown role: ${path.split("/").at(-1)}`));
-    const fields = data as JsonObject;
-    const chain = valueOf(fields["ca_chain"] ?? []);
-    const key = textAt(fields, "private_key");
-    const values = {
-      Cert: withLineEnd(textAt(fields, "certificate")),
-      Key: withLineEnd(key),
-      CA: withLineEnd(textAt(fields, "issuing_ca")),
-      CAChain: chain instanceof List ? new List(chain.items, "string") : new List([], "string"),
-    };
-    const inner = new Struct(certificateType, { ...values, Data: null });
-    return found(new Struct(certificateType, { ...values, Data: inner }), [key]);
+    return certificateAnswer(data as JsonObject);
   }
 
   #list(path: string): Answer {
@@ -155,6 +142,33 @@ export class VaultWorld {
   }
 }
 
+/** Converts the body of a response from Vault, which is undefined for status 404, to the answer that templates receive. */
+export function vaultAnswer(dependency: Dependency, response: unknown): Answer {
+  const body = response as JsonObject | undefined;
+  const data = (body?.["data"] ?? {}) as JsonObject;
+  if (dependency.kind === "secretList") return found(strings(textsOf(data["keys"] ?? null).sort(compareText)));
+  if (body === undefined) return absent;
+  // Every response has a new request id, which must not count as a change of the secret.
+  return dependency.kind === "certificate" ? certificateAnswer(data) : secretAnswer({ ...body, request_id: "" });
+}
+
+function secretAnswer(body: JsonObject): Answer {
+  return found(secretOf(body), textsOf([body["data"] ?? null, body["auth"] ?? null, body["wrap_info"] ?? null]));
+}
+
+function certificateAnswer(fields: JsonObject): Answer {
+  const chain = valueOfJson(fields["ca_chain"] ?? []);
+  const key = textAt(fields, "private_key");
+  const values = {
+    Cert: withLineEnd(textAt(fields, "certificate")),
+    Key: withLineEnd(key),
+    CA: withLineEnd(textAt(fields, "issuing_ca")),
+    CAChain: chain instanceof List ? new List(chain.items, "string") : new List([], "string"),
+  };
+  const inner = new Struct(certificateType, { ...values, Data: null });
+  return found(new Struct(certificateType, { ...values, Data: inner }), [key]);
+}
+
 function apiError(method: string, path: string, code: number, message: string): string {
   return `Error making API request.\n\nURL: ${method} $VAULT_ADDR/v1/${path}\nCode: ${code}. Errors:\n\n* ${message}`;
 }
@@ -165,18 +179,18 @@ function withLineEnd(pem: string): string {
 
 function recordedAnswer({ method, path, status, response }: RecordedAnswer): Answer {
   if (status >= 400 || response === null) return refused(apiError(method, path, status, "the request failed"));
-  return found(secretOf(response), textsOf(response["data"] ?? null));
+  return secretAnswer(response);
 }
 
 /** Converts the body of a response from Vault to the value that templates receive. */
 function secretOf(answer: JsonObject): Struct {
-  const warnings = valueOf(answer["warnings"] ?? null);
+  const warnings = valueOfJson(answer["warnings"] ?? null);
   return new Struct(secretType, {
     RequestID: textAt(answer, "request_id"),
     LeaseID: textAt(answer, "lease_id"),
     LeaseDuration: int(numberAt(answer, "lease_duration")),
     Renewable: answer["renewable"] === true,
-    Data: valueOf(answer["data"] ?? null),
+    Data: valueOfJson(answer["data"] ?? null),
     Warnings: warnings instanceof List ? new List(warnings.items, "string") : new List([], "string"),
     Auth: authOf(answer["auth"] as JsonObject | null | undefined),
     WrapInfo: wrapOf(answer["wrap_info"] as JsonObject | null | undefined),
@@ -198,8 +212,8 @@ function authOf(auth: JsonObject | null | undefined): Value {
   return new Struct(secretAuthType, {
     ClientToken: textAt(auth, "client_token"),
     Accessor: textAt(auth, "accessor"),
-    Policies: valueOf(auth["policies"] ?? []),
-    Metadata: valueOf(auth["metadata"] ?? {}),
+    Policies: valueOfJson(auth["policies"] ?? []),
+    Metadata: valueOfJson(auth["metadata"] ?? {}),
     LeaseDuration: int(numberAt(auth, "lease_duration")),
     Renewable: auth["renewable"] === true,
   });
@@ -215,19 +229,10 @@ function wrapOf(wrap: JsonObject | null | undefined): Value {
   });
 }
 
-/** Converts JSON from Vault. Numbers keep the digits with which they were written. */
-function valueOf(json: Json): Value {
-  if (json === null || typeof json === "string" || typeof json === "boolean") return json;
-  if (typeof json === "number") return new JsonNumber(String(json));
-  if (json instanceof ExactNumber) return new JsonNumber(json.literal);
-  if (Array.isArray(json)) return new List(json.map((item: Json) => valueOf(item)));
-  const made = new GoMap();
-  for (const [key, value] of Object.entries(json as JsonObject)) made.entries.set(key, valueOf(value));
-  return made;
-}
-
 function textsOf(json: Json): string[] {
   if (typeof json === "string") return [json];
-  if (json === null || typeof json !== "object" || json instanceof ExactNumber) return [];
+  if (typeof json === "number") return [String(json)];
+  if (json instanceof ExactNumber) return [json.literal];
+  if (json === null || typeof json !== "object") return [];
   return Object.values(json).flatMap((value) => textsOf(value as Json));
 }
