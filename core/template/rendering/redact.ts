@@ -13,7 +13,7 @@ export function redact(failure: Failure, secrets: readonly string[], source: str
     .filter((secret) => secret !== "")
     .sort((left, right) => right.length - left.length);
   if (known.length === 0) return failure;
-  const cleaned = (text: string): string => redactDerived(known.reduce(replaceSecret, text), source);
+  const cleaned = (text: string): string => known.reduce(replaceSecret, redactDerived(text, source));
   return {
     ...failure,
     message: cleaned(failure.message),
@@ -23,24 +23,31 @@ export function redact(failure: Failure, secrets: readonly string[], source: str
 
 /** Removes secrets from a text, such as the name of a dependency. */
 export function withoutSecrets(text: string, secrets: readonly string[]): string {
-  return secrets.filter((secret) => secret !== "").reduce(replaceSecret, text);
+  const candidates = secrets.filter((secret) => secret !== "" && secret.length <= text.length);
+  return candidates.sort((left, right) => right.length - left.length).reduce(replaceSecret, text);
 }
 
-const QUOTED = /"((?:[^"\\]|\\.)*)"|`([^`]*)`|'([^']*)'/g;
+/** A message that was cut off because of its length may end inside a quoted text. */
+const QUOTED = /"((?:[^"\\]|\\.)*)(?:"|$)|`([^`]*)(?:`|$)|(?<!\w)'([^']*)'/g;
+/** These messages continue with a value that has no quotes. */
+const UNQUOTED =
+  /(can't iterate over|can't use|non-comparable type|improper constraint:|explode:|password template|out of range:|yaml:(?: line \d+:)?) .*/s;
+/** The reason follows `at <NODE>` in messages of Go templates, and the position in those of Handlebars. */
+const REASON = />: |execute: template: :[\d:]+ (?!executing)/;
 
 /**
- * Removes quoted texts that may have been computed from a secret. Messages end in `at <NODE>: REASON`. Only the reason
- * is searched, because the node is quoted from the template's source.
+ * Removes texts that may have been computed from a secret. Only the reason is searched, because the rest of the message
+ * is quoted from the template's source.
  */
 function redactDerived(text: string, source: string): string {
-  const reason = text.indexOf(">: ");
+  const reason = text.search(REASON);
   if (reason === -1) return text;
   const shown = text.slice(reason).replace(QUOTED, (whole: string, ...found: unknown[]) => {
     const inner = found.slice(0, 3).find((one) => typeof one === "string") as string;
-    const isHarmless = inner.length < 2 || inner.includes(MARK) || source.includes(inner);
+    const isHarmless = inner.length < 2 || source.includes(inner);
     return isHarmless ? whole : whole.charAt(0) + MARK + whole.charAt(0);
   });
-  return text.slice(0, reason) + shown;
+  return text.slice(0, reason) + shown.replace(UNQUOTED, `$1 ${MARK}`);
 }
 
 function replaceSecret(text: string, secret: string): string {
