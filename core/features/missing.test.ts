@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { Job, Service, Template, VolumeRequest } from "#core/model";
+import { Job, Service, TaskArtifact, VolumeRequest } from "#core/model";
 import { empty } from "#core/schema";
 import { decodeJson } from "#core/wire";
 import { sampleGroup, sampleJob, sampleTask } from "#test/support";
@@ -15,7 +15,10 @@ test("an ordinary job needs no missing feature", () => {
 test("each missing block is listed once, with its place in the job and in the API", () => {
   const task = sampleTask({
     driver: "lxc",
-    templates: [empty(Template, { embeddedTmpl: '{{ key "a" }}' }), empty(Template, { embeddedTmpl: '{{ key "a" }}' })],
+    artifacts: [
+      empty(TaskArtifact, { getterSource: "hg::repository" }),
+      empty(TaskArtifact, { getterSource: "hg::repository" }),
+    ],
   });
   const group = sampleGroup({
     tasks: [sampleTask(), task],
@@ -27,10 +30,10 @@ test("each missing block is listed once, with its place in the job and in the AP
   expect(missing.filter(({ effect }) => effect === "fails").map(({ field, title }) => `${field}: ${title}`)).toEqual([
     'Job.TaskGroups[0].Volumes["data"]: volume "data"',
     'Job.TaskGroups[0].Tasks[1].Driver: driver = "lxc"',
-    "Job.TaskGroups[0].Tasks[1].Templates[0]: template",
+    "Job.TaskGroups[0].Tasks[1].Artifacts[0]: artifact",
   ]);
   expect(describeMissing(missing.at(-1)!, "web")).toBe(
-    `template (job "web", group ${JSON.stringify(group.name)}, task ${JSON.stringify(task.name)})`,
+    `artifact (job "web", group ${JSON.stringify(group.name)}, task ${JSON.stringify(task.name)})`,
   );
 });
 

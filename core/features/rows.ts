@@ -1,5 +1,4 @@
 import type { VolumeRequest } from "#core/model";
-import { readsConsul, readsVault } from "./template-calls.ts";
 
 /** A feature that a job may ask for and that this version lacks. */
 export interface Row {
@@ -30,15 +29,6 @@ const replacedBy = (block: string, name: string) =>
     explanation: `ignores this old setting. Set ${name} in a disconnect block instead`,
   }) as const;
 
-const templateThat = (isWanted: typeof readsConsul, what: string): Row => ({
-  in: "task",
-  block: "template",
-  path: "templates",
-  effect: "fails",
-  isWanted,
-  explanation: `cannot read ${what} in templates yet. They can use nomadService, nomadServices, nomadVar, file and env`,
-});
-
 export const rows: readonly Row[] = [
   {
     in: "group",
@@ -49,8 +39,6 @@ export const rows: readonly Row[] = [
     explanation: 'does not support CSI volumes yet. Use a volume with type = "host"',
   },
   { in: "group", block: "service.connect", path: "services.connect", effect: "fails" },
-  templateThat(readsConsul, "from Consul"),
-  templateThat(readsVault, "from Vault"),
   {
     in: "task",
     block: "artifact",

@@ -38,6 +38,7 @@ export {
   type ServiceCheckDraft,
   type ServiceWeightsDraft,
 } from "./service.ts";
+export { TemplateSource, TemplateStatus } from "./template-status.ts";
 export { CheckResult } from "./check-result.ts";
 export {
   AllocationServices,

@@ -15,7 +15,7 @@ export type { ParsedTemplate } from "./dialects/template.ts";
 export { parseTemplate } from "./dialects/go.ts";
 export { parseHandlebars } from "./dialects/handlebars.ts";
 export type { Delimiters } from "./syntax/lexer.ts";
-export { TemplateCache, type TemplateText } from "./rendering/cache.ts";
+export { dialectOf, TemplateCache, type TemplateText } from "./rendering/cache.ts";
 export { checkTemplate, problemAtPosition, problemOf, type TemplateProblem } from "./rendering/check.ts";
 export { type Pass, render, renderWith } from "./rendering/render.ts";
 export { renderTemplate } from "./rendering/render-answer.ts";
@@ -31,6 +31,8 @@ export {
   variableAnswer,
   variableListAnswer,
 } from "./world/nomad.ts";
+export { consulAnswer, keyFolderOf } from "./world/consul-answers.ts";
+export { vaultAnswer } from "./world/vault.ts";
 export { type WorldData, worldOf } from "./world/world.ts";
 
 // The machine that a template sees, and the limits of one rendering.
@@ -51,5 +53,6 @@ export {
   type SetMember,
   TemplateSet,
 } from "./rendering/template-set.ts";
+export { withoutSecrets } from "./rendering/redact.ts";
 export { parseEnvFile } from "./rendering/env-file.ts";
 export { type CertificateRequest, makeCertificate } from "./certificates/certificate.ts";

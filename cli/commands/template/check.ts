@@ -1,7 +1,7 @@
 import { type Command, type Context, fail, failUsage } from "#cli/shell";
 import { checkTemplate } from "#core/template";
 import { explainProblem } from "./explain.ts";
-import { delimitersOf, dialectOf, readText, sourceFlags } from "./source.ts";
+import { chosenDialect, delimitersOf, readText, sourceFlags } from "./source.ts";
 
 export const command: Command = {
   path: ["template", "check"],
@@ -18,10 +18,10 @@ async function run(context: Context): Promise<number> {
   if (args.length === 0) return failUsage(context, "This command takes at least one argument: <file>");
   let wrong = 0;
   for (const file of args) {
-    const dialect = dialectOf(flags.text("dialect"), file);
-    if (!dialect.ok) return fail(context, "", dialect.failure);
     const source = await readText(file);
     if (!source.ok) return fail(context, "", source.failure);
+    const dialect = chosenDialect(context, file, source.value);
+    if (!dialect.ok) return fail(context, "", dialect.failure);
     const problems = checkTemplate(source.value, {
       file,
       dialect: dialect.value,

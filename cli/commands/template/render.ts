@@ -16,7 +16,7 @@ import {
 import { type Command, type Context, fail, failUsage } from "#cli/shell";
 import { explain, explainProblem } from "./explain.ts";
 import { localHost } from "./host.ts";
-import { delimitersOf, dialectOf, readData, readText, sourceFlags } from "./source.ts";
+import { chosenDialect, delimitersOf, readData, readText, sourceFlags } from "./source.ts";
 
 export const command: Command = {
   path: ["template", "render"],
@@ -131,7 +131,7 @@ function refuse({ io }: Context, failure: Failure, source: string): number {
 }
 
 function parse(context: Context, { file, source, data }: Rendering): Result<ParsedTemplate> {
-  const dialect = dialectOf(context.flags.text("dialect"), file);
+  const dialect = chosenDialect(context, file, source);
   if (!dialect.ok) return dialect;
   if (dialect.value === "handlebars") return parseHandlebars(source, { file });
   return parseTemplate(source, { file, delimiters: delimitersOf(context, data.options) });

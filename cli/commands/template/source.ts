@@ -1,6 +1,6 @@
 import { readFile } from "node:fs/promises";
 import { err, ok, type Result } from "#core/base";
-import type { Delimiters, Dialect, WorldData } from "#core/template";
+import { type Delimiters, type Dialect, dialectOf, type WorldData } from "#core/template";
 import { parseJson } from "#core/wire";
 import type { Context, Flag } from "#cli/shell";
 
@@ -10,7 +10,7 @@ export const sourceFlags: readonly Flag[] = [
     name: "dialect",
     type: "text",
     value: "go|handlebars",
-    help: "Language of the template. The default is handlebars for files that end in .hbs, otherwise go.",
+    help: "Language of the template. The default is handlebars for files that end in .hbs or begin with {{!,\notherwise go.",
   },
   { name: "left-delimiter", type: "text", value: "text", help: "The text that starts an action. The default is {{." },
   { name: "right-delimiter", type: "text", value: "text", help: "The text that ends an action. The default is }}." },
@@ -32,9 +32,9 @@ export async function readText(path: string): Promise<Result<string>> {
   }
 }
 
-/** Returns the dialect with this name. Without a name, files that end in `.hbs` or `.handlebars` are Handlebars. */
-export function dialectOf(name: string | undefined, file: string): Result<Dialect> {
-  if (name === undefined) return ok(/\.(hbs|handlebars)$/.test(file) ? "handlebars" : "go");
+/** Returns the dialect that `-dialect` names, or else the one that a node would choose. */
+export function chosenDialect({ flags }: Context, file: string, source: string): Result<Dialect> {
+  const name = flags.text("dialect") ?? dialectOf(file, source, flags.text("left-delimiter"));
   if (name === "go") return ok("go");
   if (name === "handlebars") return ok("handlebars");
   return err("bad_request", `the dialect is go or handlebars, not ${name}`);

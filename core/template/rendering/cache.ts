@@ -56,3 +56,9 @@ export class TemplateCache {
     }
   }
 }
+
+/** A template is written in Handlebars if its file says so, or if it begins with a Handlebars comment, which Go refuses. */
+export function dialectOf(file: string, source: string, leftDelimiter = "{{"): TemplateText["dialect"] {
+  const beginsWithComment = leftDelimiter === "{{" && source.trimStart().startsWith("{{!");
+  return beginsWithComment || /\.(hbs|handlebars)$/.test(file) ? "handlebars" : "go";
+}

@@ -50,6 +50,9 @@ export type SetEffect =
   | { readonly kind: "script"; readonly id: string; readonly script: ChangeCommand; readonly splayMs: number }
   | { readonly kind: "failed"; readonly id: string; readonly failure: Failure };
 
+/** The time of a change, or `urgent` for a change that is rendered without a quiet period. */
+type ChangeTime = number | "urgent";
+
 interface MemberState {
   readonly member: SetMember;
   used: ReadonlyMap<string, Dependency>;
@@ -57,11 +60,14 @@ interface MemberState {
   /** The output that was written last, or undefined if there is none yet. */
   output: string | undefined;
   isStale: boolean;
+  isUrgent: boolean;
+  /** Whether the next output is written even if it has not changed, which repairs a damaged file. */
+  mustWrite: boolean;
   /**
    * The answers that arrived while the template was being rendered, with their times. They are undefined while the
    * template is not being rendered.
    */
-  late: Map<string, number> | undefined;
+  late: Map<string, ChangeTime> | undefined;
   /** The time at which the first answer arrived that the output does not contain yet. */
   firstChangeMs: number | undefined;
   lastChangeMs: number | undefined;
@@ -96,6 +102,8 @@ export class TemplateSet {
       missing: [],
       output: undefined,
       isStale: true,
+      isUrgent: false,
+      mustWrite: false,
       late: undefined,
       firstChangeMs: undefined,
       lastChangeMs: undefined,
@@ -119,14 +127,34 @@ export class TemplateSet {
 
   /**
    * Stores a new answer. The owner must not report an answer that equals the last one, and should call `due`
-   * afterwards.
+   * afterwards. The first answer has no quiet period, because the change that made the template ask for it has had one.
    */
-  receive(dependency: Dependency, answer: Answer, nowMs: number): void {
+  receive(dependency: Dependency, answer: Answer, changeTime: ChangeTime): void {
+    const time = this.#answers.has(dependency.name) ? changeTime : "urgent";
     this.#answers.set(dependency.name, answer);
     for (const state of this.#states) {
-      state.late?.set(dependency.name, nowMs);
-      if (state.used.has(dependency.name)) makeStale(state, nowMs);
+      state.late?.set(dependency.name, time);
+      if (state.used.has(dependency.name)) makeStale(state, time);
     }
+  }
+
+  /** Makes all templates due, except those that are rendered only once. */
+  invalidate(): void {
+    for (const state of this.#states) {
+      makeStale(state, "urgent");
+      state.mustWrite = true;
+    }
+  }
+
+  /** Returns the dependencies of a template's last rendering, and whether a change is not rendered yet. */
+  inspect(id: string): { used: readonly Dependency[]; missing: readonly Dependency[]; isPending: boolean } {
+    const state = this.#states.find(({ member }) => member.id === id);
+    assert(state !== undefined, "the template belongs to the set");
+    return {
+      used: [...state.used.values()],
+      missing: state.missing,
+      isPending: state.isStale || state.late !== undefined,
+    };
   }
 
   /** Returns when `due` should be called again if no answer arrives before then. */
@@ -146,6 +174,7 @@ export class TemplateSet {
     );
     for (const state of due) {
       state.isStale = false;
+      state.isUrgent = false;
       state.firstChangeMs = undefined;
       state.lastChangeMs = undefined;
       state.late = new Map();
@@ -173,7 +202,7 @@ export class TemplateSet {
 
   /** Whether a template must be rendered now. Until every template has been rendered once, changes are not delayed. */
   #isDue(state: MemberState, nowMs: number): boolean {
-    if (!this.#isReady) return true;
+    if (!this.#isReady || state.isUrgent) return true;
     const due = dueMs(state);
     return due === undefined || nowMs >= due;
   }
@@ -189,7 +218,7 @@ export class TemplateSet {
       return false;
     }
     const isChanged = this.#accept(state, pass.value, effects);
-    for (const [name, timeMs] of late) if (state.used.has(name)) makeStale(state, timeMs);
+    for (const [name, time] of late) if (state.used.has(name)) makeStale(state, time);
     return isChanged;
   }
 
@@ -199,7 +228,9 @@ export class TemplateSet {
     if (pass.output === undefined) return false;
     const isChanged = pass.output !== state.output;
     state.output = pass.output;
-    if (isChanged) effects.push({ kind: "write", id: state.member.id, output: pass.output, files: pass.writes });
+    if (isChanged || state.mustWrite)
+      effects.push({ kind: "write", id: state.member.id, output: pass.output, files: pass.writes });
+    state.mustWrite = false;
     return isChanged;
   }
 
@@ -224,11 +255,14 @@ export class TemplateSet {
   }
 }
 
-function makeStale(state: MemberState, timeMs: number): void {
+function makeStale(state: MemberState, time: ChangeTime): void {
   if (state.member.isOnce && state.output !== undefined) return;
   state.isStale = true;
-  state.firstChangeMs ??= timeMs;
-  state.lastChangeMs = timeMs;
+  if (time === "urgent") state.isUrgent = true;
+  else {
+    state.firstChangeMs ??= time;
+    state.lastChangeMs = time;
+  }
 }
 
 function dueMs({ member, firstChangeMs, lastChangeMs }: MemberState): number | undefined {

@@ -248,6 +248,10 @@ export class AllocRunner {
     else this.#timers.disarm("schedules");
   }
 
+  get templates(): readonly Pick<TaskRunner, "name" | "templates">[] {
+    return [...this.#tasks.values()];
+  }
+
   hasTask(task: string): boolean {
     return this.#machine.task(task) !== undefined;
   }

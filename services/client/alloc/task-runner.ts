@@ -3,10 +3,12 @@ import { assert, failureOf, type Logger } from "#core/base";
 import { type EventDraft, events, type Exit, type TaskEffect, type TaskInput, type TaskMachine } from "#core/runner";
 import type { Driver, RunWatcher, StartResult } from "#client/driver/contract";
 import { allocPlaces, taskPlaces } from "#client/task";
+import type { TaskTemplates } from "#client/template";
 import type { AllocEnvironment, GroupInJob, TaskInJob } from "./contract.ts";
 import type { HookResult, TaskContext, TaskControl, TaskHook } from "./hooks/contract.ts";
 import { combined, type HookRunner } from "./hooks/hook-runner.ts";
 import { hookList } from "./hooks/list.ts";
+import { activeTemplates } from "./hooks/templates.ts";
 import type { SharedRun } from "./hooks/shared-run.ts";
 import { launchRequest, lostVariables, ownerOf, scopeOf, validate } from "./launch.ts";
 import type { NamedTimers } from "./named-timers.ts";
@@ -51,6 +53,10 @@ export class TaskRunner implements TaskControl {
 
   get name(): string {
     return this.#machine.spec.name;
+  }
+
+  get templates(): TaskTemplates | undefined {
+    return activeTemplates(this.#ending.signal);
   }
 
   get driver(): Driver {

@@ -13,7 +13,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { Job, Node, ParameterizedJobConfig, type Task, Template, WorkloadIdentity } from "#core/model";
+import { Job, Node, ParameterizedJobConfig, type Task, TaskArtifact, WorkloadIdentity } from "#core/model";
 import { empty } from "#core/schema";
 import {
   allocPlaces,
@@ -196,10 +196,10 @@ describe("features that are missing", () => {
 
   test("are named with their places in the job", () => {
     expect(
-      refusals({ templates: [empty(Template, { embeddedTmpl: '{{ key "a" }}' })] }, { volumes: { data: {} } }),
+      refusals({ artifacts: [empty(TaskArtifact, { getterSource: "hg::repository" })] }, { volumes: { data: {} } }),
     ).toEqual([
       'this version does not act on volume "data" (job "web", group "web")',
-      'this version does not act on template (job "web", group "web", task "main")',
+      'this version does not act on artifact (job "web", group "web", task "main")',
     ]);
   });
 });

@@ -1,7 +1,10 @@
+import { join } from "node:path";
 import type { Timers } from "#core/base";
 import type { Answer } from "#core/template";
+import { isWithin } from "#client/confined";
 import { FILE_BYTES_MAX, readInside, versionOf } from "./files.ts";
 import type { Sandbox } from "./protocol.ts";
+import { absolutePath } from "./sandbox.ts";
 
 const FILE_INTERVAL_MS = 2000;
 
@@ -16,9 +19,10 @@ export class FileWatches {
     this.#timers = timers;
   }
 
-  watch(path: string, onAnswer: (answer: Answer) => void): { stop(): void } {
+  watch(path: string, onAnswer: (answer: Answer) => void): { stop(): void; refresh(): void } {
     let known: string | undefined;
     const look = (): void => {
+      timer.cancel();
       timer = this.#timers.after(FILE_INTERVAL_MS, look);
       const version = versionOf(this.#sandbox, path);
       if (version !== known) onAnswer(this.#read(path));
@@ -29,7 +33,7 @@ export class FileWatches {
       timer.cancel();
       this.#lengths.delete(path);
     };
-    return { stop };
+    return { stop, refresh: look };
   }
 
   #read(path: string): Answer {
@@ -38,6 +42,7 @@ export class FileWatches {
     const content = readInside(this.#sandbox, path, FILE_BYTES_MAX - used);
     if (!content.ok) return { kind: "error", message: content.failure.message };
     this.#lengths.set(path, content.value.length);
-    return { kind: "value", value: content.value };
+    const isSecret = isWithin(join(this.#sandbox.base, "secrets"), absolutePath(this.#sandbox, path));
+    return { kind: "value", value: content.value, secrets: isSecret ? [content.value.trim()] : [] };
   }
 }

@@ -1,8 +1,15 @@
 import { createHash } from "node:crypto";
-import { type Answer, encodeAnswer, type Pass } from "#core/template";
+import type { Pass } from "#core/template";
 
-/** For each template, the hashes of the values that it was last rendered from, and of the result. */
-export type TemplateMarks = Readonly<Record<string, { readonly inputs: string; readonly output: string }>>;
+interface LastChange {
+  readonly timeMs: number;
+  readonly reason: string;
+}
+
+/** For each template, the hashes of the values that it was last rendered from and of the result, and its last change. */
+export type TemplateMarks = Readonly<
+  Record<string, { readonly inputs: string; readonly output: string; readonly change?: LastChange | undefined }>
+>;
 
 /**
  * Compares renderings with those of the last agent. A template that contains the time or a random password has a different
@@ -29,26 +36,29 @@ export class TemplateHistory {
     return this.wasRendered(id) && this.#earlier[id]?.output !== this.#marks[id]?.output;
   }
 
-  /** Notes a rendering. Returns it with the content of the existing file if that is still valid. */
-  note(
-    id: string,
-    source: string,
-    pass: Pass,
-    answers: ReadonlyMap<string, Answer>,
-    readFile: () => string | undefined,
-  ): Pass {
-    if (pass.output === undefined) return pass;
-    const values = pass.used.flatMap(({ name }) => answers.get(name) ?? []).map(encodeAnswer);
-    const inputs = hashOf([source, values]);
+  isLastOutput(id: string, content: string | undefined): boolean {
+    return content !== undefined && hashOf(content) === this.#marks[id]?.output;
+  }
+
+  /** Notes a complete rendering. Returns it with the content of the existing file if that is still valid. */
+  note(id: string, inputs: string, pass: Pass, readFile: () => string | undefined, explain: () => LastChange): Pass {
     const mark = this.#marks[id];
     const existing = mark?.inputs === inputs ? readFile() : undefined;
-    if (existing !== undefined && hashOf(existing) === mark?.output) return { ...pass, output: existing, writes: [] };
-    this.#marks = { ...this.#marks, [id]: { inputs, output: hashOf(pass.output) } };
+    if (this.isLastOutput(id, existing)) return { ...pass, output: existing, writes: [] };
+    const output = hashOf(pass.output);
+    this.#marks = {
+      ...this.#marks,
+      [id]: { inputs, output, change: output === mark?.output ? mark.change : explain() },
+    };
     return pass;
   }
 }
 
 export function hashOf(value: unknown): string {
+  return digestOf(value).hash;
+}
+
+export function digestOf(value: unknown): { readonly hash: string; readonly length: number } {
   const text = JSON.stringify(value, (_, item: unknown) => (typeof item === "bigint" ? String(item) : item));
-  return createHash("sha256").update(text).digest("base64");
+  return { hash: createHash("sha256").update(text).digest("base64"), length: text.length };
 }

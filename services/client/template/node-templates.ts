@@ -5,7 +5,7 @@ import { addressesOfInterfaces, deniedByDefault } from "#core/template";
 import { type QueryOptions, SharedQueries } from "./queries.ts";
 import { rendererLimits, TemplateRenderer } from "./renderer.ts";
 import type { TemplateSettings } from "./settings.ts";
-import { liveSources } from "./sources.ts";
+import { liveSources, type TaskAccess } from "./sources.ts";
 import { TaskTemplates, type TemplatesOfTask } from "./task-templates.ts";
 import { type ReadingTask, watchVariable } from "./variables.ts";
 
@@ -55,7 +55,7 @@ export class NodeTemplates {
     });
   }
 
-  prepare(reading: ReadingTask, task: TemplatesOfTask): Result<TaskTemplates> {
+  prepare(reading: TaskAccess, task: TemplatesOfTask): Result<TaskTemplates> {
     return TaskTemplates.prepare({
       ...this.#options,
       ...task,

@@ -1,5 +1,6 @@
 import {
   err,
+  type Failure,
   failureOf,
   type Logger,
   ok,
@@ -9,6 +10,7 @@ import {
   type TimerHandle,
   type Timers,
 } from "#core/base";
+import type { SourceWatch } from "./task-watches.ts";
 
 export interface ApiAnswer {
   readonly text: string;
@@ -58,7 +60,7 @@ export class SharedQueries {
   }
 
   /** `denied` is called only before the first answer. A task that loses a permission keeps the values that it has. */
-  watch(path: string, listener: Listener, denied?: DenialListener): { stop(): void } {
+  watch(path: string, listener: Listener, denied?: DenialListener): SourceWatch {
     const query = this.#queries.get(path) ?? new Query(path, this.#options, this.#blocking);
     this.#queries.set(path, query);
     query.add(listener, denied);
@@ -67,13 +69,14 @@ export class SharedQueries {
       this.#queries.delete(path);
       query.stop();
     };
-    return { stop };
+    return { stop, condition: () => ({ problem: query.problem }) };
   }
 }
 
 /** Repeats a request until it is stopped. While no server answers, tasks keep the values that they have. */
 class Query {
   readonly listeners = new Set<Listener>();
+  problem: Failure | undefined;
   #unanswered = new WeakMap<Listener, DenialListener>();
   readonly #path: string;
   readonly #options: QueryOptions;
@@ -112,6 +115,7 @@ class Query {
     const read = await this.#read().catch((thrown: unknown) => err("unavailable", failureOf(thrown).message));
     this.#timer.cancel();
     if (this.listeners.size === 0) return;
+    this.problem = read.ok ? undefined : read.failure;
     this.#failures = read.ok ? 0 : this.#failures + 1;
     const pauseMs = Math.min(usualMs * 2 ** this.#failures, PAUSE_MS_MAX) * (1 - random.fraction() / 2);
     this.#timer = timers.after(Math.ceil(pauseMs), () => void this.#ask());

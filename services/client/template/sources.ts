@@ -2,43 +2,52 @@ import { product } from "#core/base";
 import {
   type Answer,
   type Dependency,
-  encodeAnswer,
   type RegistrationData,
   serviceAnswer,
   serviceNamesAnswer,
   variableAnswer,
   variableListAnswer,
 } from "#core/template";
-import { hashOf } from "./history.ts";
+import type { TaskSecrets } from "#client/vault";
+import { watchConsul, type WatchConsul } from "./consul-source.ts";
 import type { SharedQueries } from "./queries.ts";
-import type { DependencySources } from "./task-templates.ts";
+import { type DependencySources, type OnAnswer, originOf, refusedWatch, type SourceWatch } from "./task-watches.ts";
+import { type VaultDependency, watchVault } from "./vault-source.ts";
 import { type Reader, type ReadingTask, watchVariable, watchVariables } from "./variables.ts";
 
 type NamespaceRows = readonly { readonly Services: readonly RegistrationData[] }[];
 
-/** Provides the services and variables of a task's namespace to its templates. */
-export function liveSources(queries: SharedQueries, task: ReadingTask, region: string): DependencySources {
+/** A task, with its own access to Consul and Vault. */
+export interface TaskAccess extends ReadingTask {
+  readonly consul: WatchConsul;
+  readonly vault: TaskSecrets | undefined;
+}
+
+const NO_VAULT = "the task has no token for Vault; add a vault block to it";
+
+/** Provides the values of Consul, Vault and the servers to the templates of a task. */
+export function liveSources(queries: SharedQueries, task: TaskAccess, region: string): DependencySources {
   return {
     watch(dependency, onAnswer) {
+      const origin = originOf(dependency);
+      if (origin === "consul") return watchConsul(task.consul, dependency, onAnswer);
+      if (origin === "vault")
+        return task.vault
+          ? watchVault(task.vault, dependency as VaultDependency, onAnswer)
+          : refusedWatch(NO_VAULT, onAnswer);
       const message = refusalOf(dependency, task.allocation.namespace, region);
-      if (message !== undefined) {
-        queueMicrotask(() => onAnswer({ kind: "error", message }));
-        return { stop: () => undefined };
-      }
-      let known = "";
+      if (message !== undefined) return refusedWatch(message, onAnswer);
       const denied = (reason: string): void => onAnswer({ kind: "error", message: reason });
-      return follow({ queries, task, denied }, dependency, (answer) => {
-        const hash = hashOf(encodeAnswer(answer));
-        if (hash !== known) onAnswer(answer);
-        known = hash;
-      });
+      return follow({ queries, task, denied }, dependency, onAnswer);
     },
   };
 }
 
-function follow(reader: Reader, dependency: Dependency, onAnswer: (answer: Answer) => void): { stop(): void } {
+function follow(reader: Reader, dependency: Dependency, onAnswer: OnAnswer): SourceWatch {
   if (dependency.kind === "variable")
-    return watchVariable(reader, dependency.path, (variable) => onAnswer(variableAnswer(variable)));
+    return watchVariable(reader, dependency.path, (variable) =>
+      onAnswer(variableAnswer(variable), { version: variable && `index ${variable.modifyIndex}` }),
+    );
   if (dependency.kind === "variableList")
     return watchVariables(reader, dependency.prefix, (listed) => onAnswer(variableListAnswer(listed)));
   const list = dependency.kind === "nomadService" ? `service/${encodeURIComponent(dependency.service)}` : "services";
@@ -58,18 +67,11 @@ function answerOf(dependency: Dependency, rows: unknown): Answer {
   );
 }
 
-/** A task would wait forever for a value that cannot arrive, so it fails with the reason instead. */
 function refusalOf(dependency: Dependency, namespace: string, region: string): string | undefined {
-  const cannotRead = (what: string): string =>
-    `${product.displayName} ${product.version} cannot read ${what} in templates yet`;
-  if (dependency.kind === "nomadService" || dependency.kind === "nomadServices")
-    return ["", region].includes(dependency.region) ? undefined : cannotRead("from other regions");
-  if (dependency.kind === "variable" || dependency.kind === "variableList") {
-    if (dependency.region !== region) return cannotRead("from other regions");
-    // A list of all namespaces contains what the task may read.
-    if (dependency.namespace === namespace || (dependency.kind === "variableList" && dependency.namespace === "*"))
-      return undefined;
-    return `a task can read only the variables of its own namespace; copy the variable to ${JSON.stringify(namespace)}`;
-  }
-  return cannotRead(["secret", "secretList", "certificate"].includes(dependency.kind) ? "from Vault" : "from Consul");
+  if ("region" in dependency && !["", region].includes(dependency.region))
+    return `${product.displayName} ${product.version} cannot read from other regions in templates yet`;
+  if (!("namespace" in dependency) || dependency.namespace === namespace) return undefined;
+  // A list of all namespaces contains what the task may read.
+  if (dependency.kind === "variableList" && dependency.namespace === "*") return undefined;
+  return `a task can read only the variables of its own namespace; copy the variable to ${JSON.stringify(namespace)}`;
 }

@@ -123,6 +123,53 @@ test("a change sends a signal or runs a script if the template asks for it", asy
   expect(await play.next(2)).toEqual(["signal SIGUSR1", "script /bin/reload"]);
 });
 
+test("a change that leads to a new value has only one quiet period, and renders only its own template", async () => {
+  const play = new Play(
+    { embeddedTmpl: '{{ key (key "a") }}', destPath: "local/out", wait },
+    { embeddedTmpl: "fixed", destPath: "local/fixed" },
+  );
+  await play.next(1);
+  play.say("kv.block(a)", value("a"));
+  await play.next(1);
+  play.say("kv.block(a)", value("b"));
+  await play.time.pass(50);
+  expect(await play.next(1)).toEqual(["watch kv.block(b)"]);
+  play.say("kv.block(b)", value("new"));
+  expect(await play.next(1)).toEqual(["restart {}"]);
+  expect(play.templates.status("t")).toMatchObject([
+    { renderings: 2, changeReason: "kv.block(a) changed" },
+    { renderings: 1, changeReason: "first rendering" },
+  ]);
+});
+
+test("a task keeps its file when a value disappears, and an event names the value", async () => {
+  const play = new Play({ embeddedTmpl: '{{ key "a" }}', destPath: "local/out", wait });
+  await play.next(1);
+  play.say("kv.block(a)", value("1"));
+  await play.next(1);
+  play.say("kv.block(a)", { kind: "absent" });
+  await play.templates.renderNow();
+  await play.time.pass(3000);
+  expect([play.lines, written("local/out")]).toEqual([["Missing: kv.block(a)"], "1"]);
+});
+
+test("a task that starts during the splay is not restarted for the same change", async () => {
+  const play = new Play({ embeddedTmpl: '{{ key "a" }}', destPath: "local/out", splayNs: 5e9 });
+  await play.next(1);
+  play.say("kv.block(a)", value("1"));
+  await play.next(1);
+  play.say("kv.block(a)", value("2"));
+  await play.templates.renderNow();
+  play.templates.starting();
+  await play.time.pass(5000);
+  expect([play.lines, written("local/out")]).toEqual([[], "2"]);
+});
+
+test("a task fails if its templates ask Consul too many questions", async () => {
+  const play = new Play({ embeddedTmpl: "{{ range loop 1025 }}{{ key (print .) }}{{ end }}", destPath: "local/out" });
+  expect((await play.next(1)).at(-1)).toContain("at most 1024 queries to Consul");
+});
+
 test("a file that a template reads is checked for changes", async () => {
   writeFileSync(join(root, "task/local/in"), "one");
   const play = new Play({ embeddedTmpl: '{{ file "local/in" }}', destPath: "local/out", wait });

@@ -1,40 +1,26 @@
-import { type Clock, err, ok, type Random, type Result, type TimerHandle, type Timers } from "#core/base";
-import type { Template } from "#core/model";
+import { err, ok, type Random, type Result, type TimerHandle, type Timers } from "#core/base";
+import type { Template, TemplateStatus } from "#core/model";
 import {
   type Answer,
-  type Change,
   type ChangeCommand,
   type Dependency,
   missingText,
-  type NetworkAddress,
   parseEnvFile,
   type Pass,
   type SetEffect,
-  type SetMember,
   TemplateSet,
-  type TemplateText,
-  type VariableScope,
+  withoutSecrets,
 } from "#core/template";
 import { type FileAccess, isWithin, type Owner, writeInside } from "#client/confined";
 import { FileWatches } from "./file-watches.ts";
-import { readInside } from "./files.ts";
-import { TemplateHistory, type TemplateMarks } from "./history.ts";
-import type { RenderSettings, Sandbox } from "./protocol.ts";
-import { absolutePath, refusePath } from "./sandbox.ts";
-import { type TemplateSettings, waitOf } from "./settings.ts";
-
-/** Renders templates. `TemplateRenderer` implements this with a worker thread. */
-export interface Renderer {
-  render(text: TemplateText, answers: ReadonlyMap<string, Answer>, settings: RenderSettings): Promise<Result<Pass>>;
-}
-
-/**
- * Provides values from Consul, Vault and Nomad. `onAnswer` is called for the first answer and whenever the answer
- * changes.
- */
-export interface DependencySources {
-  watch(dependency: Dependency, onAnswer: (answer: Answer) => void): { stop(): void };
-}
+import type { TemplateMarks } from "./history.ts";
+import { type Item, itemOf, memberOf } from "./items.ts";
+import type { Sandbox } from "./protocol.ts";
+import { type RenderingOptions, Renderings } from "./renderings.ts";
+import { absolutePath } from "./sandbox.ts";
+import type { TemplateSettings } from "./settings.ts";
+import { refusalText, statusOf } from "./status.ts";
+import { type DependencySources, TaskWatches } from "./task-watches.ts";
 
 /** Carries out what the templates require of the task. */
 export interface TemplateObserver {
@@ -58,6 +44,8 @@ export interface TemplatesOfTask {
   /** The folder that all tasks of the allocation share. */
   readonly sharedDirectory: string;
   readonly environment: Readonly<Record<string, string>>;
+  /** The secrets that the task has from elsewhere, such as its tokens. Messages do not show them. */
+  readonly secrets?: readonly string[];
   /** Whether the task sees its folders as `/local`, `/secrets` and `/alloc`. */
   readonly isIsolated?: boolean;
   /** The owner of files whose template names none. */
@@ -69,28 +57,19 @@ export interface TemplatesOfTask {
   readonly observer: TemplateObserver;
 }
 
-export interface TaskTemplatesOptions extends TemplatesOfTask {
-  readonly addresses: readonly NetworkAddress[];
-  readonly variableScope?: VariableScope;
-  readonly denied: readonly string[];
+export interface TaskTemplatesOptions extends TemplatesOfTask, RenderingOptions {
   readonly settings?: TemplateSettings;
-  readonly renderer: Renderer;
   readonly sources: DependencySources;
-  readonly clock: Clock;
   readonly timers: Timers;
   readonly random: Random;
 }
 
-interface Item {
-  readonly id: string;
-  readonly block: Template;
-  readonly text: TemplateText;
-  readonly destination: string;
-}
-
 const MISSING_INTERVAL_MS = 3000;
-/** The number of services, variables and files that the templates of one task may use. */
-const WATCHES_MAX = 256;
+/** While more first answers than this are on their way, the templates are rendered only once in each pause. */
+const BURST_ANSWERS = 32;
+const BURST_PAUSE_MS = 2000;
+/** A request to render waits this long for fresh secrets, and as long again for the files. */
+const REQUEST_WAIT_MS = 4000;
 /** Excludes setuid and setgid, with which a job could create a program that runs as the file's owner. */
 const PERMISSIONS = 0o777;
 /** The agent keeps the sources and the results of all templates in memory. The limit applies to each of the two. */
@@ -99,7 +78,6 @@ const TOO_LARGE = `the templates of the task are together longer than ${TASK_BYT
 /** These files are parsed on the agent's main thread. Linux usually allows 2 MiB for variables and arguments together. */
 const ENV_BYTES_MAX = 1024 * 1024;
 const ENV_TOO_LARGE = `the environment files of the task are together longer than ${ENV_BYTES_MAX} bytes; pass long values in files`;
-const NS_PER_MS = 1_000_000;
 
 /** Manages the templates of one task: reads their sources, renders them, writes the results, and tells the observer. */
 export class TaskTemplates {
@@ -107,15 +85,21 @@ export class TaskTemplates {
   readonly #sandbox: Sandbox;
   readonly #items: ReadonlyMap<string, Item>;
   readonly #set: TemplateSet;
-  readonly #watches = new Map<string, { stop(): void }>();
+  readonly #watches: TaskWatches;
   readonly #environments = new Map<string, ReadonlyMap<string, string>>();
   readonly #timers = new Set<TimerHandle>();
   readonly #lengths = new Map<string, number>();
-  readonly #history: TemplateHistory;
-  readonly #files: FileWatches;
+  readonly #renderings: Renderings;
+  #request: Promise<void> | undefined;
+  #onIdle: (() => void) | undefined;
+  #missingTimer: TimerHandle | undefined;
+  #burstTimer: TimerHandle | undefined;
+  /** Whether a template that lacks a value continues with the file that an earlier agent has written. */
+  #keepsFiles = false;
+  #starts = 0;
   #undelivered = 0;
   #wake: TimerHandle | undefined;
-  #lastMissing = "";
+  #lastMissing: readonly string[] = [];
   #isRendering = false;
   #hasEnded = false;
 
@@ -123,10 +107,16 @@ export class TaskTemplates {
     this.#options = options;
     this.#sandbox = sandbox;
     this.#items = new Map(items.map((item) => [item.id, item]));
-    this.#history = new TemplateHistory(options.earlier ?? {});
-    this.#files = new FileWatches(sandbox, options.timers);
+    this.#renderings = new Renderings(options, sandbox);
+    this.#watches = new TaskWatches(options.sources, new FileWatches(sandbox, options.timers), options.clock, {
+      changed: (dependency, answer, isUrgent) => this.#receive(dependency, answer, isUrgent),
+      failed: (reason) => this.#fail(`Template failed: ${reason}`),
+    });
     const members = items.map((item) => memberOf(item, options.settings ?? {}));
-    this.#set = new TemplateSet(members, options.isRunning ? (id) => this.#history.hasChanged(id) : undefined);
+    this.#set = new TemplateSet(
+      members,
+      options.isRunning ? (id) => this.#renderings.history.hasChanged(id) : undefined,
+    );
   }
 
   /** Reads the sources of the templates. Fails if a source cannot be read, or if a path is outside the allocation. */
@@ -152,13 +142,46 @@ export class TaskTemplates {
 
   start(): void {
     this.#step();
-    this.#after(MISSING_INTERVAL_MS, () => this.#tellMissing());
+  }
+
+  /** Notes that the task starts with the newest files, so that it needs no restart or signal for earlier changes. */
+  starting(): void {
+    this.#starts++;
+  }
+
+  status(task: string): TemplateStatus[] {
+    const parts = { set: this.#set, watches: this.#watches, renderings: this.#renderings };
+    return statusOf(task, [...this.#items.values()], parts, this.#options.secrets ?? []);
+  }
+
+  /** Reads secrets without a lease again, and renders without a quiet period. Simultaneous requests share the work. */
+  renderNow(): Promise<void> {
+    return (this.#request ??= this.#renderOnRequest().finally(() => (this.#request = undefined)));
+  }
+
+  async #renderOnRequest(): Promise<void> {
+    await this.#briefly(this.#watches.refresh());
+    if (this.#hasEnded) return;
+    const idle = new Promise<void>((resolve) => (this.#onIdle = resolve));
+    this.#set.invalidate();
+    this.#step();
+    await this.#briefly(idle);
+  }
+
+  #briefly(work: Promise<unknown>): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = this.#options.timers.after(REQUEST_WAIT_MS, resolve);
+      void work.finally(() => {
+        timer.cancel();
+        resolve();
+      });
+    });
   }
 
   stop(): void {
     this.#hasEnded = true;
-    for (const watch of this.#watches.values()) watch.stop();
-    this.#watches.clear();
+    this.#watches.stop();
+    this.#onIdle?.();
     for (const timer of this.#timers) timer.cancel();
     this.#timers.clear();
     this.#wake?.cancel();
@@ -181,12 +204,38 @@ export class TaskTemplates {
     return timer;
   }
 
+  #noteMissing(): void {
+    if (this.#set.missing.length === 0) this.#lastMissing = [];
+    else if (!this.#hasEnded) this.#missingTimer ??= this.#after(MISSING_INTERVAL_MS, () => this.#tellMissing());
+  }
+
   #tellMissing(): void {
-    if (this.#set.isReady) return;
-    const text = missingText(this.#set.missing, this.#set.answers);
-    if (text !== "" && text !== this.#lastMissing) this.#options.observer.missing(`Missing: ${text}`);
-    this.#lastMissing = text;
-    this.#after(MISSING_INTERVAL_MS, () => this.#tellMissing());
+    this.#missingTimer = undefined;
+    const { missing, answers, isReady } = this.#set;
+    if (missing.length === 0) return;
+    const texts = [`Missing: ${missingText(missing, answers)}`, ...refusalText(this.#set, this.#watches)];
+    for (const text of texts) if (!this.#lastMissing.includes(text)) this.#options.observer.missing(this.#clean(text));
+    this.#lastMissing = texts;
+    this.#noteMissing();
+    if (isReady || !this.#options.isRunning || this.#keepsFiles) return;
+    // A source that is away must not keep a running task from learning of the changes in its other templates.
+    this.#keepsFiles = true;
+    this.#set.invalidate();
+    this.#step();
+  }
+
+  #receive(dependency: Dependency, answer: Answer, isUrgent: boolean): void {
+    this.#set.receive(dependency, answer, isUrgent ? "urgent" : this.#options.clock.monotonicMs());
+    this.#stepSoon();
+  }
+
+  /** Rendering after each of thousands of first answers would take quadratic time. */
+  #stepSoon(): void {
+    if (this.#watches.unanswered <= BURST_ANSWERS) return this.#step();
+    this.#burstTimer ??= this.#after(BURST_PAUSE_MS, () => {
+      this.#burstTimer = undefined;
+      this.#step();
+    });
   }
 
   /**
@@ -203,7 +252,8 @@ export class TaskTemplates {
       if (this.#hasEnded) return;
       this.#carryOut(this.#set.settle(passes));
       this.#tellDelivered();
-      this.#step();
+      this.#noteMissing();
+      this.#stepSoon();
     });
   }
 
@@ -212,7 +262,11 @@ export class TaskTemplates {
     const answers = new Map(this.#set.answers);
     const passes = new Map<string, Result<Pass>>();
     for (const id of ids) {
-      const pass = this.#withinBudget(id, await this.#renderOrKeep(this.#items.get(id) as Item, answers));
+      const keepsFile = this.#keepsFiles && !this.#set.isReady;
+      const pass = this.#withinBudget(
+        id,
+        await this.#renderings.render(this.#items.get(id) as Item, answers, keepsFile),
+      );
       passes.set(id, pass);
       if (!pass.ok || this.#hasEnded) break;
     }
@@ -231,32 +285,8 @@ export class TaskTemplates {
     return total <= TASK_BYTES_MAX ? pass : err("too_large", TOO_LARGE);
   }
 
-  async #renderOrKeep(item: Item, answers: ReadonlyMap<string, Answer>): Promise<Result<Pass>> {
-    const readFile = (): string | undefined => {
-      const content = readInside(this.#sandbox, item.destination);
-      return content.ok ? content.value : undefined;
-    };
-    const output = item.block.once && this.#history.wasRendered(item.id) ? readFile() : undefined;
-    // An empty file may be the result of a power failure, so it is rendered again.
-    if (output) return ok({ output, used: [], missing: [], missingAt: new Map(), writes: [], printed: "", steps: 0 });
-    const pass = await this.#render(item, answers);
-    return pass.ok ? ok(this.#history.note(item.id, item.text.source, pass.value, answers, readFile)) : pass;
-  }
-
-  #render({ text, block }: Item, answers: ReadonlyMap<string, Answer>): Promise<Result<Pass>> {
-    const { renderer, clock, environment, addresses, variableScope, denied } = this.#options;
-    return renderer.render(text, answers, {
-      nowMs: clock.nowMs(),
-      environment,
-      addresses,
-      variableScope,
-      failsOnMissingKey: block.errMissingKey,
-      denied,
-      sandbox: this.#sandbox,
-    });
-  }
-
   #sleep(): void {
+    if (this.#watches.unanswered === 0) this.#onIdle?.();
     this.#wake?.cancel();
     const wakeMs = this.#set.nextWakeMs();
     if (wakeMs === undefined) return;
@@ -275,11 +305,9 @@ export class TaskTemplates {
     const { observer } = this.#options;
     switch (effect.kind) {
       case "watch":
-        return this.#watch(effect.dependency);
+        return this.#watches.add(effect.dependency);
       case "unwatch":
-        this.#watches.get(effect.dependency.name)?.stop();
-        this.#watches.delete(effect.dependency.name);
-        return;
+        return this.#watches.remove(effect.dependency);
       case "write":
         return this.#write(effect);
       case "failed":
@@ -287,12 +315,17 @@ export class TaskTemplates {
       case "ready":
         return observer.ready(this.added);
       case "restart":
-        return this.#withSplay(effect.splayMs, () => observer.restart(this.added));
+        return this.#unlessStarted(effect.splayMs, () => observer.restart(this.added));
       case "signal":
-        return this.#withSplay(effect.splayMs, () => observer.signal(effect.signal));
+        return this.#unlessStarted(effect.splayMs, () => observer.signal(effect.signal));
       case "script":
         return this.#withSplay(effect.splayMs, () => observer.runScript(effect.script));
     }
+  }
+
+  #unlessStarted(splayMs: number, act: () => void | Promise<void>): void {
+    const starts = this.#starts;
+    this.#withSplay(splayMs, () => (starts === this.#starts ? act() : undefined));
   }
 
   #withSplay(splayMs: number, act: () => void | Promise<void>): void {
@@ -309,23 +342,7 @@ export class TaskTemplates {
   /** If the agent dies before the task was told of a change, the next agent finds the older marks and tells the task. */
   #tellDelivered(): void {
     if (this.#set.isReady && this.#undelivered === 0 && !this.#isRendering && !this.#hasEnded)
-      this.#options.observer.delivered?.(this.#history.marks);
-  }
-
-  #watch(dependency: Dependency): void {
-    if (this.#watches.size >= WATCHES_MAX)
-      return this.#fail(
-        `Template failed: the templates of a task may use at most ${WATCHES_MAX} services, variables and files`,
-      );
-    const onAnswer = (answer: Answer): void => {
-      this.#set.receive(dependency, answer, this.#options.clock.monotonicMs());
-      this.#step();
-    };
-    const watch =
-      dependency.kind === "file"
-        ? this.#files.watch(dependency.path, onAnswer)
-        : this.#options.sources.watch(dependency, onAnswer);
-    this.#watches.set(dependency.name, watch);
+      this.#options.observer.delivered?.(this.#renderings.history.marks);
   }
 
   #write({ id, output, files }: Extract<SetEffect, { readonly kind: "write" }>): void {
@@ -364,41 +381,10 @@ export class TaskTemplates {
 
   #fail(message: string): void {
     this.stop();
-    this.#options.observer.failed(message);
+    this.#options.observer.failed(this.#clean(message));
   }
-}
 
-function itemOf(block: Template, id: string, sandbox: Sandbox): Result<Item> {
-  const destination = absolutePath(sandbox, block.destPath);
-  if (!sandbox.roots.some((root) => destination !== root && isWithin(root, destination)))
-    return err("denied", "template: template destination path escapes alloc directory");
-  const delimiters = { left: block.leftDelim || "{{", right: block.rightDelim || "}}" };
-  const dialect = /\.(hbs|handlebars)$/.test(block.sourcePath) ? "handlebars" : "go";
-  if (block.sourcePath === "")
-    return ok({ id, block, destination, text: { source: block.embeddedTmpl, file: "(dynamic)", dialect, delimiters } });
-  const path = absolutePath(sandbox, block.sourcePath);
-  if (refusePath(sandbox, path) !== undefined)
-    return err("denied", "template: template source path escapes alloc directory");
-  const source = readInside(sandbox, path);
-  if (!source.ok) return err("io", `template: ${source.failure.message}`);
-  return ok({ id, block, destination, text: { source: source.value, file: path, dialect, delimiters } });
-}
-
-function memberOf({ id, block }: Item, settings: TemplateSettings): SetMember {
-  const { once: isOnce, splayNs } = block;
-  return { id, change: changeOf(block), splayMs: splayNs / NS_PER_MS, isOnce, wait: waitOf(block, settings) };
-}
-
-function changeOf({ changeMode, changeSignal, changeScript }: Template): Change {
-  if (changeMode === "noop") return { mode: "noop" };
-  if (changeMode === "signal") return { mode: "signal", signal: changeSignal };
-  if (changeMode !== "script" || changeScript === null) return { mode: "restart" };
-  return {
-    mode: "script",
-    command: changeScript.command,
-    args: changeScript.args ?? [],
-    timeoutMs: changeScript.timeoutNs / NS_PER_MS,
-    failsTask: changeScript.failOnError,
-    isRunAtFirst: changeScript.runOnFirstRender,
-  };
+  #clean(message: string): string {
+    return withoutSecrets(message, this.#options.secrets ?? []);
+  }
 }

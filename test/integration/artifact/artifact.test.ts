@@ -78,11 +78,11 @@ describe.concurrent("an artifact", () => {
     await Promise.all(["first", "second", "third"].map(download));
   });
 
-  test("with a template that needs Consul fails the task", async () => {
+  test("with a template that needs Consul makes the task wait", async () => {
     const job = await run("consul", "true", [from("consul.tpl")], {
       Templates: [{ SourcePath: "local/consul.tpl", DestPath: "x" }],
     });
-    expect(await job.reports("Killing")).toContain("cannot read from Consul in templates yet");
+    expect(await job.reports("Missing")).toContain("kv.block(a)");
   });
 
   test("sends its headers only to its own server", async () => {

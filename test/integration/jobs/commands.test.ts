@@ -44,10 +44,10 @@ function job({ id = "unsupported", top = "", driver = "raw_exec", inTask = "", c
 
 const files: readonly (readonly [what: string, text: string, line: number, says: string])[] = [
   [
-    "a template that needs Consul",
-    job({ inTask: 'template {\n data = "{{ key `x` }}"\n destination = "local/x"\n }' }),
+    "an artifact in Mercurial",
+    job({ inTask: 'artifact {\n source = "hg::repository"\n }' }),
     7,
-    "cannot read from Consul in templates yet",
+    "cannot download with Mercurial",
   ],
   [
     "a sidecar",
@@ -96,12 +96,12 @@ test("the API accepts the job with a warning that names the field, and so does t
     Name: "main",
     Driver: "raw_exec",
     Config: { command: "/bin/true" },
-    Templates: [{ DestPath: "x", EmbeddedTmpl: "{{ secret `x` }}" }],
+    Artifacts: [{ GetterSource: "hg::repository" }],
   };
   const sent = { Job: { ID: "api", Name: "api", Type: "batch", TaskGroups: [{ Name: "work", Tasks: [task] }] } };
-  const field = "Job.TaskGroups[0].Tasks[0].Templates[0]: ";
+  const field = "Job.TaskGroups[0].Tasks[0].Artifacts[0]: ";
   const { Warnings } = await agent.call<{ Warnings: string }>("/v1/validate/job", sent);
-  expect(Warnings).toContain(`${field}Drover 0.1.0 cannot read from Vault in templates yet`);
+  expect(Warnings).toContain(`${field}Drover 0.1.0 cannot download with Mercurial`);
   writeFileSync(join(folder, "job.json"), JSON.stringify(sent));
   const { code, out } = await cli(agent.address, "job", "run", "-json", "job.json");
   expect([code, out]).toEqual([1, expect.stringContaining(field)]);

@@ -6,9 +6,11 @@ import {
   type AgentPorts,
   AgentProcess,
   conformanceFolder,
+  eventLines,
   freePorts,
   isConformancePresent,
   killStrays,
+  until,
   WatchedJob,
 } from "#test/support";
 
@@ -142,30 +144,37 @@ describe.concurrent("the templates of a task", () => {
 interface Recorded {
   readonly name: string;
   readonly templates: readonly object[];
-  readonly command: string;
+  readonly command?: string;
+  readonly registration_error?: string;
   readonly task_state?: string;
   readonly client_status: string;
   readonly events: readonly { readonly type: string; readonly message: string }[];
   readonly stdout: string | null;
 }
 
-test.skipIf(!isConformancePresent("template-agent"))(
-  "recorded jobs that ended have the same events and output",
-  async () => {
-    const all = JSON.parse(readFileSync(join(conformanceFolder("template-agent"), "cases.json"), "utf8")) as Recorded[];
-    const ended = all.filter((one) => one.task_state === "dead");
-    expect(ended).toHaveLength(33);
-    await Promise.all(ended.map(replay));
-  },
-);
+test.skipIf(!isConformancePresent("template-agent"))("all recorded jobs have the same events and output", async () => {
+  const all = JSON.parse(readFileSync(join(conformanceFolder("template-agent"), "cases.json"), "utf8")) as Recorded[];
+  expect(all).toHaveLength(36);
+  await Promise.all(all.map(replay));
+});
 
 async function replay(one: Recorded): Promise<void> {
   const task = { Name: "t", Templates: one.templates, Env: { CUSTOM: "c-val" }, Meta: { color: "blue" } };
-  const job = await WatchedJob.run(agent, join(folder, "agent-one"), `tpl-${one.name}`, one.command, {
+  const placed = WatchedJob.run(agent, join(folder, "agent-one"), `tpl-${one.name}`, one.command ?? "true", {
     task,
     group: { Name: "g" },
   });
-  const status = await job.ends();
+  if (one.registration_error !== undefined) {
+    const refusal = await placed.then(() => "accepted", String);
+    return expect(refusal.replace(/\s+/g, " ")).toContain(one.registration_error.replace(/\s+/g, " ").trim());
+  }
+  const job = await placed;
+  const isMissing = async (): Promise<boolean> =>
+    eventLines(await job.allocation(), "t")
+      .join()
+      .includes("Missing");
+  await (one.task_state === "pending" ? until("an event names the missing value", isMissing) : job.ends());
+  const status = (await job.allocation()).ClientStatus;
   const events = (await job.allocation()).TaskStates?.["t"]?.Events.map(({ Type, DisplayMessage }) => ({
     type: Type,
     message: DisplayMessage.replace(job.folder, "<client-dir>/<alloc-id>"),

@@ -1,11 +1,12 @@
 import { failureOf, ok, type Result } from "#core/base";
 import { type EventDraft, events } from "#core/runner";
-import { interpolate } from "#client/task";
-import type { TaskTemplates, TemplateMarks, TemplateObserver } from "#client/template";
+import { interpolate, type Scope } from "#client/task";
+import type { TaskAccess, TaskTemplates, TemplateMarks, TemplateObserver } from "#client/template";
 import type { HookMemory, HookResult, TaskContext, TaskHook } from "./contract.ts";
 import { destinationOnNode } from "./destination.ts";
 import { ABORTED } from "./hook-runner.ts";
 import { TemplateChanges } from "./template-changes.ts";
+import { vaultSecretsOf } from "./vault.ts";
 
 /** A session outlives restarts of its task, so its key is the signal that aborts when the task ends for good. */
 const sessions = new WeakMap<AbortSignal, TemplateSession>();
@@ -23,6 +24,11 @@ export const templates: TaskHook<TemplateMarks> = {
   resume: (context, memory) => void takeOver(context, memory),
 };
 
+/** Returns the templates of the task with this signal, unless they have not started yet or have ended. */
+export function activeTemplates(signal: AbortSignal): TaskTemplates | undefined {
+  return sessions.get(signal)?.active;
+}
+
 /**
  * Resumes the templates of a running task. If they no longer render, for example because a source was removed, the task
  * keeps running.
@@ -38,6 +44,24 @@ function replaceSession(context: TaskContext, memory: HookMemory<TemplateMarks>)
   const session = new TemplateSession(context, memory);
   sessions.set(context.signal, session);
   return session;
+}
+
+function accessOf(context: TaskContext): TaskAccess {
+  return {
+    allocation: context.allocation,
+    task: context.task,
+    consul: (query, observer) => context.environment.consul.watch(context, query, observer),
+    vault: vaultSecretsOf(context),
+  };
+}
+
+/** Returns the secrets that a template can reach through `env`. */
+function secretsOf({ env, secrets }: Scope): string[] {
+  const tokens = Object.entries(env).filter(([name]) => /^(NOMAD|DROVER|VAULT|CONSUL(_HTTP)?)_TOKEN/.test(name));
+  return [
+    ...tokens.map(([, token]) => token),
+    ...[...(secrets?.values() ?? [])].flatMap((items) => Object.values(items)),
+  ];
 }
 
 /** Connects the templates of a task with the task. */
@@ -60,6 +84,10 @@ class TemplateSession {
     return this.#phase === "ready";
   }
 
+  get active(): TaskTemplates | undefined {
+    return this.#phase === "stopped" ? undefined : this.#templates;
+  }
+
   /** Resolves when all templates have been written for the first time. */
   open(earlier: TemplateMarks | undefined, isRunning: boolean): Promise<HookResult> {
     return new Promise((resolve) => {
@@ -73,6 +101,7 @@ class TemplateSession {
 
   forNextStart(): HookResult {
     this.#changes.starting();
+    this.#templates?.starting();
     return ok({ env: Object.fromEntries(this.#templates?.added ?? []) });
   }
 
@@ -87,7 +116,7 @@ class TemplateSession {
   async #prepare(earlier: TemplateMarks | undefined, isRunning: boolean): Promise<Result<TaskTemplates>> {
     const context = this.#context;
     const scope = context.scope();
-    return (await context.environment.templates()).prepare(context, {
+    return (await context.environment.templates()).prepare(accessOf(context), {
       templates: (context.task.templates ?? []).map((block) => ({
         ...block,
         sourcePath: interpolate(block.sourcePath, scope),
@@ -98,6 +127,7 @@ class TemplateSession {
       isIsolated: context.driver.capabilities.filesystem !== "none",
       owner: context.owner(),
       environment: { ...scope.node, ...scope.env },
+      secrets: secretsOf(scope),
       earlier,
       isRunning,
       observer: this.#observer(),

@@ -1,0 +1,124 @@
+import { type Clock, ok, type Result } from "#core/base";
+import {
+  type Answer,
+  type Dependency,
+  encodeAnswer,
+  missingText,
+  type NetworkAddress,
+  type Pass,
+  type TemplateText,
+  type VariableScope,
+} from "#core/template";
+import { readInside } from "./files.ts";
+import { hashOf, TemplateHistory, type TemplateMarks } from "./history.ts";
+import type { Item } from "./items.ts";
+import type { RenderSettings, Sandbox } from "./protocol.ts";
+
+type Answers = ReadonlyMap<string, Answer>;
+
+/** Renders templates. `TemplateRenderer` implements this with a worker thread. */
+export interface Renderer {
+  render(text: TemplateText, answers: Answers, settings: RenderSettings): Promise<Result<Pass>>;
+}
+
+export interface RenderingOptions {
+  readonly environment: Readonly<Record<string, string>>;
+  readonly earlier?: TemplateMarks | undefined;
+  readonly addresses: readonly NetworkAddress[];
+  readonly variableScope?: VariableScope;
+  readonly denied: readonly string[];
+  readonly renderer: Renderer;
+  readonly clock: Clock;
+}
+
+interface CompleteRendering {
+  readonly count: number;
+  readonly timeMs: number;
+  readonly answers: Answers;
+}
+
+/** Renders the templates of one task, and remembers when and why each of them has changed. */
+export class Renderings {
+  readonly history: TemplateHistory;
+  readonly #options: RenderingOptions;
+  readonly #sandbox: Sandbox;
+  readonly #used = new Map<string, readonly Dependency[]>();
+  readonly #last = new Map<string, CompleteRendering>();
+
+  constructor(options: RenderingOptions, sandbox: Sandbox) {
+    this.#options = options;
+    this.#sandbox = sandbox;
+    this.history = new TemplateHistory(options.earlier ?? {});
+  }
+
+  last(id: string): CompleteRendering | undefined {
+    return this.#last.get(id);
+  }
+
+  /** With `keepsFile`, a template that lacks a value has its existing file as output, if that file is intact. */
+  async render(item: Item, answers: Answers, keepsFile: boolean): Promise<Result<Pass>> {
+    const output = item.block.once && this.history.wasRendered(item.id) ? this.#readFile(item) : undefined;
+    // An empty file may be the result of a power failure, so it is rendered again.
+    if (output) return ok({ output, used: [], missing: [], missingAt: new Map(), writes: [], printed: "", steps: 0 });
+    const pass = await this.#renderWithOwnAnswers(item, answers);
+    if (!pass.ok) return pass;
+    this.#used.set(item.id, pass.value.used);
+    if (pass.value.output !== undefined) return ok(this.#note(item, pass.value, answersTo(pass.value.used, answers)));
+    const existing = keepsFile ? this.#readFile(item) : undefined;
+    return this.history.isLastOutput(item.id, existing) ? ok({ ...pass.value, output: existing, writes: [] }) : pass;
+  }
+
+  /** Answers are copied to the thread, so a template gets those of the other templates only if it asks for one. */
+  async #renderWithOwnAnswers(item: Item, all: Answers): Promise<Result<Pass>> {
+    const own = answersTo(this.#used.get(item.id) ?? [], all);
+    const pass = await this.#renderOnce(item, own);
+    const needsOthers = pass.ok
+      ? pass.value.missing.some(({ name }) => !own.has(name) && all.has(name))
+      : pass.failure.code === "invalid" && own.size < all.size;
+    return needsOthers ? this.#renderOnce(item, all) : pass;
+  }
+
+  #renderOnce({ text, block }: Item, answers: Answers): Promise<Result<Pass>> {
+    const { renderer, clock, environment, addresses, variableScope, denied } = this.#options;
+    return renderer.render(text, answers, {
+      nowMs: clock.nowMs(),
+      environment,
+      addresses,
+      variableScope,
+      failsOnMissingKey: block.errMissingKey,
+      denied,
+      sandbox: this.#sandbox,
+    });
+  }
+
+  #note(item: Item, pass: Pass, answers: Answers): Pass {
+    const timeMs = this.#options.clock.nowMs();
+    const inputs = hashOf([item.text.source, Array.from(answers.values(), encodeAnswer)]);
+    const explain = () => ({ timeMs, reason: this.#reason(item.id, pass, answers) });
+    const noted = this.history.note(item.id, inputs, pass, () => this.#readFile(item), explain);
+    this.#last.set(item.id, { count: (this.last(item.id)?.count ?? 0) + 1, timeMs, answers });
+    return noted;
+  }
+
+  #reason(id: string, { used }: Pass, answers: Answers): string {
+    const before = this.last(id)?.answers;
+    if (before === undefined)
+      return this.history.wasRendered(id) ? "a source changed while it was not watched" : "first rendering";
+    const changed = used.filter(({ name }) => before.has(name) && before.get(name) !== answers.get(name));
+    return changed.length > 0 ? `${missingText(changed, answers)} changed` : "the file was changed or removed";
+  }
+
+  #readFile({ destination }: Item): string | undefined {
+    const content = readInside(this.#sandbox, destination);
+    return content.ok ? content.value : undefined;
+  }
+}
+
+function answersTo(dependencies: readonly Dependency[], all: Answers): Answers {
+  const chosen = new Map<string, Answer>();
+  for (const { name } of dependencies) {
+    const answer = all.get(name);
+    if (answer) chosen.set(name, answer);
+  }
+  return chosen;
+}

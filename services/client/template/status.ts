@@ -1,0 +1,110 @@
+import { TemplateSource, TemplateStatus } from "#core/model";
+import { empty } from "#core/schema";
+import { type Dependency, type TemplateSet, withoutSecrets } from "#core/template";
+import { encodedPath } from "./consul-queries.ts";
+import type { Item } from "./items.ts";
+import type { Renderings } from "./renderings.ts";
+import type { TaskWatches } from "./task-watches.ts";
+
+/** The templates of a task share this number of listed sources, because removing secrets from their names takes time. */
+const LISTED_SOURCES_MAX = 200;
+
+interface Parts {
+  readonly set: TemplateSet;
+  readonly watches: TaskWatches;
+  readonly renderings: Renderings;
+}
+
+/** Describes the templates of a task. A template can build a path from a secret, so secrets are removed from all texts. */
+export function statusOf(
+  task: string,
+  items: readonly Item[],
+  parts: Parts,
+  otherSecrets: readonly string[],
+): TemplateStatus[] {
+  const listedMax = Math.ceil(LISTED_SOURCES_MAX / items.length);
+  const all = items.map((item) => describe(item, parts, listedMax));
+  const texts = all.flatMap(({ changeReason, sources }) => [
+    changeReason,
+    ...(sources ?? []).map(({ name, problem }) => name + problem),
+  ]);
+  const secrets = secretsIn(texts.join("\n"), parts.set, otherSecrets);
+  const clean = (text: string): string => withoutSecrets(text, secrets);
+  return all.map((status) => ({
+    ...status,
+    task,
+    changeReason: clean(status.changeReason),
+    sources: (status.sources ?? []).map((source) => ({
+      ...source,
+      name: clean(source.name),
+      problem: clean(source.problem),
+    })),
+  }));
+}
+
+/** Explains the first missing value that its source refuses. Outages are left out, because the node reports those itself. */
+export function refusalText(set: TemplateSet, watches: TaskWatches): string[] {
+  for (const dependency of set.missing) {
+    const { problem } = watches.describe(dependency);
+    if (problem === undefined || problem.code === "unavailable") continue;
+    const text = `Cannot read ${dependency.name}: ${problem.message}`;
+    return [withoutSecrets(text, secretsIn(text, set, []))];
+  }
+  return [];
+}
+
+/** Errors quote the paths of requests, in which a secret is URL-encoded. */
+function secretsIn(text: string, { answers }: TemplateSet, others: readonly string[]): string[] {
+  const read = [...answers.values()].flatMap((answer) => (answer.kind === "value" ? (answer.secrets ?? []) : []));
+  const secrets = [...new Set([...read, ...others])];
+  const encoded = text.includes("%") ? secrets.map(encodedPath) : [];
+  return [...secrets, ...encoded].filter((secret) => text.includes(secret));
+}
+
+function describe({ id, block, text }: Item, { set, watches, renderings }: Parts, listedMax: number): TemplateStatus {
+  const { used, missing, isPending } = set.inspect(id);
+  const missingNames = new Set(missing.map(({ name }) => name));
+  const sources = used.map((dependency) => sourceOf(dependency, missingNames.has(dependency.name), watches));
+  const change = renderings.history.marks[id]?.change;
+  const settledState = isPending ? "pending" : "current";
+  return empty(TemplateStatus, {
+    destination: block.destPath,
+    language: text.dialect,
+    changeMode: block.once ? "once" : block.changeMode,
+    state: missing.length > 0 ? "waiting" : settledState,
+    renderings: renderings.last(id)?.count ?? 0,
+    renderTimeMs: renderings.last(id)?.timeMs ?? change?.timeMs ?? 0,
+    changeTimeMs: change?.timeMs ?? 0,
+    changeReason: change?.reason ?? "",
+    sourceCount: sources.length,
+    sources: sources.sort((left, right) => rankOf(left) - rankOf(right)).slice(0, listedMax),
+  });
+}
+
+/** A shortened list must still show the sources that have a problem or a lease. */
+function rankOf({ state, leaseEndTimeMs }: TemplateSource): number {
+  if (state !== "current") return 0;
+  return leaseEndTimeMs ? 1 : 2;
+}
+
+function sourceOf(dependency: Dependency, isMissing: boolean, watches: TaskWatches): TemplateSource {
+  const {
+    problem,
+    version,
+    receiveTimeMs,
+    leaseEvent = "",
+    leaseEventTimeMs = 0,
+    leaseEndTimeMs = 0,
+  } = watches.describe(dependency);
+  const knownState = problem ? "stale" : "current";
+  return empty(TemplateSource, {
+    name: dependency.name,
+    state: isMissing ? "missing" : knownState,
+    problem: problem?.message ?? "",
+    version,
+    receiveTimeMs,
+    leaseEvent,
+    leaseEventTimeMs: Math.round(leaseEventTimeMs),
+    leaseEndTimeMs: Math.round(leaseEndTimeMs),
+  });
+}

@@ -1,0 +1,150 @@
+import type { Clock, Failure } from "#core/base";
+import { type Answer, type Dependency, encodeAnswer } from "#core/template";
+import type { FileWatches } from "./file-watches.ts";
+import { digestOf } from "./history.ts";
+
+export interface AnswerDetails {
+  /** The source's own name for this state of the value, such as `index 17`. */
+  readonly version?: string | undefined;
+  /** Whether the previous value is about to expire, so that templates must not wait for a quiet period. */
+  readonly isUrgent?: boolean;
+}
+
+export type OnAnswer = (answer: Answer, details?: AnswerDetails) => void;
+
+export interface SourceCondition {
+  /** The reason why the value cannot be read at the moment. */
+  readonly problem?: Failure | undefined;
+  readonly leaseEvent?: string | undefined;
+  readonly leaseEventTimeMs?: number | undefined;
+  readonly leaseEndTimeMs?: number | undefined;
+}
+
+export interface SourceWatch {
+  stop(): void;
+  condition?(): SourceCondition;
+  /** Reads the value now. Sources that report their changes by themselves do not need this. */
+  refresh?(): void | Promise<void>;
+}
+
+/** Provides values from Consul, Vault and Nomad. A source may repeat an answer, but never answers before `watch` returns. */
+export interface DependencySources {
+  watch(dependency: Dependency, onAnswer: OnAnswer): SourceWatch;
+}
+
+/** A task would wait forever for a value that cannot arrive, so it fails with the reason instead. */
+export function refusedWatch(message: string, onAnswer: OnAnswer): SourceWatch {
+  queueMicrotask(() => onAnswer({ kind: "error", message }));
+  return { stop: () => undefined };
+}
+
+interface WatchesObserver {
+  changed(dependency: Dependency, answer: Answer, isUrgent: boolean): void;
+  failed(reason: string): void;
+}
+
+interface Entry {
+  readonly watch: SourceWatch;
+  last?: { readonly hash: string; readonly length: number; readonly count: number; readonly timeMs: number };
+  version?: string;
+}
+
+/** The number of services, variables and files that the templates of one task may use. */
+const WATCHES_MAX = 256;
+const CONSUL_WATCHES_MAX = 1024;
+const VAULT_WATCHES_MAX = 10_000;
+const NAME_LENGTH_MAX = 2048;
+/** The agent keeps all values that the templates of a task have read in memory. */
+const VALUES_BYTES_MAX = 64 * 1024 * 1024;
+
+const limits = {
+  own: { countMax: WATCHES_MAX, what: "services, variables and files" },
+  consul: { countMax: CONSUL_WATCHES_MAX, what: "queries to Consul; read many keys at once with tree or ls" },
+  vault: { countMax: VAULT_WATCHES_MAX, what: "secrets" },
+};
+
+export function originOf({ kind }: Dependency): keyof typeof limits {
+  if (["secret", "secretList", "certificate"].includes(kind)) return "vault";
+  return ["file", "variable", "variableList", "nomadService", "nomadServices"].includes(kind) ? "own" : "consul";
+}
+
+/** Watches the dependencies of one task's templates, within the limits of a task, and reports the answers that are new. */
+export class TaskWatches {
+  readonly #sources: DependencySources;
+  readonly #files: FileWatches;
+  readonly #clock: Clock;
+  readonly #observer: WatchesObserver;
+  readonly #entries = new Map<string, Entry>();
+  readonly #counts = { own: 0, consul: 0, vault: 0 };
+  readonly #unanswered = new Set<Entry>();
+  #length = 0;
+
+  constructor(sources: DependencySources, files: FileWatches, clock: Clock, observer: WatchesObserver) {
+    this.#sources = sources;
+    this.#files = files;
+    this.#clock = clock;
+    this.#observer = observer;
+  }
+
+  get unanswered(): number {
+    return this.#unanswered.size;
+  }
+
+  add(dependency: Dependency): void {
+    const origin = originOf(dependency);
+    const { countMax, what } = limits[origin];
+    if (++this.#counts[origin] > countMax)
+      return this.#observer.failed(`the templates of a task may use at most ${countMax} ${what}`);
+    if (dependency.name.length > NAME_LENGTH_MAX)
+      return this.#observer.failed(`a template asks for a path of more than ${NAME_LENGTH_MAX} characters`);
+    const onAnswer: OnAnswer = (answer, details = {}) => this.#receive(dependency, answer, details);
+    const watch =
+      dependency.kind === "file"
+        ? this.#files.watch(dependency.path, onAnswer)
+        : this.#sources.watch(dependency, onAnswer);
+    const entry = { watch };
+    this.#entries.set(dependency.name, entry);
+    this.#unanswered.add(entry);
+  }
+
+  remove(dependency: Dependency): void {
+    const entry = this.#entries.get(dependency.name);
+    if (entry === undefined) return;
+    entry.watch.stop();
+    this.#entries.delete(dependency.name);
+    this.#unanswered.delete(entry);
+    this.#counts[originOf(dependency)]--;
+    this.#length -= entry.last?.length ?? 0;
+  }
+
+  async refresh(): Promise<void> {
+    await Promise.allSettled(Array.from(this.#entries.values(), async ({ watch }) => watch.refresh?.()));
+  }
+
+  describe({ name }: Dependency): SourceCondition & { readonly version: string; readonly receiveTimeMs: number } {
+    const entry = this.#entries.get(name);
+    return { ...entry?.watch.condition?.(), version: entry?.version ?? "", receiveTimeMs: entry?.last?.timeMs ?? 0 };
+  }
+
+  stop(): void {
+    for (const { watch } of this.#entries.values()) watch.stop();
+    this.#entries.clear();
+    this.#unanswered.clear();
+  }
+
+  #receive(dependency: Dependency, answer: Answer, { version, isUrgent = false }: AnswerDetails): void {
+    const entry = this.#entries.get(dependency.name);
+    if (entry === undefined) return;
+    const digest = digestOf(encodeAnswer(answer));
+    if (version !== undefined) entry.version = version;
+    if (digest.hash === entry.last?.hash) return;
+    this.#unanswered.delete(entry);
+    this.#length += digest.length - (entry.last?.length ?? 0);
+    entry.last = { ...digest, count: (entry.last?.count ?? 0) + 1, timeMs: this.#clock.nowMs() };
+    entry.version = version ?? (answer.kind === "value" ? `answer ${entry.last.count}` : "");
+    if (this.#length <= VALUES_BYTES_MAX) return this.#observer.changed(dependency, answer, isUrgent);
+    this.#observer.failed(
+      `the values that the templates of the task read are together longer than ${VALUES_BYTES_MAX} bytes`,
+    );
+  }
+}
