@@ -23,6 +23,7 @@ const groups: Readonly<Record<string, string>> = {
   "acl role": "Interact with ACL roles",
   "acl token": "Interact with ACL tokens",
   alloc: "Interact with allocations",
+  "alloc template": "Interact with the templates of allocations",
   audit: "Check the audit log",
   deployment: "Interact with deployments",
   eval: "Interact with evaluations",

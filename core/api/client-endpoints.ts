@@ -63,6 +63,22 @@ export const clientEndpoints = {
     access: inNamespaceOf("allocation", "alloc-lifecycle"),
     help: "sends a signal to tasks of an allocation",
   },
+  "allocation.templates": {
+    methods: READ,
+    path: "/v1/client/allocation/:id/templates",
+    kind: "local",
+    access: inNamespaceOf("allocation", "read-job"),
+    query: { task },
+    help: "shows the state and the sources of the templates of an allocation",
+  },
+  "allocation.templates.render": {
+    methods: WRITE,
+    path: "/v1/client/allocation/:id/render-templates",
+    kind: "write",
+    access: inNamespaceOf("allocation", "alloc-lifecycle"),
+    query: { task },
+    help: "renders the templates of an allocation now",
+  },
   "allocation.pause.read": {
     methods: READ,
     path: "/v1/client/allocation/:id/pause",

@@ -80,6 +80,8 @@ const openRequestFields = {
   hostStats: bool(30),
   logPages: ref(31, () => LogPagesRequest, { nullable: true }),
   keptLogs: ref(32, () => KeptLogsRequest, { nullable: true }),
+  templates: ref(40, () => TaskRequest, { nullable: true }),
+  renderTemplates: ref(41, () => TaskRequest, { nullable: true }),
 };
 /** Asks a node to open a call on its second connection, because a server cannot connect to a node. */
 export interface OpenRequest extends InferFields<typeof openRequestFields> {}

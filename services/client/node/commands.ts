@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { type Clock, err, ok, type Result, type Timers } from "#core/base";
-import { type AllocResourceUsage, CheckResult, type HostStats } from "#core/model";
+import { type AllocResourceUsage, CheckResult, type HostStats, type TemplateStatus } from "#core/model";
 import type { CommandRequest, NodeAnswer } from "#core/rpc";
 import { pauseOverrides } from "#core/runner";
 import { encodeJson, jsonText } from "#core/wire";
@@ -112,6 +112,16 @@ export class ClientCommands {
     const results = Object.entries(runner.value.checks);
     const members = results.map(([id, result]) => `${jsonText(id)}:${encodeJson(CheckResult, result)}`);
     return ok(members.length === 0 ? "null" : `{${members.join(",")}}`);
+  }
+
+  /** Returns the status of the templates of one task, or of all tasks if `task` is empty. */
+  async templates(allocId: string, task: string, rendersFirst: boolean): Promise<Result<TemplateStatus[]>> {
+    const runner = this.#runner(allocId);
+    if (!runner.ok) return runner;
+    if (task !== "" && !runner.value.hasTask(task)) return err("not_found", `the allocation has no task "${task}"`);
+    const chosen = runner.value.templates.filter(({ name }) => task === "" || name === task);
+    if (rendersFirst) await Promise.all(chosen.flatMap(({ templates }) => templates?.renderNow() ?? []));
+    return ok(chosen.flatMap(({ name, templates }) => templates?.status(name) ?? []));
   }
 
   async usage(allocId: string, task = ""): Promise<Result<AllocResourceUsage>> {

@@ -1,5 +1,13 @@
 import { err, ok, orThrow, type Result } from "#core/base";
-import { AllocFileInfo, AllocResourceUsage, HostStats, HostVolume, KeptAllocation, LogPages } from "#core/model";
+import {
+  AllocFileInfo,
+  AllocResourceUsage,
+  HostStats,
+  HostVolume,
+  KeptAllocation,
+  LogPages,
+  TemplateStatus,
+} from "#core/model";
 import type { AnswerFrame, FileRequest, LogsRequest, MetaRequest, NodeAnswer, OpenRequest } from "#core/rpc";
 import type { Struct } from "#core/schema";
 import { encodeJson } from "#core/wire";
@@ -34,6 +42,12 @@ export async function answerRequest(
   if (open.usage)
     return asText(await commands.usage(open.usage.allocId, open.usage.task), (used) =>
       encodeJson(AllocResourceUsage, used),
+    );
+  const templates = open.templates ?? open.renderTemplates;
+  if (templates)
+    return asText(
+      await commands.templates(templates.allocId, templates.task, !open.templates),
+      listEncoder(TemplateStatus),
     );
   if (open.collect) return done(await commands.collect(open.collect));
   if (open.collectAll) return done(ok(await commands.collectAll()));

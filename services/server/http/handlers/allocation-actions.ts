@@ -53,8 +53,12 @@ const stop: Handler = async (request, ports) => {
 const checks: Handler = (request, ports) =>
   relay(askAllocation({ checks: { allocId: allocIdOf(request) } }, request, ports));
 
-const stats: Handler = (request, ports) =>
-  relay(askAllocation({ usage: { allocId: allocIdOf(request), task: request.query("task") ?? "" } }, request, ports));
+const aboutTask =
+  (kind: "usage" | "templates" | "renderTemplates"): Handler =>
+  (request, ports) =>
+    relay(
+      askAllocation({ [kind]: { allocId: allocIdOf(request), task: request.query("task") ?? "" } }, request, ports),
+    );
 
 const collect: Handler = (request, ports) =>
   relay(askAllocation({ collect: allocIdOf(request) }, request, ports), { kind: "empty", status: 200 });
@@ -67,6 +71,8 @@ export const allocationActions = {
   "allocation.stop": stop,
   "allocation.checks": checks,
   "allocation.checks.short": checks,
-  "allocation.stats": stats,
+  "allocation.stats": aboutTask("usage"),
+  "allocation.templates": aboutTask("templates"),
+  "allocation.templates.render": aboutTask("renderTemplates"),
   "allocation.gc": collect,
 } satisfies Partial<Handlers>;
