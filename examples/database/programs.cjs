@@ -1,0 +1,101 @@
+"use strict";
+// Starts and stops the programs of the demo, which keep their files in one temporary folder.
+const { spawn } = require("node:child_process");
+const { once } = require("node:events");
+const { chmodSync, existsSync, mkdtempSync, readdirSync, rmSync } = require("node:fs");
+const { createServer } = require("node:net");
+const { tmpdir } = require("node:os");
+const { delimiter, join } = require("node:path");
+const { setTimeout: pause } = require("node:timers/promises");
+
+const WAIT_MS = 90_000;
+const LEAVE_MS = 30_000;
+const OUTPUT_MAX = 4000;
+const DEBIAN_POSTGRES = "/usr/lib/postgresql";
+
+const searched = [
+  ...(existsSync(DEBIAN_POSTGRES) ? readdirSync(DEBIAN_POSTGRES) : []).map((name) =>
+    join(DEBIAN_POSTGRES, name, "bin"),
+  ),
+  ...process.env.PATH.split(delimiter),
+  join(process.env.DROVER_COMPONENTS ?? "/opt/drover-components", "bin"),
+];
+
+/** Returns the path of the first of these programs that is installed. */
+function find(...names) {
+  const found = names.flatMap((name) => searched.map((folder) => join(folder, name))).find((path) => existsSync(path));
+  if (found === undefined) throw new Error(`no ${names.join(" or ")} on the PATH: .ci/components installs it`);
+  return found;
+}
+
+/** Returns a free port for each name. */
+async function freePorts(...names) {
+  const servers = names.map(() => createServer().listen(0, "127.0.0.1"));
+  await Promise.all(servers.map((server) => once(server, "listening")));
+  const ports = Object.fromEntries(names.map((name, index) => [name, servers[index].address().port]));
+  await Promise.all(servers.map((server) => once(server.close(), "close")));
+  return ports;
+}
+
+class Programs {
+  folder = mkdtempSync(join(tmpdir(), "drover-database-demo-"));
+  /** The programs get none of the user's variables, because those may lead to a real cluster. */
+  env = { PATH: searched.join(delimiter), HOME: this.folder };
+  #running = new Set();
+  #abort = new AbortController();
+
+  constructor() {
+    // PostgreSQL may run as another user.
+    chmodSync(this.folder, 0o711);
+  }
+
+  /** Aborts when the demo has to end. Its reason is an error if a server has failed. */
+  get signal() {
+    return this.#abort.signal;
+  }
+
+  interrupt() {
+    this.#abort.abort("interrupted");
+  }
+
+  /** Runs a program to its end. It has its own process group, so that Ctrl-C reaches only this script. */
+  async run([command, ...args], options = {}) {
+    this.signal.throwIfAborted();
+    const child = spawn(command, args, { cwd: this.folder, env: this.env, detached: true, ...options });
+    let output = "";
+    for (const stream of [child.stdout, child.stderr])
+      stream.on("data", (chunk) => (output = (output + chunk).slice(-OUTPUT_MAX)));
+    this.#running.add(child);
+    const [code] = await once(child, "exit").finally(() => this.#running.delete(child));
+    if (code !== 0) throw new Error(`${command} ${args.join(" ")} failed:\n${output}`);
+  }
+
+  serve(words, options) {
+    this.run(words, options).catch((error) => this.#abort.abort(error));
+  }
+
+  /** Repeats `attempt` until it succeeds. */
+  async until(what, attempt) {
+    for (const deadline = Date.now() + WAIT_MS; ; await pause(200)) {
+      this.signal.throwIfAborted();
+      try {
+        return await attempt();
+      } catch (cause) {
+        if (Date.now() > deadline) throw new Error(`${what} did not start: ${cause.message}`, { cause });
+      }
+    }
+  }
+
+  /** Ends the latest program first, because the agent needs the servers to revoke its leases and remove its services. */
+  async stop() {
+    this.interrupt();
+    for (const child of [...this.#running].toReversed()) {
+      const timer = setTimeout(() => child.kill("SIGKILL"), LEAVE_MS);
+      if (child.kill("SIGINT")) await once(child, "exit");
+      clearTimeout(timer);
+    }
+    rmSync(this.folder, { recursive: true, force: true });
+  }
+}
+
+module.exports = { find, freePorts, Programs };
