@@ -25,6 +25,7 @@ export {
   registerLargeJob,
 } from "./lone-server.ts";
 export { SmallDisk } from "./small-disk.ts";
+export { TemplateRegion } from "./template-region.ts";
 export { VaultProcess } from "./vault-process.ts";
 export { WatchedJob } from "./watched-job.ts";
 export { runLastingTask, SplitRegion, startWholeAgent } from "./split-region.ts";
