@@ -6,6 +6,7 @@ import { access } from "./access.ts";
 import { c2mCore, c2mGoals } from "./c2m/core.ts";
 import { commits } from "./commits.ts";
 import { jobspec } from "./jobspec.ts";
+import { liveTemplates } from "./live-templates.ts";
 import { run as logCommits } from "./log-commits.ts";
 import { run as logRecovery } from "./log-recovery.ts";
 import { mesh } from "./mesh.ts";
@@ -36,6 +37,7 @@ const benches = new Map<string, () => Promise<boolean>>(
     jobspec,
     mesh,
     template: async () => template(write),
+    templates: liveTemplates,
     "raft-entries": async () => raftEntries(write),
     "raft-seeds": raftSeeds,
     "log-commits": () => logCommits(write),
