@@ -4,7 +4,8 @@ import { type RegionServer, until } from "#test/support";
 
 const TIMEOUT_MS = 10_000;
 /** The failures that docs/failover.md and docs/raft.md announce. Any other failure is a finding. */
-const ANNOUNCED = /No cluster leader|may or may not take effect|is shutting down|is full: writes are refused/;
+const ANNOUNCED =
+  /No cluster leader|may or may not take effect|is starting|is shutting down|is full: writes are refused/;
 
 export interface Answer {
   /** The status is 0 if no complete answer has arrived. */
@@ -32,6 +33,15 @@ export function readJson<T>(server: RegionServer, path: string): Promise<T> {
   return until(`an answer of ${server.name} to ${path}`, async () => {
     const { status, text } = await ask(server, path);
     return status === 200 && (JSON.parse(text) as T);
+  });
+}
+
+/** Repeats a write until it succeeds. */
+export async function put(server: RegionServer, path: string, body: object): Promise<void> {
+  await until(`a write to ${path} through ${server.name}`, async () => {
+    const answer = await ask(server, path, body);
+    if (answer.status !== 200) checkFailure(server, answer);
+    return answer.status === 200;
   });
 }
 
