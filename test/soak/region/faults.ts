@@ -1,6 +1,7 @@
 import type { Fault, Trial } from "../fault.ts";
 import { isolate, partitionRandom } from "./partitions.ts";
 import { killLeader, killRandom, killTwoOfFive, pause, pauseRandom, restartInTurn } from "./process-faults.ts";
+import { restoredSnapshots } from "./restores.ts";
 import { damageLastCopy, fillDisk, flipBit, makeDiskReadOnly, tearTail } from "./storage-faults.ts";
 import { checkEqualStates } from "./stored-state.ts";
 import { checkAlive, type Disturbance, type Layout, Testbed } from "./testbed.ts";
@@ -46,6 +47,7 @@ export const regionFaults: readonly Fault[] = [
   long("region-five", "two of five servers are killed", { rounds: 4, servers: 5, steps: [killTwoOfFive] }),
   long("region-restarts", "all servers restart in turn", { rounds: 3, steps: [restartInTurn] }),
   long("region-leader", "the leader is killed", { rounds: 10, raftMultiplier: 1, steps: [killLeader] }),
+  restoredSnapshots,
 ];
 
 function long(name: string, what: string, plan: Plan): Fault {

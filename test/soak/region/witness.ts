@@ -4,15 +4,17 @@ import { join } from "node:path";
 import { identify, isSame, type ProcessIdentity } from "#client/process";
 import { type AgentPlace, AgentProcess, type AllocRow, scriptJob, type ServerRegion, until } from "#test/support";
 import type { Trial } from "../fault.ts";
-import { ask, readJson } from "./requests.ts";
+import { put, readJson } from "./requests.ts";
 
 /** A real client with one task and the default heartbeats. No fault of the servers may affect it. */
 export class Witness {
   readonly #region: ServerRegion;
+  readonly #agent: AgentProcess;
   readonly #task: ProcessIdentity;
 
-  private constructor(region: ServerRegion, task: ProcessIdentity) {
+  private constructor(region: ServerRegion, agent: AgentProcess, task: ProcessIdentity) {
     this.#region = region;
+    this.#agent = agent;
     this.#task = task;
   }
 
@@ -29,7 +31,7 @@ export class Witness {
       scriptJob("witness", `echo $$ >${path}.new; mv ${path}.new ${path}; while sleep 5; do :; done`),
     );
     const task = await until("the task runs", () => existsSync(path) && identify(Number(readFileSync(path, "utf8"))));
-    return new Witness(region, task);
+    return new Witness(region, agent, task);
   }
 
   checkTask(): void {
@@ -53,8 +55,21 @@ export class Witness {
     assert.equal(await statuses("witness"), "running", "the allocation of the healthy node was replaced");
     this.checkTask();
   }
+
+  /** Removes the node. Its allocations stay in the state, which then no longer changes by itself. */
+  async retire(): Promise<void> {
+    const server = await this.#region.leader();
+    const [node] = await readJson<{ ID: string }[]>(server, "/v1/nodes");
+    await put(server, "/v1/jobs", { Job: { ...(await readJson<object>(server, "/v1/job/witness")), Stop: true } });
+    await until("the task stops", () => !isSame(this.#task));
+    await this.#agent.kill();
+    await put(server, `/v1/node/${node?.ID}/purge`, {});
+    await until("all evaluations are processed", async () => {
+      return (await readJson<unknown[]>(server, "/v1/evaluations?status=pending")).length === 0;
+    });
+  }
 }
 
-function register(region: ServerRegion, job: object): Promise<unknown> {
-  return until("a job is accepted", async () => (await ask(await region.leader(), "/v1/jobs", job)).status === 200);
+async function register(region: ServerRegion, job: object): Promise<void> {
+  await put(await region.leader(), "/v1/jobs", job);
 }
