@@ -4,7 +4,8 @@ import { join } from "node:path";
 import { checkout } from "./checkout.ts";
 import { freeTcpPorts } from "./free-ports.ts";
 
-const READY_MS = 60_000;
+/** Long runs on an overloaded machine can raise this limit. */
+const READY_MS = Number(process.env["DROVER_TEST_READY_MS"] ?? 60_000);
 const LEAVE_MS = 15_000;
 const OUTPUT_MAX = 40_000;
 
