@@ -91,7 +91,8 @@ export class VaultCluster {
     if (refusal) return refusal;
     const answer = await this.config.api.send(call, timeoutMs);
     if (answer.ok) return answer;
-    // While Vault is sealing itself, it refuses requests with all kinds of errors.
+    // While Vault is sealing itself, it refuses requests with all kinds of errors. An earlier check may have missed that.
+    await this.#checking;
     if (!this.#alarm.isStopped()) await this.check();
     return this.#refusal() ?? answer;
   }

@@ -47,6 +47,7 @@ export class SecretManager {
   makeRoom(): Result<never> | undefined {
     const bytes = this.#grants.reduce((sum, { record }) => sum + (record.body?.length ?? 0), 0);
     if (this.#grants.length < GRANTS_PER_ALLOCATION_MAX && bytes < GRANT_BYTES_PER_ALLOCATION_MAX) return undefined;
+    // The follower of the newest grant may not have begun to listen yet.
     const unused = this.#grants
       .slice(0, -1)
       .filter(({ record, listeners }) => record.token === "" && listeners.size === 0);
