@@ -108,7 +108,11 @@ export class SelfReport {
       TLSConfig: settings.tls ? { EnableHTTP: settings.tls.http ?? false, EnableRPC: settings.tls.rpc ?? false } : {},
       Telemetry: {},
       UI: { Enabled: true },
-      Vaults: [],
+      Vaults: Object.entries(settings.vault ?? {}).map(([Name, { address = "", enabled = false }]) => ({
+        Name,
+        Addr: address,
+        Enabled: enabled,
+      })),
       Version: {
         Version: product.compatibleVersion,
         Revision: "",
