@@ -42,3 +42,6 @@ export { askWeb, WebJob } from "./web-job.ts";
 export { PostgresProcess, postgresProgram } from "./postgres-process.ts";
 export { type AgentPlace, RegionServer, ServerRegion } from "./server-region.ts";
 export { hashOfServer, hashOfSnapshot, restoreSnapshot, saveSnapshot } from "./snapshots.ts";
+export { DatabaseJob } from "./database-job.ts";
+export { recordingTask, SecretsJob } from "./secrets-job.ts";
+export { SecretsWorld } from "./secrets-world.ts";

@@ -5,17 +5,24 @@ import { until } from "./agent-process.ts";
 import { component } from "./components.ts";
 import { freeTcpPorts } from "./free-ports.ts";
 
+const LOG_LENGTH_MAX = 100_000;
+
 /** A real OpenBao server in development mode. It speaks Vault's API. */
 export class VaultProcess {
   readonly address: string;
   readonly token = "root-token";
   readonly #child: ChildProcess;
   #output = "";
+  #log = "";
 
   private constructor(host: string) {
     this.address = `http://${host}`;
     const flags = ["-dev", "-dev-no-store-token", `-dev-root-token-id=${this.token}`, `-dev-listen-address=${host}`];
-    this.#child = spawn(component("bao") ?? "bao", ["server", ...flags], { stdio: ["ignore", "pipe", "ignore"] });
+    this.#child = spawn(component("bao") ?? "bao", ["server", ...flags], { stdio: ["ignore", "pipe", "pipe"] });
+    this.#child.stderr?.on(
+      "data",
+      (chunk: Buffer) => (this.#log = (this.#log + chunk.toString()).slice(-LOG_LENGTH_MAX)),
+    );
     this.#child.stdout?.on("data", (chunk: Buffer) => (this.#output += chunk.toString()));
   }
 
@@ -24,6 +31,10 @@ export class VaultProcess {
     const vault = new VaultProcess(`127.0.0.1:${port}`);
     await until("OpenBao is ready", () => vault.#output.includes("Root Token:"));
     return vault;
+  }
+
+  get log(): string {
+    return this.#log;
   }
 
   async call<T>(path: string, body?: object, token: string = this.token): Promise<T> {

@@ -1,0 +1,20 @@
+// Answers each request with the user as which it can log in to PostgreSQL. It reads its credentials again at SIGWINCH,
+// which does no harm if it arrives before the handler exists.
+const { execFile } = require("node:child_process");
+const { readFileSync, writeFileSync } = require("node:fs");
+const { createServer } = require("node:http");
+
+const [psql, port] = process.argv.slice(2);
+let env;
+
+function readCredentials() {
+  const [PGUSER, PGPASSWORD] = readFileSync("secrets/database", "utf8").split(" ");
+  env = { PGUSER, PGPASSWORD, PGHOST: "127.0.0.1", PGPORT: port, PGDATABASE: "postgres" };
+}
+
+process.on("SIGWINCH", readCredentials);
+readCredentials();
+const server = createServer((_request, response) => {
+  execFile(psql, ["-XAtc", "SELECT current_user"], { env }, (error, user) => response.end(error?.message ?? user));
+});
+server.listen(0, "127.0.0.1", () => writeFileSync("local/port", String(server.address().port)));

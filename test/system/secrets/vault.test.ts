@@ -1,0 +1,211 @@
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { DatabaseJob, drover, recordingTask, SecretsJob, SecretsWorld, until } from "#test/support";
+import { drawDespite } from "./lone-session.ts";
+import { tlsFront } from "./tls-front.ts";
+
+let world: SecretsWorld;
+
+const SHOWS_TOKEN = { Env: { SHOWN: "${VAULT_TOKEN}" } };
+const SECOND_CLUSTER = `name = "second"
+enabled = true
+namespace = "team"
+create_from_role = "second"
+default_identity {
+  aud = ["second.example"]
+  extra_claims { place = "\${job.id}/\${task.name}" }
+}`;
+
+function run(id: string, task: object, script?: string): Promise<SecretsJob> {
+  return new SecretsJob(world, id).register([recordingTask("main", task, script)]);
+}
+
+function showing(text: string): object {
+  return { Templates: [{ DestPath: "secrets/env", EmbeddedTmpl: `SHOWN=${text}`, Envvars: true, Splay: 0 }] };
+}
+
+/** Returns undefined for a token that Vault no longer knows. */
+async function lookUp(token = ""): Promise<Record<string, unknown> | undefined> {
+  try {
+    return (await world.vault.call<{ data: Record<string, unknown> }>("auth/token/lookup-self", undefined, token)).data;
+  } catch (error) {
+    if (String(error).includes(": 403 ")) return undefined;
+    throw error;
+  }
+}
+
+describe.skipIf(!SecretsWorld.isInstalled())("Vault", () => {
+  beforeAll(async () => {
+    world = await SecretsWorld.start(mkdtempSync(join(tmpdir(), "drover-vault-")));
+    await world.connect(`vault {\n${await tlsFront(world)}\n${SECOND_CLUSTER}\n}`);
+    await world.vault.addRole("brief", ["none"], { token_period: world.shortLeaseSeconds });
+  });
+
+  afterAll(async () => {
+    await world.stop();
+    rmSync(world.folder, { recursive: true, force: true });
+  });
+
+  test.concurrent("a service keeps serving while its database user is replaced", async () => {
+    const job = await new DatabaseJob(world, "rotating").runRotating(world.shortLeaseSeconds + 1);
+    await job.servesThroughRotation();
+    expect(await job.starts()).toHaveLength(1);
+    await job.stop();
+    await job.isRevoked();
+  });
+
+  test.concurrent.each([
+    ["the servers are away", "away", { signatures: 1, lostAnswers: 0 }],
+    ["answers of Vault are lost", "lost", { signatures: Infinity, lostAnswers: 2 }],
+  ])("a task gets exactly one lease although %s", async (_what, id, faults) => {
+    const Identities = [{ Name: "login", Audience: ["vault.io"], File: true, TTL: 600e9 }];
+    const job = await new DatabaseJob(world, id).run([recordingTask("main", { Identities })]);
+    await job.starts();
+    const drawn = await drawDespite(world, id, job.file("secrets/nomad_login.jwt"), faults);
+    await job.until("one lease is left", async () => (await job.leases()).length === 1);
+    expect(await job.users()).toEqual([drawn.user]);
+    drawn.end();
+    await Promise.all([job.isRevoked(), job.stop()]);
+  });
+
+  test.concurrent("a token is renewed, replaced when it is lost, and revoked when its task ends", async () => {
+    const job = await run("token", { Vault: { Role: "brief" }, ...SHOWS_TOKEN });
+    const [first] = await job.starts();
+    expect(job.file("secrets/vault_token")).toBe(first);
+    await job.until("the token is renewed", async () => (await lookUp(first))?.["last_renewal"]);
+    await world.vault.addRole("brief", ["none"]);
+    await world.vault.call("auth/token/revoke", { token: first });
+    const [, second] = await job.starts(2);
+    expect(await lookUp(second)).toMatchObject({ policies: ["brief", "default"] });
+    await job.stop();
+    await job.until("the token is revoked", async () => !(await lookUp(second)));
+  });
+
+  test.concurrent("a task gets a signal when its token has reached its maximum lifetime", async () => {
+    await world.vault.addRole("limited", ["none"], { token_explicit_max_ttl: world.shortLeaseSeconds });
+    const Vault = { Role: "limited", Env: false, ChangeMode: "signal", ChangeSignal: "SIGWINCH" };
+    const script = "trap 'cp secrets/vault_token local/new' WINCH; env >local/env; sleep 3600 & while :; do wait; done";
+    const job = await run("signal", { Vault }, script);
+    await job.starts();
+    const first = job.file("secrets/vault_token");
+    await job.until("it has read the new token", () => !["", first].includes(job.file("local/new")));
+    expect(job.file("local/env")).not.toContain("VAULT_TOKEN");
+    expect(await job.starts()).toHaveLength(1);
+    await job.stop();
+  });
+
+  test.concurrent("tasks share a lease, which is renewed and outlives the task that requested it", async () => {
+    const job = new DatabaseJob(world, "shared");
+    const Lifecycle = { Hook: "poststart" };
+    const first = job.task("first", {}, {}, "until [ -e ../second/local/starts ]; do sleep 0.1; done");
+    // This block holds the second task back until the first one has the lease.
+    const Secrets = [{ Name: "gate", Provider: "nomad", Path: "nomad/jobs/shared" }];
+    const tasks = [recordingTask("main", {}), { ...first, Lifecycle }, { ...job.task("second"), Lifecycle, Secrets }];
+    await job.run(tasks, world.shortLeaseSeconds + 1);
+    await job.starts(1, "first");
+    await world.agent.call("/v1/var/nomad/jobs/shared", { Items: { open: "yes" } });
+    const token = job.file("secrets/vault_token", "first");
+    await job.until("the first token is revoked", async () => !(await lookUp(token)));
+    const lease = { lease_id: `database/creds/shared/${(await job.leases()).join()}` };
+    const read = () => world.vault.call<{ data: { last_renewal: string | null } }>("sys/leases/lookup", lease);
+    await job.until("the lease is renewed", async () => (await read()).data.last_renewal !== null);
+    await job.isUndisturbed("first", "second");
+    await job.stop();
+  });
+
+  test.concurrent("a task does not get a lease that only the role of its sibling allows", async () => {
+    const job = new DatabaseJob(world, "guarded");
+    await world.vault.addRole("other", ["database/creds/other"]);
+    const Secrets = [{ Name: "db", Provider: "vault", Path: "database/creds/guarded" }];
+    const thief = recordingTask("thief", { Vault: { Role: "other" }, Secrets, Lifecycle: { Hook: "poststart" } });
+    await job.run([job.task("main"), thief]);
+    await job.event(/refused GET database\/creds\/guarded: .*permission denied/, "thief");
+    await job.stop();
+  });
+
+  test.concurrent("a task logs in to another cluster or namespace", async () => {
+    await world.vault.call("sys/namespaces/team", {});
+    await world.vault.trust(world.agent.address, "team");
+    const bound_claims = { "/extra_claims/place": "second/main" };
+    const role = { role_type: "jwt", user_claim: "sub", bound_audiences: ["second.example"], bound_claims };
+    await world.vault.call("team/auth/jwt-nomad/role/second", role);
+    const cases = [
+      ["second", { Cluster: "second" }],
+      ["nomad-workloads", { Namespace: "team" }],
+    ] as const;
+    for (const [name, block] of cases) {
+      const job = await run(name, {
+        Vault: { ...block, DisableFile: true },
+        Env: { SHOWN: "${VAULT_NAMESPACE} ${VAULT_TOKEN}" },
+      });
+      const [namespace, token] = (await job.starts()).join().split(" ");
+      expect([namespace, job.file("secrets/vault_token")]).toEqual(["team", ""]);
+      expect(await lookUp(token)).toMatchObject({ namespace_path: "team/", meta: { role: name } });
+      await job.stop();
+      await job.until("the token is revoked", async () => !(await lookUp(token)));
+    }
+  });
+
+  test.concurrent("a refused login fails the task with the reason", async () => {
+    const job = await run("refused", { Vault: { Role: "absent" } });
+    await job.event(/Setup Failure: Vault: .*role "absent" could not be found.*setup vault -check/);
+    await job.reaches("failed");
+  });
+
+  test.concurrent("a secret block waits for its secret", async () => {
+    const Secrets = [{ Name: "db", Provider: "vault", Path: "secret/default/block", Config: { engine: "kv_v2" } }];
+    const job = await run("block", { Vault: {}, Secrets, Env: { SHOWN: "${secret.db.password}" } });
+    await job.event(/Missing: vault.read/);
+    await world.vault.call("secret/data/default/block", { data: { password: "swordfish" } });
+    expect(await job.starts()).toEqual(["swordfish"]);
+    await job.stop();
+  });
+
+  test("tasks follow on_outage while Vault is sealed, Consul is wiped and the agent is killed", async () => {
+    const { vault, consul, shortLeaseSeconds } = world;
+    const named = (id: string) => new DatabaseJob(world, id);
+    const [steady, keeping, strict, leaving] = [named("steady"), named("keeping"), named("strict"), named("leaving")];
+    await vault.call("sys/mounts/transit", { type: "transit" });
+    await vault.call("transit/keys/key", {});
+    await vault.addRole("transit", ["transit/*"]);
+    const encrypted = showing('{{(secret "transit/encrypt/key" "plaintext=YQ==").Data.ciphertext}}');
+    const writing = await run("writing", { Vault: { Role: "transit" }, ...encrypted });
+    await Promise.all([steady.run(), leaving.run(), keeping.runRotating(shortLeaseSeconds)]);
+    await strict.run([strict.task("main", { OnOutage: "stop" })], shortLeaseSeconds);
+    for (const job of [steady, keeping, strict, leaving, writing]) await job.starts();
+    await world.expectServices(["steady", "keeping", "strict", "leaving"]);
+
+    await vault.seal();
+    const leasesPassed = sleep(3 * shortLeaseSeconds * 1000);
+    await leaving.stop();
+    await leaving.reaches("complete");
+    await world.agent.kill();
+    await Promise.all([consul.wipe(), world.startAgent()]);
+    await consul.trust(world.agent.address);
+    const late = await run("late", { Vault: {} });
+    await late.event(/waiting for a token: .* is sealed/);
+    await strict.event(/Killing: Vault: .* is sealed. The task stops because on_outage is "stop"/);
+    await keeping.event(/keeps its secrets, and its first lease ended/);
+    await steady.event(/keeps its secrets/);
+    const status = await drover(["alloc", "status", (await steady.allocation()).ID], world.folder, world.agent.address);
+    expect(status.out).toMatch(/Task "main" runs without Vault, and its first lease ends in 2\dm/);
+    await world.agent.call(`/v1/client/allocation/${(await writing.allocation()).ID}/restart`, {});
+    const [before, after] = await writing.starts(2);
+    expect([before, after]).toEqual([expect.stringMatching(/^vault:v1:/), before]);
+    await leasesPassed;
+    expect(await leaving.users()).toHaveLength(1);
+
+    await vault.unseal();
+    await Promise.all([keeping.servesWithNewUser(), leaving.isRevoked(), strict.isRevoked(), late.starts()]);
+    await steady.event(/available again/);
+    await world.expectServices(["steady", "keeping"]);
+    await steady.isUndisturbed("main");
+    expect([(await keeping.starts()).length, (await writing.starts()).length]).toEqual([1, 2]);
+    await Promise.all([steady.stopAndTimeRevocation(), keeping.stop(), writing.stop(), late.stop()]);
+    await world.expectServices([]);
+    await until("the agent has forgotten all secrets", () => world.grantFiles().length === 0);
+  });
+});
