@@ -11,6 +11,7 @@ import { keepProcessorsBusy } from "./load.ts";
 import { flippedByte, secondStart, truncatedLog } from "./log-faults.ts";
 import { regionFaults, shortRegionFault } from "./region/faults.ts";
 import { killedInRollout } from "./rollout-fault.ts";
+import { secretsMatrix } from "./secrets-fault.ts";
 import { takeover } from "./takeover.ts";
 import { finishedWhileCutOff, forgottenRegion, replayingServer, stoppedAgent } from "./task-faults.ts";
 import { abandonTrials, type Outcome, runTrial } from "./trials.ts";
@@ -34,6 +35,7 @@ const groups: readonly (readonly Fault[])[] = [
   [shortRegionFault],
   regionFaults,
   [rollingUpgrade],
+  [secretsMatrix],
 ];
 
 /** Several trials can run at the same time, because they mostly wait. */
@@ -118,6 +120,7 @@ async function main(argv: readonly string[]): Promise<number> {
     takeover,
     unifiedCgroups,
     swappedLinks,
+    secretsMatrix,
   ];
   const isBusy = faults.every((fault) => busy.includes(fault));
   const load = run && !isBusy ? keepProcessorsBusy() : undefined;
