@@ -106,6 +106,7 @@ export class Network {
         stream.break();
         return reached;
       }
+      if (stream.destroyed) return err("unavailable", "the connection was reset");
       const far = new StreamEnd(this, reached.value);
       far.attach(stream);
       stream.attach(far, () => accept(far));
