@@ -1,5 +1,5 @@
-import { err, isUuid, ok, type Result } from "#core/base";
-import type { Node, NodeEvent } from "#core/model";
+import { err, isUuid, ok, Prng, type Result, uuidFrom } from "#core/base";
+import { newEvaluation, type Node, type NodeEvent } from "#core/model";
 import { putEvaluation } from "./apply-evaluations.ts";
 import { ensurePools } from "./apply-pools.ts";
 import { removeNode, settleVolumesOf } from "./apply-volumes.ts";
@@ -52,7 +52,25 @@ export function applyNodeStatus(applying: Applying, update: NodeStatusUpdate): R
   store.putNode(next);
   settleVolumesOf(applying, node.id);
   for (const evaluation of update.evaluations ?? []) putEvaluation(applying, evaluation);
+  if (update.evaluatedIndex > 0) evaluateOverlooked(applying, update);
   return ok({});
+}
+
+/** Evaluates the allocations and system jobs that were still on their way through the log when the leader chose the evaluations. */
+function evaluateOverlooked(applying: Applying, { nodeId, evaluatedIndex }: NodeStatusUpdate): void {
+  const { store, index, timeMs: nowMs } = applying;
+  const { allocations, nodes } = store;
+  const placed = allocations
+    .ofNode(nodes.slotOf(nodeId))
+    .filter((slot) => allocations.columns.createIndex.get(slot) > evaluatedIndex)
+    .flatMap((slot) => store.job(allocations.jobAt(slot).namespace, allocations.jobAt(slot).id) ?? []);
+  const registered = store.systemJobs().filter((job) => job.jobModifyIndex > evaluatedIndex);
+  // All servers must compute the same ids, and no other entry may compute them too.
+  const random = new Prng(~index);
+  for (const job of new Set([...placed, ...registered])) {
+    const known = { nodeId, jobModifyIndex: job.jobModifyIndex };
+    putEvaluation(applying, newEvaluation(job, "node-update", { id: uuidFrom(random), nowMs }, known));
+  }
 }
 
 export function applyNodeEligibility(applying: Applying, change: NodeEligibilityChange): Result<Outcome> {

@@ -205,6 +205,8 @@ const nodeStatusUpdateFields = {
     4,
     ref.of(() => Evaluation),
   ),
+  /** The index of the state from which the leader chose the evaluations, or 0 if none should be added. */
+  evaluatedIndex: int(5),
 };
 export interface NodeStatusUpdate extends InferFields<typeof nodeStatusUpdateFields> {}
 export const NodeStatusUpdate: Struct<NodeStatusUpdate, DraftFields<typeof nodeStatusUpdateFields>> = struct(

@@ -314,7 +314,7 @@ describe("an allocation", () => {
     const decision = book.decide();
     const [plan] = planEntries(book.store, { evaluation, decision, accepted: decision.placed }, new Prng(1));
     const node = { nodeId: sampleNode(1).id, status: "down", event: null, evaluations: [] } as const;
-    book.apply({ name: "nodeStatusUpdate", payload: node });
+    book.apply({ name: "nodeStatusUpdate", payload: { ...node, evaluatedIndex: 0 } });
     const evaluations = [{ ...evaluation, status: "complete" as const }];
     const applied = book.apply({ name: "planResult", payload: { ...plan!, evaluations } });
     expect(applied.outcome).toEqual({ ok: true, value: { refusedPlacements: 1 } });

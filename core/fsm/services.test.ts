@@ -88,7 +88,7 @@ describe("the services of an allocation", () => {
     const book = serving();
     const node = { nodeId: sampleNode(1).id, evaluations: [] };
     if (fate === "removed") book.apply({ name: "nodeDeregister", payload: node });
-    else book.apply({ name: "nodeStatusUpdate", payload: { ...node, status: "down", event: null } });
+    else book.apply({ name: "nodeStatusUpdate", payload: { ...node, status: "down", event: null, evaluatedIndex: 0 } });
     book.run();
     expect(instances(book)).toEqual([]);
   });

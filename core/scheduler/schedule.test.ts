@@ -34,7 +34,7 @@ const stoppedNames = (book: RegionBook, decision: Decision): string[] =>
 function withNode(book: RegionBook, slot: number, known: Partial<Node>): void {
   const node = book.store.nodes.at(slot) as Node;
   const payload = { nodeId: node.id, status: known.status ?? "ready", event: null, evaluations: [] };
-  book.apply({ name: "nodeStatusUpdate", payload });
+  book.apply({ name: "nodeStatusUpdate", payload: { ...payload, evaluatedIndex: 0 } });
 }
 
 describe("counts", () => {

@@ -101,7 +101,10 @@ export class RolloutWorld {
   loseNode(number: number): void {
     const nodeId = sampleNode(number).id;
     const evaluations = nodeEvaluations(this.store, nodeId, { clock: this.#clock, random: this.random });
-    this.apply({ name: "nodeStatusUpdate", payload: { nodeId, status: "down", event: null, evaluations } });
+    this.apply({
+      name: "nodeStatusUpdate",
+      payload: { nodeId, status: "down", event: null, evaluatedIndex: 0, evaluations },
+    });
     this.#settle();
   }
 

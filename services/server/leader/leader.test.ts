@@ -365,3 +365,34 @@ describe("a node", () => {
     expect(server.store.regionId).not.toBe("");
   });
 });
+
+describe("a change of a node's status that overlaps with another write", () => {
+  test("loses an allocation that was placed on the node in the meantime", async () => {
+    const server = await region(1);
+    server.plans = "held";
+    run(server, "1");
+    await server.clock.pass(45_000);
+    expect(server.commands.slice(-2).map(({ name }) => name)).toEqual(["planResult", "nodeStatusUpdate"]);
+    server.plans = "applied";
+    server.release();
+    await server.clock.pass(1000);
+    const { allocations } = server.store;
+    expect(allocations.ofJob("default", "1").map((slot) => allocations.clientAt(slot))).toEqual(["lost"]);
+  });
+
+  test("starts a system job that was registered in the meantime", async () => {
+    const server = await region(1);
+    await server.nodes.register(sampleNode(2));
+    server.plans = "held";
+    void server.nodes.heartbeat(sampleNode(2).id, "s", "ready");
+    await server.clock.pass(10);
+    server.plans = "applied";
+    const [job, evaluation] = [sampleJob({ type: "system" }), sampleEvaluation({ type: "system" })];
+    await server.propose({ name: "jobRegister", payload: { ...registration, job, evaluation } });
+    await server.clock.pass(1000);
+    expect(server.store.allocations.ofJob("default", "web")).toHaveLength(1);
+    server.release();
+    await server.clock.pass(1000);
+    expect(server.store.allocations.ofJob("default", "web")).toHaveLength(2);
+  });
+});

@@ -437,9 +437,10 @@ class Duties {
     const message = isFirst ? "Node heartbeat missed" : "Node did not come back in time";
     const event = { message, subsystem: "Cluster", details: null, timestampMs: 0, createIndex: 0 };
     const { propose, store } = this.#ports;
+    const evaluatedIndex = store().lastIndex;
     return proposeWith(propose, nodeEvaluations(store(), nodeId, this.#ports), (evaluations) => ({
       name: "nodeStatusUpdate",
-      payload: { nodeId, status, event, evaluations },
+      payload: { nodeId, status, event, evaluations, evaluatedIndex },
     }));
   }
 

@@ -129,9 +129,10 @@ export class Nodes {
   #becomeReady(node: Node): Promise<Result<unknown>> {
     const wasLost = node.status === "down" || node.status === "disconnected";
     const event = wasLost ? nodeEvent("Node reregistered by heartbeat") : null;
+    const evaluatedIndex = this.#ports.store().lastIndex;
     return proposeWith(this.#ports.propose, this.#ports.nodeEvaluations(node.id, "returned"), (evaluations) => ({
       name: "nodeStatusUpdate",
-      payload: { nodeId: node.id, status: "ready", event, evaluations },
+      payload: { nodeId: node.id, status: "ready", event, evaluations, evaluatedIndex },
     }));
   }
 }

@@ -115,7 +115,10 @@ export class History {
     node.isUp = !node.isUp;
     const [nodeId, status] = [this.#book.store.nodes.idAt(node.number), node.isUp ? "ready" : "down"] as const;
     this.#note?.(status, node.name);
-    this.#book.apply({ name: "nodeStatusUpdate", payload: { nodeId, status, event: null, evaluations: [] } });
+    this.#book.apply({
+      name: "nodeStatusUpdate",
+      payload: { nodeId, status, event: null, evaluatedIndex: 0, evaluations: [] },
+    });
   }
 
   #switchEligibility(node: ModelNode): void {
