@@ -9,7 +9,7 @@ export const regionMutants: readonly (Mutant & { readonly witness: RegionWitness
     file: "core/store/usage-changes.js",
     from: "columns.usedCpuMhz.get(slot) + cpuMhz + usage.cpuMhz > columns.cpuMhz.get(slot)",
     to: "cpuMhz + usage.cpuMhz > columns.cpuMhz.get(slot)",
-    witness: { region: 1 },
+    witness: { region: 4 },
   },
   {
     name: "inheritsNoEvaluations",
@@ -18,7 +18,7 @@ export const regionMutants: readonly (Mutant & { readonly witness: RegionWitness
     file: "services/server/leader/leader.js",
     from: "store.openEvaluations()",
     to: "[]",
-    witness: { region: 1 },
+    witness: { region: 6 },
   },
   {
     name: "neverUnblocks",
@@ -27,7 +27,7 @@ export const regionMutants: readonly (Mutant & { readonly witness: RegionWitness
     file: "services/server/leader/leader.js",
     from: "roomGainOf(store, changes)",
     to: "undefined",
-    witness: { region: 1 },
+    witness: { region: 38 },
   },
   {
     name: "twoWorkersPerJob",
@@ -36,7 +36,7 @@ export const regionMutants: readonly (Mutant & { readonly witness: RegionWitness
     file: "core/pipeline/broker.js",
     from: "holder !== undefined && holder !== evaluation.id",
     to: "false",
-    witness: { region: 1 },
+    witness: { region: 42 },
   },
   {
     name: "repeatsFinishedWork",
@@ -45,7 +45,7 @@ export const regionMutants: readonly (Mutant & { readonly witness: RegionWitness
     file: "core/scheduler/reconcile.js",
     from: 'client !== "complete" || job.type === "batch"',
     to: 'client !== "complete"',
-    witness: { region: 1 },
+    witness: { region: 21 },
   },
   {
     name: "rolloutIgnoresHealth",
@@ -54,7 +54,7 @@ export const regionMutants: readonly (Mutant & { readonly witness: RegionWitness
     file: "core/deployment/next-step.js",
     from: "state.healthyAllocs < state.desiredTotal",
     to: "state.placedAllocs < state.desiredTotal",
-    witness: { region: 1 },
+    witness: { region: 2 },
   },
   {
     name: "noFailoverTime",
@@ -72,7 +72,7 @@ export const regionMutants: readonly (Mutant & { readonly witness: RegionWitness
     file: "services/server/leader/leader.js",
     from: "this.#ports.clock.monotonicMs() + spreadMs + heartbeatGraceMs",
     to: "this.#ports.clock.monotonicMs() + spreadMs",
-    witness: { region: 1 },
+    witness: { region: 3 },
   },
   {
     name: "oldDeadlineCounts",
@@ -117,7 +117,7 @@ export const regionMutants: readonly (Mutant & { readonly witness: RegionWitness
     file: "core/store/store.js",
     from: "this.evaluations.clone()",
     to: "this.evaluations",
-    witness: { region: 1 },
+    witness: { region: 4 },
   },
   {
     name: "restoreDropsRollouts",
@@ -135,7 +135,7 @@ export const regionMutants: readonly (Mutant & { readonly witness: RegionWitness
     file: "services/server/consensus/consensus.js",
     from: "this.#snapshots.previousIndex + 1",
     to: "Infinity",
-    witness: { region: 1 },
+    witness: { region: 4 },
   },
   {
     name: "chunksFromStart",
@@ -153,7 +153,7 @@ export const regionMutants: readonly (Mutant & { readonly witness: RegionWitness
     file: "services/server/forwarding/leader-route.js",
     from: 'confirmed.ok ? ok("here") : confirmed',
     to: 'ok("here")',
-    witness: { region: 1 },
+    witness: { region: 4 },
   },
   {
     name: "streamOutlivesTerm",
@@ -162,7 +162,7 @@ export const regionMutants: readonly (Mutant & { readonly witness: RegionWitness
     file: "services/server/forwarding/node-gate.js",
     from: "this.#route.atEndOfTerm(() => stream.destroy())",
     to: "() => {}",
-    witness: { region: 1 },
+    witness: { region: 9 },
   },
   {
     name: "holdsNothing",
