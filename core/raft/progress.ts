@@ -22,6 +22,8 @@ export interface SnapshotTransfer {
 type Mode = "probe" | "replicate" | "snapshot";
 
 const SMOOTHING = 1 / 8;
+/** A follower that has ever confirmed an append within this time is on the local network. */
+const LAN_MS = 10;
 
 /** The leader's knowledge about one follower in its term. */
 export class Progress {
@@ -38,6 +40,7 @@ export class Progress {
   #inflight: Inflight[] = [];
   #roundTripMs = 0;
   #acknowledgeMs = 0;
+  #isNear = false;
 
   constructor(id: ServerId, nextIndex: number, nowMs: number) {
     this.id = id;
@@ -56,6 +59,8 @@ export class Progress {
    * busy.
    */
   window(least: number, most: number): number {
+    // A busy follower answers heartbeats late, which must not be mistaken for distance.
+    if (this.#isNear) return least;
     const syncMs = Math.max(this.#acknowledgeMs - this.#roundTripMs, 0.1);
     return Math.min(most, Math.max(least, 1 + Math.ceil(this.#roundTripMs / syncMs)));
   }
@@ -76,6 +81,7 @@ export class Progress {
   accepted(sequence: number, matchIndex: number, nowMs: number): void {
     for (let first = this.#inflight[0]; first !== undefined && first.sequence <= sequence; first = this.#inflight[0]) {
       if (first.sequence === sequence) this.#acknowledgeMs = smooth(this.#acknowledgeMs, nowMs - first.sentMs);
+      this.#isNear ||= nowMs - first.sentMs < LAN_MS;
       this.#inflight.shift();
     }
     this.matchIndex = Math.max(this.matchIndex, matchIndex);
