@@ -10,6 +10,11 @@ import { beginSnapshotTransfer } from "./snapshot-sending.ts";
 import { continueTransfer } from "./transfer.ts";
 
 const noBytes = new Uint8Array(0);
+/**
+ * If this many entries commit together, more are likely to follow. The followers then learn of the commit from the next
+ * append or regular heartbeat, which saves two messages for each of them.
+ */
+const BUSY_ENTRIES = 16;
 
 /**
  * Appends the first entry of a new leader's term. Entries of earlier terms can commit only together with it (paper
@@ -115,7 +120,9 @@ export function advanceCommit(server: Server, leadership: Leadership): void {
     id === server.id ? server.writes.durableIndex : (leadership.progress.get(id)?.matchIndex ?? 0),
   );
   if (index <= server.commitIndex || server.log.termAt(index) !== server.term) return;
+  const isBusy = index - server.commitIndex >= BUSY_ENTRIES;
   commitTo(server, index);
+  if (isBusy) return;
   for (const progress of leadership.progress.values())
     if (progress.inflight === 0) sendHeartbeat(server, leadership, progress);
 }
