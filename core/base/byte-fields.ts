@@ -3,6 +3,7 @@ import { utf8Decode, utf8Encode } from "./bytes.ts";
 
 const WORD = 0x1_0000_0000;
 const TEXT_BYTES_MAX = 255;
+const PRINTABLE_ASCII = /^[ -~]*$/;
 
 /** Appends little-endian fields to a buffer that grows. */
 export class FixedWidthWriter {
@@ -30,19 +31,27 @@ export class FixedWidthWriter {
   }
 
   u64(value: number): void {
-    assert(Number.isSafeInteger(value) && value >= 0, () => `${value} is not a 53-bit whole number`);
+    if (!Number.isSafeInteger(value) || value < 0) assert(false, `${value} is not a 53-bit whole number`);
     const at = this.#room(8);
-    this.#view.setUint32(at, value % WORD, true);
+    this.#view.setUint32(at, value >>> 0, true);
     this.#view.setUint32(at + 4, Math.floor(value / WORD), true);
   }
 
   /** Writes a text of at most 255 bytes of UTF-8, preceded by its length in one byte. */
   text(value: string): void {
+    if (value.length <= TEXT_BYTES_MAX && PRINTABLE_ASCII.test(value)) return this.#ascii(value);
     const encoded = utf8Encode(value);
     assert(encoded.length <= TEXT_BYTES_MAX, () => `"${value}" is longer than ${TEXT_BYTES_MAX} bytes`);
     this.u8(encoded.length);
     const at = this.#room(encoded.length);
     this.#bytes.set(encoded, at);
+  }
+
+  /** The encoder would create a buffer for each text, which costs more than this loop. */
+  #ascii(value: string): void {
+    this.u8(value.length);
+    const at = this.#room(value.length);
+    for (let index = 0; index < value.length; index++) this.#bytes[at + index] = value.charCodeAt(index);
   }
 
   /** Writes any number of bytes, preceded by their length in four bytes. */

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, test, vi } from "vitest";
-import { type ChecksumMemory, compiledMemory, crc32c, plainMemory, Prng } from "#core/base";
+import { bulkCrc32c, type ChecksumMemory, compiledMemory, crc32c, plainMemory, Prng } from "#core/base";
 
 describe.each([
   ["compiled", compiledMemory],
@@ -41,4 +41,9 @@ test("compiled memory is used where WebAssembly exists, and plain memory elsewhe
   vi.unstubAllGlobals();
   expect(memory.bytes.buffer.byteLength).toBe(10);
   expect(memory.crc32c(7, 0, 10)).toBe(crc32c(new Uint8Array(10), 7));
+});
+
+test.each([100, 2048, 49_168, 200_001])("the bulk checksum of %i bytes equals that of crc32c", (length) => {
+  const bytes = new Prng(length).bytes(length);
+  expect(bulkCrc32c(bytes, 7, 16)).toBe(crc32c(bytes, 7, 16));
 });

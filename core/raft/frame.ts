@@ -1,4 +1,4 @@
-import { FixedWidthReader, FixedWidthWriter, crc32c } from "#core/base";
+import { bulkCrc32c, FixedWidthReader, FixedWidthWriter, crc32c } from "#core/base";
 import { decodeConfiguration, encodeConfiguration } from "./configuration.ts";
 import { ENTRY_BYTES_MAX, type Entry, type EntryKind } from "./entry.ts";
 import type { AppendRequest, Message, SnapshotDescription } from "./message.ts";
@@ -67,7 +67,7 @@ function capacityFor(message: Message): number {
 }
 
 function checksumOf(frame: Uint8Array): number {
-  return crc32c(frame, crc32c(frame, 0, 0, 12), HEADER_BYTES);
+  return bulkCrc32c(frame, crc32c(frame, 0, 0, 12), HEADER_BYTES);
 }
 
 function writeFields(writer: FixedWidthWriter, message: Message): void {
@@ -137,9 +137,9 @@ export function decodeFrame(frame: Uint8Array, clusterId: string): FrameReading 
   if (head.u32() !== checksumOf(frame)) return drop("checksum");
   if (version !== FRAME_VERSION) return drop("version");
   if (head.text() !== clusterId) return drop(head.isBroken ? "malformed" : "cluster");
-  const envelope = { from: head.text(), to: head.text() };
+  const [from, to] = [head.text(), head.text()];
   const incarnation = head.u64();
-  const message = type === undefined ? undefined : readMessage(head, type, { ...envelope, term: head.u64() });
+  const message = type === undefined ? undefined : readMessage(head, type, { from, to, term: head.u64() });
   if (message === undefined || !head.isAtEnd) return drop("malformed");
   return { type: "message", message, incarnation };
 }
