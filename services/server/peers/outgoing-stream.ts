@@ -1,7 +1,7 @@
 import { type ClientHttp2Stream, constants } from "node:http2";
 import { Duplex } from "node:stream";
 import { MESSAGE_BYTES_MAX } from "#core/rpc";
-import { MessageReader } from "#server/rpc";
+import { framed, MessageReader } from "#server/rpc";
 
 type Done = (error?: Error | null) => void;
 
@@ -37,12 +37,7 @@ export class OutgoingStream extends Duplex {
 
   override _writev(messages: { chunk: Uint8Array }[], done: Done): void {
     if (this.#call.closed || this.#call.destroyed) return done();
-    const parts = messages.flatMap(({ chunk }) => {
-      const head = Buffer.alloc(5);
-      head.writeUInt32BE(chunk.length, 1);
-      return [head, chunk];
-    });
-    this.#call.write(Buffer.concat(parts), () => done());
+    this.#call.write(framed(messages.map(({ chunk }) => chunk)), () => done());
   }
 
   override _final(done: Done): void {

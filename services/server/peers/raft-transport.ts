@@ -6,6 +6,8 @@ import type { Peers } from "./peers.ts";
 /** Further messages to a server that does not read are dropped. Raft sends them again if they still matter. */
 const QUEUED_FRAMES_MAX = 64;
 const RECONNECT_MS = 100;
+/** The flow control of HTTP/2 must not hold back the appends that Raft allows to be in flight. */
+const WINDOW_BYTES = 8 * 1024 * 1024;
 const MESSAGES = "raft";
 const SNAPSHOTS = "raft-snapshots";
 
@@ -33,7 +35,10 @@ export class RaftTransport {
   constructor(ports: TransportPorts) {
     this.#ports = ports;
     for (const service of [MESSAGES, SNAPSHOTS])
-      ports.peers.serve(service, (stream, { id }) => stream.on("data", (frame: Buffer) => this.#received(frame, id)));
+      ports.peers.serve(service, (stream, { id }) => {
+        stream.widenWindow(WINDOW_BYTES);
+        stream.on("data", (frame: Buffer) => this.#received(frame, id));
+      });
   }
 
   send(message: Message): void {

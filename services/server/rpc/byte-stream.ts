@@ -2,7 +2,7 @@ import { constants, type ServerHttp2Stream } from "node:http2";
 import { Duplex } from "node:stream";
 import type { TimerHandle, Timers } from "#core/base";
 import { REQUEST_BYTES_MAX } from "#core/rpc";
-import { type MemoryPort, MessageReader, sizeOf } from "./message-reader.ts";
+import { framed, type MemoryPort, MessageReader, sizeOf } from "./message-reader.ts";
 
 /** The codes of gRPC for a call that has succeeded, and for one that would fail again if it were repeated unchanged. */
 const OK = 0;
@@ -75,6 +75,12 @@ export class ByteStream extends Duplex {
     this.end();
   }
 
+  /** Lets a trusted caller send this much without waiting. By default, HTTP/2 needs a round trip for every 64 KiB. */
+  widenWindow(bytes: number): void {
+    this.#call.session?.settings({ initialWindowSize: bytes });
+    this.#call.session?.setLocalWindowSize(bytes);
+  }
+
   override _read(): void {
     this.#releaseRead();
     this.#call.resume();
@@ -82,9 +88,7 @@ export class ByteStream extends Duplex {
 
   override _write(message: Buffer, _encoding: BufferEncoding, done: Done): void {
     if (this.#call.closed) return done();
-    const head = Buffer.alloc(5);
-    head.writeUInt32BE(message.length, 1);
-    this.#call.write(Buffer.concat([head, message]), () => done());
+    this.#call.write(framed([message]), () => done());
   }
 
   override _final(done: Done): void {

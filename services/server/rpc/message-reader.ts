@@ -6,6 +6,7 @@ const HEAD_BYTES = 5;
 const FIRST_BYTES = 4096;
 /** The memory that a message takes apart from its content. */
 const OVERHEAD_BYTES = 256;
+const NO_BYTES = Buffer.alloc(0);
 
 /** Takes memory for messages that are still arriving. Returns false if there is none for this caller. */
 export interface MemoryPort {
@@ -22,7 +23,7 @@ export class MessageReader {
   readonly #bytesMax: number;
   readonly #head = Buffer.alloc(HEAD_BYTES);
   #headLength = 0;
-  #message = Buffer.alloc(0);
+  #message = NO_BYTES;
   #length = 0;
 
   constructor(memory: MemoryPort, bytesMax: number) {
@@ -88,11 +89,24 @@ export class MessageReader {
 
   #take(): Buffer {
     const message = this.#message;
-    this.#message = Buffer.alloc(0);
+    this.#message = NO_BYTES;
     this.#length = 0;
     this.#headLength = 0;
     return message;
   }
+}
+
+/** Joins messages into the bytes of a stream, each with its head. */
+export function framed(messages: readonly Uint8Array[]): Buffer {
+  const bytes = Buffer.allocUnsafe(messages.reduce((sum, message) => sum + HEAD_BYTES + message.length, 0));
+  let at = 0;
+  for (const message of messages) {
+    bytes[at] = 0;
+    bytes.writeUInt32BE(message.length, at + 1);
+    bytes.set(message, at + HEAD_BYTES);
+    at += HEAD_BYTES + message.length;
+  }
+  return bytes;
 }
 
 /** Returns the memory that a message takes. */

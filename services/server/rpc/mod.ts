@@ -7,4 +7,4 @@ export { HttpTunnel } from "./http-tunnel.ts";
 export { RpcServer } from "./rpc-server.ts";
 export { answerDiskCall } from "./disk-call.ts";
 export type { ByteStream } from "./byte-stream.ts";
-export { MessageReader } from "./message-reader.ts";
+export { framed, MessageReader } from "./message-reader.ts";

@@ -47,6 +47,8 @@ export class NodeStream {
   #waitingBytes = 0;
   #watch: Disposable | undefined;
   #registration: Disposable | undefined;
+  /** Reading `aborted` is slow with thousands of signals, because Node gives each its own hidden class. */
+  #hasEnded = false;
   readonly #ended = new AbortController();
 
   constructor(
@@ -79,13 +81,14 @@ export class NodeStream {
 
   /** Ends the stream. If `reason` is a failure, the node gets its message. */
   end(reason: Result<void>): void {
-    if (this.ended.aborted) return;
+    if (this.#hasEnded) return;
     this.#release();
     if (reason.ok) this.#stream.end();
     else this.#stream.refuse(reason.failure.message);
   }
 
   #release(): void {
+    this.#hasEnded = true;
     this.#ended.abort();
     this.#stopWatch();
   }
@@ -107,7 +110,7 @@ export class NodeStream {
       .catch((error: unknown) => this.#explain(error))
       .then((answer) => {
         memory.release(bytes.length);
-        this.#write({ ...answer, callId: read.value.callId });
+        this.#write({ callId: read.value.callId, ...answer });
         if (this.#callsAtOnce-- === CALLS_AT_ONCE_MAX) this.#stream.resume();
       });
   }
@@ -179,7 +182,7 @@ export class NodeStream {
     });
     if (!watched.ok) return watched;
     // The stream may have ended in the meantime, or because of the first message to the node.
-    if (this.ended.aborted) watched.value[Symbol.dispose]();
+    if (this.#hasEnded) watched.value[Symbol.dispose]();
     else {
       // The previous watch is stopped only now, because another call of the node may have started one in the meantime.
       this.#stopWatch();
@@ -190,7 +193,7 @@ export class NodeStream {
   }
 
   #write(down: Partial<NodeDown>): boolean {
-    if (this.ended.aborted) return false;
+    if (this.#hasEnded) return false;
     if (this.#stream.writableLength >= WAITING_MAX) {
       this.end(err("too_many", UNREAD));
       return false;

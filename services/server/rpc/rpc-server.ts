@@ -6,7 +6,7 @@ import { methods } from "#core/rpc";
 import { ByteStream } from "./byte-stream.ts";
 import { RpcMemory } from "./memory.ts";
 
-/** The interval between pings. If the other side does not answer one, all its streams end. */
+/** A connection that was silent for a whole interval gets a ping. If the other side does not answer, all its streams end. */
 const KEEPALIVE_INTERVAL_MS = 10_000;
 const KEEPALIVE_TIMEOUT_MS = 5_000;
 const CONNECTIONS_MAX = 16_384;
@@ -110,8 +110,11 @@ export class RpcServer {
 /** Ends a connection whose other side does not answer. */
 function keepAlive(session: ServerHttp2Session, timers: Timers): void {
   let timer: TimerHandle;
+  let bytesRead = 0;
   const ping = (): void => {
     if (session.destroyed) return;
+    // Any input proves that the other side is there, and a ping costs as much as a heartbeat.
+    if (session.socket.bytesRead > bytesRead) return wait();
     timer = timers.after(KEEPALIVE_TIMEOUT_MS, () => session.destroy());
     session.ping(() => {
       timer.cancel();
@@ -119,7 +122,9 @@ function keepAlive(session: ServerHttp2Session, timers: Timers): void {
     });
   };
   const wait = (): void => {
-    if (!session.destroyed) timer = timers.after(KEEPALIVE_INTERVAL_MS, ping);
+    if (session.destroyed) return;
+    bytesRead = session.socket.bytesRead;
+    timer = timers.after(KEEPALIVE_INTERVAL_MS, ping);
   };
   wait();
   session.once("close", () => timer.cancel());
