@@ -10,7 +10,7 @@ export function openRoute(
 ): LeaderRoute {
   const route = new LeaderRoute({
     isAlone() {
-      const { members } = consensus.status().configuration;
+      const { members } = consensus.configuration;
       return members.length === 1 && members[0]?.id === identity.serverId;
     },
     isLeading: () => consensus.leadership.isEstablished,

@@ -109,6 +109,10 @@ export class Raft {
     return this.#server.configurations.voters;
   }
 
+  get configuration(): Configuration {
+    return this.#server.configurations.current;
+  }
+
   status(): RaftStatus {
     const server = this.#server;
     return {

@@ -160,6 +160,10 @@ export class Consensus {
     return this.#machine.store;
   }
 
+  get configuration(): Configuration {
+    return this.#raft.configuration;
+  }
+
   get leadership(): Leadership {
     return this.#leadership;
   }

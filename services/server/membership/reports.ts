@@ -50,7 +50,7 @@ export class Reports {
   /** Returns the Raft configuration with the addresses that the servers have now. */
   servers(): Configuration["members"] {
     const { consensus, peers } = this.#ports;
-    const { members } = consensus.status().configuration;
+    const { members } = consensus.configuration;
     return members.map((member) => ({ ...member, address: peers.addressOf(member.id) ?? member.address }));
   }
 
