@@ -1,6 +1,8 @@
 import type { Duplex } from "node:stream";
 import { type Clock, err, ok, type Result, type Timers } from "#core/base";
+import { RelayBatches } from "./relay-batches.ts";
 import type { RelayKind } from "./relays.ts";
+import { Turns } from "./turns.ts";
 
 /** A request waits this long for a leader. */
 const HOLD_MAX_MS = 5000;
@@ -30,7 +32,10 @@ const NO_LEADER = "No cluster leader";
 
 /** Finds the leader for a request, and holds the request while there is none. */
 export class LeaderRoute {
+  readonly batches: RelayBatches;
   readonly #ports: LeaderRoutePorts;
+  /** A change of leader concerns the streams of all nodes. */
+  readonly #turns: Turns;
   readonly #waiting = new Set<() => void>();
   readonly #termListeners = new Set<() => void>();
   /** The open relays, each with the address to which it leads. */
@@ -38,6 +43,8 @@ export class LeaderRoute {
 
   constructor(ports: LeaderRoutePorts) {
     this.#ports = ports;
+    this.batches = new RelayBatches(ports.timers);
+    this.#turns = new Turns((run) => ports.timers.after(0, run));
   }
 
   get isAlone(): boolean {
@@ -46,14 +53,14 @@ export class LeaderRoute {
 
   /** Must be called after every change of the leadership. */
   leadershipChanged(): void {
-    if (!this.#ports.isLeading() && !this.isAlone) callOnce(this.#termListeners);
-    callOnce(this.#waiting);
+    if (!this.#ports.isLeading() && !this.isAlone) this.#callOnce(this.#termListeners);
+    this.#callOnce(this.#waiting);
     if (this.#relays.size > 0) this.#ports.timers.after(FORMER_LEADER_GRACE_MS, () => this.#endOutdatedRelays());
   }
 
   /** Must be called when a snapshot has replaced the state, which nodes then have to receive again. */
   stateReplaced(): void {
-    callOnce(this.#termListeners);
+    this.#callOnce(this.#termListeners);
   }
 
   /** Calls `end` when this server stops leading. The returned function cancels that. */
@@ -128,12 +135,12 @@ export class LeaderRoute {
 
   #endOutdatedRelays(): void {
     const leader = this.#ports.otherLeader();
-    for (const [relay, address] of this.#relays) if (address !== leader) relay.destroy();
+    for (const [relay, address] of this.#relays) if (address !== leader) this.#turns.add(() => relay.destroy());
   }
-}
 
-function callOnce(listeners: Set<() => void>): void {
-  const current = [...listeners];
-  listeners.clear();
-  for (const listener of current) listener();
+  #callOnce(listeners: Set<() => void>): void {
+    const current = [...listeners];
+    listeners.clear();
+    for (const listener of current) this.#turns.add(listener);
+  }
 }

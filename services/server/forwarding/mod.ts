@@ -2,3 +2,4 @@
 export { LeaderRoute } from "./leader-route.ts";
 export { NodeGate } from "./node-gate.ts";
 export { acceptRelays, openRelay } from "./relays.ts";
+export { Turns } from "./turns.ts";

@@ -32,8 +32,13 @@ export class NodeGate {
     stream.on("error", () => undefined);
     const reached = await this.#route.reach(method, stream.remoteAddress, () => !stream.destroyed);
     if (!reached.ok) stream.refuse(reached.failure.message);
-    else if (reached.value !== "here") splice(stream, reached.value);
+    else if (reached.value !== "here") this.#relay(method, stream, reached.value);
     else if (!stream.destroyed) this.serve(method, stream);
+  }
+
+  #relay(method: NodeMethod, node: ByteStream, leader: Duplex): void {
+    if (method === "nodeStream") node.on("data", () => this.#route.batches.beforeWrite(leader));
+    splice(node, leader);
   }
 }
 

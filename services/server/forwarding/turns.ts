@@ -1,0 +1,26 @@
+const CALLERS_PER_TURN = 64;
+
+/**
+ * Limits the callers that are served in one turn of the event loop. Serving thousands at once would delay the messages of
+ * Raft until the servers elect another leader. The limits on connections and streams also limit this queue.
+ */
+export class Turns {
+  readonly #nextTurn: (run: () => void) => void;
+  readonly #waiting: (() => void)[] = [];
+  #begun = 0;
+
+  constructor(nextTurn: (run: () => void) => void) {
+    this.#nextTurn = nextTurn;
+  }
+
+  add(begin: () => void): void {
+    if (this.#begun === CALLERS_PER_TURN) return void this.#waiting.push(begin);
+    if (this.#begun++ === 0) this.#nextTurn(() => this.#beginWaiting());
+    begin();
+  }
+
+  #beginWaiting(): void {
+    this.#begun = 0;
+    for (const begin of this.#waiting.splice(0, CALLERS_PER_TURN)) this.add(begin);
+  }
+}
