@@ -9,6 +9,7 @@ export type Route =
   | { readonly kind: "wrong-method" | "unknown" | "enterprise" };
 
 interface Pattern {
+  readonly section: string;
   readonly expression: RegExp;
   readonly names: readonly string[];
   /**
@@ -20,7 +21,7 @@ interface Pattern {
   readonly kind: "endpoint" | "enterprise";
 }
 
-const patterns = compile();
+const patternsBySection = bySection(compile());
 
 /**
  * Finds the endpoint for a method and a path as it was sent. It never throws.
@@ -43,7 +44,7 @@ function decoded(path: string): string {
 }
 
 function match(method: string, path: string): Route {
-  for (const pattern of patterns) {
+  for (const pattern of patternsBySection.get(sectionOf(path)) ?? []) {
     const found = pattern.expression.exec(path);
     if (!found) continue;
     if (pattern.kind !== "endpoint") return { kind: pattern.kind };
@@ -55,6 +56,17 @@ function match(method: string, path: string): Route {
     return { kind: "endpoint", name, params };
   }
   return { kind: "unknown" };
+}
+
+/** Returns the beginning of a path, such as `/v1/jo`. It is short enough that no pattern of the API has a parameter in it. */
+function sectionOf(path: string): string {
+  return path.startsWith("/v1/") ? path.slice(0, "/v1/jo".length) : "";
+}
+
+function bySection(patterns: readonly Pattern[]): ReadonlyMap<string, readonly Pattern[]> {
+  const sections = new Map<string, Pattern[]>(patterns.map(({ section }) => [section, []]));
+  for (const pattern of patterns) sections.get(pattern.section)?.push(pattern);
+  return sections;
 }
 
 function compile(): readonly Pattern[] {
@@ -83,6 +95,7 @@ function patternOf(path: string, byMethod: ReadonlyMap<string, EndpointName>, ki
   });
   const weight = path.replace(/:[a-z]+\+?/g, "").length + (names.length === 0 ? 1000 : 0);
   return {
+    section: sectionOf(path),
     expression: new RegExp(`^${source.replaceAll(".", "\\.").replaceAll("(\\.*)", "(.*)")}$`),
     names,
     weight,

@@ -58,7 +58,7 @@ export function readRequest(
     );
   if (!options.ok) return options;
   const namedNamespace = parts.query("namespace") || undefined;
-  return ok({ ...parts, options: options.value, namespace: namedNamespace ?? "default", namedNamespace });
+  return ok(Object.assign(parts, { options: options.value, namespace: namedNamespace ?? "default", namedNamespace }));
 }
 
 export function noPath(region: string, ports: HttpPorts): Result<never> {

@@ -1,4 +1,4 @@
-import { setMaxListeners } from "node:events";
+import type { EventEmitter } from "node:events";
 import { IncomingMessage, type Server } from "node:http";
 import { type Duplex, Readable } from "node:stream";
 import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from "fastify";
@@ -18,6 +18,7 @@ import {
   upgradingOnlyWebSockets,
 } from "#core/api";
 import { assert, err, type Failure, failure, failureOf, ok, type Result } from "#core/base";
+import { Turns } from "#server/forwarding";
 import { credentialsOf } from "./access/authenticator.ts";
 import { Guard } from "./access/guard.ts";
 import { AnswerMemory } from "./answer-memory.ts";
@@ -50,22 +51,29 @@ interface Target {
   readonly url: SplitUrl;
 }
 
+/** The target is a field, because a `WeakMap` with an entry for every request slows the garbage collector down. */
+class RoutedMessage extends IncomingMessage {
+  target: Target | undefined;
+}
+
+function targetOf({ raw }: FastifyRequest): Target | undefined {
+  return (raw as RoutedMessage).target;
+}
+
 /** The HTTP API on one address. */
 export class HttpServer {
   readonly #ports: HttpPorts;
   readonly #app: FastifyInstance;
-  readonly #stopping = new AbortController();
+  readonly #openRequests = new Set<AbortController>();
+  readonly #sharedSignals = new WeakMap<Duplex, AbortSignal>();
   readonly #connections: Connections;
   readonly #bodies: Bodies;
   readonly #guard: Guard;
   readonly #webSockets = new WebSockets();
   #isCurrent = false;
-  readonly #targets = new WeakMap<IncomingMessage, Target>();
 
   constructor(ports: HttpPorts) {
     this.#ports = ports;
-    // Every open request listens to this signal, and Node would warn of a leak above ten listeners.
-    setMaxListeners(0, this.#stopping.signal);
     this.#connections = new Connections(ports.connectionsPerAddress);
     this.#bodies = new Bodies(ports.timers);
     this.#guard = new Guard(ports);
@@ -99,7 +107,7 @@ export class HttpServer {
 
   /** Ends streams and waiting queries, and then closes the server. */
   async close(): Promise<void> {
-    this.#stopping.abort();
+    for (const request of this.#openRequests) request.abort();
     this.#webSockets.close();
     this.#app.server.closeAllConnections();
     await this.#app.close();
@@ -107,7 +115,7 @@ export class HttpServer {
 
   #build(): FastifyInstance {
     const app = fastify({
-      http: { IncomingMessage: upgradingOnlyWebSockets(class extends IncomingMessage {}) },
+      http: { IncomingMessage: upgradingOnlyWebSockets(class extends RoutedMessage {}) },
       requestTimeout: REQUEST_TIMEOUT_MS,
       keepAliveTimeout: KEEP_ALIVE_MS,
       connectionTimeout: 0,
@@ -124,14 +132,18 @@ export class HttpServer {
       if (response) app.routing(request, response);
     });
     const pipelining = new Pipelining();
-    app.addHook("onRequest", (request, reply, next) => pipelining.inTurn(request.raw.socket, reply.raw, next));
-    app.addHook("onRequest", async (request, reply) => {
+    const turns = new Turns(setImmediate);
+    app.addHook("onRequest", ({ raw: { socket } }, reply, next) =>
+      pipelining.inTurn(socket, reply.raw, () => turns.add(() => socket.destroyed || next())),
+    );
+    app.addHook("onRequest", (request, reply, next) => {
       const answer = this.#answerAtOnce(request);
-      return answer === undefined ? undefined : this.#send(request, reply, answer);
+      if (answer === undefined) next();
+      else this.#send(request, reply, answer).catch(next);
     });
     app.removeAllContentTypeParsers();
     app.addContentTypeParser("*", (request: FastifyRequest, payload: IncomingMessage) => {
-      const endpoint = this.#targets.get(request.raw)?.endpoint;
+      const endpoint = targetOf(request)?.endpoint;
       if (endpoint && "streamsBody" in endpoints[endpoint]) return Promise.resolve(undefined);
       return this.#bodies.read(
         payload,
@@ -177,7 +189,7 @@ export class HttpServer {
     if ("needsAcl" in endpoints[route.name] && !this.#ports.aclEnabled) return failed(ACL_DISABLED);
     if (this.#webSockets.isAskedBy(request.raw) && endpoints[route.name].kind !== "websocket")
       return text(`${url.path} does not offer a WebSocket`, 400);
-    this.#targets.set(request.raw, { endpoint: route.name, params: route.params, url });
+    (request.raw as RoutedMessage).target = { endpoint: route.name, params: route.params, url };
     return undefined;
   }
 
@@ -188,7 +200,7 @@ export class HttpServer {
   }
 
   async #handle(request: FastifyRequest, reply: FastifyReply): Promise<Reply | Upgrade | "forwarded"> {
-    const target = this.#targets.get(request.raw);
+    const target = targetOf(request);
     assert(target !== undefined, "a request without an endpoint was answered at once");
     const body = (request.body ?? Buffer.alloc(0)) as Buffer | Reply;
     if ("kind" in body) return body;
@@ -207,7 +219,8 @@ export class HttpServer {
         agentNodeId: (request.headers[AGENT_NODE_HEADER]?.toString() ?? this.#ports.clients.ownNodeId()) || undefined,
         address: callerOf(request.raw.socket),
         caller: unknownCaller,
-        signal: this.#signalOf(request.raw, reply),
+        signal:
+          endpoint === "variable.put" ? this.#sharedSignalOf(request.raw) : this.#signalOf(request.raw, reply.raw),
         memory: this.#memoryOf(request.raw, reply),
       },
       this.#ports,
@@ -239,16 +252,23 @@ export class HttpServer {
   }
 
   /** Aborts when the caller hangs up or the server stops. */
-  #signalOf(raw: IncomingMessage, reply: FastifyReply): AbortSignal {
+  #signalOf(raw: IncomingMessage, owner: EventEmitter): AbortSignal {
     const controller = new AbortController();
     const abort = (): void => controller.abort();
     raw.socket.once("close", abort);
-    this.#stopping.signal.addEventListener("abort", abort, { once: true });
-    reply.raw.once("close", () => {
+    this.#openRequests.add(controller);
+    owner.once("close", () => {
       raw.socket.removeListener("close", abort);
-      this.#stopping.signal.removeEventListener("abort", abort);
+      this.#openRequests.delete(controller);
     });
     return controller.signal;
+  }
+
+  /** Signals are expensive to create, so frequent requests that leave no listener on theirs share one per connection. */
+  #sharedSignalOf(raw: IncomingMessage): AbortSignal {
+    const signal = this.#sharedSignals.get(raw.socket) ?? this.#signalOf(raw, raw.socket);
+    this.#sharedSignals.set(raw.socket, signal);
+    return signal;
   }
 
   #memoryOf(raw: IncomingMessage, reply: FastifyReply): AnswerMemory {
@@ -267,7 +287,7 @@ export class HttpServer {
   }
 
   async #send(request: FastifyRequest, reply: FastifyReply, answer: Reply): Promise<FastifyReply> {
-    const url = splitUrl(request.originalUrl);
+    const url = targetOf(request)?.url ?? splitUrl(request.originalUrl);
     const pretty = url.query.get("pretty");
     const gzip = (request.headers["accept-encoding"] ?? "").includes("gzip");
     const outgoing = await respond(answer, {
