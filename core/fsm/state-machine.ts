@@ -115,8 +115,9 @@ export class StateMachine {
     const applying = new AppliedEntry(this.store, this.store.lastIndex, entry.timeMs);
     const outcome = rules[name](applying, payload.value as never);
     applying.settle();
+    // V8 would create a hidden class for every change set if a new property came after the spread.
     if (outcome.ok && outcome.value.restored) this.#store = outcome.value.restored;
-    return { changes: { ...this.store.finish(), command: name }, outcome };
+    return { changes: { command: name, ...this.store.finish() }, outcome };
   }
 }
 

@@ -24,15 +24,16 @@ export function checkVariable({ namespace, path, items }: Variable): Result<void
       'only paths at "nomad/jobs" or "nomad/job-templates" and below are valid paths under the top-level "nomad" directory',
       "use nomad/jobs/JOB, nomad/job-templates/NAME, or a path outside nomad/",
     );
-  if (
-    utf8Encode(
-      Object.entries(items ?? {})
-        .flat()
-        .join(""),
-    ).length > ITEMS_BYTES_MAX
-  )
+  if (isTooLarge(items ?? {}))
     return refused("variables are limited to 64KiB in total size", "divide the items between several variables");
   return ok(undefined);
+}
+
+function isTooLarge(items: NonNullable<Variable["items"]>): boolean {
+  let text = "";
+  for (const [name, value] of Object.entries(items)) text += name + value;
+  // A character takes at most three bytes, so most texts need not be encoded.
+  return text.length * 3 > ITEMS_BYTES_MAX && utf8Encode(text).length > ITEMS_BYTES_MAX;
 }
 
 /** Nomad's API puts this prefix before the reason. */

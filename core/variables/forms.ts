@@ -30,9 +30,15 @@ function wrongDuration(reason: string): Result<never> {
 }
 
 /** Returns a variable in the form of the API, without its items. */
-export function shownVariable({ encrypted: _encrypted, lock, ...common }: StoredVariable): Variable {
+export function shownVariable(stored: StoredVariable): Variable {
+  const { namespace, path, createIndex, modifyIndex, createTimeMs, modifyTimeMs, lock } = stored;
   return {
-    ...common,
+    namespace,
+    path,
+    createIndex,
+    modifyIndex,
+    createTimeMs,
+    modifyTimeMs,
     items: null,
     lock: lock && { id: lock.id, ttl: formatDuration(lock.ttlNs), lockDelay: formatDuration(lock.delayNs) },
   };

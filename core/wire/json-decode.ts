@@ -54,7 +54,7 @@ function readerOf(struct: Struct, form: Form): Reader {
   const known = readers[form].get(struct);
   if (known) return known;
   const nameOf = fieldNameOf(struct, form);
-  const members = new Map<string, { readonly field: Field; readonly read: Reader }>();
+  const members = new Map<string, { readonly initial: () => unknown; readonly read: Reader }>();
   const read: Reader = (value, path) => {
     if (value === null) return null;
     if (typeof value !== "object" || Array.isArray(value)) throw mismatch(value, path, `a ${struct.name} object`);
@@ -62,7 +62,7 @@ function readerOf(struct: Struct, form: Form): Reader {
   };
   const readObject = (source: Readonly<Record<string, unknown>>, path: string): unknown => {
     const result: Record<string, unknown> = {};
-    for (const [name, { field }] of members) result[name] = initial(field, form);
+    for (const [name, { initial }] of members) result[name] = initial();
     for (const [wire, item] of Object.entries(source)) {
       const name = nameOf(wire);
       const member = name === undefined ? undefined : members.get(name);
@@ -71,14 +71,14 @@ function readerOf(struct: Struct, form: Form): Reader {
     return result;
   };
   readers[form].set(struct, read);
-  for (const [name, field] of fieldsOf(struct, form)) members.set(name, { field, read: fieldReader(field, form) });
+  for (const [name, field] of fieldsOf(struct, form))
+    members.set(name, { initial: initialOf(field, form), read: fieldReader(field, form) });
   return read;
 }
 
-function initial(field: Field, form: Form): unknown {
-  return form === "stored" || field.draftZero
-    ? zeroOf({ ...field, nullable: form === "stored" && field.nullable === true })
-    : null;
+function initialOf(field: Field, form: Form): () => unknown {
+  const inForm = { ...field, nullable: form === "stored" && field.nullable === true };
+  return form === "stored" || field.draftZero ? () => zeroOf(inForm) : () => null;
 }
 
 function fieldReader(field: Field, form: Form): Reader {

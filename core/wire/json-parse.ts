@@ -24,6 +24,7 @@ export function parseJson(text: string, limits: JsonLimits = { depthMax: DEPTH_M
 }
 
 function nestsDeeperThan(text: string, depthMax: number): boolean {
+  if (countUpTo(text, "[", depthMax + 1) + countUpTo(text, "{", depthMax + 1) <= depthMax) return false;
   let depth = 0;
   for (let index = 0; index < text.length; index++) {
     const code = text.charCodeAt(index);
@@ -32,6 +33,13 @@ function nestsDeeperThan(text: string, depthMax: number): boolean {
     } else if (code === 0x5d || code === 0x7d) depth--;
   }
   return false;
+}
+
+/** A search is much faster than a loop over all characters, and most texts have too few brackets to need that loop. */
+function countUpTo(text: string, character: string, countMax: number): number {
+  let count = 0;
+  for (let at = text.indexOf(character); at >= 0 && count < countMax; at = text.indexOf(character, at + 1)) count++;
+  return count;
 }
 
 class JsonError extends Error {}

@@ -1,4 +1,4 @@
-import { err, ok, type Result, utf8Decode, utf8Encode } from "#core/base";
+import { err, ok, type Result, utf8Decode } from "#core/base";
 import type { StoredVariable, Variable } from "#core/model";
 import { shownVariable } from "#core/variables";
 import type { Cipher } from "#server/keyring";
@@ -14,7 +14,7 @@ function contextOf({ namespace, path }: Variable | StoredVariable): string {
 
 export async function encryptItems(cipher: Cipher, variable: Variable): Promise<Result<StoredVariable["encrypted"]>> {
   if (Object.keys(variable.items ?? {}).length === 0) return ok(null);
-  return cipher.encrypt(utf8Encode(JSON.stringify(variable.items)), contextOf(variable));
+  return cipher.encrypt(Buffer.from(JSON.stringify(variable.items)), contextOf(variable));
 }
 
 export async function decryptVariable(cipher: Cipher, stored: StoredVariable): Promise<Result<Variable>> {

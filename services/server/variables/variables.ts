@@ -58,7 +58,7 @@ export class Variables implements KeyUser {
     if (!checked.ok) return checked;
     const encrypted = await encryptItems(this.#ports.cipher, sent);
     if (!encrypted.ok) return encrypted;
-    return this.#propose({ ...change, namespace: sent.namespace, path: sent.path, encrypted: encrypted.value });
+    return this.#propose({ namespace: sent.namespace, path: sent.path, encrypted: encrypted.value, ...change });
   }
 
   async #propose(change: Partial<VariableChange>): Promise<Result<VariableWrite>> {
@@ -72,6 +72,6 @@ export class Variables implements KeyUser {
     if (!written.ok) return written;
     const { decision } = written.value.outcome;
     assert(decision, "the change of a variable was applied without a decision");
-    return ok({ ...decision, index: written.value.index });
+    return ok({ index: written.value.index, ...decision });
   }
 }

@@ -53,7 +53,12 @@ export const putVariable = withFlags(targetOf, async (request, ports, named) => 
   if (target.lockOperation === "lock-acquire") return replyTo(await ports.variables.acquire(sent), target, ports);
   if (target.lockOperation) return renewOrRelease(sent.lock?.id ?? "", target, ports);
   if (Object.keys(sent.items ?? {}).length === 0) return text("variable missing required Items object", 400);
-  return replyTo(await ports.variables.put(sent, target.checkIndex), target, ports);
+  const written = await ports.variables.put(sent, target.checkIndex);
+  if (!written.ok || written.value.kind !== "changed" || !written.value.variable || !mayRead(target))
+    return replyTo(written, target, ports);
+  // The items were encrypted a moment ago, so the answer does not have to decrypt them.
+  const shown = { ...shownVariable(written.value.variable), items: sent.items };
+  return json(encodeJson(Variable, shown), writeHeaders(written.value.index));
 });
 
 export const deleteVariable = withFlags(targetOf, async (_request, ports, target) =>
@@ -92,10 +97,14 @@ async function replyTo(written: Result<VariableWrite>, target: Target, ports: Ht
 }
 
 /** The caller must learn what happened to its write even if it may not read the items, or if their key is lost. */
-async function readableJson(stored: StoredVariable, { caller }: Target, ports: HttpPorts): Promise<string> {
-  if (!caller.permissions.onVariable(stored.namespace, stored.path, "read")) return metadataJson(stored);
+async function readableJson(stored: StoredVariable, target: Target, ports: HttpPorts): Promise<string> {
+  if (!mayRead(target)) return metadataJson(stored);
   const decrypted = await decryptedJson(stored, ports);
   return decrypted.ok ? decrypted.value : metadataJson(stored);
+}
+
+function mayRead({ caller, namespace, path }: Target): boolean {
+  return caller.permissions.onVariable(namespace, path, "read");
 }
 
 function metadataJson(stored: StoredVariable): string {
