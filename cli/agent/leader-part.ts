@@ -20,7 +20,9 @@ interface Term {
 }
 
 type Log = Pick<Consensus, "store" | "propose">;
-type Ports = Pick<Machine, "clock" | "timers" | "random" | "logger"> & { readonly afterInput: (run: () => void) => void };
+type Ports = Pick<Machine, "clock" | "timers" | "random" | "logger"> & {
+  readonly afterInput: (run: () => void) => void;
+};
 
 /**
  * Creates the duties, the workers and the plan applier anew for each term. Work that outlasts its term keeps the store
@@ -36,6 +38,10 @@ export class LeaderPart {
     this.#options = leaderOptions(settings);
     this.#log = log;
     this.#ports = ports;
+  }
+
+  get backlog(): number {
+    return this.#term?.leader.backlog ?? 0;
   }
 
   lead(isLeading: boolean): void {

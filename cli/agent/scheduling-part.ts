@@ -42,6 +42,8 @@ export function openScheduling(
     nodeEvaluations: evaluationsOfNode,
     after: (delayMs, run) => void timers.after(delayMs, run),
     afterInput,
+    backlog: () => leader.backlog,
+    isLeading: () => consensus.leadership.isEstablished,
     current: () => (route.isAlone ? consensus.current().then(ok) : route.confirm()),
   });
   consensus.onApplied((changes) => {

@@ -55,6 +55,11 @@ export class Broker {
     return this.#known.size;
   }
 
+  /** The number of evaluations that a worker could take now. */
+  get readyCount(): number {
+    return [...this.#ready.values()].reduce((count, heap) => count + heap.size, 0);
+  }
+
   /** Adds an evaluation, which will not be handed out before `delayMs` have passed. */
   enqueue(evaluation: Evaluation, nowMs: number, delayMs = 0): void {
     if (this.#known.has(evaluation.id)) return;

@@ -92,6 +92,10 @@ export class Leader {
     this.#options = options;
   }
 
+  get backlog(): number {
+    return this.#duties?.broker.readyCount ?? 0;
+  }
+
   get isLeading(): boolean {
     return this.#duties !== undefined;
   }

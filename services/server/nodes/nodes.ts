@@ -6,10 +6,10 @@ import type { ChangeSet } from "#core/store";
 import { type NodeChange, proposeWith } from "#server/leader";
 import { admitNode } from "./admission.ts";
 import { hasChangedForScheduling, isDifferent } from "./facts.ts";
-import { Pushes } from "./pushes.ts";
+import { Pushes, type PushesPorts } from "./pushes.ts";
 import { Reports, type ReportsPorts } from "./reports.ts";
 
-export interface NodesPorts extends ReportsPorts {
+export interface NodesPorts extends ReportsPorts, PushesPorts {
   /** Records a sign of life from a node. Returns the time in milliseconds that it has until the next one. */
   readonly heard: (nodeId: string) => number;
   /** Creates evaluations for all jobs that have allocations on the node. */
@@ -19,6 +19,11 @@ export interface NodesPorts extends ReportsPorts {
    * must not be sent to nodes, because they would stop the tasks that are missing in it.
    */
   readonly current: () => Promise<Result<unknown>>;
+  /**
+   * Whether this server believes that it leads. That is enough for heartbeats and reports, because their answers contain
+   * no state, and a former leader cannot write. Asking a majority for each of them would take four more messages.
+   */
+  readonly isLeading?: () => boolean;
 }
 
 /**
@@ -79,9 +84,7 @@ export class Nodes {
    * Otherwise, work that it has finished in the meantime would be done again.
    */
   async heartbeat(nodeId: string, secretId: string, status: string): Promise<Result<NodeLease>> {
-    const current = await this.#ports.current();
-    if (!current.ok) return current;
-    const node = this.#authenticate(nodeId, secretId);
+    const node = this.#recognize(nodeId, secretId) ?? (await this.identify(nodeId, secretId));
     if (!node.ok) return node;
     if (node.value.status !== "ready" && status === "ready") {
       // The node cannot know that its heartbeat was late. After a failure, it registers and reports again.
@@ -94,9 +97,7 @@ export class Nodes {
 
   /** Resolves when the reports are written. A node that missed heartbeats must report even if it has no changes. */
   async report(nodeId: string, secretId: string, reports: readonly AllocationReport[]): Promise<Result<void>> {
-    const current = await this.#ports.current();
-    if (!current.ok) return current;
-    const node = this.#authenticate(nodeId, secretId);
+    const node = this.#recognize(nodeId, secretId) ?? (await this.identify(nodeId, secretId));
     if (!node.ok) return node;
     return reports.length === 0 && !mustReport(node.value) ? ok(undefined) : this.#reports.add(nodeId, reports);
   }
@@ -109,7 +110,7 @@ export class Nodes {
     return node.ok ? ok(this.#pushes.watch(nodeId, push)) : node;
   }
 
-  /** Checks the secret of a node that calls outside its stream. */
+  /** Checks the secret of a node against the current state. */
   async identify(nodeId: string, secretId: string): Promise<Result<Node>> {
     const current = await this.#ports.current();
     if (!current.ok) return current;
@@ -118,6 +119,12 @@ export class Nodes {
 
   changed(changes: ChangeSet): void {
     this.#pushes.changed(changes);
+  }
+
+  /** Accepts a node without asking the other servers. A refusal needs their confirmation, so it is left to `identify`. */
+  #recognize(nodeId: string, secretId: string): Result<Node> | undefined {
+    const node = this.#ports.isLeading?.() ? this.#authenticate(nodeId, secretId) : undefined;
+    return node?.ok ? node : undefined;
   }
 
   #authenticate(nodeId: string, secretId: string): Result<Node> {

@@ -7,12 +7,23 @@ type Push = (batch: PushedChanges) => void;
 
 /** The time that one turn of the event loop may spend on sending changes to nodes. */
 const SLICE_MS = 2;
+/**
+ * While the scheduler has a backlog, a node is likely to get more allocations soon, and each message costs several times
+ * as much as an allocation in it. The changes therefore wait for a time that grows with the number of waiting nodes.
+ */
+const BACKLOG_EVALUATIONS = 32;
+const GATHER_PER_NODE_MS = 1;
+const GATHER_MAX_MS = 5000;
+const RECHECK_MS = 50;
 
 export interface PushesPorts {
   readonly store: () => Store;
   readonly clock: Clock;
   /** Calls `run` after all input that has already arrived. */
   readonly afterInput: (run: () => void) => void;
+  readonly after: (delayMs: number, run: () => void) => void;
+  /** The number of evaluations that wait for the scheduler. */
+  readonly backlog?: () => number;
 }
 
 /** A watched node, and the changes that it has not been told about yet. */
@@ -24,6 +35,7 @@ interface Feed {
   /** The slots of the changed allocations. A slot is taken out as soon as its allocation is removed. */
   changed: number[] | undefined;
   removed: string[] | undefined;
+  queuedAtMs: number;
   /** The following feed in the queue. */
   next: Feed | undefined;
 }
@@ -35,6 +47,7 @@ export class Pushes {
   /** The queue is a linked list, because a `Map` with this much turnover leaves garbage that only a full collection frees. */
   #first: Feed | undefined;
   #last: Feed | undefined;
+  #queued = 0;
   #isScheduled = false;
 
   constructor(ports: PushesPorts) {
@@ -59,10 +72,11 @@ export class Pushes {
     if (this.#feeds.size === 0) return;
     const store = this.#ports.store();
     const { allocations, nodes } = store;
+    const nowMs = this.#ports.clock.monotonicMs();
     for (const { slot, event } of changes) {
       const feed = event === "client" ? undefined : this.#feeds.get(nodes.idAt(allocations.columns.node.get(slot)));
       if (!feed) continue;
-      if (!feed.store) this.#enqueue(feed, store);
+      if (!feed.store) this.#enqueue(feed, store, nowMs);
       if (event === "deleted") {
         feed.changed = feed.changed?.filter((other) => other !== slot);
         (feed.removed ??= []).push(allocations.idAt(slot));
@@ -72,8 +86,10 @@ export class Pushes {
     this.#schedule();
   }
 
-  #enqueue(feed: Feed, store: Store): void {
+  #enqueue(feed: Feed, store: Store, nowMs: number): void {
     feed.store = store;
+    feed.queuedAtMs = nowMs;
+    this.#queued++;
     if (this.#last) this.#last.next = feed;
     else this.#first = feed;
     this.#last = feed;
@@ -89,7 +105,10 @@ export class Pushes {
     const { clock } = this.#ports;
     const endMs = clock.monotonicMs() + SLICE_MS;
     const jobs = new Map<Job, Job>();
+    const dueMs = clock.monotonicMs() - this.#gatherMs;
     for (let feed = this.#first; feed; feed = this.#first) {
+      if (feed.queuedAtMs > dueMs) return this.#ports.after(RECHECK_MS, () => this.#pushSlice());
+      this.#queued--;
       this.#first = feed.next;
       if (!feed.next) this.#last = undefined;
       if (feed.watchers.length > 0) this.#push(feed, jobs);
@@ -97,6 +116,11 @@ export class Pushes {
     }
     this.#isScheduled = false;
     this.#schedule();
+  }
+
+  get #gatherMs(): number {
+    const isBehind = (this.#ports.backlog?.() ?? 0) >= BACKLOG_EVALUATIONS;
+    return isBehind ? Math.min(this.#queued * GATHER_PER_NODE_MS, GATHER_MAX_MS) : 0;
   }
 
   #push(feed: Feed, jobs: Map<Job, Job>): void {
@@ -116,7 +140,15 @@ export class Pushes {
 }
 
 function newFeed(nodeId: string): Feed {
-  return { nodeId, watchers: [], store: undefined, changed: undefined, removed: undefined, next: undefined };
+  return {
+    nodeId,
+    watchers: [],
+    store: undefined,
+    changed: undefined,
+    removed: undefined,
+    queuedAtMs: 0,
+    next: undefined,
+  };
 }
 
 function changesOf(store: Store, { changed: slots = [], removed = [] }: Feed, jobs: Map<Job, Job>): PushedChanges {
