@@ -4,40 +4,33 @@
  * Entries have 256 bytes, and the state machine does nothing. A second figure shows how much encoding and applying
  * commands adds; it has no goal.
  */
-import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { ok, Prng, type Result, uuidFrom } from "#core/base";
-import { type Applied, persist, StateMachine } from "#core/fsm";
-import { bootstrap, configurationOf, defaultLimits, Raft, timingOf } from "#core/raft";
+import { StateMachine } from "#core/fsm";
 import { Store } from "#core/store";
-import { Consensus, type Machine, type Written } from "#server/consensus";
-import { bootstrapBatch, openLog, SEGMENT_BYTES } from "#server/log";
-import { SnapshotFolder } from "#server/snapshot";
+import type { Consensus } from "#server/consensus";
+import { ENTRY_BYTES, entryWrites, idleMachine, openConsensus, type Write, writeRate } from "./bare-consensus.ts";
+import { withDataFolder } from "./data-folder.ts";
 import { report } from "./ratio.ts";
 import { RawLog } from "./raw-log.ts";
 
 const SLICE_MS = 500;
 const PAIRS = 9;
-const ENTRY_BYTES = 256;
 const OUTSTANDING = [1, 64, 512];
-/** The setting `raft_snapshot_threshold` for a region that writes this much. */
-const SNAPSHOT_THRESHOLD = 65_536;
 
-type Write = () => Promise<Result<Written>>;
+export function commits(): Promise<boolean> {
+  return withDataFolder(measureIn);
+}
 
-export async function commits(): Promise<boolean> {
-  mkdirSync("dist/bench-data", { recursive: true });
-  const folder = join(process.cwd(), mkdtempSync("dist/bench-data/log-"));
+async function measureIn(folder: string): Promise<boolean> {
   const raw = new RawLog(join(folder, "raw"), ENTRY_BYTES, Math.max(...OUTSTANDING));
-  const nothing: Applied = { changes: { index: 0, rows: [], allocations: [] }, outcome: ok({}) };
-  const idle = await openConsensus(join(folder, "idle"), { store: new Store(), apply: () => nothing });
+  const idle = await openConsensus(join(folder, "idle"), idleMachine());
   const applying = await openConsensus(join(folder, "applying"), new StateMachine(new Store()));
   try {
+    await Promise.all([idle.consensus.current(), applying.consensus.current()]);
     return await compare(raw, entryWrites(idle.consensus), commandWrites(applying.consensus));
   } finally {
     raw.close();
     await Promise.all([idle.close(), applying.close()]);
-    rmSync(folder, { recursive: true, force: true });
   }
 }
 
@@ -48,8 +41,8 @@ async function compare(raw: RawLog, writeEntry: Write, writeCommand: Write): Pro
     const commands: number[] = [];
     for (let pair = 0; pair < PAIRS; pair++) {
       const rawRate = await raw.run(outstanding, SLICE_MS);
-      entries.push((await slice(writeEntry, outstanding)) / rawRate);
-      commands.push((await slice(writeCommand, outstanding)) / rawRate);
+      entries.push((await writeRate(writeEntry, outstanding, SLICE_MS)) / rawRate);
+      commands.push((await writeRate(writeCommand, outstanding, SLICE_MS)) / rawRate);
     }
     const name = `÷ raw log, ${outstanding} outstanding`;
     isMet = report({ name: `commits/s ${name}`, values: entries, atLeast: 0.4 }) && isMet;
@@ -58,83 +51,7 @@ async function compare(raw: RawLog, writeEntry: Write, writeCommand: Write): Pro
   return isMet;
 }
 
-function entryWrites(consensus: Consensus): Write {
-  const entry = new Uint8Array(ENTRY_BYTES).fill(7);
-  return () => consensus.proposeEntry(entry);
-}
-
 function commandWrites(consensus: Consensus): Write {
   const requestId = "r".repeat(ENTRY_BYTES - 24);
   return () => consensus.propose({ name: "evaluationUpdate", payload: { evaluations: [] } }, requestId);
-}
-
-/** Returns the number of writes per second with this many clients. */
-async function slice(write: Write, outstanding: number): Promise<number> {
-  const began = performance.now();
-  let entries = 0;
-  const client = async (): Promise<void> => {
-    while (performance.now() - began < SLICE_MS) {
-      const written = await write();
-      if (!written.ok) throw new Error(written.failure.message);
-      entries++;
-    }
-  };
-  await Promise.all(Array.from({ length: outstanding }, client));
-  return entries / ((performance.now() - began) / 1000);
-}
-
-async function openConsensus(
-  folder: string,
-  machine: Machine,
-): Promise<{ readonly consensus: Consensus; readonly close: () => Promise<void> }> {
-  const random = new Prng(1);
-  const identity = { clusterId: uuidFrom(random), serverId: uuidFrom(random), incarnation: 1 };
-  const holder: { consensus?: Consensus; bootstrapped?: () => void } = {};
-  const bootstrapped = new Promise<void>((resolve) => (holder.bootstrapped = resolve));
-  const listener = {
-    durable: (epoch: number, index: number, term: number) =>
-      holder.consensus ? holder.consensus.durable(epoch, index, term) : holder.bootstrapped?.(),
-    fatal: (reason: { readonly message: string }) => {
-      throw new Error(reason.message);
-    },
-    lowSpace: () => undefined,
-  };
-  const opened = await openLog({
-    folder: join(folder, "raft"),
-    identity,
-    segmentBytes: SEGMENT_BYTES,
-    snapshotIndex: 0,
-    listener,
-  });
-  if (!opened.ok) throw new Error(opened.failure.message);
-  const state = bootstrap(configurationOf([{ id: identity.serverId, address: "bench", suffrage: "voter" }]));
-  opened.value.log.append(bootstrapBatch(state));
-  await bootstrapped;
-  const raft = new Raft({ id: identity.serverId, timing: timingOf(1), random, ...defaultLimits }, state);
-  const clock = { nowMs: () => Date.now(), monotonicMs: () => performance.now() };
-  const ports = {
-    log: opened.value.log,
-    snapshots: new SnapshotFolder(join(folder, "snapshots"), clock),
-    freeze: persist,
-    clock,
-    timers: {
-      after: (delayMs: number, run: () => void) => {
-        const timer = setTimeout(run, delayMs);
-        return { cancel: () => clearTimeout(timer) };
-      },
-    },
-    random,
-    logger: { log: () => undefined, child: () => ports.logger },
-    afterInput: (run: () => void) => void setImmediate(run),
-    stop: listener.fatal,
-  } as ConstructorParameters<typeof Consensus>[2];
-  const consensus = new Consensus(raft, machine, ports, { snapshotThreshold: SNAPSHOT_THRESHOLD });
-  holder.consensus = consensus;
-  consensus.start();
-  while (!consensus.leadership.isEstablished) await new Promise((resolve) => setTimeout(resolve, 5));
-  const close = async (): Promise<void> => {
-    await consensus.stop();
-    await opened.value.log.close();
-  };
-  return { consensus, close };
 }

@@ -2,8 +2,10 @@
  * Runs `npm run bench -- [name …]`. Most results are ratios of two measurements from the same run, so that the speed of
  * the machine matters little. Each is printed with its median, its range and its goal.
  */
+import { parseArgs } from "node:util";
 import { access } from "./access.ts";
 import { c2mCore, c2mGoals } from "./c2m/core.ts";
+import { c2m } from "./c2m/region.ts";
 import { commits } from "./commits.ts";
 import { jobspec } from "./jobspec.ts";
 import { liveTemplates } from "./live-templates.ts";
@@ -13,6 +15,9 @@ import { mesh } from "./mesh.ts";
 import { memory, start, version } from "./processes.ts";
 import { run as raftEntries } from "./raft-entries.ts";
 import { raftSeeds } from "./raft-seeds.ts";
+import { regionCommits } from "./region/commits.ts";
+import { regionHeartbeats } from "./region/heartbeats.ts";
+import { regionVariables } from "./region/variables.ts";
 import { schedulerRates } from "./scheduler/rates.ts";
 import { schedulerSteps } from "./scheduler/steps.ts";
 import { tasks } from "./tasks.ts";
@@ -20,12 +25,24 @@ import { run as template } from "./template.ts";
 
 const write = (line: string): void => void process.stdout.write(`${line}\n`);
 
+const { values, positionals } = parseArgs({ options: { scale: { type: "string" } }, allowPositionals: true });
+const scale = Number(values.scale ?? 1);
+if (!(scale > 0 && scale <= 1)) {
+  process.stderr.write("--scale is the share of the jobs and nodes that c2m uses, above 0 and at most 1\n");
+  process.exit(2);
+}
+
 const benches = new Map<string, () => Promise<boolean>>(
   Object.entries({
     "c2m-core": () => c2mCore({ jobs: 2000, nodes: 6100, goals: c2mGoals }),
     // CI runs this on a machine that is busy with other work, so only processor times have goals. Compiling the code
     // takes the same time in a run of any length, so without a warm-up it would count twenty times as much here.
     "c2m-core-short": () => c2mCore({ jobs: 100, nodes: 305, warmUpJobs: 20, goals: { cpuMs: 0.1, turnMs: 100 } }),
+    c2m: () => c2m(scale),
+    "c2m-short": () => c2m(1 / 50),
+    "region-commits": regionCommits,
+    "region-variables": regionVariables,
+    "region-heartbeats": regionHeartbeats,
     access,
     commits,
     "scheduler-rates": async () => schedulerRates(),
@@ -46,9 +63,12 @@ const benches = new Map<string, () => Promise<boolean>>(
 );
 
 /** Names that stand for several benchmarks. */
-const families = new Map([["scheduler", ["scheduler-rates", "scheduler-steps"]]]);
+const families = new Map([
+  ["region", ["region-commits", "region-variables", "region-heartbeats"]],
+  ["scheduler", ["scheduler-rates", "scheduler-steps"]],
+]);
 
-const names = process.argv.slice(2).flatMap((name) => families.get(name) ?? [name]);
+const names = positionals.flatMap((name) => families.get(name) ?? [name]);
 const unknown = names.filter((name) => !benches.has(name));
 if (unknown.length > 0) {
   process.stderr.write(

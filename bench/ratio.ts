@@ -27,7 +27,8 @@ export interface Goal {
 export function report({ name, values, atLeast, atMost }: Goal): boolean {
   const { median, min, max } = spreadOf(values);
   const isMet = (atLeast === undefined || median >= atLeast) && (atMost === undefined || median <= atMost);
-  const figure = `${name}: median ${round(median)} (${round(min)} to ${round(max)}, ${values.length} runs)`;
+  const spread = `median ${round(median)} (${round(min)} to ${round(max)}, ${values.length} runs)`;
+  const figure = `${name}: ${values.length === 1 ? round(median) : spread}`;
   const hasGoal = atLeast !== undefined || atMost !== undefined;
   const goal = atLeast === undefined ? `≤ ${atMost}` : `≥ ${atLeast}`;
   const line = hasGoal ? `${isMet ? "met   " : "missed"}  ${figure}, goal ${goal}` : `noted   ${figure}`;

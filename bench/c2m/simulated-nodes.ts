@@ -1,41 +1,15 @@
 import { FailureError, Prng, type Result, Secret, uuidFrom } from "#core/base";
-import {
-  AllocationDetails,
-  AllocationReport,
-  Node,
-  NodeReservedResources,
-  NodeResources,
-  TaskEvent,
-  TaskState,
-} from "#core/model";
+import { AllocationReport, Node, NodeReservedResources, NodeResources } from "#core/model";
 import { AllocationPush, type PushedChanges, splitPush } from "#core/rpc";
 import { empty } from "#core/schema";
-import { encodeBinary, encodeShortLived } from "#core/wire";
+import { encodeShortLived } from "#core/wire";
 import type { Nodes } from "#server/nodes";
+import { startedTaskDetails } from "#test/clients";
 
 export const NODE_CPU_MHZ = 4000;
 export const NODE_MEMORY_MIB = 8192;
 
-/** The report of a task that has just started. It has three events, like the report of a real node. */
-const runningDetails = encodeBinary(AllocationDetails, {
-  clientDescription: "Tasks are running",
-  taskStates: {
-    main: empty(TaskState, {
-      state: "running",
-      startedAtMs: 1_700_000_000_000,
-      events: (
-        [
-          ["Received", "Task received by client"],
-          ["Task Setup", "Building Task Directory"],
-          ["Started", "Task started by client"],
-        ] as const
-      ).map(([type, displayMessage]) =>
-        empty(TaskEvent, { type, displayMessage, timeMs: 1_700_000_000_000, details: {} }),
-      ),
-    }),
-  },
-  networkStatus: null,
-});
+const runningDetails = startedTaskDetails(1_700_000_000_000);
 
 /**
  * Simulated nodes that start every allocation at once and report it. They need little processor time compared to the

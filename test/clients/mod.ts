@@ -12,4 +12,5 @@ export {
   shellTask,
   startClient,
 } from "./client.ts";
-export { Crowd, type Fate } from "./crowd.ts";
+export { Crowd } from "./crowd.ts";
+export { startedTaskDetails } from "./crowd-node.ts";

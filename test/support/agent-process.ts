@@ -67,6 +67,10 @@ export class AgentProcess {
     throw new Error(`the agent did not get ready:\n${agent.output}`);
   }
 
+  get pid(): number {
+    return this.#child.pid as number;
+  }
+
   get output(): string {
     return this.#output;
   }

@@ -107,7 +107,7 @@ async function testAll({ isCi }) {
   if (isCi) {
     const args = [join(root, "dist/test/soak/main.js"), "ci"];
     runs.push(await runCounted("soak", process.execPath, args, { folder, timeout: SOAK_MS }));
-    runs.push(repeatedBench("c2m-core-short", unsteady));
+    runs.push(repeatedBench("c2m-core-short", unsteady), repeatedBench("c2m-short", unsteady));
   }
   rmSync(folder, { recursive: true, force: true });
   const sum = (name) => runs.reduce((total, run) => total + run[name], 0);

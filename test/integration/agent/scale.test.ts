@@ -55,7 +55,13 @@ async function reaches(id: string, state: string, count: number): Promise<Readon
 
 /** Uses a real server with its log on disk, and simulated nodes that have only a connection to it. */
 test("a batch job of 10,000 and a system job on 5,000 nodes are placed while the API still answers", async () => {
-  crowd = await Crowd.join(rpcAddress, 5_000, ({ jobId }) => (jobId === "batch" ? ["complete"] : ["running"]));
+  crowd = await Crowd.join({
+    servers: [rpcAddress],
+    count: 5_000,
+    nodesPerConnection: 500,
+    heartbeatMs: 10_000,
+    fate: ({ id }) => (id === "batch" ? "complete" : "running"),
+  });
   await register("batch", "batch", 10_000);
   expect((await reaches("batch", "Complete", 10_000)).size).toBeGreaterThan(3);
   await register("everywhere", "system", 1);
