@@ -1,7 +1,7 @@
 import { err, ok, type Result } from "#core/base";
 import { explainMissing, missingFeatures } from "#core/features";
 import { type JobValidation, validateJob, type ValidateOptions } from "#core/jobspec";
-import { Job, type JobDraft, type Namespace } from "#core/model";
+import { Job, type JobDraft, type Namespace, usedClusters } from "#core/model";
 import { jsonReader } from "#core/wire";
 import { forbiddenUses } from "./namespace-rules.ts";
 
@@ -36,7 +36,11 @@ export interface KnownNames {
 const BUILT_IN_POOLS = new Set(["default", "all"]);
 
 /** Returns every problem of a job, and the job as it would be stored. Fails when the job cannot be read at all. */
-export function check(job: unknown, context: AdmissionContext, known: KnownNames): Result<JobValidation> {
+export function check(
+  job: unknown,
+  context: AdmissionContext,
+  known: KnownNames,
+): Result<JobValidation & { readonly hint: string | undefined }> {
   const draft = readDraft(job);
   if (!draft.ok) return draft;
   const namespace = context.namespace ?? (draft.value.namespace || "default");
@@ -58,6 +62,7 @@ export function check(job: unknown, context: AdmissionContext, known: KnownNames
   if (checked.fatal !== undefined) return err("invalid", checked.fatal);
   return ok({
     ...checked,
+    hint: checked.errorText === "" ? undefined : clusterHint(checked.job, context),
     warnings: [...checked.warnings, ...unsupported(draft.value, known), ...vaultWarnings(checked.job, context)],
   });
 }
@@ -77,4 +82,16 @@ function vaultWarnings(job: Job, { vaultClusters = [] }: KnownClusters): string[
   const usesVault = job.taskGroups?.some(({ tasks }) => tasks?.some(({ vault }) => vault?.cluster === "default"));
   if (!usesVault || vaultClusters.includes("default")) return [];
   return ["The job uses Vault, but the servers have no vault block. It runs only on nodes that have one"];
+}
+
+/** The errors about unknown clusters have Nomad's wording, which does not say what a user of Drover must do. */
+function clusterHint(job: Job, known: KnownClusters): string | undefined {
+  const used = (job.taskGroups ?? []).map(usedClusters);
+  for (const system of ["consul", "vault"] as const) {
+    const names = ["default", ...(known[`${system}Clusters`] ?? [])];
+    const unknown = used.flatMap((each) => each[system]).find((name) => !names.includes(name));
+    if (unknown !== undefined)
+      return `Drover supports several clusters: add a ${system} block with name = ${JSON.stringify(unknown.slice(0, 128))} to the servers and clients`;
+  }
+  return undefined;
 }

@@ -26,6 +26,7 @@ export interface CheckRequest {
 
 /** The answer of the thread that checks jobs. */
 export interface CheckedJob extends Pick<JobValidation, "errors" | "errorText" | "warnings"> {
+  readonly hint: string | undefined;
   readonly job: Uint8Array | undefined;
 }
 
@@ -42,11 +43,11 @@ export function checkText(request: CheckRequest, newId: () => string): Result<Ch
     hasDriver: (name) => drivers.includes(name),
   });
   if (!checked.ok) return checked;
-  const { errors, errorText, warnings, job } = checked.value;
+  const { errors, errorText, warnings, job, hint } = checked.value;
   const bytes = wantsJob && errorText === "" ? encodeBinary(Job, job) : undefined;
   if (bytes !== undefined && bytes.length > ENTRY_BYTES_MAX)
     return err("too_large", "the write is larger than 1 MiB, the most that one log entry holds", {
       hint: "split it into several jobs",
     });
-  return ok({ errors, errorText, warnings, job: bytes });
+  return ok({ errors, errorText, warnings, hint, job: bytes });
 }

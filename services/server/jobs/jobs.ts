@@ -134,8 +134,8 @@ export class Jobs {
   async #complete(sent: unknown, context: AdmissionContext, body: string): Promise<Result<Admission>> {
     const checked = await this.#check(sent, context, body, true);
     if (!checked.ok) return checked;
-    const { job, errorText, warnings } = checked.value;
-    return job ? ok({ job, warnings }) : err("invalid", errorText);
+    const { job, errorText, warnings, hint } = checked.value;
+    return job ? ok({ job, warnings }) : err("invalid", errorText, { hint });
   }
 
   /** The result contains the job only if it is valid. */

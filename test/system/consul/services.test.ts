@@ -189,6 +189,12 @@ describe.skipIf(!component("consul"))("services in a Consul with ACLs and TLS", 
     await allocOf(agent, "far", (alloc) => alloc.ClientStatus === "running");
   });
 
+  test.concurrent("the error for an unknown cluster says how to add it", async () => {
+    const body = JSON.stringify(scriptJob("unknown", "true", { group: { Consul: { Cluster: "moon" } } }));
+    const { headers } = await fetch(`${agent.address}/v1/jobs`, { method: "PUT", body });
+    expect(headers.get("x-drover-hint")).toMatch(/add a consul block.*moon/);
+  });
+
   test.concurrent("a namespace can forbid a cluster", async () => {
     const body = JSON.stringify({ Name: "strict", ConsulConfiguration: { Denied: ["oth*"] } });
     await fetch(`${agent.address}/v1/namespace/strict`, { method: "PUT", body });
