@@ -9,7 +9,7 @@ import { Registry } from "./registry.ts";
 
 /** The longest time between two comparisons of the wanted services with those of the Consul agent. */
 const SYNC_INTERVAL_MS = 5_000;
-/** The same during an outage, and while a rollout or `check_restart` depends on checks. */
+/** The time between two comparisons with Consul during an outage, and while a rollout or `check_restart` depends on checks. */
 const QUICK_INTERVAL_MS = 1_000;
 /** The shortest time between two audits of the version, the tokens and the catalogue. Audits need Consul's servers. */
 const AUDIT_INTERVAL_MS = 8_000;

@@ -159,7 +159,10 @@ export class RpcLink implements ServerLink {
 
   async #call(up: Partial<NodeUp>, signal: AbortSignal): Promise<Result<NodeDown>> {
     const stream = this.#current();
-    if (!stream) return err("no_path", "no server is known", { hint: "name one in client.servers" });
+    if (!stream)
+      return err("no_path", "no server is known", {
+        hint: "name one in client.servers, or check that the servers are registered in Consul",
+      });
     const answer = await stream.call(up, signal);
     if (answer.ok) this.#failures = 0;
     if (answer.ok && answer.value.lease) this.#servers.learn(answer.value.lease.servers ?? []);

@@ -16,7 +16,7 @@ describe.skipIf(!component("consul"))("a region whose agents know only Consul", 
 
   function start(name: string, config: string): Promise<AgentProcess> {
     writeFileSync(join(folder, `${name}.hcl`), `name = "${name}"\ndata_dir = "${join(folder, name)}"\n${config}`);
-    return AgentProcess.start(["-config", `${name}.hcl`], folder, undefined, "started");
+    return AgentProcess.start(["-config", join(folder, `${name}.hcl`)], folder, undefined, "started");
   }
 
   beforeAll(async () => {
@@ -32,9 +32,9 @@ describe.skipIf(!component("consul"))("a region whose agents know only Consul", 
   });
 
   afterAll(async () => {
-    await Promise.all([...agents.map((agent) => agent.kill()), consul.stop(), ofNode.stop()]);
     killStrays(folder);
-    rmSync(folder, { recursive: true, force: true });
+    await Promise.all([consul.stop(), ofNode.stop()]);
+    rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
   });
 
   test("the servers and the client find each other", async () => {
