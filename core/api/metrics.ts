@@ -1,3 +1,5 @@
+const PROMETHEUS = "text/plain; version=0.0.4; charset=utf-8; escaping=underscores";
+
 export interface Gauge {
   readonly name: string;
   readonly labels: Readonly<Record<string, string>>;
@@ -6,7 +8,7 @@ export interface Gauge {
 
 export interface MetricsAnswer {
   readonly status: number;
-  readonly isJson: boolean;
+  readonly contentType: string;
   readonly body: string;
 }
 
@@ -18,10 +20,16 @@ interface MetricsRequest {
 
 /** Builds the answer to `/v1/metrics`. */
 export function metricsAnswer(gauges: readonly Gauge[], request: MetricsRequest): MetricsAnswer {
-  if (request.format !== "prometheus") return { status: 200, isJson: true, body: summary(gauges, request.timestamp) };
-  if (!request.allowsPrometheus) return { status: 415, isJson: false, body: "Prometheus is not enabled" };
+  if (request.format !== "prometheus")
+    return { status: 200, contentType: "application/json", body: summary(gauges, request.timestamp) };
+  if (!request.allowsPrometheus)
+    return { status: 415, contentType: "text/plain; charset=utf-8", body: "Prometheus is not enabled" };
   const names = new Set(gauges.map(({ name }) => name));
-  return { status: 200, isJson: false, body: [...names].map((name) => prometheusFamily(name, gauges)).join("") };
+  return {
+    status: 200,
+    contentType: PROMETHEUS,
+    body: [...names].map((name) => prometheusFamily(name, gauges)).join(""),
+  };
 }
 
 function summary(gauges: readonly Gauge[], Timestamp: string): string {

@@ -13,7 +13,7 @@ beforeAll(async () => {
   agent = new ClientHttp({
     aclEnabled: false,
     self: () => "{}",
-    metrics: () => ({ status: 200, isJson: true, body: "{}" }),
+    metrics: () => ({ status: 200, contentType: "application/json", body: "{}" }),
     health: () => ({ ok: true, message: "ok" }),
     nodeId: () => undefined,
     servers: () => [],

@@ -124,9 +124,8 @@ export class ClientHttp {
   }
 
   #metrics(request: IncomingMessage, response: ServerResponse): void {
-    const { status, isJson, body } = this.#ports.metrics(queryOf(request).get("format") ?? "");
-    const type = isJson ? "application/json" : "text/plain; charset=utf-8";
-    const headers = { ...this.#ports.responseHeaders, "Content-Type": type };
+    const { status, contentType, body } = this.#ports.metrics(queryOf(request).get("format") ?? "");
+    const headers = { ...this.#ports.responseHeaders, "Content-Type": contentType };
     this.#answerOpenly(request, response, () => void response.writeHead(status, headers).end(body));
   }
 

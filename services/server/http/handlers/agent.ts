@@ -27,8 +27,8 @@ const health: Handler = (request, ports) => {
 };
 
 const metrics: Handler = (request, ports) => {
-  const { status, isJson, body } = ports.agent.metrics(request.query("format") ?? "");
-  return isJson ? json(body) : text(body, status);
+  const { status, contentType, body } = ports.agent.metrics(request.query("format") ?? "");
+  return contentType === "application/json" ? json(body) : text(body, status, { "Content-Type": contentType });
 };
 
 const collectGarbage: Handler = async (_, ports) => {
