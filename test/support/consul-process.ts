@@ -102,6 +102,8 @@ export class ConsulProcess {
 
   /** Creates the same objects as `drover setup consul`, for the region of this agent. */
   async trust(agentAddress: string): Promise<void> {
+    // A new region may still be generating its key, and the request that makes Consul fetch the key has a short timeout.
+    await (await fetch(`${agentAddress}/.well-known/jwks.json`)).text();
     const { consulSetup } = await import("#cli/setup");
     const setup = consulSetup(this.env, { url: `${agentAddress}/.well-known/jwks.json`, caPem: "" });
     if (!setup.ok) throw new Error(setup.failure.message);
