@@ -17,14 +17,14 @@ export class History {
   readonly store = new Store();
   readonly #world: World;
   readonly #machine = new StateMachine(this.store);
-  readonly #invariants: Invariants;
+  readonly invariants: Invariants;
   readonly #commands = new Map<number, Committed>();
   readonly #leaders = new Map<number, string>();
   readonly #restored: { readonly server: string; readonly index: number; readonly hash: number }[] = [];
 
   constructor(world: World, mayLoseNodes: boolean) {
     this.#world = world;
-    this.#invariants = new Invariants(world, this.store, mayLoseNodes);
+    this.invariants = new Invariants(world, this.store, mayLoseNodes);
   }
 
   follow(server: string, consensus: Consensus): void {
@@ -75,7 +75,7 @@ export class History {
     this.#world.count("log entries");
     this.#world.digest(crc32c(bytes));
     this.#world.note("log", `${index} ${changes.command}`, () => describe(this.store, changes));
-    this.#invariants.check(changes);
+    this.invariants.check(changes);
   }
 }
 

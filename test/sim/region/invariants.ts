@@ -37,6 +37,12 @@ export class Invariants {
     }
   }
 
+  /** The state alone cannot tell, because an interrupted garbage collection leaves a finished job without its allocations. */
+  hasSucceeded(job: Job): boolean {
+    const names = Array.from({ length: onlyGroup(job).count }, (_, index) => `${job.id}[${index}]`);
+    return names.every((name) => this.#succeeded.has(name));
+  }
+
   #nodeChanged(id: string, index: number): void {
     const node = this.#store.nodes.get(id);
     if (node?.schedulingEligibility !== "ineligible") this.#ineligible.delete(id);

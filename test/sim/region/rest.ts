@@ -22,6 +22,7 @@ export function* unrestOf(region: Region): Generator<Unrest, undefined> {
   for (const { status, jobId } of store.deployments.values())
     if (status === "running") yield ["rollouts end", `the rollout of ${jobId} is running`];
   for (const job of store.jobs.values()) {
+    if (region.history.invariants.hasSucceeded(job)) continue;
     const decidedMs = store.periodicLaunch(job.namespace, job.id)?.decidedUntilMs ?? 0;
     if (!job.periodic) yield* jobUnrest(store, job);
     else if (leader.agent.nowMs() - decidedMs > PERIOD_SECONDS * 1000) yield ["launches", `${job.id} is overdue`];
