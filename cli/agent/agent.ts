@@ -7,7 +7,6 @@ import type { AgentOptions } from "./options.ts";
 import { systemClock, systemRandom, systemTimers } from "#cli/platform";
 import { Outages } from "#client/outages";
 import type { Agent } from "./running-agent.ts";
-import { startServerAgent } from "./server-agent.ts";
 import type { Machine } from "./server-part.ts";
 import { openConsul } from "./consul-part.ts";
 
@@ -35,6 +34,7 @@ export async function startAgent(
     httpTls: options.settings.tls?.http ? tls : undefined,
     rpcTls: options.settings.tls?.rpc ? tls : undefined,
   };
-  const start = options.serverEnabled ? startServerAgent : startClientAgent;
+  // A client starts faster without the HTTP API of a server.
+  const start = options.serverEnabled ? (await import("./server-agent.ts")).startServerAgent : startClientAgent;
   return start(options, directory.value, machine);
 }
