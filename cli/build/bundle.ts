@@ -2,8 +2,11 @@ import { join, relative } from "node:path";
 import { build, type Plugin } from "rolldown";
 
 const FOLDER = "bundle";
-/** Packages, Node's own modules and the generated messages of Envoy are loaded from their usual places. */
-const EXTERNAL = /^(?:[^./#]|#envoy\/)/;
+/**
+ * Packages, Node's own modules and the generated messages of Envoy are loaded from their usual places. The exception is
+ * `yaml`, because every command that reads HCL would load its 72 files.
+ */
+const EXTERNAL = /^(?!yaml$)(?:[^./#]|#envoy\/)/;
 
 /**
  * Merges compiled modules into fewer files, because Node spends most of a start on finding and linking modules. Returns
