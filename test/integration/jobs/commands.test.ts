@@ -234,7 +234,7 @@ test("the settings of the schedulers are changed one by one, and only if they ha
   expect(await set("-pause-eval-broker", "true")).toMatchObject({ code: 0 });
   expect(await get()).toMatch(/= spread\n[^]*Pause Eval Broker +(= true)\n/);
   const late = await set("-check-index", "1", "-scheduler-algorithm", "binpack");
-  expect([late.code, late.out]).toEqual([1, expect.stringContaining("check-index 1 does not match the current index")]);
+  expect([late.code, late.out]).toEqual([1, expect.stringContaining("check-index 1 does not match current state")]);
   const odd = await set("-pause-eval-broker", "maybe");
   expect([odd.code, odd.out]).toEqual([1, expect.stringContaining("use true or false")]);
   expect(await set("-pause-eval-broker=false")).toMatchObject({ code: 0 });
