@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { err, ok, product, type Result } from "#core/base";
 import type { Message } from "#core/raft";
 import { GossipKeys } from "#server/keyring";
-import { ClusterFile, GossipPool, Membership } from "#server/membership";
+import { checkNoTwin, ClusterFile, GossipPool, Membership } from "#server/membership";
 import { Peers, RaftTransport, splitAddress } from "#server/peers";
 import { advertised, clusterSettings } from "./cluster-settings.ts";
 import { type ConsensusPart, openConsensus } from "./consensus-part.ts";
@@ -38,7 +38,9 @@ export async function openCluster(
   const { timers } = machine;
   const address = advertised(options.settings.advertise?.rpc, options.rpcAddress, options.ports.rpc, acceptsPeers);
   const own = { id: identity.serverId, address, region: options.region };
-  const peers = new Peers({ identity: own, acceptsPeers, keys: () => gossipKeys.keys, timers, tls: machine.rpcTls });
+  const clusterId = (): string => membership.clusterId;
+  const peerPorts = { clusterId, acceptsPeers, keys: () => gossipKeys.keys, timers, tls: machine.rpcTls };
+  const peers = new Peers({ ...peerPorts, identity: own });
   const send = (message: Message): void => transport.send(message);
   const opened = await openConsensus({ options, directory, identity, file, address, send }, machine);
   if (!opened.ok) return opened;
@@ -48,11 +50,17 @@ export async function openCluster(
     peers,
     timers,
     incarnation: identity.incarnation,
-    clusterId: () => membership.clusterId,
+    clusterId,
     addressOf: (id) => membership.addressOf(id),
     receive: (message) => consensus.receive(message),
   });
-  return ok({ ...opened.value, identity, peers, membership });
+  const visitor = new Peers({ ...peerPorts, identity: { ...own, id: "" } });
+  const { members } = consensus.status().configuration;
+  const unique = await checkNoTwin({ ...own, clusterId: clusterId() }, members, visitor);
+  visitor.close();
+  if (unique.ok) return ok({ ...opened.value, identity, peers, membership });
+  await opened.value.log.close();
+  return unique;
 }
 
 function openStored(

@@ -100,7 +100,7 @@ export class AutopilotRunner {
     const warned = this.#refused;
     this.#refused = new Set();
     return this.#reports.others.filter((report) => {
-      if (members.has(report.id)) return false;
+      if (members.has(report.id) && !this.#reports.isOfOtherCluster(report.address)) return false;
       const reason = refuseServer(report, this.#reports.clusterId, this.#reports.commonEntryTypes());
       if (reason === undefined) return true;
       if (!warned.has(report.id)) this.#ports.logger.log("warn", `server ${report.name} is not added: ${reason}`);
@@ -112,6 +112,7 @@ export class AutopilotRunner {
   #observations(): Observation[] {
     const { configuration, followers, commitIndex, leader } = this.#ports.consensus.status();
     const reports = [this.#reports.own, ...this.#reports.others];
+    const { ofCluster } = this.#reports;
     return configuration.members.map(({ id, address, suffrage }) => {
       const follower = followers.find((each) => each.id === id);
       return {
@@ -121,7 +122,7 @@ export class AutopilotRunner {
         isLeader: id === leader,
         gossip: this.#gossipStatus(id),
         isReplaced: reports.some((report) => report.address === address && report.id !== id),
-        report: reports.find((report) => report.id === id),
+        report: ofCluster.find((report) => report.id === id),
         lastContactMs: follower?.lastContactMs ?? 0,
         trailingEntries: commitIndex - (follower?.matchIndex ?? commitIndex),
       };

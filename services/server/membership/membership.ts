@@ -95,7 +95,7 @@ export class Membership {
 
   async removePeer(id: string): Promise<Result<unknown>> {
     const remaining = this.servers().filter((server) => server.id !== id && server.suffrage === "voter");
-    const answering = new Set([this.#reports.own, ...this.#reports.others].map((report) => report.id));
+    const answering = new Set(this.#reports.ofCluster.map((report) => report.id));
     if (remaining.filter((server) => answering.has(server.id)).length * 2 <= remaining.length)
       return err("conflict", `without server ${id}, the region would have no quorum`, {
         hint: "remove the failed servers first, or add another server",

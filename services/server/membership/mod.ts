@@ -3,3 +3,4 @@ export { ClusterFile } from "./cluster-file.ts";
 export { GossipPool, type GossipPort } from "./gossip-pool.ts";
 export { Membership } from "./membership.ts";
 export type { MembershipOptions } from "./ports.ts";
+export { checkNoTwin } from "./twin.ts";

@@ -49,7 +49,8 @@ export class RegionKeys {
       const answer = await this.#ports.peers.call<string>(address, SERVICE, sealed);
       return answer.ok ? this.#open(answer.value) : answer;
     };
-    const addresses = this.#ports.pool.keyRing.isEncrypting ? this.#reports.addresses() : [];
+    const known = this.#ports.pool.keyRing.isEncrypting ? this.#reports.addresses() : [];
+    const addresses = known.filter((address) => !this.#reports.isOfOtherCluster(address));
     const answers = [...(await Promise.all(addresses.map(ask))), this.#apply(request)];
     const reasons = answers.flatMap((answer) => (answer.ok ? [] : [answer.failure.message]));
     if (reasons.length > 0) return failures(reasons.length, answers.length, [...new Set(reasons)].join("; "));

@@ -3,7 +3,7 @@ import { knownEntryTypes } from "#core/fsm";
 import { isReachable, type Member } from "#core/gossip";
 import type { ServerReport } from "#core/membership";
 import type { Configuration } from "#core/raft";
-import { joinAddress } from "#server/peers";
+import { joinAddress, REPORT_SERVICE } from "#server/peers";
 import type { MembershipPorts } from "./ports.ts";
 
 /** The largest number of servers that one server asks for their reports. */
@@ -19,7 +19,7 @@ export class Reports {
 
   constructor(ports: MembershipPorts) {
     this.#ports = ports;
-    ports.peers.answer("report", () => ok(this.own));
+    ports.peers.answer(REPORT_SERVICE, () => ok(this.own));
   }
 
   get clusterId(): string {
@@ -40,6 +40,16 @@ export class Reports {
   /** The answers of the latest round. */
   get others(): readonly ServerReport[] {
     return this.#others;
+  }
+
+  /** The reports of this server and of the others in its cluster. */
+  get ofCluster(): ServerReport[] {
+    const { own } = this;
+    return [own, ...this.#others.filter(({ clusterId }) => clusterId === own.clusterId)];
+  }
+
+  isOfOtherCluster(address: string): boolean {
+    return this.#others.some((each) => each.address === address && ![this.clusterId, ""].includes(each.clusterId));
   }
 
   /** Whether every server has answered in the latest round. */
@@ -67,7 +77,7 @@ export class Reports {
     const { peers, logger } = this.#ports;
     const silent = new Set<string>();
     const ask = async (address: string): Promise<ServerReport[]> => {
-      const answer = await peers.call<ServerReport>(address, "report");
+      const answer = await peers.call<ServerReport>(address, REPORT_SERVICE);
       if (answer.ok) return [answer.value];
       if (!this.#silent.has(address)) logger.log("warn", answer.failure.message);
       silent.add(address);
@@ -80,8 +90,9 @@ export class Reports {
   /** Returns the types of entries that all servers can apply. A server that is down counts with its last answer. */
   commonEntryTypes(): number[] {
     const { file } = this.#ports;
+    const [, ...others] = this.ofCluster;
     const known = this.servers().flatMap(({ id }) => {
-      const reported = this.#others.find((report) => report.id === id)?.entryTypes;
+      const reported = others.find((report) => report.id === id)?.entryTypes;
       const types = reported ?? ownMember(file.record.entryTypes ?? {}, id);
       return types ? [[id, types] as const] : [];
     });

@@ -9,6 +9,8 @@ export interface PeerIdentity {
   /** The advertised address of the RPC port. */
   readonly address: string;
   readonly region: string;
+  /** The id is empty until the server belongs to a cluster. Older versions do not send it. */
+  readonly clusterId?: string | undefined;
 }
 
 /** The first message of each side. The proofs cover both, so they are useless for any other stream. */
@@ -56,8 +58,8 @@ export async function answerGreeting(stream: Duplex, own: PeerIdentity, keys: Ke
   return ok(hello);
 }
 
-function sendHello(stream: Duplex, { id, address, region }: PeerIdentity, service: string): Buffer {
-  const bytes = Buffer.from(JSON.stringify({ id, address, region, service, nonce: randomUUID() }));
+function sendHello(stream: Duplex, { id, address, region, clusterId }: PeerIdentity, service: string): Buffer {
+  const bytes = Buffer.from(JSON.stringify({ id, address, region, clusterId, service, nonce: randomUUID() }));
   stream.write(bytes);
   return bytes;
 }

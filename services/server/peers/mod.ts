@@ -1,4 +1,4 @@
 /** Authenticated streams between the servers of a region, and the transport of Raft's messages over them. */
 export { joinAddress, splitAddress } from "./address.ts";
-export { Peers } from "./peers.ts";
+export { Peers, REPORT_SERVICE } from "./peers.ts";
 export { RaftTransport } from "./raft-transport.ts";

@@ -8,9 +8,13 @@ import { answerGreeting, greet, nextMessage, parseMessage, type PeerIdentity } f
 /** The time that another server has for a handshake, and for the answer to a call. */
 const PEER_TIMEOUT_MS = 3000;
 const ADDRESSES_MAX = 1024;
+/** Servers of different clusters may use only this service, so that they can explain why they stay apart. */
+export const REPORT_SERVICE = "report";
+const OTHER_CLUSTER = "the two servers belong to different clusters";
 
 export interface PeersPorts {
   readonly identity: PeerIdentity;
+  readonly clusterId?: () => string;
   /** A server that is configured to be the only one neither accepts nor calls others. */
   readonly acceptsPeers: boolean;
   /** The gossip keys, the primary one first. */
@@ -81,12 +85,13 @@ export class Peers {
 
   /** Takes a stream that has arrived at the RPC port. */
   async accept(stream: ByteStream): Promise<void> {
-    const { identity, tls } = this.#ports;
+    const { tls } = this.#ports;
     stream.on("error", () => undefined);
     if (!this.#isOpen) return stream.refuse("it does not accept other servers");
     if (tls && !stream.hasServerCertificate) return stream.refuse("the caller's certificate is not that of a server");
-    const caller = await this.#inTime(stream, answerGreeting(stream, identity, this.#keys));
+    const caller = await this.#inTime(stream, answerGreeting(stream, this.#identity, this.#keys));
     if (!caller.ok) return stream.refuse(caller.failure.message);
+    if (this.#isKeptApart(caller.value, caller.value.service)) return stream.refuse(OTHER_CLUSTER);
     this.#remember(caller.value);
     const service = this.#services.get(caller.value.service);
     if (!service) stream.refuse(`it does not offer the service "${caller.value.service}"`);
@@ -98,6 +103,15 @@ export class Peers {
     this.#connections.close();
   }
 
+  get #identity(): PeerIdentity {
+    return { ...this.#ports.identity, clusterId: this.#ports.clusterId?.() };
+  }
+
+  #isKeptApart({ clusterId }: PeerIdentity, service: string): boolean {
+    const own = this.#ports.clusterId?.();
+    return service !== REPORT_SERVICE && Boolean(own) && Boolean(clusterId) && clusterId !== own;
+  }
+
   get #keys(): readonly Uint8Array[] {
     return this.#ports.tls ? [] : this.#ports.keys();
   }
@@ -106,8 +120,9 @@ export class Peers {
     if (!this.#isOpen) return unreachable(address, "this server does not connect to others");
     try {
       const stream = this.#connections.openStream(address, lane).on("error", () => undefined);
-      const other = await this.#inTime(stream, greet(stream, this.#ports.identity, { address, service }, this.#keys));
-      if (other.ok && !stream.destroyed) {
+      const other = await this.#inTime(stream, greet(stream, this.#identity, { address, service }, this.#keys));
+      if (other.ok && this.#isKeptApart(other.value, service)) stream.reason = OTHER_CLUSTER;
+      else if (other.ok && !stream.destroyed) {
         this.#remember(other.value);
         return ok(stream);
       }
@@ -123,7 +138,9 @@ export class Peers {
     return reading.finally(() => timer.cancel());
   }
 
-  #remember({ id, address }: PeerIdentity): void {
+  #remember({ id, address, clusterId }: PeerIdentity): void {
+    // A server outside the cluster has the id of a member if its data directory is a copy.
+    if (clusterId !== undefined && clusterId !== this.#ports.clusterId?.()) return;
     if (this.#addresses.size >= ADDRESSES_MAX) this.#addresses.clear();
     this.#addresses.set(id, address);
   }

@@ -1,0 +1,29 @@
+import { err, ok, orThrow, type Result } from "#core/base";
+import type { ServerReport } from "#core/membership";
+import type { Configuration } from "#core/raft";
+import { type Peers, REPORT_SERVICE } from "#server/peers";
+
+type Servers = Configuration["members"];
+type Own = Pick<ServerReport, "id" | "address" | "clusterId">;
+
+/**
+ * Fails if a server with the same id runs at another address. Raft would count the two as one voter, which could then
+ * vote twice and lose entries. `visitor` must not use the id, or the other servers would conclude that it has moved.
+ */
+export async function checkNoTwin(own: Own, servers: Servers, visitor: Peers): Promise<Result<void>> {
+  const others = servers.filter(({ address }) => address !== own.address);
+  const asked = others.map(({ address }) => visitor.call<Servers>(address, "servers").then(orThrow));
+  const current = await Promise.any(asked).catch((): Servers => []);
+  const elsewhere = current.find(({ id, address }) => id === own.id && address !== own.address);
+  const twin = elsewhere && (await visitor.call<ServerReport>(elsewhere.address, REPORT_SERVICE));
+  if (!twin?.ok || twin.value.id !== own.id || twin.value.clusterId !== own.clusterId) return ok(undefined);
+  const { name, address } = twin.value;
+  return err(
+    "conflict",
+    `server ${name} runs at ${address} with the same id, so one data directory is a copy of the other`,
+    {
+      field: "data_dir",
+      hint: 'start this server with an empty data_dir, or see "Move or copy a server" in docs/clusters.md',
+    },
+  );
+}
