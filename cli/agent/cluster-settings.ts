@@ -22,6 +22,9 @@ export function clusterSettings(settings: AgentSettings): ClusterSettings {
     acceptsPeers: bootstrapExpect !== 1 || joins || Boolean(server.encrypt),
     bootstrapExpect,
     isNonVoter,
+    hasAccessControl: settings.acl?.enabled ?? false,
+    // A server that knows where others may be asks them first whether the cluster exists already.
+    foundsAlone: bootstrapExpect === 1 && !joins,
     startJoin,
     retryJoin,
     retriesMax: server.retry_max ?? server.server_join?.retry_max ?? 0,

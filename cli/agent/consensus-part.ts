@@ -122,9 +122,7 @@ function hasPeers({ file }: Setup): boolean {
 }
 
 function foundsAlone(setup: Setup): boolean {
-  const { bootstrapExpect, startJoin, retryJoin } = clusterSettings(setup.options.settings);
-  // A server that knows where others may be asks them first whether the cluster exists already.
-  return bootstrapExpect === 1 && startJoin.length + retryJoin.length === 0 && !hasPeers(setup);
+  return clusterSettings(setup.options.settings).foundsAlone && !hasPeers(setup);
 }
 
 interface Recovered {

@@ -1,6 +1,6 @@
 import { err, ok, type Result } from "#core/base";
 import { type Configuration, configurationOf } from "#core/raft";
-import type { ServerReport } from "./report.ts";
+import { findMistakes, type ServerReport } from "./report.ts";
 
 /**
  * A server's durable promise to found this cluster and no other. A cluster is founded only when all its founders have
@@ -19,6 +19,8 @@ export function chooseFounders(own: ServerReport, others: readonly ServerReport[
   if (expected === 0 || others.some(({ clusterId }) => clusterId !== ""))
     return err("unavailable", "this server waits until the leader of its region adds it");
   const candidates = [own, ...others].filter((each) => each.bootstrapExpect !== 0);
+  const [mistake] = findMistakes(candidates);
+  if (mistake) return err("conflict", mistake);
   const differing = candidates.find((each) => each.bootstrapExpect !== expected);
   if (differing)
     return err(

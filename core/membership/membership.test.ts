@@ -53,9 +53,22 @@ test("a promise holds until its coordinator says that it has given up", () => {
 });
 
 test("servers of other clusters and of older versions are refused", () => {
-  expect(refuseServer(report("d"), "x", [1])).toBeUndefined();
-  expect(refuseServer(report("d", { clusterId: "y" }), "x", [1])).toMatch("another cluster");
-  expect(refuseServer(report("d"), "x", [1, 3])).toMatch("older version");
+  const leader = report("a", { clusterId: "x" });
+  expect(refuseServer(report("d"), leader, [1])).toBeUndefined();
+  expect(refuseServer(report("d", { clusterId: "y" }), leader, [1])).toMatch("another cluster");
+  expect(refuseServer(report("d"), leader, [1, 3])).toMatch("older version");
+});
+
+test("a server without access control neither joins nor founds a cluster that has it", () => {
+  const [guarded, open] = [report("a", { hasAccessControl: true }), report("b", { hasAccessControl: false })];
+  expect(refuseServer(open, guarded, [1])).toMatch("acl.enabled");
+  expect(refuseServer(guarded, open, [1])).toBeUndefined();
+  expect(() => orThrow(chooseFounders(guarded, [open, report("c")]))).toThrow("server b checks no tokens");
+});
+
+test("servers from an image that contains an id found no cluster", () => {
+  const clones = ["b", "c"].map((address) => report("a", { address }));
+  expect(() => orThrow(chooseFounders(report("a"), clones))).toThrow("have the same id");
 });
 
 test("a server is promoted only after it has been healthy without a break", () => {

@@ -5,4 +5,4 @@
 export { Autopilot, chooseSuccessor, type ClusterHealth, type Observation } from "./autopilot.ts";
 export { chooseFounders, judgePledge, type Pledge } from "./founding.ts";
 export { parsePeersFile, recoveredClusterId, recoveryEntry } from "./recovery.ts";
-export { refuseServer, type ServerReport } from "./report.ts";
+export { findMistakes, refuseServer, type ServerReport } from "./report.ts";

@@ -10,6 +10,8 @@ export interface ServerReport {
   readonly attempt: string;
   readonly bootstrapExpect: number;
   readonly isNonVoter: boolean;
+  /** Older versions do not report this. */
+  readonly hasAccessControl?: boolean;
   readonly isLeaving: boolean;
   /** While its disk is full, a leader refuses the writes of users. */
   readonly isDiskFull?: boolean;
@@ -24,12 +26,27 @@ export interface ServerReport {
 /** Returns the reason why a server may not enter a cluster whose log may contain `entryTypes`. */
 export function refuseServer(
   report: ServerReport,
-  clusterId: string,
+  { clusterId, hasAccessControl }: ServerReport,
   entryTypes: readonly number[],
 ): string | undefined {
   if (report.clusterId !== "" && report.clusterId !== clusterId)
     return "it belongs to another cluster; to add it, empty its data_dir and start it without bootstrap_expect = 1";
   if (entryTypes.some((type) => !report.entryTypes.includes(type)))
     return "it runs an older version than all servers of the region; upgrade it";
+  if (hasAccessControl && report.hasAccessControl === false)
+    return "it would give the state to callers without a token; set acl.enabled on it";
   return undefined;
+}
+
+/** Describes the mistakes that show only when the reports of several servers are compared. */
+export function findMistakes(reports: readonly ServerReport[]): string[] {
+  const isProtected = reports.some(({ hasAccessControl }) => hasAccessControl);
+  return reports.flatMap(({ id, name, address, hasAccessControl }) => {
+    const twin = reports.find((other) => other.id === id && other.address > address);
+    if (twin)
+      return `the servers at ${address} and ${twin.address} have the same id; stop the copy and empty its data_dir`;
+    if (isProtected && hasAccessControl === false)
+      return `server ${name} checks no tokens, but others do; set acl.enabled on all servers`;
+    return [];
+  });
 }

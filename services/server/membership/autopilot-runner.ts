@@ -101,7 +101,7 @@ export class AutopilotRunner {
     this.#refused = new Set();
     return this.#reports.others.filter((report) => {
       if (members.has(report.id) && !this.#reports.isOfOtherCluster(report.address)) return false;
-      const reason = refuseServer(report, this.#reports.clusterId, this.#reports.commonEntryTypes());
+      const reason = refuseServer(report, this.#reports.own, this.#reports.commonEntryTypes());
       if (reason === undefined) return true;
       if (!warned.has(report.id)) this.#ports.logger.log("warn", `server ${report.name} is not added: ${reason}`);
       this.#refused.add(report.id);

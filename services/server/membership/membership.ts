@@ -1,5 +1,6 @@
 import { err, ok, type Result, type TimerHandle } from "#core/base";
 import type { Member } from "#core/gossip";
+import { findMistakes } from "#core/membership";
 import type { Configuration } from "#core/raft";
 import { AutopilotRunner } from "./autopilot-runner.ts";
 import { Founding } from "./founding.ts";
@@ -26,6 +27,7 @@ export class Membership {
   readonly #founding: Founding;
   readonly #joining: Joining;
   #timer: TimerHandle | undefined;
+  #mistakes: readonly string[] = [];
   #isClosed = false;
 
   constructor(ports: MembershipPorts) {
@@ -168,6 +170,19 @@ export class Membership {
     await this.#reports.refresh();
     if (this.#isClosed) return false;
     this.#ports.consensus.allowEntryTypes(this.#reports.commonEntryTypes());
+    this.#warnOfMistakes();
     return this.autopilot.advance();
+  }
+
+  #warnOfMistakes(): void {
+    const { options, logger } = this.#ports;
+    const { own, others } = this.#reports;
+    const mistakes = findMistakes([own, ...others.filter(({ address }) => !this.#reports.isOfOtherCluster(address))]);
+    if (options.foundsAlone && this.servers().length > 1)
+      mistakes.push(
+        "this server would found a second cluster if it lost its data_dir; set bootstrap_expect = 0 and retry_join",
+      );
+    for (const mistake of mistakes) if (!this.#mistakes.includes(mistake)) logger.log("warn", mistake);
+    this.#mistakes = mistakes;
   }
 }

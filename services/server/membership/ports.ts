@@ -17,6 +17,9 @@ export interface MembershipOptions {
   /** With 0, the server never founds a cluster. */
   readonly bootstrapExpect: number;
   readonly isNonVoter: boolean;
+  readonly hasAccessControl: boolean;
+  /** Whether the server founds a cluster without asking any other, if its data directory is empty. */
+  readonly foundsAlone: boolean;
   readonly startJoin: readonly string[];
   readonly retryJoin: readonly string[];
   /** With 0, the server never gives up. */

@@ -28,13 +28,13 @@ export class Reports {
   }
 
   get own(): ServerReport {
-    const { id, name, bootstrapExpect, isNonVoter } = this.#ports.options;
+    const { id, name, bootstrapExpect, isNonVoter, hasAccessControl } = this.#ports.options;
     const { lastIndex, lastTerm, mustReach } = this.#ports.consensus.status();
     const { clusterId, attempt, isLeaving } = this;
     const isDiskFull = this.#ports.isDiskFull?.() ?? false;
     const log = { lastIndex, lastTerm, mustReach, isDiskFull, entryTypes: knownEntryTypes };
     const { address } = this.#ports.peers;
-    return { id, name, address, clusterId, attempt, bootstrapExpect, isNonVoter, isLeaving, ...log };
+    return { id, name, address, clusterId, attempt, bootstrapExpect, isNonVoter, hasAccessControl, isLeaving, ...log };
   }
 
   /** The answers of the latest round. */
