@@ -66,7 +66,7 @@ export async function openConsensus(setup: Setup, machine: Machine): Promise<Res
 
 async function recover(setup: Setup, machine: Machine): Promise<ConsensusPart> {
   const { options, directory, identity, address } = setup;
-  const { logger } = machine;
+  const { logger, random } = machine;
   const snapshots = new SnapshotFolder(directory.snapshots, machine.clock);
   const { store, snapshot } = restoreNewest(snapshots, logger);
   const disk = new DiskRoom(directory.root, logger);
@@ -93,7 +93,9 @@ async function recover(setup: Setup, machine: Machine): Promise<ConsensusPart> {
       log.append(batch);
     });
   try {
-    let recovered = orThrow(await applyPeersFile(recoveredState(opened, snapshot), { ...setup, write, logger }));
+    let recovered = orThrow(
+      await applyPeersFile(recoveredState(opened, snapshot), { ...setup, write, logger, random }),
+    );
     orThrow(checkRepairable(recovered, directory, logger));
     if (snapshot === undefined && isNewLog(opened) && foundsAlone(setup)) {
       recovered = bootstrap(configurationOf([{ id: identity.serverId, address, suffrage: "voter" }]));

@@ -1,6 +1,6 @@
 import { existsSync, readdirSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { err, failureOf, type Logger, ok, type Result } from "#core/base";
+import { err, failureOf, type Logger, ok, type Random, type Result } from "#core/base";
 import { MUST_REACH_NEVER } from "#core/log";
 import { parsePeersFile, recoveredClusterId, recoveryEntry } from "#core/membership";
 import type { RecoveredState } from "#core/raft";
@@ -50,11 +50,12 @@ interface RecoveryPorts {
   readonly file: ClusterFile;
   readonly write: (batch: PersistBatch) => Promise<unknown>;
   readonly logger: Logger;
+  readonly random: Random;
 }
 
 /** Forces the configuration in `peers.json`, if that file exists. Every step can be repeated after a crash. */
 export async function applyPeersFile(found: RecoveredState, ports: RecoveryPorts): Promise<Result<RecoveredState>> {
-  const { directory, identity, file, write, logger } = ports;
+  const { directory, identity, file, write, logger, random } = ports;
   const path = join(directory.raft, "peers.json");
   if (!existsSync(path)) return ok(found);
   const hint = "correct the file, or remove it to start without a recovery";
@@ -64,7 +65,9 @@ export async function applyPeersFile(found: RecoveredState, ports: RecoveryPorts
   if (!snapshot && found.entries.length === 0) return err("invalid", `${path}: this server has no state`, { hint });
   const reset = snapshot && !continuesSnapshot(found) ? { index: snapshot.index, term: snapshot.term } : undefined;
   let state = reset ? { ...found, entries: [] } : found;
-  file.update({ clusterId: recoveredClusterId(file.record.clusterId ?? identity.clusterId, configuration.value) });
+  file.update({
+    clusterId: recoveredClusterId(file.record.clusterId ?? identity.clusterId, configuration.value, random),
+  });
   const entry = recoveryEntry(state, configuration.value);
   if (entry) {
     const hardState = { term: Math.max(entry.term, found.hardState.term + 1), vote: undefined, mustReach: 0 };

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { orThrow } from "#core/base";
+import { orThrow, Prng } from "#core/base";
 import { bootstrap } from "#core/raft";
 import {
   Autopilot,
@@ -121,7 +121,14 @@ test("a recovery checks its file, and can be repeated after a crash", () => {
   const entry = recoveryEntry(state, configuration);
   expect(entry?.index).toBe(2);
   expect(recoveryEntry({ ...state, entries: entry ? [entry] : [] }, configuration)).toBeUndefined();
-  const clusterId = recoveredClusterId("x", configuration);
-  expect(clusterId).not.toBe("x");
-  expect(recoveredClusterId(clusterId, configuration)).toBe(clusterId);
+});
+
+test("several survivors agree on a new cluster id, and a single one gets another at each recovery", () => {
+  const random = new Prng(1);
+  const recover = (clusterId: string, ...ids: string[]): string =>
+    recoveredClusterId(clusterId, { members: ids.map((id) => ({ id, address: id, suffrage: "voter" })) }, random);
+  const [shared, single] = [recover("x", "a", "b"), recover("x", "a")];
+  expect([shared, single]).not.toContain("x");
+  expect([recover("x", "a", "b"), recover(shared, "a", "b")]).toEqual([shared, shared]);
+  expect(recover(single, "a")).not.toBe(single);
 });

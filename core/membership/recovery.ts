@@ -1,4 +1,4 @@
-import { compareBytes, crc32c, err, isUuid, ok, type Result } from "#core/base";
+import { compareBytes, crc32c, err, isUuid, ok, type Random, type Result, uuidFrom } from "#core/base";
 import {
   type Configuration,
   decodeConfiguration,
@@ -46,7 +46,11 @@ export function recoveryEntry({ entries, snapshot }: RecoveredState, configurati
   return { index: index + 1, term: term + TERM_JUMP, kind: "configuration", data };
 }
 
-/** All survivors compute the same new id. It keeps out lost servers that come back with a different history. */
-export function recoveredClusterId(clusterId: string, configuration: Configuration): string {
+/**
+ * The new id keeps out lost servers that come back with a different history. Several survivors must all compute the same
+ * one. A single survivor takes a random one, because it may be recovered with the same file more than once.
+ */
+export function recoveredClusterId(clusterId: string, configuration: Configuration, random: Random): string {
+  if (configuration.members.length === 1) return uuidFrom(random);
   return `${clusterId.replace(/\+.*/, "")}+${crc32c(encodeConfiguration(configuration)).toString(16)}`;
 }
