@@ -28,18 +28,19 @@ export const keyringEndpoints = {
     query: { force: { type: "bool", help: "remove the key even if it is in use" } },
     help: "removes a root key",
   },
+  // Without TLS, a caller who knows a gossip key can join as a server and read every token.
   "agent.keyring.list": {
     methods: [...READ, ...WRITE],
     path: "/v1/agent/keyring/list",
     kind: "local",
-    access: inRegion("agent:write"),
+    access: { scope: "management" },
     help: "lists the gossip encryption keys",
   },
   "agent.keyring.install": {
     methods: WRITE,
     path: "/v1/agent/keyring/install",
     kind: "write",
-    access: inRegion("agent:write"),
+    access: { scope: "management" },
     help: "installs a gossip encryption key",
   },
   "agent.keyring.use": {
