@@ -13,7 +13,13 @@ afterEach(() => {
 
 async function serve(nodeStream: (stream: ByteStream) => void, connectionsPerAddress = 0): Promise<number> {
   const ignore = (): void => undefined;
-  const handlers = { nodeStream, nodeCall: ignore, disk: ignore, http: ignore, peer: ignore };
+  const handlers = {
+    nodeStream,
+    nodeCall: ignore,
+    disk: ignore,
+    http: ignore,
+    peer: (stream: ByteStream) => stream.refuse("served"),
+  };
   const server = new RpcServer({ ...handlers, timers: realTimers, connectionsPerAddress });
   cleanups.push(() => server.close());
   const bound = await server.listen("127.0.0.1", 0);
@@ -87,6 +93,22 @@ test("one connection cannot fill the memory with unfinished messages, and others
   const answer = new Promise<Buffer>((resolve) => honest.once("data", resolve));
   honest.write(message(3));
   expect((await answer).toString("latin1")).toBe("\0\0\0\0\x03xxx");
+});
+
+test("servers are still served when nodes have used up their memory", async () => {
+  const port = await serve((stream) => {
+    for (let bytes = 2 ** 30; bytes >= 1; bytes /= 2) stream.memory.take(bytes);
+    stream.write(Buffer.from("taken"));
+  });
+  const takeMemory = (): Promise<boolean> =>
+    new Promise(
+      (resolve) =>
+        void call(session(port))
+          .once("data", () => resolve(true))
+          .once("close", () => resolve(false)),
+    );
+  await expect.poll(takeMemory, { interval: 1, timeout: 20_000 }).toBe(false);
+  expect(await statusOf(call(session(port), methods.peer.path))).toBe("served");
 });
 
 test("messages arrive whole, however they are cut", async () => {

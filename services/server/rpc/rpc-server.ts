@@ -43,6 +43,8 @@ export class RpcServer {
   readonly #listener: NetServer;
   readonly #quota: CallerQuota;
   readonly #memory = new RpcMemory();
+  /** Servers have their own quota, so that nodes which use up theirs do not stop Raft. */
+  readonly #peerMemory = new RpcMemory();
   readonly #http2: Http2Server;
   readonly #sessions = new Set<ServerHttp2Session>();
 
@@ -89,9 +91,10 @@ export class RpcServer {
 
   #opened(session: ServerHttp2Session): void {
     const remoteAddress = session.socket.remoteAddress ?? "";
-    const memory = this.#memory.connection(remoteAddress);
+    const nodeMemory = this.#memory.connection(remoteAddress);
     const { timers, tls } = this.#options;
     const hasServerCertificate = tls?.callerIs("server", session.socket) ?? false;
+    const peerMemory = tls && !hasServerCertificate ? nodeMemory : this.#peerMemory.connection(remoteAddress);
     this.#sessions.add(session);
     session.once("close", () => this.#sessions.delete(session));
     keepAlive(session, timers);
@@ -100,6 +103,7 @@ export class RpcServer {
       call.on("error", () => undefined);
       if (method === undefined)
         return call.respond({ "content-type": "application/grpc", "grpc-status": UNIMPLEMENTED }, { endStream: true });
+      const memory = method === "peer" ? peerMemory : nodeMemory;
       const stream = ByteStream.accept(call, { remoteAddress, memory, timers, hasServerCertificate });
       if (stream === undefined) return call.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
       this.#options[method](stream);
