@@ -9,15 +9,16 @@ import {
   TLSSocket,
 } from "node:tls";
 import { callerOf, CallerQuota } from "#core/api";
-import { type Clock, ok, product, type Result } from "#core/base";
+import { type Clock, type Logger, ok, product, type Result } from "#core/base";
 import type { LinkTls } from "#client/link";
 import type { AgentOptions } from "./options.ts";
-import { hasRole, readTlsFiles, type TlsFiles } from "./tls-files.ts";
+import { expiryWarning, hasRole, readTlsFiles, type TlsFiles } from "./tls-files.ts";
 
 /** The time that a caller has for its TLS handshake. */
 const HANDSHAKE_TIMEOUT_MS = 10_000;
 /** The number of unfinished TLS handshakes that one address may have on one port. */
 const HANDSHAKES_MAX = 256;
+const EXPIRY_CHECK_MS = 3_600_000;
 
 /** The certificates of an agent, and the listeners and connections that use them. */
 export class AgentTls {
@@ -45,6 +46,14 @@ export class AgentTls {
     this.#files = files.value;
     for (const acceptor of this.#acceptors) acceptor.setSecureContext(files.value.options);
     return ok(undefined);
+  }
+
+  /** Open connections outlive their certificates, so an expiry would otherwise show only at the next failover. */
+  watchExpiry(logger: Pick<Logger, "log">): void {
+    const warning = expiryWarning(this.#files.firstToExpire, this.#clock.nowMs());
+    const hint = "new connections fail after that date; replace the files of the tls block, and send the agent SIGHUP";
+    if (warning) logger.log("warn", warning, { hint });
+    setTimeout(() => this.watchExpiry(logger), EXPIRY_CHECK_MS).unref();
   }
 
   secureHttp(listener: Server): void {

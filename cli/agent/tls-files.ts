@@ -7,6 +7,17 @@ import type { AgentOptions } from "./options.ts";
 export interface TlsFiles {
   readonly options: SecureContextOptions;
   readonly context: SecureContext;
+  /** The certificate that expires first, among the agent's own and those of its authorities. */
+  readonly firstToExpire: X509Certificate;
+}
+
+/** A warning begins this long before a certificate expires, but not before the last quarter of its life. */
+const EXPIRY_WARNING_MS = 30 * 24 * 3_600_000;
+
+export function expiryWarning({ subject, validFrom, validTo }: X509Certificate, nowMs: number): string | undefined {
+  const endMs = Date.parse(validTo);
+  if (endMs - nowMs > Math.min(EXPIRY_WARNING_MS, (endMs - Date.parse(validFrom)) / 4)) return undefined;
+  return `the certificate ${JSON.stringify(subject)} ${nowMs > endMs ? "expired" : "expires"} on ${validTo}`;
 }
 
 /** Wildcards and the common name do not count, so a role is never granted by accident. */
@@ -39,13 +50,20 @@ export function readTlsFiles(
     if (nowMs < Date.parse(own.validFrom) || nowMs > Date.parse(own.validTo))
       return refused(`it is valid only from ${own.validFrom} to ${own.validTo}`);
     if (tls.rpc && !hasRole(own, role, region)) return refused(`it lacks the name ${role}.${region}.${product.name}`);
-    if (!certificatesIn(ca).some(({ publicKey }) => chain.some((each) => each.verify(publicKey))))
-      return refused(`no authority in ${tls.ca_file} has signed it`);
+    const signers = certificatesIn(ca).filter(({ publicKey }) => chain.some((each) => each.verify(publicKey)));
+    const authority = signers.sort(byExpiry).at(-1);
+    if (!authority) return refused(`no authority in ${tls.ca_file} has signed it`);
+    if (nowMs > Date.parse(authority.validTo)) return refused(`its authority expired on ${authority.validTo}`);
+    const [firstToExpire = own] = [...chain, authority].sort(byExpiry);
     const options = { ca, cert, key, minVersion: tls.tls_min_version === "tls13" ? "TLSv1.3" : "TLSv1.2" } as const;
-    return ok({ options, context: createSecureContext(options) });
+    return ok({ options, context: createSecureContext(options), firstToExpire });
   } catch (error) {
     return refused(failureOf(error).message);
   }
+}
+
+function byExpiry(first: X509Certificate, second: X509Certificate): number {
+  return Date.parse(first.validTo) - Date.parse(second.validTo);
 }
 
 function certificatesIn(pem: string): X509Certificate[] {

@@ -1,3 +1,4 @@
+import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { connect as connectHttp2, createSecureServer } from "node:http2";
@@ -5,7 +6,10 @@ import { get } from "node:https";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { orThrow } from "#core/base";
 import { methods } from "#core/rpc";
+import { type AgentOptions, AgentTls } from "#cli/agent";
+import { systemClock } from "#cli/platform";
 import { AgentProcess, drover, freePorts, type RegionServer, ServerRegion, until } from "#test/support";
 
 const region = new ServerRegion();
@@ -95,6 +99,24 @@ test.concurrent.each([
   [`${USER} -tls-server-name other`, "-tls-server-name"],
 ])("node status %s prints %s", async (flags, expected) => {
   expect((await run(`node status -address ${secure(client)} ${flags}`)).out).toContain(expected);
+});
+
+test("an agent warns before and after its certificate expires", () => {
+  const tls = {
+    rpc: true,
+    ca_file: path("drover-agent-ca.pem"),
+    cert_file: path("global-client-drover.pem"),
+    key_file: path("global-client-drover-key.pem"),
+  };
+  let nowMs = Date.now();
+  const options = { settings: { tls }, region: "global" } as AgentOptions;
+  const opened = orThrow(AgentTls.open(options, { ...systemClock, nowMs: () => nowMs }));
+  const warnings: string[] = [];
+  for (const days of [-31, -29, 1]) {
+    nowMs = Date.parse(new X509Certificate(files("client").cert).validTo) + days * 86_400_000;
+    opened?.watchExpiry({ log: (_level, message) => void warnings.push(message) });
+  }
+  expect(warnings).toEqual([expect.stringContaining("expires on"), expect.stringContaining("expired on")]);
 });
 
 test("SIGHUP keeps open requests, and loads only usable certificates", async () => {

@@ -139,6 +139,7 @@ async function runUntilSignal(context: Context, options: AgentOptions): Promise<
   const opened = AgentTls.open(options, systemClock);
   if (!opened.ok) return fail(context, "", opened.failure);
   const tls = opened.value;
+  tls?.watchExpiry(logger);
   if (tls) process.on("SIGHUP", () => reload(tls, logger));
   const ended = signals(tls ? ["SIGINT", "SIGTERM"] : ["SIGINT", "SIGTERM", "SIGHUP"]);
   const stop = (reason: Failure): void => {
