@@ -89,7 +89,9 @@ export const clusterEndpoints = {
     kind: "write",
     access: { scope: "management" },
     streamsBody: true,
-    query: { force: { type: "bool", help: "accept a snapshot of another region, or one whose keys cannot be read" } },
+    query: {
+      force: { type: "bool", help: "accept a snapshot of another region, without tokens, or with unreadable keys" },
+    },
     help: "replaces the state of the region with an archive",
   },
 } as const satisfies Readonly<Record<string, Endpoint>>;

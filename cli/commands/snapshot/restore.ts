@@ -10,7 +10,11 @@ export const command: Command = {
   help: "Replaces the whole state of the region, including its tokens. Everything that was written after the snapshot is\nlost, and nodes stop the tasks that it does not contain. The servers of the region stay the same.",
   usesApi: true,
   flags: [
-    { name: "force", type: "bool", help: "Accepts a snapshot of another region, or one whose keys are missing." },
+    {
+      name: "force",
+      type: "bool",
+      help: "Accepts a snapshot of another region, without tokens, or with missing keys.",
+    },
   ],
   run: (context) => withSnapshotFile(context, (file) => restore(context, file)),
 };

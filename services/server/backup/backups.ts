@@ -2,6 +2,7 @@ import { randomUUID } from "node:crypto";
 import { type Clock, err, failureOf, type Logger, ok, type Result } from "#core/base";
 import { persistForBackup } from "#core/fsm";
 import type { RootKey } from "#core/model";
+import type { Store } from "#core/store";
 import type { Consensus, Written } from "#server/consensus";
 import { ARCHIVE_VERSION, type ArchiveMeta, inspectArchive, STATE_BYTES_MAX, writeArchive } from "./archive.ts";
 import { type Pieces, ScratchFile } from "./scratch-file.ts";
@@ -79,16 +80,24 @@ export class Backups {
     const content = await inspectArchive(archive.read(), state);
     if (!content.ok) return content;
     const { meta, store } = content.value;
-    return isForced ? ok(meta) : this.#checkUsable(meta, store.rootKeys.all);
+    return isForced ? ok(meta) : this.#checkUsable(meta, store);
   }
 
-  async #checkUsable(meta: ArchiveMeta, keys: readonly RootKey[]): Promise<Result<ArchiveMeta>> {
-    const { region, unwrap } = this.#ports;
+  async #checkUsable(meta: ArchiveMeta, store: Store): Promise<Result<ArchiveMeta>> {
+    const { consensus, region, unwrap } = this.#ports;
     if (meta.Region !== region)
       return err("bad_request", `the snapshot belongs to region "${meta.Region}", but this is region "${region}"`, {
         hint: "check the address of the agent; -force restores the snapshot anyway",
       });
-    for (const key of keys) {
+    if (consensus.store.tableIndex("acl_token_bootstrap") > 0 && store.tableIndex("acl_token_bootstrap") === 0)
+      return err(
+        "bad_request",
+        "the snapshot has no tokens, so any caller could bootstrap access control after the restore",
+        {
+          hint: "restore it with -force while only you can reach the API, and then run `drover acl bootstrap`",
+        },
+      );
+    for (const key of store.rootKeys.all) {
       const unwrapped = await unwrap(key);
       if (unwrapped.ok) continue;
       const { code, message, hint = "check the key service" } = unwrapped.failure;

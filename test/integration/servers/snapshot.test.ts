@@ -127,4 +127,13 @@ describe("a new region", () => {
     await single.start();
     expect(await read(single, "new")).toEqual(written);
   });
+
+  test("refuses a snapshot that would let anybody bootstrap access control", async () => {
+    await single.kill();
+    single.config = [...single.config, "acl { enabled = true }\nclient { enabled = false }"];
+    await single.start();
+    const { SecretID } = await single.agent.call<{ SecretID: string }>("/v1/acl/bootstrap", {});
+    const request = { method: "PUT", body: archive, headers: { "x-nomad-token": SecretID } };
+    expect(await (await fetch(`${single.address}/v1/operator/snapshot`, request)).text()).toMatch("has no tokens");
+  });
 });
