@@ -24,9 +24,10 @@ export class Callers {
   readonly #combinations = new Map<string, Combination>();
   #rulesLength = 0;
   #index = 0;
+  #restoreIndex = 0;
 
-  anonymous({ policies }: Store): Caller {
-    const { grants, version, policyNames } = this.#combine([policies.get("anonymous")]);
+  anonymous(store: Store): Caller {
+    const { grants, version, policyNames } = this.#combine(store, [store.policies.get("anonymous")]);
     return { ...unknownCaller, policyNames, permissions: new Permissions(grants, version) };
   }
 
@@ -38,13 +39,15 @@ export class Callers {
     return caller;
   }
 
-  ofTask({ allocations, policies }: Store, slot: number, task: string): Caller {
+  ofTask(store: Store, slot: number, task: string): Caller {
+    const { allocations, policies } = store;
     const { job, group } = allocations.versionAt(slot);
     const names = [familyId(job), group.name, task];
     const isBound = ({ jobAcl }: AclPolicy): boolean =>
       jobAcl !== null &&
       [jobAcl.jobId, jobAcl.group, jobAcl.task].every((name, at) => name === "" || name === names[at]);
     const { grants, version, policyNames } = this.#combine(
+      store,
       policies.ofJob(job.namespace, familyId(job)).filter(isBound),
     );
     const paths = [0, 1, 2, 3].map((depth) => ["nomad/jobs", ...names.slice(0, depth)].join("/"));
@@ -62,7 +65,7 @@ export class Callers {
     const { allocations, nodes } = store;
     const slots = allocations.ofNode(nodes.slotOf(id)).filter((slot) => mayRunTasks(store, slot));
     const namespaces = [...new Set(slots.map((slot) => allocations.jobAt(slot).namespace))].sort();
-    const permissions = new Permissions(this.#combine([]).grants, namespaces.join(), { namespaces, paths: [] });
+    const permissions = new Permissions(this.#combine(store, []).grants, namespaces.join(), { namespaces, paths: [] });
     return { kind: "node", accessorId: id, name, roleNames: [], policyNames: [], permissions };
   }
 
@@ -70,12 +73,18 @@ export class Callers {
     const roles = (roleIds ?? []).flatMap((id) => store.roles.get(id) ?? []);
     const ofRoles = roles.flatMap((role) => role.policies ?? []).map((link) => link.name);
     const names = [...new Set([...(policies ?? []), ...ofRoles])].sort();
-    const { grants, version, policyNames } = this.#combine(names.map((each) => store.policies.get(each)));
+    const { grants, version, policyNames } = this.#combine(
+      store,
+      names.map((each) => store.policies.get(each)),
+    );
     const permissions = type === "management" ? Permissions.management : new Permissions(grants, version);
     return { kind: "token", accessorId, name, roleNames: roles.map((role) => role.name), policyNames, permissions };
   }
 
-  #combine(named: readonly (AclPolicy | undefined)[]): Combination {
+  #combine({ restoration }: Store, named: readonly (AclPolicy | undefined)[]): Combination {
+    // The snapshot of another cluster can contain different rules under the same name and index.
+    if (restoration.index !== this.#restoreIndex) this.#forget();
+    this.#restoreIndex = restoration.index;
     const policies = named.filter((policy) => policy !== undefined);
     const version = policies.map(({ name, modifyIndex }) => `${name}@${modifyIndex}`).join();
     const known = this.#combinations.get(version);
