@@ -2,6 +2,7 @@ import { ok, type Result } from "#core/base";
 import { Backups, BackupSchedule } from "#server/backup";
 import type { Keyring } from "#server/keyring";
 import { scheduleOptions } from "./backup-settings.ts";
+import type { ClusterPart } from "./cluster-part.ts";
 import type { ConsensusPart } from "./consensus-part.ts";
 import type { DataDirectory } from "./data-directory.ts";
 import type { Machine } from "./machine.ts";
@@ -26,13 +27,13 @@ export function openBackups(
 
 export function openBackupSchedule(
   { settings }: AgentOptions,
-  { consensus, backups }: Pick<ConsensusPart, "consensus"> & { readonly backups: Backups },
+  { consensus, membership, backups }: Pick<ClusterPart, "consensus" | "membership"> & { readonly backups: Backups },
   { clock, timers, logger }: Machine,
 ): Result<BackupSchedule | undefined> {
   const options = scheduleOptions(settings, process.env);
   if (!options.ok) return options;
   if (!options.value) return ok(undefined);
-  const ports = { backups, regionId: () => consensus.store.regionId, clock, timers, logger: logger.child("snapshot") };
+  const ports = { backups, clusterId: () => membership.clusterId, clock, timers, logger: logger.child("snapshot") };
   const schedule = new BackupSchedule(options.value, ports);
   consensus.onLeadership(({ isEstablished }) => schedule.lead(isEstablished));
   return ok(schedule);

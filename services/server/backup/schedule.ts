@@ -28,7 +28,7 @@ export interface ScheduleOptions {
 
 interface SchedulePorts {
   readonly backups: Backups;
-  readonly regionId: () => string;
+  readonly clusterId: () => string;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly logger: Logger;
@@ -73,10 +73,10 @@ export class BackupSchedule {
   /** Returns the time until the next snapshot is due. */
   async #saveIfDue(signal: AbortSignal): Promise<number> {
     const { destination, intervalMs, retain } = this.#options;
-    const [regionId, nowMs] = [this.#ports.regionId(), this.#ports.clock.nowMs()];
-    if (regionId === "") return FIRST_LOOK_MS;
-    // A region that was founded again after a disaster has another id, and so never removes the snapshots that it needs.
-    const prefix = `drover-${regionId.slice(0, 8)}-`;
+    const [clusterId, nowMs] = [this.#ports.clusterId(), this.#ports.clock.nowMs()];
+    if (clusterId === "") return FIRST_LOOK_MS;
+    // The id is not part of the state, so a cluster that has restored the snapshot of another one never removes its files.
+    const prefix = `drover-${clusterId.slice(0, 8)}-`;
     const ageMs = (name: string): number => nowMs - timeOf(name.slice(prefix.length));
     const names = (await destination.list(prefix, signal)).filter((name) => ageMs(name) >= 0);
     const newestFirst = names.toSorted((left, right) => ageMs(left) - ageMs(right));

@@ -2,7 +2,16 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { AgentProcess, component, hashOfServer, hashOfSnapshot, minioKeys, startMinio, until } from "#test/support";
+import {
+  AgentProcess,
+  component,
+  hashOfServer,
+  hashOfSnapshot,
+  minioKeys,
+  restoreSnapshot,
+  startMinio,
+  until,
+} from "#test/support";
 
 const minio = component("minio");
 const folder = mkdtempSync(join(tmpdir(), "drover-periodic-"));
@@ -49,6 +58,12 @@ test.concurrent("the leader keeps its newest snapshots in a folder, and tries ag
       .toSorted();
   const hash = await runUntilRotated(agent, list);
   expect(await hashOfSnapshot(readFileSync(join(path, (await list()).at(-1) ?? "")))).toBe(hash);
+
+  const originals = await list();
+  const drill = await startServer("drill", `path = "${path}"`);
+  await restoreSnapshot(drill.address, readFileSync(join(path, originals.at(-1) ?? "")), "?force=true");
+  await until("two snapshots after the restore", () => /was restored.*was saved.*was saved/s.test(drill.output));
+  expect(await list()).toEqual(expect.arrayContaining(originals));
 });
 
 test.skipIf(minio === undefined).concurrent("the leader keeps its newest snapshots in a bucket", async () => {
