@@ -122,7 +122,7 @@ function namespaceIndexes({ settings }: AgentOptions, consensus: Consensus): Nam
 
 function current(consensus: Consensus, timers: Timers, limitMs: number): Promise<Result<void>> {
   return new Promise((resolve) => {
-    const message = "the server is starting: it is still reading its log";
+    const message = "the server is starting: it is still reading its log, or has found no leader yet";
     const late = err("unavailable", message, {
       hint: "try again in a few seconds; the agent's log says what it waits for",
     });
