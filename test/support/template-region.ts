@@ -47,11 +47,18 @@ export class TemplateRegion {
   static async start(vault: VaultProcess, config: string): Promise<TemplateRegion> {
     const region = new TemplateRegion(await ConsulProcess.start({ acl: true, tls: true }), await freePorts());
     writeFileSync(join(region.folder, "agent.hcl"), CONFIG + region.consul.agentBlock() + config);
-    await region.startAgent();
-    // On a busy machine, the first signing key takes longer than Vault waits for it.
-    await region.agent.call("/.well-known/jwks.json");
-    await Promise.all([region.consul.trust(region.agent.address), vault.trust(region.agent.address)]);
+    await region.#connect(vault).catch(async (error: unknown) => {
+      await region.#kill();
+      throw error;
+    });
     return region;
+  }
+
+  async #connect(vault: VaultProcess): Promise<void> {
+    await this.startAgent();
+    // On a busy machine, the first signing key takes longer than Vault waits for it.
+    await this.agent.call("/.well-known/jwks.json");
+    await Promise.all([this.consul.trust(this.agent.address), vault.trust(this.agent.address)]);
   }
 
   async startAgent(): Promise<void> {
@@ -92,14 +99,14 @@ export class TemplateRegion {
     return drover(args, this.folder, this.agent.address);
   }
 
-  async stop(): Promise<void> {
-    try {
-      await this.#removeAllocations();
-    } finally {
-      await Promise.all([this.agent.kill(), this.consul.stop()]);
-      killStrays(this.folder);
-      rmSync(this.folder, { recursive: true, force: true, maxRetries: 5 });
-    }
+  stop(): Promise<void> {
+    return this.#removeAllocations().finally(() => this.#kill());
+  }
+
+  async #kill(): Promise<void> {
+    await Promise.all([this.agent?.kill(), this.consul.stop()]);
+    killStrays(this.folder);
+    rmSync(this.folder, { recursive: true, force: true, maxRetries: 5 });
   }
 
   /** Only the agent removes the mounts and control groups of isolated tasks. */
