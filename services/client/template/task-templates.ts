@@ -65,7 +65,7 @@ export interface TaskTemplatesOptions extends TemplatesOfTask, RenderingOptions 
 }
 
 const MISSING_INTERVAL_MS = 3000;
-/** While more first answers than this are on their way, the templates are rendered only once in each pause. */
+/** While more first answers than this are on their way, the templates are rendered at most once in each pause. */
 const BURST_ANSWERS = 32;
 const BURST_PAUSE_MS = 2000;
 /** A request to render waits this long for fresh secrets, and as long again for the files. */
@@ -231,10 +231,12 @@ export class TaskTemplates {
 
   /** Rendering after each of thousands of first answers would take quadratic time. */
   #stepSoon(): void {
-    if (this.#watches.unanswered <= BURST_ANSWERS) return this.#step();
+    const { unanswered } = this.#watches;
+    if (unanswered <= BURST_ANSWERS) return this.#step();
     this.#burstTimer ??= this.#after(BURST_PAUSE_MS, () => {
       this.#burstTimer = undefined;
-      this.#step();
+      if (!this.#set.isReady && this.#watches.unanswered < unanswered) this.#stepSoon();
+      else this.#step();
     });
   }
 
