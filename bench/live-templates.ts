@@ -75,14 +75,16 @@ async function delayMs(region: TemplateRegion, job: WatchedJob, value: string): 
 
 async function manySecrets(region: TemplateRegion, vault: VaultProcess, peak: () => number): Promise<boolean> {
   const values = Array.from({ length: SECRETS }, (_, index) => `value-${index};`);
+  await vault.call("sys/mounts/kv", { type: "kv" });
+  await vault.addRole("many", ["kv/*"]);
   const unwritten = values.entries();
   const seed = async (): Promise<void> => {
-    for (const [index, value] of unwritten) await vault.call(`secret/data/default/many/${index}`, { data: { value } });
+    for (const [index, value] of unwritten) await vault.call(`kv/${index}`, { value });
   };
   await Promise.all(Array.from({ length: SEEDERS }, seed));
-  const text = `{{ range loop ${SECRETS} }}{{ with secret (print "secret/default/many/" .) }}{{ .Data.data.value }}{{ end }}{{ end }}`;
+  const text = `{{ range loop ${SECRETS} }}{{ with secret (print "kv/" .) }}{{ .Data.value }}{{ end }}{{ end }}`;
   const beganMs = performance.now();
-  const job = await region.run("many", [text], { Vault: {} });
+  const job = await region.run("many", [text], { Vault: { Role: "many" } });
   await until("the task starts", async () => (await job.allocation()).ClientStatus !== "pending", 300_000);
   if (job.read("main/local/out") !== values.join(""))
     throw new Error(`the file is wrong:\n${(await job.events()).join("\n")}`);
