@@ -101,7 +101,7 @@ async function startAgent() {
   writeFileSync(join(folder, "agent.json"), JSON.stringify(config));
   programs.serve([...drover, "agent", "-dev", "-config=agent.json"], { env: { PATH: env.PATH } });
   env.DROVER_ADDR = `http://127.0.0.1:${ports.http}`;
-  await programs.until("Drover", () => call(`${env.DROVER_ADDR}/v1/agent/health`));
+  await programs.until("Drover", () => call(`${env.DROVER_ADDR}/.well-known/jwks.json`));
   await programs.run([...drover, "setup", "vault", "-y"]);
   await vault("sys/policies/acl/shop", { policy: 'path "database/creds/shop" { capabilities = ["read"] }' });
   const { data: usual } = JSON.parse(await vault("auth/jwt-nomad/role/nomad-workloads"));

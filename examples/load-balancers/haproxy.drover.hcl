@@ -17,10 +17,27 @@ job "haproxy" {
     task "haproxy" {
       driver = "raw_exec"
 
-      # With -W, a master process starts new workers on SIGUSR2, and the old workers finish their requests.
+      # The master process of HAProxy can miss a signal while it reloads, so this script runs one reload after the other.
+      # Each new process takes over the sockets of the old one, which finishes its requests.
       config {
-        command = "/usr/sbin/haproxy"
-        args    = ["-W", "-db", "-f", "${NOMAD_TASK_DIR}/haproxy.cfg"]
+        command = "/bin/sh"
+        args = ["-c", <<-SCRIPT
+          trap 'changed=yes' USR2
+          trap 'kill $(cat haproxy.pid); exit' INT TERM
+          cd local
+          start() { /usr/sbin/haproxy -D -f haproxy.cfg -p haproxy.pid "$@"; }
+          start || exit 1
+          while kill -0 $(cat haproxy.pid); do
+            if [ -n "$changed" ]; then
+              changed=
+              start -x haproxy.sock -sf $(cat haproxy.pid)
+            else
+              sleep 1 & wait
+            fi
+          done
+          exit 1
+        SCRIPT
+        ]
       }
 
       template {
@@ -37,6 +54,7 @@ job "haproxy" {
         data = <<-EOT
           global
             maxconn 256
+            stats socket unix@haproxy.sock mode 600 level admin expose-fd listeners
             hard-stop-after 1m
 
           defaults

@@ -9,6 +9,10 @@ job "web" {
       port "http" {}
     }
 
+    update {
+      min_healthy_time = "1s"
+    }
+
     # An instance keeps serving for this time after it has left the catalog, so that the load balancers can reload.
     shutdown_delay = "5s"
 

@@ -34,8 +34,8 @@ withPrograms("/usr/sbin/haproxy", "/usr/sbin/nginx")(
     const answers: string[] = [];
     const reach = (wanted: RegExp): Promise<unknown> =>
       Promise.all(
-        ports.map((port) =>
-          until(`port ${port} answers ${wanted}`, async () => {
+        ports.map((port, index) =>
+          until(`${names[index]} answers ${wanted}`, async () => {
             const round = await Promise.all(Array.from({ length: 6 }, () => ask(`http://127.0.0.1:${port}/`)));
             answers.push(...round);
             return wanted.test([...new Set(round)].sort().join(""));
@@ -46,6 +46,8 @@ withPrograms("/usr/sbin/haproxy", "/usr/sbin/nginx")(
     await reach(/50[23] /);
     await submit("/v1/jobs", "web");
     await reach(/^web.web\[0]\nweb.web\[1]\n$/);
+    const deployment = (): Promise<{ Status: string }> => agent.call("/v1/job/web/deployment");
+    await until("the job may be scaled", async () => (await deployment()).Status === "successful");
     answers.length = 0;
     await agent.call("/v1/job/web/scale", { Count: 1, Target: { Group: "web" } });
     await reach(/^web.web\[0]\n$/);
