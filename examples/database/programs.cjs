@@ -58,10 +58,11 @@ class Programs {
     this.#abort.abort("interrupted");
   }
 
-  /** Runs a program to its end. It has its own process group, so that Ctrl-C reaches only this script. */
+  /** Runs a program to its end. On a terminal it has its own process group, so that Ctrl-C does not reach it. */
   async run([command, ...args], options = {}) {
     this.signal.throwIfAborted();
-    const child = spawn(command, args, { cwd: this.folder, env: this.env, detached: true, ...options });
+    const detached = process.stdin.isTTY === true;
+    const child = spawn(command, args, { cwd: this.folder, env: this.env, detached, ...options });
     let output = "";
     for (const stream of [child.stdout, child.stderr])
       stream.on("data", (chunk) => (output = (output + chunk).slice(-OUTPUT_MAX)));

@@ -1,6 +1,6 @@
 "use strict";
 // Answers each request with a greeting and the name under which PostgreSQL knows this process. It reads its settings
-// again on SIGHUP, so it keeps serving while its database user is replaced.
+// each time, so it keeps serving while its database user is replaced.
 const { execFile } = require("node:child_process");
 const { readFileSync } = require("node:fs");
 const { createServer } = require("node:http");
@@ -8,11 +8,8 @@ const { createServer } = require("node:http");
 const { NOMAD_IP_http, NOMAD_PORT_http, NOMAD_SECRETS_DIR, PATH } = process.env;
 const readSettings = () => JSON.parse(readFileSync(`${NOMAD_SECRETS_DIR}/settings.json`, "utf8"));
 
-let settings = readSettings();
-process.on("SIGHUP", () => (settings = readSettings()));
-
 createServer((request, answer) => {
-  const { host, port, user, password, greeting } = settings;
+  const { host, port, user, password, greeting } = readSettings();
   const env = { PATH, PGHOST: host, PGPORT: port, PGUSER: user, PGPASSWORD: password, PGDATABASE: "postgres" };
   execFile("psql", ["-XAtc", "select current_user"], { env }, (error, name) => {
     if (error) answer.writeHead(503).end(error.message);

@@ -40,12 +40,11 @@ job "shop" {
         data        = file("shop.cjs")
       }
 
+      # The service reads this file for each request, so it needs neither a restart nor a signal.
       template {
-        destination   = "secrets/settings.json"
-        perms         = "600"
-        change_mode   = "signal"
-        change_signal = "SIGHUP"
-        splay         = "0s"
+        destination = "secrets/settings.json"
+        perms       = "600"
+        change_mode = "noop"
 
         wait {
           min = "200ms"

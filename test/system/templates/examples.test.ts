@@ -70,7 +70,7 @@ withPrograms()("the jobs for Fabio and Traefik are valid", async () => {
 withPrograms("/usr/lib/postgresql")(
   "the database example serves through a rotation, and leaves no user behind",
   async ({ onTestFinished }) => {
-    const demo = spawn(process.execPath, [join(checkout, "examples/database/demo.cjs"), "10"]);
+    const demo = spawn(process.execPath, [join(checkout, "examples/database/demo.cjs"), "15"]);
     const exited = once(demo, "exit");
     onTestFinished(async () => void (demo.kill("SIGINT") && (await exited)));
     let output = "";
