@@ -70,7 +70,7 @@ export class Backups {
     await writeArchive(meta, state, archive);
   }
 
-  /** The upload is stored before it is decoded, because a request must arrive within a limited time. */
+  /** The upload is stored before it is decoded, because a caller that is still sending may miss a refusal. */
   async #receive(upload: Pieces, state: ScratchFile, isForced: boolean): Promise<Result<ArchiveMeta>> {
     await using archive = await ScratchFile.create(this.#ports.folder);
     for await (const piece of upload) {

@@ -29,6 +29,7 @@ import type { HttpPorts } from "./ports.ts";
 import { failed, type Reply, text, type Upgrade } from "./reply.ts";
 import { type ApiRequest, readRequest } from "./request.ts";
 import { respond } from "./respond.ts";
+import { SlowUploads } from "./slow-uploads.ts";
 import { WebSockets } from "./websockets.ts";
 
 const HEADER_TIMEOUT_MS = 5000;
@@ -68,6 +69,7 @@ export class HttpServer {
   readonly #sharedSignals = new WeakMap<Duplex, AbortSignal>();
   readonly #connections: Connections;
   readonly #bodies: Bodies;
+  readonly #slowUploads: SlowUploads;
   readonly #guard: Guard;
   readonly #webSockets = new WebSockets();
   #isCurrent = false;
@@ -78,6 +80,7 @@ export class HttpServer {
     this.#bodies = new Bodies(ports.timers);
     this.#guard = new Guard(ports);
     this.#app = this.#build();
+    this.#slowUploads = new SlowUploads(this.#app.server);
   }
 
   /** Resolves with the port on which the server listens. */
@@ -226,6 +229,7 @@ export class HttpServer {
       this.#ports,
     );
     if (!parsed.ok) return failed(parsed.failure);
+    if (parsed.value.upload) this.#slowUploads.allow(request.raw, reply.raw);
     if (!this.#ports.route.isAlone && needsLeader(parsed.value)) {
       const [incoming, response] = [request.raw, reply.raw];
       const exchange = {

@@ -1,12 +1,14 @@
-import { PassThrough } from "node:stream";
+import { PassThrough, type Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { parseBool } from "#core/api";
-import { failure, ok } from "#core/base";
+import { failure, ok, type Timers } from "#core/base";
 import { failed, type Reply } from "../reply.ts";
 import type { Handler, Handlers } from "./handler.ts";
 
 /** The time in which a caller must have downloaded a snapshot. */
 const DOWNLOAD_MAX_MS = 30 * 60_000;
+/** The time for which the upload of a snapshot may pause. */
+const UPLOAD_PAUSE_MAX_MS = 60_000;
 const TEMPORARY_STATE = failure("invalid", "failed to open snapshot: open is not supported:", {
   hint: "a development agent removes its keys when it ends, so its snapshots would be unusable; start it with -data-dir",
 });
@@ -25,10 +27,25 @@ const save: Handler = ({ signal }, { backups, isTemporary, timers }) => {
   });
 };
 
-const restore: Handler = async ({ upload, query }, { backups }) => {
-  const restored = await backups.restore(upload ?? [], parseBool(query("force") ?? "") === true);
+const restore: Handler = async ({ upload, query }, { backups, timers }) => {
+  const pieces = upload ? untilSilent(upload, timers) : [];
+  const restored = await backups.restore(pieces, parseBool(query("force") ?? "") === true);
   if (restored.ok) return { kind: "empty", status: 200 };
   return failed({ ...restored.failure, message: `failed to restore from snapshot: ${restored.failure.message}` });
 };
+
+async function* untilSilent(upload: Readable, timers: Timers): AsyncGenerator<Uint8Array> {
+  const arm = () => timers.after(UPLOAD_PAUSE_MAX_MS, () => upload.destroy(new Error("the upload has stalled")));
+  let timeout = arm();
+  try {
+    for await (const piece of upload) {
+      timeout.cancel();
+      yield piece as Uint8Array;
+      timeout = arm();
+    }
+  } finally {
+    timeout.cancel();
+  }
+}
 
 export const snapshotHandlers = { "operator.snapshot": save, "operator.restore": restore } satisfies Partial<Handlers>;
