@@ -68,6 +68,7 @@ export function httpPorts(
     listLengths: listLengthQuota(),
     yieldQueue: new YieldQueue(),
     aclEnabled: options.settings.acl?.enabled ?? false,
+    allowsDebugging: options.settings.enable_debug ?? options.isDev,
     clock: machine.clock,
     events: eventBroker(options, consensus, machine),
     search: options.settings.server?.search ?? {},

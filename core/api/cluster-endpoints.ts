@@ -94,4 +94,11 @@ export const clusterEndpoints = {
     },
     help: "replaces the state of the region with an archive",
   },
+  "operator.upgradeCheck": {
+    methods: READ,
+    path: "/v1/operator/upgrade-check/:check",
+    kind: "read",
+    access: inRegion("operator:read"),
+    help: "the jobs and nodes that cannot log in to Vault with identities",
+  },
 } as const satisfies Readonly<Record<string, Endpoint>>;

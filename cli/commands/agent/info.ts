@@ -28,7 +28,7 @@ async function run(context: Context): Promise<number> {
   const { config, member, stats } = JSON.parse(body) as { config: unknown; member: unknown; stats: Stats };
   if (wantsFormatted(context)) {
     const data = context.flags.has("t") ? JSON.stringify({ Config: config, Member: member, Stats: stats }) : body;
-    return showFormatted(context, data, "Error formatting output: ", "api.AgentSelf");
+    return showFormatted(context, data, "Error formatting output: ", "*api.AgentSelf");
   }
   for (const [part, values] of Object.entries(stats)) {
     const lines = Object.entries(values).map(([name, value]) => `  ${name} = ${value}\n`);

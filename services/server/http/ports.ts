@@ -81,6 +81,7 @@ export interface HttpPorts {
   readonly timers: Timers;
   readonly region: string;
   readonly aclEnabled: boolean;
+  readonly allowsDebugging: boolean;
   readonly clock: Clock;
   /** Is undefined if the configuration turns the event stream off. */
   readonly events: EventBroker | undefined;

@@ -36,6 +36,7 @@ import { serviceHandlers } from "./services.ts";
 import { signInHandlers } from "./sign-in.ts";
 import { snapshotHandlers } from "./snapshots.ts";
 import { tokenHandlers } from "./tokens.ts";
+import { upgradeCheckHandlers } from "./upgrade-checks.ts";
 import { variableHandlers } from "./variables.ts";
 import { versionWrites } from "./version-writes.ts";
 import { volumeHandlers } from "./volumes.ts";
@@ -79,6 +80,7 @@ export const handlers: Handlers = {
   ...snapshotHandlers,
   ...tokenHandlers,
   ...aclPolicyHandlers,
+  ...upgradeCheckHandlers,
   ...variableHandlers,
   ...volumeHandlers,
   ...agentHandlers,
