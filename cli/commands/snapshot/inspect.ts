@@ -1,7 +1,6 @@
 import type { Readable } from "node:stream";
 import { type Failure, product } from "#core/base";
-import { stateHash } from "#core/fsm";
-import { type ArchiveContent, inspectArchive } from "#server/backup";
+import { type BackupReport, reportOnBackup } from "#cli/backup";
 import { columns, keyValues, sizeText, timestamp } from "#cli/render";
 import { type Command, type Context, fail, jsonAndTemplateFlags, showFormatted, wantsFormatted } from "#cli/shell";
 import { withSnapshotFile } from "./snapshot-file.ts";
@@ -16,14 +15,12 @@ export const command: Command = {
   run: (context) => withSnapshotFile(context, (file) => inspect(context, file)),
 };
 
-type Report = ReturnType<typeof reportOf>;
-
 async function inspect(context: Context, file: Readable): Promise<number> {
-  const content = await inspectArchive(file);
+  const content = await reportOnBackup(file);
   const isCompatible = context.program === product.compatibleName;
   if (!content.ok)
     return fail(context, "Error inspecting snapshot: ", isCompatible ? asNomadSays(content.failure) : content.failure);
-  const report = reportOf(content.value);
+  const report = content.value;
   if (wantsFormatted(context)) return showFormatted(context, JSON.stringify(report));
   context.io.out(`${headText(report, isCompatible)}\n\n${statsText(report)}\n`);
   return 0;
@@ -34,18 +31,7 @@ function asNomadSays(reason: Failure): Failure {
   return reason.message.endsWith("gzip: invalid header") ? { ...reason, message: "EOF" } : reason;
 }
 
-function reportOf({ meta, store, sections }: ArchiveContent) {
-  const stats = [...sections].map(([name, { count, bytes }]) => ({ Name: name, Count: count, Sum: bytes }));
-  const keys = store.rootKeys.all.map(({ dataKey }) => `${dataKey.provider}:${dataKey.wrappingKeyId}`);
-  return {
-    Meta: meta,
-    StateHash: stateHash(store).toString(16),
-    WrappingKeys: [...new Set(keys)],
-    Stats: stats.toSorted((left, right) => right.Sum - left.Sum),
-  };
-}
-
-function headText({ Meta, StateHash, WrappingKeys }: Report, isCompatible: boolean): string {
+function headText({ Meta, StateHash, WrappingKeys }: BackupReport, isCompatible: boolean): string {
   const additions = { Region: Meta.Region, "State Hash": StateHash, "Wrapping Keys": WrappingKeys.join(", ") };
   return keyValues([
     ["Created", timestamp(Date.parse(Meta.Created))],
@@ -58,7 +44,7 @@ function headText({ Meta, StateHash, WrappingKeys }: Report, isCompatible: boole
   ]);
 }
 
-function statsText({ Stats }: Report): string {
+function statsText({ Stats }: BackupReport): string {
   const total = (field: "Count" | "Sum"): number => Stats.reduce((sum, row) => sum + row[field], 0);
   const rows = Stats.map(({ Name, Count, Sum }) => [Name, Count, sizeText(Sum)]);
   return columns([["Type", "Count", "Size"], ...rows, [], ["Total", total("Count"), sizeText(total("Sum"))]]);
