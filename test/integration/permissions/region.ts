@@ -188,7 +188,7 @@ export class Region {
 
   async #startAgent(name: "server" | "client", config: string, flags: readonly string[] = []): Promise<void> {
     const acl = `enabled = ${this.hasAccessControl}  token_min_expiration_ttl = "1ms"  replication_token = "${this.managementToken}"`;
-    writeFileSync(join(this.folder, `${name}.hcl`), `${config}\nacl { ${acl} }\n`);
+    writeFileSync(join(this.folder, `${name}.hcl`), `${config}\nenable_debug = true\nacl { ${acl} }\n`);
     const args = ["-config", `${name}.hcl`, "-data-dir", join(this.folder, name), ...flags];
     this.#agents.push(await AgentProcess.start(args, this.folder, this.ports[name], "health"));
   }

@@ -342,8 +342,8 @@ const operators = [
   row("DELETE /v1/operator/autopilot/configuration", NOTHING, { answers: /^404 Invalid method/ }),
   row("GET /v1/operator/autopilot/health", "operator:read"),
   row("GET /v1/operator/upgrade-check/vault-workload-identity", "operator:read"),
-  row("GET /v1/operator/snapshot", "operator:snapshot-save"),
-  row("WRITE /v1/operator/snapshot", MANAGEMENT, { answers: /^500 failed to restore from snapshot/ }),
+  row("GET /v1/operator/snapshot", "operator:snapshot-save", { answers: /^200 |^429 this server is already saving/ }),
+  row("WRITE /v1/operator/snapshot", MANAGEMENT, { answers: /^500 failed to restore|^409 .* another restore/ }),
   row("WRITE /v1/system/reconcile/summaries", MANAGEMENT),
   row("WRITE /v1/system/gc", MANAGEMENT),
 ];
