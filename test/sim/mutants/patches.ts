@@ -86,7 +86,7 @@ export const mutants: readonly Mutant[] = [
     file: `${raft}following.js`,
     from: "server.configurations.truncateAfter(keep);",
     to: "",
-    witness: seed("membership", 31),
+    witness: seed("membership", 81),
   },
   {
     name: "noPreVote",
@@ -167,7 +167,7 @@ export const mutants: readonly Mutant[] = [
     file: `${raft}election.js`,
     from: "return (server.vote === undefined || server.vote === request.from) &&",
     to: "return true &&",
-    witness: seed("plain", 1),
+    witness: seed("plain", 3),
   },
   {
     name: "removedDisturbs",
@@ -230,7 +230,7 @@ export const mutants: readonly Mutant[] = [
     file: `${raft}snapshot-receiving.js`,
     from: "server.log.termAt(snapshot.index) === snapshot.term",
     to: "server.log.termAt(snapshot.index) !== undefined",
-    witness: seed("membership", 14),
+    witness: seed("membership", 3),
   },
   {
     name: "forgetsWhatItSaves",
