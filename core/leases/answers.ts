@@ -17,7 +17,7 @@ export interface VaultBody {
 }
 
 /** Returns the lifetime of a leased secret, a certificate, a token or an AppRole secret. Other answers do not expire. */
-export function lifetimeOf(body: VaultBody, nowMs: number): LeaseTerm | undefined {
+export function secretTermOf(body: VaultBody, nowMs: number): LeaseTerm | undefined {
   if (body.lease_id) return newTerm(nowMs, positive(body.lease_duration) ?? 0, body.renewable === true);
   const expiration = body.data?.["certificate"] ? positive(body.data["expiration"]) : undefined;
   if (expiration !== undefined) return newTerm(nowMs, expiration - nowMs / 1000, false);

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { failure, orThrow } from "#core/base";
-import { lifetimeOf, rereadDelayMs } from "./answers.ts";
+import { secretTermOf, rereadDelayMs } from "./answers.ts";
 import { leaseCountdown, outageVerdict } from "./outage.ts";
 import { splitSecretPath, vaultCallFor } from "./paths.ts";
 import { isLeaseGone, newTerm, nextLeaseStep, renewedTerm } from "./terms.ts";
@@ -13,9 +13,9 @@ test("a lease is renewed at two thirds, and replaced a third of its time before 
 });
 
 test("a certificate is replaced before it expires, and a KV secret has no end", () => {
-  const term = lifetimeOf({ data: { certificate: "PEM", expiration: 1100 } }, 1_000_000);
+  const term = secretTermOf({ data: { certificate: "PEM", expiration: 1100 } }, 1_000_000);
   expect(term && nextLeaseStep(term)).toEqual({ event: "replace", atMs: 1_085_000 });
-  expect(lifetimeOf({ lease_duration: 2_764_800, data: { expiration: 5 } }, 0)).toBeUndefined();
+  expect(secretTermOf({ lease_duration: 2_764_800, data: { expiration: 5 } }, 0)).toBeUndefined();
 });
 
 test("a secret without a lease is read again when Vault advises it, or after the usual time", () => {

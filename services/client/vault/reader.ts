@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import { err, ok, orThrow, type Result } from "#core/base";
 import {
   type EngineMount,
-  lifetimeOf,
+  secretTermOf,
   mayLease,
   type SecretRequest,
   splitSecretPath,
@@ -133,7 +133,7 @@ export class SecretReader {
     const endsWithToken = Boolean(body.lease_id || body.auth);
     const token = endsWithToken ? call.token.reveal("disk") : "";
     const grant = own && endsWithToken ? own : manager.add(cluster, { key, namespace, token, isBorrowed: true });
-    const secretTerm = lifetimeOf(body, cluster.ports.clock.nowMs());
+    const secretTerm = secretTermOf(body, cluster.ports.clock.nowMs());
     grant.change({ holders: [task.name], body: encodeValue(body), leaseId: body.lease_id, secretTerm });
     if (grant !== own) void manager.maintain(grant);
     return ok({ body, grant });
