@@ -4,6 +4,8 @@ import { DatabaseJob, SecretsWorld, until } from "#test/support";
 import { type Fault, Skip, type Trial } from "./fault.ts";
 
 const SEALED_LEASES = 3;
+/** The server holds no secrets and is costly to start, so it is killed less often than the client. */
+const SERVER_KILL_SHARE = 0.1;
 
 export const secretsMatrix: Fault = {
   name: "secrets",
@@ -62,7 +64,7 @@ class MatrixPass {
     ]);
     await until("a task has logged in", () => this.#world.grantFiles().length > 0);
     await this.#killAgentWithin(0.1);
-    await this.#world.startAgent();
+    await this.#world.startAgents();
     await Promise.all([steady.starts(), steady.starts(1, "side")]);
   }
 
@@ -74,7 +76,7 @@ class MatrixPass {
     this.#running.delete(leaving);
     this.#trial.figures.time("from the end of a task until its user is gone", await leaving.stopAndTimeRevocation());
     await this.#killAgentWithin(0.7);
-    await Promise.all([world.consul.run(), world.startAgent()]);
+    await Promise.all([world.consul.run(), world.startAgents()]);
   }
 
   async #sealVaultAndWipeConsul(): Promise<void> {
@@ -86,15 +88,15 @@ class MatrixPass {
     const leasesPassed = sleep(SEALED_LEASES * this.#leaseSeconds * 1000);
     await this.#stop(leaving);
     await this.#killAgentWithin(1.2);
-    await Promise.all([world.consul.wipe(), world.startAgent()]);
-    await world.consul.trust(world.agent.address);
+    await Promise.all([world.consul.wipe(), world.startAgents()]);
+    await world.consul.trust(world.server.address);
     this.#running.delete(strict);
     await this.#checkCatalogue();
     await Promise.all([strict.reaches("failed"), leaving.reaches("complete"), leasesPassed]);
     await strict.event(/The task stops because on_outage is "stop"/);
     await this.#rotating.event(/keeps its secrets, and its first lease ended/);
     // The revocation must not depend on the files of the allocation.
-    await fetch(`${world.agent.address}/v1/client/gc`, { method: "PUT" });
+    assert.ok((await fetch(`${world.client.address}/v1/client/gc`, { method: "PUT" })).ok);
     assert.equal((await leaving.users()).length, 1);
     await world.vault.unseal();
     await Promise.all([this.#rotating.servesWithNewUser(), leaving.isRevoked(), strict.isRevoked()]);
@@ -115,7 +117,7 @@ class MatrixPass {
     await vault.call("auth/token/revoke", { token });
     await this.#stop(leaving);
     await this.#killAgentWithin(0.1);
-    await this.#world.startAgent();
+    await this.#world.startAgents();
     await consul.createAgentToken();
     await this.#checkCatalogue();
     await rotating.until("it has a new token", () => rotating.file("secrets/vault_token") !== token);
@@ -127,7 +129,7 @@ class MatrixPass {
     const token = this.#steady.file("secrets/vault_token");
     await Promise.all([...this.#running].map((job) => this.#stop(job)));
     await this.#killAgentWithin(0.02);
-    await world.startAgent();
+    await world.startAgents();
     await this.#checkCatalogue();
     await until("the agent has forgotten all secrets", () => world.grantFiles().length === 0);
     for (const job of this.#all) await job.isRevoked();
@@ -149,9 +151,12 @@ class MatrixPass {
   /** The delay is measured in leases, so that it grows with the slowness of the machine. */
   async #killAgentWithin(leases: number): Promise<void> {
     await sleep(this.#trial.random.fraction() * leases * this.#leaseSeconds * 1000);
-    assert.ok(this.#world.agent.isAlive, "the agent has ended by itself");
-    await this.#world.agent.kill();
-    this.#trial.figures.count("kills of the agent");
+    const { server, client } = this.#world;
+    assert.ok(server.isAlive && client.isAlive, "an agent has ended by itself");
+    const killsServer = this.#trial.random.fraction() < SERVER_KILL_SHARE;
+    await Promise.all((killsServer ? [client, server] : [client]).map((agent) => agent.kill()));
+    this.#trial.figures.count("kills of the client");
+    this.#trial.figures.count("kills of the server", Number(killsServer));
   }
 
   #job(name: string): DatabaseJob {

@@ -32,17 +32,17 @@ export class SecretsJob {
       EphemeralDisk: { SizeMB: 110 },
     };
     const TaskGroups = [{ Name: "work", Tasks: tasks, ...policies, ...group }];
-    await this.world.agent.call("/v1/jobs", { Job: { ID: this.id, TaskGroups } });
+    await this.world.server.call("/v1/jobs", { Job: { ID: this.id, TaskGroups } });
     return this;
   }
 
   async stop(): Promise<void> {
-    await this.world.agent.call(`/v1/job/${this.id}`, undefined, "DELETE");
+    await this.world.server.call(`/v1/job/${this.id}`, undefined, "DELETE");
   }
 
   async allocation(): Promise<AllocRow> {
     const alloc = await until(`${this.id} is placed`, async () => {
-      const all = await this.world.agent.call<AllocRow[]>(`/v1/job/${this.id}/allocations`);
+      const all = await this.world.server.call<AllocRow[]>(`/v1/job/${this.id}/allocations`);
       if (all.length > 1) throw new Error(`the allocation of ${this.id} was replaced`);
       return all[0];
     });
@@ -76,7 +76,7 @@ export class SecretsJob {
   }
 
   file(path: string, task = "main"): string {
-    const whole = join(this.world.folder, "data/alloc", this.#allocId ?? "", task, path);
+    const whole = join(this.world.folder, "client/alloc", this.#allocId ?? "", task, path);
     return existsSync(whole) ? readFileSync(whole, "utf8") : "";
   }
 }

@@ -8,8 +8,10 @@ import { PostgresProcess, postgresProgram } from "./postgres-process.ts";
 import { killStrays } from "./stray.ts";
 import { VaultProcess } from "./vault-process.ts";
 
-const AGENT_CONFIG = `
-server { enabled = true, bootstrap_expect = 1, heartbeat_grace = "2m" }
+const SERVER_CONFIG = 'server { enabled = true, bootstrap_expect = 1, heartbeat_grace = "2m" }\n';
+/** The client lives only for seconds, in which the optimising compiler would cost more than it saves. */
+const WITHOUT_OPTIMISER = ["/bin/sh", "-c", 'exec "$0" --no-opt "$@"'];
+const CLIENT_CONFIG = `
 client {
   enabled = true
   network_interface = "lo"
@@ -23,17 +25,20 @@ client {
 plugin "raw_exec" { config { enabled = true } }
 `;
 
-/** An agent together with OpenBao, PostgreSQL, and a Consul that has ACLs and TLS. */
+type Ports = readonly [server: AgentPorts, client: AgentPorts];
+
+/** A server and a client together with OpenBao, PostgreSQL, and a Consul that has ACLs and TLS. */
 export class SecretsWorld {
   readonly folder: string;
   readonly vault: VaultProcess;
   readonly consul: ConsulProcess;
   readonly postgres: PostgresProcess;
-  readonly #ports: AgentPorts;
-  #agent: AgentProcess | undefined;
+  readonly #ports: Ports;
+  #server: AgentProcess | undefined;
+  #client: AgentProcess | undefined;
   #slowestStartMs = 0;
 
-  private constructor(folder: string, parts: readonly [VaultProcess, ConsulProcess, PostgresProcess, AgentPorts]) {
+  private constructor(folder: string, parts: readonly [VaultProcess, ConsulProcess, PostgresProcess, Ports]) {
     this.folder = folder;
     [this.vault, this.consul, this.postgres, this.#ports] = parts;
   }
@@ -42,7 +47,7 @@ export class SecretsWorld {
     return Boolean(component("bao") && component("consul") && postgresProgram("postgres"));
   }
 
-  /** Starts everything except the agent. */
+  /** Starts everything except the agents. */
   static async start(folder: string): Promise<SecretsWorld> {
     const starts = [
       VaultProcess.start(),
@@ -50,45 +55,63 @@ export class SecretsWorld {
       PostgresProcess.start(),
     ] as const;
     try {
-      return new SecretsWorld(folder, await Promise.all([...starts, freePorts()]));
+      return new SecretsWorld(folder, await Promise.all([...starts, Promise.all([freePorts(), freePorts()])]));
     } catch (error) {
       await Promise.allSettled(starts.map(async (start) => (await start).stop()));
       throw error;
     }
   }
 
-  /** Starts the agent, and lets its tasks log in. The Vault role `database` may draw all database credentials. */
+  /** Starts the agents, and lets their tasks log in. The Vault role `database` may draw all database credentials. */
   async connect(moreConfig = ""): Promise<void> {
     const { vault, consul, postgres } = this;
-    writeFileSync(join(this.folder, "agent.hcl"), AGENT_CONFIG + vault.agentBlock() + consul.agentBlock() + moreConfig);
-    await this.startAgent();
+    const shared = vault.agentBlock() + consul.agentBlock() + moreConfig;
+    const servers = `client { servers = ["127.0.0.1:${this.#ports[0].rpc}"] }\n`;
+    writeFileSync(join(this.folder, "server.hcl"), SERVER_CONFIG + shared);
+    writeFileSync(join(this.folder, "client.hcl"), CLIENT_CONFIG + servers + shared);
+    await this.startAgents();
     await Promise.all([
-      vault.trust(this.agent.address),
-      consul.trust(this.agent.address),
+      vault.trust(this.server.address),
+      consul.trust(this.server.address),
       vault.connectDatabase(postgres.url),
     ]);
     await vault.addRole("database", ["database/creds/*"]);
   }
 
-  get agent(): AgentProcess {
-    if (!this.#agent) throw new Error("the agent has not been started");
-    return this.#agent;
+  get server(): AgentProcess {
+    if (!this.#server) throw new Error("the server has not been started");
+    return this.#server;
+  }
+
+  get client(): AgentProcess {
+    if (!this.#client) throw new Error("the client has not been started");
+    return this.#client;
   }
 
   /** A lease that is short, but long enough for a machine that needs this much time to start an agent. */
   get shortLeaseSeconds(): number {
-    return Math.min(Math.max(3, Math.ceil(this.#slowestStartMs / 1000)), 12);
+    return Math.min(Math.max(3, Math.ceil(this.#slowestStartMs / 700)), 12);
   }
 
-  async startAgent(): Promise<void> {
+  /** Starts the client, and before it the server unless that is running. */
+  async startAgents(): Promise<void> {
+    const [serverPorts, clientPorts] = this.#ports;
+    if (!this.#server?.isAlive)
+      this.#server = await AgentProcess.start(this.#arguments("server"), this.folder, serverPorts, "health");
     const startMs = performance.now();
-    this.#agent = await AgentProcess.start(this.#arguments, this.folder, this.#ports);
+    this.#client = await AgentProcess.start(
+      this.#arguments("client"),
+      this.folder,
+      clientPorts,
+      "started",
+      WITHOUT_OPTIMISER,
+    );
     this.#slowestStartMs = Math.max(this.#slowestStartMs, performance.now() - startMs);
   }
 
   /** Lists the files in which the agent keeps tokens and leases. */
   grantFiles(): string[] {
-    const folder = join(this.folder, "data/client/vault");
+    const folder = join(this.folder, "client/client/vault");
     return existsSync(folder) ? readdirSync(folder).filter((name) => name.includes(".grant")) : [];
   }
 
@@ -110,14 +133,20 @@ export class SecretsWorld {
   }
 
   async stop(): Promise<void> {
-    await Promise.all([this.#agent?.kill(), this.vault.stop(), this.consul.stop(), this.postgres.stop()]);
+    await Promise.all([
+      this.#server?.kill(),
+      this.#client?.kill(),
+      this.vault.stop(),
+      this.consul.stop(),
+      this.postgres.stop(),
+    ]);
     writeFileSync(join(this.folder, "vault.log"), this.vault.log);
     writeFileSync(join(this.folder, "consul.log"), this.consul.output);
-    await drover(["agent", "stop-tasks", ...this.#arguments], this.folder);
+    await drover(["agent", "stop-tasks", ...this.#arguments("client")], this.folder);
     killStrays(this.folder);
   }
 
-  get #arguments(): string[] {
-    return ["-config", join(this.folder, "agent.hcl"), "-data-dir", join(this.folder, "data")];
+  #arguments(agent: "server" | "client"): string[] {
+    return ["-config", join(this.folder, `${agent}.hcl`), "-data-dir", join(this.folder, agent)];
   }
 }

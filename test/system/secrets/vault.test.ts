@@ -106,7 +106,7 @@ describe.skipIf(!SecretsWorld.isInstalled())("Vault", () => {
     const tasks = [recordingTask("main", {}), { ...first, Lifecycle }, { ...job.task("second"), Lifecycle, Secrets }];
     await job.run(tasks, world.shortLeaseSeconds + 1);
     await job.starts(1, "first");
-    await world.agent.call("/v1/var/nomad/jobs/shared", { Items: { open: "yes" } });
+    await world.server.call("/v1/var/nomad/jobs/shared", { Items: { open: "yes" } });
     const token = job.file("secrets/vault_token", "first");
     await job.until("the first token is revoked", async () => !(await lookUp(token)));
     const lease = { lease_id: `database/creds/shared/${(await job.leases()).join()}` };
@@ -128,7 +128,7 @@ describe.skipIf(!SecretsWorld.isInstalled())("Vault", () => {
 
   test.concurrent("a task logs in to another cluster or namespace", async () => {
     await world.vault.call("sys/namespaces/team", {});
-    await world.vault.trust(world.agent.address, "team");
+    await world.vault.trust(world.server.address, "team");
     const bound_claims = { "/extra_claims/place": "second/main" };
     const role = { role_type: "jwt", user_claim: "sub", bound_audiences: ["second.example"], bound_claims };
     await world.vault.call("team/auth/jwt-nomad/role/second", role);
@@ -182,17 +182,21 @@ describe.skipIf(!SecretsWorld.isInstalled())("Vault", () => {
     const leasesPassed = sleep(3 * shortLeaseSeconds * 1000);
     await leaving.stop();
     await leaving.reaches("complete");
-    await world.agent.kill();
-    await Promise.all([consul.wipe(), world.startAgent()]);
-    await consul.trust(world.agent.address);
+    await world.client.kill();
+    await Promise.all([consul.wipe(), world.startAgents()]);
+    await consul.trust(world.server.address);
     const late = await run("late", { Vault: {} });
     await late.event(/waiting for a token: .* is sealed/);
     await strict.event(/Killing: Vault: .* is sealed. The task stops because on_outage is "stop"/);
     await keeping.event(/keeps its secrets, and its first lease ended/);
     await steady.event(/keeps its secrets/);
-    const status = await drover(["alloc", "status", (await steady.allocation()).ID], world.folder, world.agent.address);
+    const status = await drover(
+      ["alloc", "status", (await steady.allocation()).ID],
+      world.folder,
+      world.server.address,
+    );
     expect(status.out).toMatch(/Task "main" runs without Vault, and its first lease ends in 2\dm/);
-    await world.agent.call(`/v1/client/allocation/${(await writing.allocation()).ID}/restart`, {});
+    await world.server.call(`/v1/client/allocation/${(await writing.allocation()).ID}/restart`, {});
     const [before, after] = await writing.starts(2);
     expect([before, after]).toEqual([expect.stringMatching(/^vault:v1:/), before]);
     await leasesPassed;
