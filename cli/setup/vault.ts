@@ -4,6 +4,8 @@ import { type KeySource, type Resource, sameNames, type Setup } from "./resource
 
 const MOUNT = "jwt-nomad";
 const NAME = "nomad-workloads";
+/** Vault fetches the public keys during the setup, and a new region generates its first key only then. */
+const SETUP_TIMEOUT_MS = 60_000;
 
 const role = {
   role_type: "jwt",
@@ -20,7 +22,7 @@ const role = {
 export function vaultSetup(env: NodeJS.ProcessEnv, keys: KeySource, kvPath: string): Result<Setup> {
   const address = vaultAddressFrom({}, env);
   if (!address.ok) return address;
-  const client = new VaultClient(address.value);
+  const client = new VaultClient(address.value, SETUP_TIMEOUT_MS);
   const config = { jwks_url: keys.url, jwks_ca_pem: keys.caPem, jwt_supported_algs: ["RS256"], default_role: NAME };
   const resources = [
     authMethod(client),

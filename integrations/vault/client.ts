@@ -22,16 +22,18 @@ interface Call {
 export class VaultClient {
   readonly #address: VaultAddress;
   readonly #transport: Transport;
+  readonly #callTimeoutMs: number;
   #package: Promise<NodeVault.client> | undefined;
 
-  constructor(address: VaultAddress) {
+  constructor(address: VaultAddress, callTimeoutMs = CALL_TIMEOUT_MS) {
+    this.#callTimeoutMs = callTimeoutMs;
     this.#address = address;
     this.#transport = new Transport(address.tls);
   }
 
   /** Uses the token and the namespace of the address. */
   call<T>(method: Call["method"], path: string, json?: object): Promise<Result<Partial<T>>> {
-    return this.send<T>({ ...this.#address, method, path, json }, CALL_TIMEOUT_MS);
+    return this.send<T>({ ...this.#address, method, path, json }, this.#callTimeoutMs);
   }
 
   async send<T>(call: Call, timeoutMs: number): Promise<Result<Partial<T>>> {
