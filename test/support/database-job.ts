@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { checkout } from "./checkout.ts";
 import { postgresProgram } from "./postgres-process.ts";
 import { recordingTask, SecretsJob } from "./secrets-job.ts";
@@ -64,7 +63,6 @@ export class DatabaseJob extends SecretsJob {
     const first = await this.servesWithNewUser();
     let requests = 0;
     await this.until("the first user is dropped", async () => {
-      await sleep(this.world.shortLeaseSeconds * 50);
       const isDropped = this.userInFile() !== first && !(await this.users()).includes(first);
       assert.match(await this.#ask(), /^v-\S+$/);
       requests++;

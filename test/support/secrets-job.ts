@@ -52,7 +52,7 @@ export class SecretsJob {
 
   /** Works like `until`, and adds the events of the tasks to its error. */
   until<T>(what: string, look: Parameters<typeof until<T>>[1], limitMs?: number): Promise<T> {
-    return until(`${this.id}: ${what}`, look, limitMs).catch(async (error: Error) => {
+    return until(`${this.id}: ${what}`, look, limitMs, this.world.pollMs).catch(async (error: Error) => {
       const alloc = await this.allocation();
       const events = Object.keys(alloc.TaskStates ?? {}).flatMap((task) => eventLines(alloc, task));
       throw new Error([error.message, ...events].join("\n"));

@@ -41,6 +41,7 @@ export class SecretsWorld {
   private constructor(folder: string, parts: readonly [VaultProcess, ConsulProcess, PostgresProcess, Ports]) {
     this.folder = folder;
     [this.vault, this.consul, this.postgres, this.#ports] = parts;
+    process.once("exit", this.#onExit);
   }
 
   static isInstalled(): boolean {
@@ -93,6 +94,11 @@ export class SecretsWorld {
     return Math.min(Math.max(3, Math.ceil(this.#slowestStartMs / 700)), 12);
   }
 
+  /** Frequent polls would slow a busy machine down further. */
+  get pollMs(): number {
+    return this.shortLeaseSeconds * 60;
+  }
+
   /** Starts the client, and before it the server unless that is running. */
   async startAgents(): Promise<void> {
     const [serverPorts, clientPorts] = this.#ports;
@@ -127,19 +133,26 @@ export class SecretsWorld {
         .join();
       return found === names.toSorted().join();
     };
-    await until(`Consul lists [${names.join()}]`, matches, 30_000).catch((error: Error) => {
+    await until(`Consul lists [${names.join()}]`, matches, 30_000, this.pollMs).catch((error: Error) => {
       throw new Error(`${error.message}; it lists [${found}]`);
     });
   }
 
-  async stop(): Promise<void> {
-    await Promise.all([
+  /** The signals are sent before the first `await`, so this also works when an interrupted run exits. */
+  readonly #killAll = (): Promise<unknown> =>
+    Promise.all([
       this.#server?.kill(),
       this.#client?.kill(),
       this.vault.stop(),
       this.consul.stop(),
       this.postgres.stop(),
     ]);
+
+  readonly #onExit = (): void => void this.#killAll();
+
+  async stop(): Promise<void> {
+    process.off("exit", this.#onExit);
+    await this.#killAll();
     writeFileSync(join(this.folder, "vault.log"), this.vault.log);
     writeFileSync(join(this.folder, "consul.log"), this.consul.output);
     await drover(["agent", "stop-tasks", ...this.#arguments("client")], this.folder);
