@@ -27,7 +27,7 @@ export const regionMutants: readonly (Mutant & { readonly witness: RegionWitness
     file: "services/server/leader/leader.js",
     from: "roomGainOf(store, changes)",
     to: "undefined",
-    witness: { region: 38 },
+    witness: { region: 41 },
   },
   {
     name: "twoWorkersPerJob",
@@ -45,7 +45,7 @@ export const regionMutants: readonly (Mutant & { readonly witness: RegionWitness
     file: "core/scheduler/reconcile.js",
     from: 'client !== "complete" || job.type === "batch"',
     to: 'client !== "complete"',
-    witness: { region: 21 },
+    witness: { region: 32 },
   },
   {
     name: "rolloutIgnoresHealth",
@@ -108,7 +108,7 @@ export const regionMutants: readonly (Mutant & { readonly witness: RegionWitness
     file: "services/server/consensus/replication.js",
     from: "replaceStore(restored.value.store)",
     to: "undefined",
-    witness: { region: 1 },
+    witness: { region: 2 },
   },
   {
     name: "snapshotSeesLaterWrites",

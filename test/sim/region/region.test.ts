@@ -62,11 +62,12 @@ it("these regions do real work and meet every fault", () => {
 });
 
 it("a seed has the same trace when it is repeated, and the same transcript in a new process", async () => {
-  expect(await results("--seeds 5")).toEqual(clean.slice(0, 5));
+  const first = await results("--from 7 --seeds 3");
+  expect(await results("--from 7 --seeds 3")).toEqual(first);
   const { stdout } = spawnSync(process.execPath, [join(built, "main.js"), "region", "--seed", "7"], {
     encoding: "utf8",
   });
-  expect(stdout).toContain(`no violation; trace ${clean[6]?.hash.toString(16)}`);
+  expect(stdout).toContain(`no violation; trace ${first[0]?.hash.toString(16)}`);
   expect(stdout).toContain("leads in term");
   expect((await sim("--seed 7")).out).toBe(stdout);
 });
@@ -77,6 +78,7 @@ for (const { name, row, what, witness } of regionMutants)
     const last = (await results(`--mutant ${name} --from ${witness.region} --seeds 500`)).at(-1) as RegionResult;
     expect(last.failure).toBeDefined();
     expect(last.failure?.message).not.toContain("ReferenceError");
+    if (last.seed !== witness.region) process.stdout.write(`to save time, pin ${name} to seed ${last.seed}\n`);
     if (last.seed > SEEDS) expect((await sim(`--seed ${last.seed} --json`)).code).toBe(exitCodes.clean);
   });
 
