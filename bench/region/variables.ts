@@ -12,6 +12,8 @@ import { type Etcd, etcdVersion, keyCount, withEtcd } from "./etcd.ts";
 import { type Servers, withServers } from "./servers.ts";
 import { EtcdPuts, openWriter, VariablePuts, type Writer } from "./writers.ts";
 
+/** This gives Drover the default election timeout of etcd, which is one second. */
+const CONFIG = "server { raft_multiplier = 2 }";
 const CLIENTS = 1000;
 const VALUE = randomBytes(768).toString("base64");
 const PAIRS = 9;
@@ -35,7 +37,7 @@ interface Slice {
 
 export async function regionVariables(): Promise<boolean> {
   const version = etcdVersion();
-  if (version) return withEtcd((etcd) => withServers("", (servers) => compare(servers, etcd, version)));
+  if (version) return withEtcd((etcd) => withServers(CONFIG, (servers) => compare(servers, etcd, version)));
   process.stdout.write("missed  the comparison needs the program etcd; on Debian, install the package etcd-server\n");
   return false;
 }
