@@ -115,8 +115,8 @@ export class StateMachine {
     const applying = new AppliedEntry(this.store, this.store.lastIndex, entry.timeMs);
     const outcome = rules[name](applying, payload.value as never);
     applying.settle();
-    // V8 would create a hidden class for every change set if a new property came after the spread.
     if (outcome.ok && outcome.value.restored) this.#store = outcome.value.restored;
+    // V8 would create a hidden class for every change set if a new property came after the spread.
     return { changes: { command: name, ...this.store.finish() }, outcome };
   }
 }
