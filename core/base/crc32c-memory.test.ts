@@ -45,5 +45,5 @@ test("compiled memory is used where WebAssembly exists, and plain memory elsewhe
 
 test.each([100, 2048, 49_168, 200_001])("the bulk checksum of %i bytes equals that of crc32c", (length) => {
   const bytes = new Prng(length).bytes(length);
-  expect(bulkCrc32c(bytes, 7, 16)).toBe(crc32c(bytes, 7, 16));
+  expect(bulkCrc32c()(bytes, 7, 16)).toBe(crc32c(bytes, 7, 16));
 });

@@ -1,4 +1,4 @@
-import { bulkCrc32c, FixedWidthReader, FixedWidthWriter, crc32c } from "#core/base";
+import { type Checksum, FixedWidthReader, FixedWidthWriter, crc32c } from "#core/base";
 import { decodeConfiguration, encodeConfiguration } from "./configuration.ts";
 import { ENTRY_BYTES_MAX, type Entry, type EntryKind } from "./entry.ts";
 import type { AppendRequest, Message, SnapshotDescription } from "./message.ts";
@@ -40,7 +40,7 @@ const types: readonly (Message["type"] | undefined)[] = [
 ];
 const kinds: readonly EntryKind[] = ["command", "noop", "configuration"];
 
-export function encodeFrame(message: Message, sender: FrameSender): Uint8Array {
+export function encodeFrame(message: Message, sender: FrameSender, checksum: Checksum = crc32c): Uint8Array {
   const writer = new FixedWidthWriter(capacityFor(message));
   writer.u32(MAGIC);
   writer.u8(FRAME_VERSION);
@@ -56,7 +56,7 @@ export function encodeFrame(message: Message, sender: FrameSender): Uint8Array {
   writer.u64(message.term);
   writeFields(writer, message);
   writer.patchU32(8, writer.length);
-  writer.patchU32(12, checksumOf(writer.bytes));
+  writer.patchU32(12, checksumOf(writer.bytes, checksum));
   return writer.bytes;
 }
 
@@ -66,8 +66,8 @@ function capacityFor(message: Message): number {
   return message.type === "snapshot-chunk" ? message.data.length + 4096 : 256;
 }
 
-function checksumOf(frame: Uint8Array): number {
-  return bulkCrc32c(frame, crc32c(frame, 0, 0, 12), HEADER_BYTES);
+function checksumOf(frame: Uint8Array, checksum: Checksum): number {
+  return checksum(frame, crc32c(frame, 0, 0, 12), HEADER_BYTES);
 }
 
 function writeFields(writer: FixedWidthWriter, message: Message): void {
@@ -124,7 +124,7 @@ function writeSnapshot(writer: FixedWidthWriter, snapshot: SnapshotDescription):
 }
 
 /** Decodes a frame and never throws, whatever the bytes. Entry data and snapshot chunks are views into `frame`. */
-export function decodeFrame(frame: Uint8Array, clusterId: string): FrameReading {
+export function decodeFrame(frame: Uint8Array, clusterId: string, checksum: Checksum = crc32c): FrameReading {
   const drop = (reason: FrameDrop): FrameReading => ({ type: "dropped", reason });
   if (frame.length < HEADER_BYTES) return drop("truncated");
   const head = new FixedWidthReader(frame, 0);
@@ -134,7 +134,7 @@ export function decodeFrame(frame: Uint8Array, clusterId: string): FrameReading 
   head.u8();
   head.u8();
   if (head.u32() !== frame.length) return drop("truncated");
-  if (head.u32() !== checksumOf(frame)) return drop("checksum");
+  if (head.u32() !== checksumOf(frame, checksum)) return drop("checksum");
   if (version !== FRAME_VERSION) return drop("version");
   if (head.text() !== clusterId) return drop(head.isBroken ? "malformed" : "cluster");
   const [from, to] = [head.text(), head.text()];

@@ -6,21 +6,24 @@ const TAG_LENGTH = 16;
 
 /** A call of the random generator costs about as much as encrypting a variable, so one call provides many nonces. */
 const NONCES_AT_ONCE = 256;
-let unusedNonces = Buffer.alloc(0);
 
-function nextNonce(): Buffer {
-  if (unusedNonces.length === 0) unusedNonces = randomBytes(NONCES_AT_ONCE * NONCE_LENGTH);
-  const nonce = unusedNonces.subarray(0, NONCE_LENGTH);
-  unusedNonces = unusedNonces.subarray(NONCE_LENGTH);
-  return nonce;
+export function* randomNonces(): Generator<Uint8Array, never> {
+  for (;;) {
+    const bytes = randomBytes(NONCES_AT_ONCE * NONCE_LENGTH);
+    for (let at = 0; at < bytes.length; at += NONCE_LENGTH) yield bytes.subarray(at, at + NONCE_LENGTH);
+  }
 }
 
 export function newAesKey(): Uint8Array {
   return randomBytes(KEY_LENGTH);
 }
 
-export function seal(key: Uint8Array, clear: Uint8Array, context: string): Uint8Array {
-  const nonce = nextNonce();
+export function seal(
+  key: Uint8Array,
+  clear: Uint8Array,
+  context: string,
+  nonce: Uint8Array = randomBytes(NONCE_LENGTH),
+): Uint8Array {
   const cipher = createCipheriv("aes-256-gcm", key, nonce).setAAD(Buffer.from(context));
   return Buffer.concat([nonce, cipher.update(clear), cipher.final(), cipher.getAuthTag()]);
 }

@@ -1,5 +1,5 @@
 import { err, ok, type Result } from "#core/base";
-import { seal, unseal } from "./aes.ts";
+import { randomNonces, seal, unseal } from "./aes.ts";
 import type { Cipher, Encrypted, KeyUser } from "./cipher.ts";
 import type { KeyringPorts } from "./ports.ts";
 import { RootKeys, type Rotated, type Rotation } from "./root-keys.ts";
@@ -7,6 +7,7 @@ import { Upkeep, type UpkeepRules } from "./upkeep.ts";
 
 /** The keyring of the region, as the other parts of the server use it. */
 export class Keyring implements Cipher {
+  readonly #nonces = randomNonces();
   readonly keys: RootKeys;
   readonly #ports: KeyringPorts;
   readonly #upkeep: Upkeep;
@@ -34,7 +35,8 @@ export class Keyring implements Cipher {
     const key = await this.keys.active();
     if (!key.ok) return key;
     const dataKey = await this.keys.material.dataKey(key.value);
-    return dataKey.ok ? ok({ keyId: key.value.keyId, data: seal(dataKey.value, clear, context) }) : dataKey;
+    if (!dataKey.ok) return dataKey;
+    return ok({ keyId: key.value.keyId, data: seal(dataKey.value, clear, context, this.#nonces.next().value) });
   }
 
   async decrypt({ keyId, data }: Encrypted, context: string): Promise<Result<Uint8Array>> {

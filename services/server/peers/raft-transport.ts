@@ -1,5 +1,5 @@
 import type { Duplex } from "node:stream";
-import type { Timers } from "#core/base";
+import { bulkCrc32c, type Timers } from "#core/base";
 import { decodeFrame, encodeFrame, type Message } from "#core/raft";
 import type { Peers } from "./peers.ts";
 
@@ -29,6 +29,7 @@ interface Link {
 
 /** Sends Raft's messages over long-lived streams. Each server sends on the streams that it has opened itself. */
 export class RaftTransport {
+  readonly #checksum = bulkCrc32c();
   readonly #ports: TransportPorts;
   readonly #links = new Map<string, Link>();
 
@@ -47,7 +48,7 @@ export class RaftTransport {
     if (address === undefined) return;
     const { stream, waiting } = this.#linkTo(address, message.type === "snapshot-chunk" ? SNAPSHOTS : MESSAGES);
     if ((stream?.writableLength ?? waiting.length) >= QUEUED_FRAMES_MAX) return;
-    const frame = encodeFrame(message, { clusterId: clusterId(), incarnation });
+    const frame = encodeFrame(message, { clusterId: clusterId(), incarnation }, this.#checksum);
     if (stream) stream.write(frame);
     else waiting.push(frame);
   }
@@ -56,7 +57,7 @@ export class RaftTransport {
     const clusterId = this.#ports.clusterId();
     if (clusterId === "") return;
     // Decoders copy bytes with `slice`, which does not copy those of a Buffer.
-    const read = decodeFrame(new Uint8Array(frame.buffer, frame.byteOffset, frame.length), clusterId);
+    const read = decodeFrame(new Uint8Array(frame.buffer, frame.byteOffset, frame.length), clusterId, this.#checksum);
     if (read.type === "message" && read.message.from === sender) this.#ports.receive(read.message);
   }
 
