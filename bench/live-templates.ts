@@ -23,7 +23,11 @@ export async function liveTemplates(): Promise<boolean> {
     region = await TemplateRegion.start(vault, vault.agentBlock().replace(vault.address, proxy.address));
     return [...(await changes(region)), await manySecrets(region, vault, proxy.peak)].every(Boolean);
   } finally {
-    await Promise.resolve(region?.stop()).finally(() => vault.stop());
+    try {
+      await region?.stop();
+    } finally {
+      await vault.stop();
+    }
   }
 }
 

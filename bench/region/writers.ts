@@ -53,7 +53,7 @@ export class VariablePuts implements Protocol {
     const end = input.indexOf("\r\n\r\n");
     if (end < 0) return 0;
     const head = input.toString("latin1", 0, end + 4);
-    if (!head.startsWith("HTTP/1.1 200")) throw new Error(`Drover answered ${input}`);
+    if (!head.startsWith("HTTP/1.1 200")) throw new Error(`Drover answered ${input.toString()}`);
     const length = head.length + Number(/content-length: (\d+)/i.exec(head)?.[1]);
     if (input.length < length) return 0;
     confirm();

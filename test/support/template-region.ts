@@ -99,8 +99,12 @@ export class TemplateRegion {
     return drover(args, this.folder, this.agent.address);
   }
 
-  stop(): Promise<void> {
-    return this.#removeAllocations().finally(() => this.#kill());
+  async stop(): Promise<void> {
+    try {
+      await this.#removeAllocations();
+    } finally {
+      await this.#kill();
+    }
   }
 
   async #kill(): Promise<void> {

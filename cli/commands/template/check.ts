@@ -14,7 +14,7 @@ export const command: Command = {
 };
 
 async function run(context: Context): Promise<number> {
-  const { args, flags, io } = context;
+  const { args, io } = context;
   if (args.length === 0) return failUsage(context, "This command takes at least one argument: <file>");
   let wrong = 0;
   for (const file of args) {

@@ -1,4 +1,5 @@
 import { ownMember } from "#core/base";
+import { formatRfc3339 } from "#core/values";
 import { type CertificateRequest, type MadeCertificate, makeCertificate } from "../certificates/certificate.ts";
 import type { Dependency, DependencyOf } from "../data/dependency.ts";
 import type { Answer } from "../data/snapshot.ts";
@@ -194,8 +195,8 @@ export class ConsulWorld {
       PrivateKeyPEM: made.keyPem,
       Service: service,
       ServiceURI: uri,
-      ValidAfter: new Date(nowMs).toISOString(),
-      ValidBefore: new Date(nowMs + LEAF_DAYS * 86_400_000).toISOString(),
+      ValidAfter: timeText(nowMs),
+      ValidBefore: timeText(nowMs + LEAF_DAYS * 86_400_000),
       ...INDEXES,
     };
   }
@@ -242,4 +243,8 @@ function instanceRow(node: NodeData, service: ServiceData): InstanceRow {
 
 function checkRow({ node }: NodeData, { id, name, status, notes, output }: CheckData): CheckRow {
   return { Node: node, CheckID: id, Name: name, Status: status, Notes: notes, Output: output };
+}
+
+function timeText(timeMs: number): string {
+  return formatRfc3339({ seconds: Math.floor(timeMs / 1000), nanoseconds: 0, offsetMinutes: 0 });
 }

@@ -206,7 +206,8 @@ export class TaskTemplates {
 
   #noteMissing(): void {
     if (this.#set.missing.length === 0) this.#lastMissing = [];
-    else if (!this.#hasEnded) this.#missingTimer ??= this.#after(MISSING_INTERVAL_MS, () => this.#tellMissing());
+    else if (!this.#hasEnded && !this.#missingTimer)
+      this.#missingTimer = this.#after(MISSING_INTERVAL_MS, () => this.#tellMissing());
   }
 
   #tellMissing(): void {
@@ -233,7 +234,8 @@ export class TaskTemplates {
   #stepSoon(): void {
     const { unanswered } = this.#watches;
     if (unanswered <= BURST_ANSWERS) return this.#step();
-    this.#burstTimer ??= this.#after(BURST_PAUSE_MS, () => {
+    if (this.#burstTimer) return;
+    this.#burstTimer = this.#after(BURST_PAUSE_MS, () => {
       this.#burstTimer = undefined;
       if (!this.#set.isReady && this.#watches.unanswered < unanswered) this.#stepSoon();
       else this.#step();

@@ -54,7 +54,10 @@ export class Workload {
   async tryWrite(server: RegionServer): Promise<string | undefined> {
     const path = `kept/${this.#sent++}-once`;
     const answer = await ask(server, `/v1/var/${path}`, { Items: { path } });
-    if (answer.status !== 200) return void checkFailure(server, answer);
+    if (answer.status !== 200) {
+      checkFailure(server, answer);
+      return undefined;
+    }
     this.#acknowledged.push(path);
     return path;
   }

@@ -16,6 +16,12 @@ export function useServers(): Servers {
     servers.vault = await VaultProcess.start();
     servers.region = await TemplateRegion.start(servers.vault, `log_level = "trace"\n${servers.vault.agentBlock()}`);
   });
-  afterAll(() => Promise.resolve(servers.region?.stop()).finally(() => servers.vault.stop()));
+  afterAll(async () => {
+    try {
+      await servers.region?.stop();
+    } finally {
+      await servers.vault.stop();
+    }
+  });
   return servers;
 }
