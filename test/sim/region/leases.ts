@@ -4,20 +4,20 @@ import type { Consensus } from "#server/consensus";
 import type { NodeLease } from "#server/nodes";
 import { Violation } from "../raft/ledger.ts";
 import type { Agent } from "./host.ts";
-import type { Region } from "./region.ts";
+import type { Surroundings } from "./surroundings.ts";
 
 /** Stalls separate the server's reading of the clock from the one here. */
 const TOLERANCE_MS = 50;
 
 /** Checks that a leader marks a node as down only after the time that it has promised to that node. */
 export class LeaseWatch {
-  readonly #region: Region;
+  readonly #region: Surroundings;
   readonly #agent: Agent;
   readonly #consensus: Consensus;
   readonly #endsMs = new Map<string, number>();
   #failoverEndMs = 0;
 
-  constructor(region: Region, agent: Agent, consensus: Consensus) {
+  constructor(region: Surroundings, agent: Agent, consensus: Consensus) {
     this.#region = region;
     this.#agent = agent;
     this.#consensus = consensus;

@@ -6,7 +6,8 @@ import { empty } from "#core/schema";
 import { Violation } from "../raft/ledger.ts";
 import type { Agent, Host } from "./host.ts";
 import { NODE_MHZ } from "./jobs.ts";
-import type { Region } from "./region.ts";
+import type { Server } from "./server.ts";
+import type { Surroundings } from "./surroundings.ts";
 import { asByteStream } from "./sockets.ts";
 import { type KeptAllocation, Runner, type TaskProcess } from "./tasks.ts";
 
@@ -14,9 +15,13 @@ const CONNECT_MS = 20_000;
 
 type Connections = ReturnType<NonNullable<ConstructorParameters<typeof RpcLink>[0]["connect"]>>;
 
+interface NodeSurroundings extends Surroundings {
+  readonly servers: readonly Server[];
+}
+
 /** A machine that runs tasks. The tasks and the stored allocations outlast its agent. */
 export class NodeMachine {
-  readonly region: Region;
+  readonly region: NodeSurroundings;
   readonly host: Host;
   readonly node: Node;
   readonly kept = new Map<string, KeptAllocation>();
@@ -25,7 +30,7 @@ export class NodeMachine {
   isKeptDown = false;
   client: Client | undefined;
 
-  constructor(region: Region, host: Host, disk: string) {
+  constructor(region: NodeSurroundings, host: Host, disk: string) {
     this.region = region;
     this.host = host;
     this.node = describeNode(host, disk);
@@ -114,7 +119,8 @@ class Client {
   }
 
   #registered(credentials: NodeCredentials): void {
-    this.#watch ??= this.#link.watchAllocations(credentials, (batch) => {
+    if (this.#watch) return this.#settle();
+    this.#watch = this.#link.watchAllocations(credentials, (batch) => {
       this.#apply(batch);
       if (!batch.isFull) return;
       if (this.#hasList) return this.#presence.reached();

@@ -1,3 +1,4 @@
+import type { Duplex } from "node:stream";
 import {
   clusterSettings,
   createUserServices,
@@ -21,7 +22,7 @@ import { ModelLog } from "../raft/node-log.ts";
 import { CheckedMachine } from "./history.ts";
 import type { Agent, Host } from "./host.ts";
 import { LeaseWatch } from "./leases.ts";
-import type { Region } from "./region.ts";
+import type { Surroundings } from "./surroundings.ts";
 import { GOSSIP_PORT, gossipPortOf, RPC_PORT, SimulatedPeers } from "./sockets.ts";
 import { LogThread, SnapshotFiles, Storage } from "./storage.ts";
 
@@ -36,16 +37,20 @@ const smallLimits = {
 };
 const notSimulated = err("not_built", "the simulator has no keys");
 
+interface ServerSurroundings extends Surroundings {
+  readonly requests: { serve(server: ServerProcess, relay: Duplex): void };
+}
+
 /** A machine with a data directory, on which one server process after the other runs. */
 export class Server {
-  readonly region: Region;
+  readonly region: ServerSurroundings;
   readonly host: Host;
   readonly buggify: Buggify;
   storage: Storage;
   process: ServerProcess | undefined;
   isKeptDown = false;
 
-  constructor(region: Region, host: Host) {
+  constructor(region: ServerSurroundings, host: Host) {
     this.region = region;
     this.host = host;
     this.buggify = buggifyOf(host.random.below(2 ** 24), region.has("rare-paths"), new Map());
