@@ -53,6 +53,7 @@ export async function openCluster(
     clusterId,
     addressOf: (id) => membership.addressOf(id),
     receive: (message) => consensus.receive(message),
+    disconnected: (id) => consensus.disconnected(id),
   });
   const visitor = new Peers({ ...peerPorts, identity: { ...own, id: "" } });
   const { members } = consensus.status().configuration;

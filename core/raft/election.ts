@@ -1,3 +1,4 @@
+import type { ServerId } from "./entry.ts";
 import type { VoteRequest, VoteResponse } from "./message.ts";
 import { Tally } from "./quorum.ts";
 import { openTerm } from "./replication.ts";
@@ -27,6 +28,19 @@ export function electionTimeout(server: Server): void {
   server.leader = undefined;
   if (mayCampaign(server)) beginPreVote(server);
   else becomeFollower(server, server.term, undefined);
+}
+
+/**
+ * The connections of a process close when it dies, so its followers need not wait for the election timeout. They all
+ * learn it at the same moment, and campaign in turn to avoid a split vote. If only one connection has failed, the other
+ * servers still hear the leader and refuse the pre-vote.
+ */
+export function handleDisconnection(server: Server, from: ServerId): void {
+  if (server.role !== "follower" || server.leader !== from) return;
+  const turn = server.configurations.voters.filter((id) => id !== from && id < server.id).length;
+  const delayMs = (0.5 + 2 * turn) * server.options.timing.heartbeatMs;
+  server.leader = undefined;
+  server.electionAtMs = Math.min(server.electionAtMs, server.nowMs + delayMs);
 }
 
 /**

@@ -23,6 +23,8 @@ export type RaftEvent =
   /** Begins an empty log with the first configuration. Every founder of a cluster must pass the same one. */
   | { readonly type: "bootstrap"; readonly configuration: Configuration }
   | { readonly type: "message"; readonly message: Message }
+  /** The connection on which a server sent its messages has closed. */
+  | { readonly type: "disconnected"; readonly from: ServerId }
   /** Appends several commands together. They share one request id and get one reply. */
   | { readonly type: "propose"; readonly id: RequestId; readonly commands: readonly Uint8Array[] }
   /** Asks for an index at which a read is linearizable (thesis §6.4). A retry must use a new id. */

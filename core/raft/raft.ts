@@ -3,7 +3,7 @@ import { beginLog } from "./bootstrap.ts";
 import { answerApplied, applyCommitted } from "./commit.ts";
 import type { Configuration } from "./configuration.ts";
 import type { RaftEffect, RejectReason, Role, RoleEffect } from "./effect.ts";
-import { countOwnVote, electionTimeout } from "./election.ts";
+import { countOwnVote, electionTimeout, handleDisconnection } from "./election.ts";
 import { ENTRY_BYTES_MAX, type ServerId } from "./entry.ts";
 import type { RaftEvent, RequestId } from "./event.ts";
 import type { Leadership } from "./leadership.ts";
@@ -173,6 +173,8 @@ export class Raft {
         return beginLog(server, event.configuration);
       case "message":
         return receive(server, event.message);
+      case "disconnected":
+        return handleDisconnection(server, event.from);
       case "propose":
         return this.#asLeader(event.id, (leadership) => propose(server, leadership, event.id, event.commands));
       case "read":

@@ -229,6 +229,10 @@ export class Consensus {
     if (!this.#isCurrent && message.type === "heartbeat") this.#applying.afterwards(() => this.#noteCaughtUp());
   }
 
+  disconnected(from: string): void {
+    if (from === this.#leadership.leader) this.#step({ type: "disconnected", from });
+  }
+
   /** Begins an empty log with the first configuration of a cluster. */
   bootstrap(configuration: Configuration): void {
     this.#step({ type: "bootstrap", configuration });

@@ -19,6 +19,8 @@ export interface TransportPorts {
   readonly clusterId: () => string;
   readonly addressOf: (id: string) => string | undefined;
   readonly receive: (message: Message) => void;
+  /** Called when the newest stream of messages from a server has closed. */
+  readonly disconnected?: (id: string) => void;
 }
 
 interface Link {
@@ -32,6 +34,7 @@ export class RaftTransport {
   readonly #checksum = bulkCrc32c();
   readonly #ports: TransportPorts;
   readonly #links = new Map<string, Link>();
+  readonly #newestIncoming = new Map<string, Duplex>();
 
   constructor(ports: TransportPorts) {
     this.#ports = ports;
@@ -39,6 +42,7 @@ export class RaftTransport {
       ports.peers.serve(service, (stream, { id }) => {
         stream.widenWindow(WINDOW_BYTES);
         stream.on("data", (frame: Buffer) => this.#received(frame, id));
+        if (service === MESSAGES) this.#watch(stream, id);
       });
   }
 
@@ -51,6 +55,15 @@ export class RaftTransport {
     const frame = encodeFrame(message, { clusterId: clusterId(), incarnation }, this.#checksum);
     if (stream) stream.write(frame);
     else waiting.push(frame);
+  }
+
+  #watch(stream: Duplex, id: string): void {
+    this.#newestIncoming.set(id, stream);
+    stream.once("close", () => {
+      if (this.#newestIncoming.get(id) !== stream) return;
+      this.#newestIncoming.delete(id);
+      this.#ports.disconnected?.(id);
+    });
   }
 
   #received(frame: Buffer, sender: string): void {

@@ -127,6 +127,7 @@ export class ServerProcess {
       clusterId: () => membership.clusterId,
       addressOf: (id) => membership.addressOf(id),
       receive: (message) => consensus.receive(message),
+      disconnected: (id) => consensus.disconnected(id),
     });
     region.history.follow(server.host.name, consensus);
     const leases = new LeaseWatch(region, agent, consensus);
