@@ -27,6 +27,7 @@ export async function vaultClusters({ vault = {}, client }: AgentSettings): Prom
       authPath: block.jwt_auth_backend_path?.replace(/^\/|\/$/g, "") || "jwt-nomad",
       defaultRole: block.create_from_role ?? "",
       rereadMs: client?.template?.vault_default_lease_duration || REREAD_MS,
+      hasClientCertificate: Boolean(block.cert_file),
       api: new VaultClient(address.value),
     });
   }

@@ -39,6 +39,11 @@ export function splitSecretPath(written: string): Result<SecretPath> {
   return ok({ path: parts.join("/"), query: query.join("?") });
 }
 
+/** An auth method can have any mount path, and the path of a request can begin with a namespace. */
+export function isLogin({ method, path }: SecretCall): boolean {
+  return method === "POST" && /(?:^|\/)auth\/.+\/login$/is.test(path);
+}
+
 export function mayLease({ kind }: SecretRequest, mount: EngineMount | undefined): boolean {
   return kind !== "list" && mount !== undefined && !mount.path.startsWith("auth/") && !UNLEASED_ENGINE.test(mount.type);
 }

@@ -57,6 +57,7 @@ export interface VaultClusterConfig {
   readonly defaultRole: string;
   /** The time after which a secret without a lease is read again. */
   readonly rereadMs: number;
+  readonly hasClientCertificate?: boolean;
   readonly api: VaultApi;
 }
 

@@ -1,5 +1,5 @@
 import { type Failure, ok, type Result } from "#core/base";
-import { rereadDelayMs, type SecretRequest, type VaultBody, vaultRetryMs } from "#core/leases";
+import { refusedRetryMs, rereadDelayMs, type SecretRequest, type VaultBody } from "#core/leases";
 import { encodeValue } from "#core/wire";
 import { Alarm } from "./alarm.ts";
 import type { VaultCluster } from "./cluster.ts";
@@ -14,6 +14,8 @@ export interface FollowerParts {
   readonly cluster: VaultCluster;
   readonly reader: SecretReader;
   readonly answers: LastAnswers;
+  /** The followers of the task whose secret is missing or refused. */
+  readonly refused: Set<SecretFollower>;
 }
 
 /** Follows one secret for one observer. Stopping it leaves the lease alone, because the task may still use the secret. */
@@ -50,6 +52,7 @@ export class SecretFollower implements SecretWatch {
 
   stop(): void {
     this.#alarm.stop();
+    this.#parts.refused.delete(this);
     this.#parts.answers.release(this.#key);
   }
 
@@ -74,6 +77,7 @@ export class SecretFollower implements SecretWatch {
     const last = answers.get(this.#key);
     const read = await reader.read(this.#request, this.#key, last !== undefined && !last.lease_id);
     if (this.#alarm.isStopped()) return read;
+    this.#parts.refused.delete(this);
     const result = read.ok ? this.#deliver(read.value) : read;
     this.#problem = result.ok ? undefined : result.failure.message;
     if (!result.ok) this.#report(result.failure);
@@ -98,6 +102,7 @@ export class SecretFollower implements SecretWatch {
 
   #report(failure: Failure): void {
     if (failure.code === "unavailable") return this.#deliverLastGood();
+    this.#parts.refused.add(this);
     this.#parts.answers.delete(this.#key);
     const isRead = this.#request.kind === "read" || this.#request.kind === "list";
     if (failure.code === "not_found" && isRead) return this.#announce(ABSENT, undefined);
@@ -123,7 +128,8 @@ export class SecretFollower implements SecretWatch {
 
   #awaitRetry(): Promise<void> {
     const { outage, listeners, ports } = this.#parts.cluster;
-    if (outage === undefined) return this.#sleep("retry", vaultRetryMs(this.#failures++, ports.random));
+    const refusedCount = this.#parts.refused.has(this) ? this.#parts.refused.size : 0;
+    if (outage === undefined) return this.#sleep("retry", refusedRetryMs(this.#failures++, refusedCount, ports.random));
     this.#next = undefined;
     return this.#alarm.sleep(Infinity, listeners);
   }

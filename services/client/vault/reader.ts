@@ -2,6 +2,7 @@ import { createHash } from "node:crypto";
 import { err, ok, orThrow, type Result } from "#core/base";
 import {
   type EngineMount,
+  isLogin,
   secretTermOf,
   mayLease,
   type SecretRequest,
@@ -18,6 +19,11 @@ import { logIn, type SessionScope } from "./login.ts";
 import type { TaskToken } from "./token.ts";
 
 const LOGGING_IN = err("unavailable", "the task is logging in to Vault again");
+/** Vault's `cert` auth method ignores the token of a request, and would give the job a token of the machine. */
+const NO_LOGIN = err(
+  "invalid",
+  "a template cannot log in, because it would use the client certificate of the node; use vault.role instead",
+);
 
 /** An answer has a grant if asking again would give another secret. */
 export interface Reading {
@@ -70,6 +76,7 @@ export class SecretReader {
     const mount = await this.#lookups.run("", () => this.#mountOf(target.value.path, caller));
     if (!mount.ok) return mount;
     const call = { ...caller, ...vaultCallFor(request, target.value, mount.value) };
+    if (cluster.config.hasClientCertificate && isLogin(call)) return NO_LOGIN;
     const needsToken = !isUnleased && mayLease(request, mount.value);
     if (!needsToken && call.method === "GET") return this.#fetch(key, call);
     return manager.requests.run(cluster.config.name, async () => {

@@ -27,7 +27,12 @@ export class TaskSession implements TaskSecrets {
     this.#scope = { task, cluster, manager, namespace, signal: this.#abort.signal };
     this.#alarm = new Alarm(cluster.ports.timers);
     this.token = new TaskToken(this.#scope);
-    this.#parts = { cluster, reader: new SecretReader(this.#scope, this.token), answers: new LastAnswers() };
+    this.#parts = {
+      cluster,
+      reader: new SecretReader(this.#scope, this.token),
+      answers: new LastAnswers(),
+      refused: new Set(),
+    };
     void this.#run(() => this.token.keepLoggedIn());
     void this.#run(() => this.#followOutages());
   }
