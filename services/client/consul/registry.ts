@@ -39,6 +39,8 @@ interface Progress {
   access?: Access;
   refusal?: string | undefined;
   retryAtMs?: number;
+  /** The number of the last attempt to register the service, among those of all services. */
+  turn?: number;
   isForced?: boolean;
   /** The results of script checks that Consul has received, by the ids of the checks. */
   readonly sent: Map<string, ListedCheck>;
@@ -62,6 +64,7 @@ export class Registry {
   #advertised: readonly Registration[] = [];
   #listed = new Map<string, ListedService>();
   #trouble: Failure | undefined;
+  #lastTurn = 0;
 
   constructor(ports: RegistryPorts) {
     this.#ports = ports;
@@ -180,14 +183,18 @@ export class Registry {
     return ok(undefined);
   }
 
+  /** The services take turns, because those that Consul keeps refusing would otherwise use up every round. */
   async #registerAll(api: ConsulApi, wanted: ReadonlyMap<string, Wanted>): Promise<Result<unknown>> {
     let count = 0;
-    for (const [id, service] of wanted) {
+    const turnOf = (id: string): number => this.#progress.get(id)?.turn ?? 0;
+    for (const [id, service] of [...wanted].sort(([left], [right]) => turnOf(left) - turnOf(right))) {
       const sent = await this.#register(api, service, this.#progressOf(id));
+      if (sent.ok && !sent.value) continue;
+      this.#progressOf(id).turn = ++this.#lastTurn;
       if (!sent.ok) this.#refused(id, sent.failure);
       // One job can provoke such a failure, so only the list in the next round decides whether Consul is unavailable.
       if (!sent.ok && sent.failure.code === "unavailable") return ok(this.#ports.wake());
-      if ((!sent.ok || sent.value) && ++count >= REGISTRATIONS_PER_ROUND_MAX) return ok(this.#ports.wake());
+      if (++count >= REGISTRATIONS_PER_ROUND_MAX) return ok(this.#ports.wake());
     }
     return ok(undefined);
   }
