@@ -19,6 +19,8 @@ interface Session {
   failures: number;
   retryAtMs: number;
   isDoubted: boolean;
+  /** Whether the login was skipped because Consul had no ACLs. */
+  isSkipped?: boolean;
 }
 
 interface LoginPorts extends ConsulPorts {
@@ -98,7 +100,7 @@ export class Logins {
       const { login, workload, isDoubted } = session;
       if (!this.#node?.isLive(workload.allocId)) {
         if (!registered.has(workload.allocId)) this.#queued.set(session, () => this.#logOut(api, session));
-      } else if (!login || clock.nowMs() >= (login.renewAtMs ?? Infinity))
+      } else if (!login || (hasAcls && session.isSkipped) || clock.nowMs() >= (login.renewAtMs ?? Infinity))
         this.#queued.set(session, () => this.#logIn(api, session, hasAcls));
       else if (isDoubted && hasAcls) this.#queued.set(session, () => this.#verify(api, session));
     }
@@ -150,6 +152,7 @@ export class Logins {
     const { clock, random } = this.#ports;
     const issued = hasAcls ? await this.#issue(api, session.workload) : ok(undefined);
     if (!issued.ok) return issued;
+    session.isSkipped = !hasAcls;
     const { secret, accessorId = "", rights = "", ttlMs } = issued.value ?? {};
     const renewAtMs = ttlMs === undefined ? undefined : clock.nowMs() + (ttlMs * 2) / 3;
     // A renewed login replaces the file of the old token, which expires by itself.
@@ -186,6 +189,9 @@ export class Logins {
     const { login } = session;
     session.isDoubted = false;
     if (!login?.secret) return ok(undefined);
+    // A consistent read occupies Consul's leader and a quorum, which is too costly for all tokens of a region.
+    const likely = await api.isValid(login.secret, "stale");
+    if (!likely.ok || likely.value) return likely;
     const valid = await api.isValid(login.secret, "consistent");
     if (!valid.ok || valid.value) return valid;
     this.#files?.removeLogin(login);
