@@ -1,6 +1,7 @@
 import { EventEmitter } from "node:events";
 import { Agent as HttpAgent } from "node:http";
 import { Agent as HttpsAgent } from "node:https";
+import { createSecureContext, type SecureContextOptions } from "node:tls";
 import NpmConsul from "consul";
 import { err, type Failure, failure, ok, type Result, type Secret } from "#core/base";
 import type { ConsulAddress } from "./address.ts";
@@ -146,11 +147,19 @@ export function tlsOptions({ tls }: ConsulAddress): object {
   const { ca, cert, key, servername, verifies } = tls;
   return {
     rejectUnauthorized: verifies,
-    ...(ca !== undefined && { ca }),
-    ...(cert !== undefined && { cert }),
-    ...(key !== undefined && { key: key.reveal("authenticate") }),
+    ...sharedContext({ ca, cert, key: key?.reveal("authenticate") }),
     ...(servername !== undefined && { servername }),
   };
+}
+
+/** Without a context, Node.js parses the certificates and the key again for each attempt to connect. */
+function sharedContext(options: SecureContextOptions): object {
+  try {
+    return { secureContext: createSecureContext(options) };
+  } catch {
+    // Each request then fails with the reason.
+    return options;
+  }
 }
 
 /** Removes the prefixes that the package adds to messages. */

@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { err, ok, type Result } from "#core/base";
 import { systemClock, systemRandom, systemTimers } from "#cli/platform";
+import { ManualTime } from "#test/clients";
 import type { ConsulAnswer, ConsulRequest, Transport } from "./transport.ts";
 import { Watches } from "./watches.ts";
 
@@ -125,4 +126,41 @@ test("an answer with a lower index counts only after a consistent query confirms
     asked: ["consistent", "index=7", "consistent", "index=3"],
     said: ["two", "one"],
   });
+});
+
+const ignore = (): void => undefined;
+const deaf = { changed: ignore, degraded: ignore, recovered: ignore };
+
+function manualWatches(send: Transport["send"]) {
+  const time = new ManualTime();
+  const transport = { send, close: ignore };
+  return { time, watches: new Watches({ transport, clock: time, timers: time, random: systemRandom }) };
+}
+
+test.each(["new", "old"])("an observer that joins just before the answer %j hears only that one", async (next) => {
+  let answer: (text: string) => void = ignore;
+  const { time, watches } = manualWatches(
+    () => new Promise((resolve) => (answer = (text) => resolve(ok({ status: 200, headers: {}, text })))),
+  );
+  watches.watch({ path: "/kv/a", by: "index" }, deaf);
+  answer("old");
+  await time.pass(0);
+  const said: unknown[] = [];
+  watches.watch({ path: "/kv/a", by: "index" }, { ...deaf, changed: ({ text }) => void said.push(text) });
+  answer(next);
+  await time.pass(0);
+  expect(said).toEqual([next]);
+});
+
+test("a polled query pauses after failures", async () => {
+  let asked = 0;
+  const { time, watches } = manualWatches(async ({ path }) => {
+    if (path !== "/kv/100") return new Promise<never>(ignore);
+    asked++;
+    return err("unavailable", "away");
+  });
+  for (let count = 0; count <= 100; count++) watches.watch({ path: `/kv/${count}`, by: "index" }, deaf);
+  await time.pass(60_000);
+  expect(asked).toBeGreaterThan(7);
+  expect(asked).toBeLessThan(22);
 });

@@ -153,6 +153,7 @@ class SharedWatch {
    */
   #isUnsure = true;
   #failures = 0;
+  #retryAtMs = 0;
   #degraded: Failure | undefined;
   #idleCredit = IDLE_BURST;
   #creditAtMs = 0;
@@ -166,8 +167,9 @@ class SharedWatch {
   add(observer: WatchObserver): void {
     this.#observers.add(observer);
     const last = this.#last;
-    // Call the observer asynchronously, just as the first observer is called.
-    if (last) this.#options.timers.after(0, () => this.#observers.has(observer) && observer.changed(last));
+    // Call the observer asynchronously, just as the first observer is called. A newer answer may reach it before that.
+    const isDue = (): boolean => this.#observers.has(observer) && this.#last === last;
+    if (last) this.#options.timers.after(0, () => isDue() && observer.changed(last));
     if (this.#degraded) observer.degraded(this.#degraded);
   }
 
@@ -180,10 +182,12 @@ class SharedWatch {
     void this.#ask();
   }
 
-  /** Asks once, without blocking. */
+  /** Asks once, without blocking, unless the pause after a failure is still running. */
   async askOnce(): Promise<void> {
+    const { clock } = this.#options;
+    if (clock.monotonicMs() < this.#retryAtMs) return;
     this.#position = "";
-    await this.#answer();
+    if ((await this.#answer()) === "failed") this.#retryAtMs = clock.monotonicMs() + this.#backoffMs();
   }
 
   stop(): void {
@@ -230,8 +234,8 @@ class SharedWatch {
       defaultPolicy: headers["x-consul-default-acl-policy"],
     };
     const last = this.#last;
-    this.#last = answer;
     if (last && last.text === answer.text && last.defaultPolicy === answer.defaultPolicy) return false;
+    this.#last = answer;
     this.#tell((observer) => observer.changed(answer));
     return true;
   }
