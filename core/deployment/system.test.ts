@@ -26,7 +26,10 @@ function promote(world: RolloutWorld): void {
 }
 
 function setEligibility(world: RolloutWorld, number: number, eligibility: "eligible" | "ineligible"): void {
-  world.apply({ name: "nodeEligibility", payload: { nodeId: sampleNode(number).id, eligibility, evaluations: [] } });
+  world.apply({
+    name: "nodeEligibility",
+    payload: { nodeId: sampleNode(number).id, eligibility, evaluations: [], evaluatedIndex: 0 },
+  });
   world.evaluate("web");
 }
 

@@ -19,7 +19,8 @@ function movesPerTick(deadlineNs: number): number[] {
     book.report("running", book.slots(id));
   }
   const drain = { spec: { deadlineNs, ignoreSystemJobs: false }, markEligible: false, meta: null, accessorId: "" };
-  for (const { id } of nodes) book.apply({ name: "nodeDrain", payload: { ...drain, nodeId: id, evaluations: [] } });
+  for (const { id } of nodes)
+    book.apply({ name: "nodeDrain", payload: { ...drain, nodeId: id, evaluations: [], evaluatedIndex: 0 } });
   const drainer = new Drainer(new Prng(1));
   const nowMs = book.nowMs();
   return Array.from({ length: 3 }, () => {

@@ -4,7 +4,7 @@ import { empty } from "#core/schema";
 import { isBroken, type Store } from "#core/store";
 import { slotsOf } from "./apply-allocations.ts";
 import { putEvaluation } from "./apply-evaluations.ts";
-import { event, unknownNode, withEvent } from "./apply-nodes.ts";
+import { event, putNodeEvaluations, unknownNode, withEvent } from "./apply-nodes.ts";
 import type { AllocationReplace } from "./maintenance-commands.ts";
 import type { AllocationMigration, DrainCompletion, DrainDeadline, NodeDrain } from "./node-commands.ts";
 import type { Applying, Outcome } from "./outcome.ts";
@@ -23,7 +23,7 @@ export function applyNodeDrain(applying: Applying, drain: NodeDrain): Result<Out
     });
   if (drain.spec) begin(applying, node, drain, drain.spec);
   else cancel(applying, node, drain);
-  for (const evaluation of drain.evaluations ?? []) putEvaluation(applying, evaluation);
+  putNodeEvaluations(applying, drain);
   return ok({});
 }
 

@@ -51,13 +51,19 @@ export function applyNodeStatus(applying: Applying, update: NodeStatusUpdate): R
   };
   store.putNode(next);
   settleVolumesOf(applying, node.id);
-  for (const evaluation of update.evaluations ?? []) putEvaluation(applying, evaluation);
-  if (update.evaluatedIndex > 0) evaluateOverlooked(applying, update);
+  putNodeEvaluations(applying, update);
   return ok({});
 }
 
+type EvaluatedChange = Pick<NodeStatusUpdate, "nodeId" | "evaluations" | "evaluatedIndex">;
+
+export function putNodeEvaluations(applying: Applying, change: EvaluatedChange): void {
+  for (const evaluation of change.evaluations ?? []) putEvaluation(applying, evaluation);
+  if (change.evaluatedIndex > 0) evaluateOverlooked(applying, change);
+}
+
 /** Evaluates the allocations and system jobs that were still on their way through the log when the leader chose the evaluations. */
-function evaluateOverlooked(applying: Applying, { nodeId, evaluatedIndex }: NodeStatusUpdate): void {
+function evaluateOverlooked(applying: Applying, { nodeId, evaluatedIndex }: EvaluatedChange): void {
   const { store, index, timeMs: nowMs } = applying;
   const { allocations, nodes } = store;
   const placed = allocations
@@ -87,14 +93,14 @@ export function applyNodeEligibility(applying: Applying, change: NodeEligibility
     events: withEvent(node.events, event(`Node marked as ${change.eligibility} for scheduling`, timeMs, index)),
     modifyIndex: index,
   });
-  for (const evaluation of change.evaluations ?? []) putEvaluation(applying, evaluation);
+  putNodeEvaluations(applying, change);
   return ok({});
 }
 
-export function applyNodeDeregister(applying: Applying, { nodeId, evaluations }: NodeDeregister): Result<Outcome> {
-  if (!applying.store.nodes.get(nodeId)) return unknownNode();
-  removeNode(applying, nodeId);
-  for (const evaluation of evaluations ?? []) putEvaluation(applying, evaluation);
+export function applyNodeDeregister(applying: Applying, change: NodeDeregister): Result<Outcome> {
+  if (!applying.store.nodes.get(change.nodeId)) return unknownNode();
+  putNodeEvaluations(applying, change);
+  removeNode(applying, change.nodeId);
   return ok({});
 }
 

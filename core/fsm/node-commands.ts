@@ -22,6 +22,7 @@ const nodeEligibilityFields = {
     3,
     ref.of(() => Evaluation),
   ),
+  evaluatedIndex: int(4),
 };
 /** Decides whether a node accepts new allocations. */
 export interface NodeEligibilityChange extends InferFields<typeof nodeEligibilityFields> {}
@@ -36,6 +37,7 @@ const nodeDeregisterFields = {
     2,
     ref.of(() => Evaluation),
   ),
+  evaluatedIndex: int(3),
 };
 /** Removes a node. Its allocations then count as lost. */
 export interface NodeDeregister extends InferFields<typeof nodeDeregisterFields> {}
@@ -57,6 +59,7 @@ const nodeDrainFields = {
     6,
     ref.of(() => Evaluation),
   ),
+  evaluatedIndex: int(7),
 };
 /** Begins, changes or ends the drain of a node. */
 export interface NodeDrain extends InferFields<typeof nodeDrainFields> {}

@@ -87,7 +87,7 @@ describe("the services of an allocation", () => {
   test.each(["lost", "removed"])("end when their node is %s", (fate) => {
     const book = serving();
     const node = { nodeId: sampleNode(1).id, evaluations: [] };
-    if (fate === "removed") book.apply({ name: "nodeDeregister", payload: node });
+    if (fate === "removed") book.apply({ name: "nodeDeregister", payload: { ...node, evaluatedIndex: 0 } });
     else book.apply({ name: "nodeStatusUpdate", payload: { ...node, status: "down", event: null, evaluatedIndex: 0 } });
     book.run();
     expect(instances(book)).toEqual([]);

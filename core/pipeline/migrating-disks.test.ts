@@ -19,7 +19,10 @@ function displaced(): RegionBook {
   const book = regionBook([sampleNode(1)], [cache()]);
   evaluate(book);
   const [nodeId, id] = [sampleNode(1).id, book.store.allocations.idAt(book.slots()[0] as number)];
-  book.apply({ name: "nodeEligibility", payload: { nodeId, eligibility: "ineligible", evaluations: [] } });
+  book.apply({
+    name: "nodeEligibility",
+    payload: { nodeId, eligibility: "ineligible", evaluations: [], evaluatedIndex: 0 },
+  });
   const payload = { id, noShutdownDelay: false, reschedule: false, evaluation: sampleEvaluation() };
   book.apply({ name: "allocationReplace", payload });
   evaluate(book);

@@ -166,7 +166,7 @@ describe("the obstacles on a node", () => {
   test("include a drain, and a missing heartbeat", () => {
     const book = region([sampleNode(1), sampleNode(2, { status: "down" })]);
     const drain = { nodeId: sampleNode(1).id, spec: empty(DrainSpec), markEligible: false, meta: null };
-    book.apply({ name: "nodeDrain", payload: { ...drain, accessorId: "", evaluations: [] } });
+    book.apply({ name: "nodeDrain", payload: { ...drain, accessorId: "", evaluations: [], evaluatedIndex: 0 } });
     book.register(job("web", 100));
     expect(obstaclesOn(book, 1)).toEqual([
       "the node is draining: `drover node drain -disable 00000001` ends the drain",

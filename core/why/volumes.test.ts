@@ -63,7 +63,10 @@ function addVolume(
 }
 
 function eligibility(number: number, value: "eligible" | "ineligible"): Command {
-  return { name: "nodeEligibility", payload: { nodeId: sampleNode(number).id, eligibility: value, evaluations: [] } };
+  return {
+    name: "nodeEligibility",
+    payload: { nodeId: sampleNode(number).id, eligibility: value, evaluations: [], evaluatedIndex: 0 },
+  };
 }
 
 describe("volumes from the configuration", () => {
@@ -145,7 +148,7 @@ describe("dynamic volumes", () => {
   test("outlive their node, unless its configuration says otherwise", () => {
     const book = regionBook();
     for (const { nodeId } of [addVolume(book, 1), addVolume(book, 2, {}, { gcVolumesOnNodeGc: true })])
-      book.apply({ name: "nodeDeregister", payload: { nodeId, evaluations: [] } });
+      book.apply({ name: "nodeDeregister", payload: { nodeId, evaluations: [], evaluatedIndex: 0 } });
     expect([...book.store.volumes.rows.values()]).toMatchObject([{ nodeId: sampleNode(1).id, state: "unavailable" }]);
   });
 });

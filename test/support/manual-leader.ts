@@ -91,7 +91,7 @@ export class ManualLeader {
 
   propose(command: Command): Promise<Result<{ readonly index: number; readonly outcome: Outcome }>> {
     this.commands.push(command);
-    const isPlan = ["planResult", "evaluationUpdate", "nodeStatusUpdate"].includes(command.name);
+    const isPlan = ["planResult", "evaluationUpdate", "nodeStatusUpdate", "nodeDeregister"].includes(command.name);
     if (!isPlan || this.plans === "applied") return Promise.resolve(this.#apply(command));
     const refusal = err("no_leader", "No cluster leader");
     if (this.plans === "refused") return Promise.resolve(refusal);

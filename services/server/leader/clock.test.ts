@@ -65,7 +65,10 @@ describe("after a change of the wall clock, a leader", () => {
     const server = await region();
     const spec = { deadlineNs: 4 * MINUTE_MS * 1e6, ignoreSystemJobs: false };
     const rest = { markEligible: false, meta: null, accessorId: "", evaluations: [] };
-    await server.propose({ name: "nodeDrain", payload: { nodeId: sampleNode(1).id, spec, ...rest } });
+    await server.propose({
+      name: "nodeDrain",
+      payload: { nodeId: sampleNode(1).id, spec, ...rest, evaluatedIndex: 0 },
+    });
     const [slot] = server.store.allocations.ofJob("default", "web") as [number];
     await pass(server, MINUTE_MS);
     server.clock.adjust(days * DAY_MS);

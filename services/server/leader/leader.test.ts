@@ -380,6 +380,21 @@ describe("a change of a node's status that overlaps with another write", () => {
     expect(allocations.ofJob("default", "1").map((slot) => allocations.clientAt(slot))).toEqual(["lost"]);
   });
 
+  test("loses an allocation that was placed while the node was purged", async () => {
+    const server = await region(1);
+    server.plans = "held";
+    run(server, "1");
+    await server.clock.pass(1000);
+    void server.nodeChanges.purge(sampleNode(1).id);
+    await server.clock.pass(10);
+    expect(server.commands.slice(-2).map(({ name }) => name)).toEqual(["planResult", "nodeDeregister"]);
+    server.plans = "applied";
+    server.release();
+    await server.clock.pass(1000);
+    const { allocations } = server.store;
+    expect(allocations.ofJob("default", "1").map((slot) => allocations.clientAt(slot))).toEqual(["lost"]);
+  });
+
   test("starts a system job that was registered in the meantime", async () => {
     const server = await region(1);
     await server.nodes.register(sampleNode(2));

@@ -41,9 +41,9 @@ export class NodeChanges {
     const node = this.#find(nodeId);
     if (!node.ok) return node;
     if (node.value.schedulingEligibility === eligibility) return ok({ index: 0, evalIds: [] });
-    return this.#write(this.#evaluationsFor(nodeId, eligibility), (evaluations) => ({
+    return this.#write(this.#evaluationsFor(nodeId, eligibility), (evaluations, evaluatedIndex) => ({
       name: "nodeEligibility",
-      payload: { nodeId, eligibility, evaluations },
+      payload: { nodeId, eligibility, evaluations, evaluatedIndex },
     }));
   }
 
@@ -60,9 +60,9 @@ export class NodeChanges {
   async purge(nodeId: string): Promise<Result<NodeChanged>> {
     const node = this.#find(nodeId);
     if (!node.ok) return node;
-    return this.#write(this.#ports.nodeEvaluations(nodeId), (evaluations) => ({
+    return this.#write(this.#ports.nodeEvaluations(nodeId), (evaluations, evaluatedIndex) => ({
       name: "nodeDeregister",
-      payload: { nodeId, evaluations },
+      payload: { nodeId, evaluations, evaluatedIndex },
     }));
   }
 
@@ -76,7 +76,10 @@ export class NodeChanges {
     if (!node.ok) return node;
     const missed = this.#evaluationsFor(nodeId, spec === null && markEligible ? "eligible" : "ineligible");
     const drain = { nodeId, spec, markEligible, meta, accessorId };
-    return this.#write(missed, (evaluations) => ({ name: "nodeDrain", payload: { ...drain, evaluations } }));
+    return this.#write(missed, (evaluations, evaluatedIndex) => ({
+      name: "nodeDrain",
+      payload: { ...drain, evaluations, evaluatedIndex },
+    }));
   }
 
   #find(nodeId: string): Result<Node> {
@@ -95,9 +98,10 @@ export class NodeChanges {
 
   async #write(
     evaluations: readonly Evaluation[],
-    commandOf: (evaluations: readonly Evaluation[]) => Command,
+    commandOf: (evaluations: readonly Evaluation[], evaluatedIndex: number) => Command,
   ): Promise<Result<NodeChanged>> {
-    const written = await proposeWith(this.#ports.propose, evaluations, commandOf);
+    const { lastIndex } = this.#ports.store();
+    const written = await proposeWith(this.#ports.propose, evaluations, (part) => commandOf(part, lastIndex));
     if (!written.ok) return written;
     return ok({ index: written.value.index, evalIds: evaluations.map(({ id }) => id) });
   }

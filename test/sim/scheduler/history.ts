@@ -126,7 +126,7 @@ export class History {
     const nodeId = this.#book.store.nodes.idAt(node.number);
     const eligibility = node.isEligible ? "eligible" : "ineligible";
     this.#note?.(eligibility, node.name);
-    this.#book.apply({ name: "nodeEligibility", payload: { nodeId, eligibility, evaluations: [] } });
+    this.#book.apply({ name: "nodeEligibility", payload: { nodeId, eligibility, evaluations: [], evaluatedIndex: 0 } });
   }
 
   #endAllocation(): ModelJob | undefined {
