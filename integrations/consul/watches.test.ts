@@ -164,3 +164,23 @@ test("a polled query pauses after failures", async () => {
   expect(asked).toBeGreaterThan(7);
   expect(asked).toBeLessThan(22);
 });
+
+test("cancelled queries count as connections until Consul has ended them", async () => {
+  let blocked = 0;
+  const { time, watches } = manualWatches(async ({ query = {} }) => {
+    if (query["index"] === undefined) return ok({ status: 200, headers: {}, text: "value" });
+    blocked++;
+    return new Promise<never>(ignore);
+  });
+  const watchAll = () =>
+    Array.from({ length: 100 }, (_, at) => watches.watch({ path: `/kv/${at}`, by: "index" }, deaf));
+  for (let restarts = 0; restarts < 3; restarts++) {
+    const all = watchAll();
+    await time.pass(2_000);
+    for (const watch of all) watch[Symbol.dispose]();
+  }
+  expect(blocked).toBe(150);
+  watchAll();
+  await time.pass(40_000);
+  expect(blocked).toBe(250);
+});

@@ -50,7 +50,9 @@ const IDLE_INTERVAL_MS = 1_000;
  * beyond 200.
  */
 const BLOCKING_MAX = 100;
-/** The queries beyond that number are asked one after another. A round of them begins at most this often. */
+/** Consul counts a cancelled query until its wait is over, so this limit applies to running and cancelled ones together. */
+const HELD_CONNECTIONS_MAX = 150;
+/** The queries beyond these limits are asked one after another. A round of them begins at most this often. */
 const ROUND_MS = 1_000;
 
 /**
@@ -62,6 +64,8 @@ export class Watches {
   readonly #options: WatchesOptions;
   readonly #watches = new Map<string, SharedWatch>();
   readonly #polled = new Map<string, SharedWatch>();
+  /** The times at which Consul frees the connections of cancelled queries. */
+  #cancelledUntilMs: number[] = [];
   #isRound = false;
   #round: TimerHandle | undefined;
 
@@ -102,7 +106,7 @@ export class Watches {
 
   #begin(key: string, blockingQuery: BlockingQuery): SharedWatch {
     const watch = new SharedWatch(blockingQuery, this.#options);
-    if (this.#watches.size >= BLOCKING_MAX) {
+    if (!this.#mayBlock()) {
       this.#polled.set(key, watch);
       void this.#poll();
       return watch;
@@ -115,11 +119,22 @@ export class Watches {
   #end(key: string, watch: SharedWatch): void {
     watch.stop();
     if (this.#polled.delete(key) || !this.#watches.delete(key)) return;
-    const [next] = this.#polled;
-    if (next === undefined) return;
-    this.#polled.delete(next[0]);
-    this.#watches.set(next[0], next[1]);
-    next[1].start();
+    this.#cancelledUntilMs.push(this.#options.clock.monotonicMs() + WAIT_MS + WAIT_MS / 16);
+  }
+
+  #mayBlock(): boolean {
+    const nowMs = this.#options.clock.monotonicMs();
+    this.#cancelledUntilMs = this.#cancelledUntilMs.filter((untilMs) => untilMs > nowMs);
+    return this.#watches.size < Math.min(BLOCKING_MAX, HELD_CONNECTIONS_MAX - this.#cancelledUntilMs.length);
+  }
+
+  #promotePolled(): void {
+    for (const [key, watch] of this.#polled) {
+      if (!this.#mayBlock()) return;
+      this.#polled.delete(key);
+      this.#watches.set(key, watch);
+      watch.start();
+    }
   }
 
   async #poll(): Promise<void> {
@@ -131,6 +146,7 @@ export class Watches {
     const restMs = ROUND_MS - (this.#options.clock.monotonicMs() - beganMs);
     this.#round = this.#options.timers.after(Math.max(0, restMs), () => {
       this.#isRound = false;
+      this.#promotePolled();
       if (this.#polled.size > 0) void this.#poll();
     });
   }
