@@ -137,6 +137,16 @@ describe("the obstacles on a node", () => {
     ]);
   });
 
+  test.each([
+    ["${attr.consul.version}", 'provider = "nomad"'],
+    ["${attr.vault.version}", "enabled = true"],
+    ["${attr.vault.eu-1.version}", "enabled = true"],
+  ])("say how a node gets %s", (attribute, remedy) => {
+    const constraints = [constraint(attribute, "semver", ">= 1.8.0")];
+    const book = region([sampleNode(1)], job("web", 100, { constraints }));
+    expect(obstaclesOn(book, 1)).toEqual([expect.stringContaining(remedy)]);
+  });
+
   test("include the node's reason for a missing driver", () => {
     const node = sampleNode(1, { drivers: { docker: empty(DriverInfo, { healthDescription: "No daemon listens" }) } });
     const book = region([node], job("web", 100, {}, { tasks: [sampleTask({ driver: "docker" })] }));

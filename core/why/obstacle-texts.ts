@@ -120,9 +120,7 @@ function remedyOf(place: Place, obstacle: Exclude<Obstacle, { kind: "volume" | "
     case "datacenter":
       return `add ${JSON.stringify(node.datacenter)} to \`datacenters\` in the job`;
     case "constraint":
-      return obstacle.constraint.lTarget.startsWith("${meta.")
-        ? "change the constraint, or `meta` in the configuration of the node's agent"
-        : "change the constraint";
+      return constraintRemedy(obstacle, id);
     case "device":
       return `remove the device block from job ${job.id}, because nodes do not detect devices yet`;
     case "driver":
@@ -141,6 +139,19 @@ function remedyOf(place: Place, obstacle: Exclude<Obstacle, { kind: "volume" | "
         ? `ask for less \`${resources[obstacle.kind].setting}\`, or add a larger node`
         : roomRemedy(place, obstacle);
   }
+}
+
+function constraintRemedy({ constraint, actual }: Extract<Obstacle, { kind: "constraint" }>, nodeId: string): string {
+  if (constraint.lTarget.startsWith("${meta."))
+    return "change the constraint, or `meta` in the configuration of the node's agent";
+  // The servers add these constraints, so the author of the job cannot change them.
+  const dependency = /^\$\{attr\.(consul|vault)\.(?:[\w-]+\.)?version\}$/.exec(constraint.lTarget)?.[1];
+  if (dependency === undefined || actual !== undefined) return "change the constraint";
+  const remedy =
+    dependency === "consul"
+      ? "start Consul on the node and check the agent's `consul` block, or set `provider = \"nomad\"` in the job's services"
+      : "set `enabled = true` and `address` in the `vault` block of the node's agent";
+  return `${remedy}; \`drover node status ${nodeId}\` shows the errors of configured clusters`;
 }
 
 function describePort(place: Place, port: number): Omit<NodeObstacle, "kind"> {
