@@ -1,3 +1,4 @@
+import { relative } from "node:path";
 import { TemplateSource, TemplateStatus } from "#core/model";
 import { empty } from "#core/schema";
 import { type Dependency, type TemplateSet, withoutSecrets } from "#core/template";
@@ -10,6 +11,7 @@ import type { TaskWatches } from "./task-watches.ts";
 const LISTED_SOURCES_MAX = 200;
 
 interface Parts {
+  readonly taskDirectory: string;
   readonly set: TemplateSet;
   readonly watches: TaskWatches;
   readonly renderings: Renderings;
@@ -61,14 +63,15 @@ function secretsIn(text: string, { answers }: TemplateSet, others: readonly stri
   return [...secrets, ...encoded].filter((secret) => text.includes(secret));
 }
 
-function describe({ id, block, text }: Item, { set, watches, renderings }: Parts, listedMax: number): TemplateStatus {
+function describe({ id, block, text, destination }: Item, parts: Parts, listedMax: number): TemplateStatus {
+  const { taskDirectory, set, watches, renderings } = parts;
   const { used, missing, isPending } = set.inspect(id);
   const missingNames = new Set(missing.map(({ name }) => name));
   const sources = used.map((dependency) => sourceOf(dependency, missingNames.has(dependency.name), watches));
   const change = renderings.history.marks[id]?.change;
   const settledState = isPending ? "pending" : "current";
   return empty(TemplateStatus, {
-    destination: block.destPath,
+    destination: relative(taskDirectory, destination),
     language: text.dialect,
     changeMode: block.once ? "once" : block.changeMode,
     state: missing.length > 0 ? "waiting" : settledState,

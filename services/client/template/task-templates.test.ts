@@ -208,3 +208,9 @@ test("a source outside of the allocation is refused before anything is rendered"
     "template: template destination path escapes alloc directory",
   );
 });
+
+test("the status names a destination relative to the folder of the task", async () => {
+  const play = new Play({ embeddedTmpl: "x", destPath: join(root, "task/local/out") });
+  await play.next(1);
+  expect(play.templates.status("task")).toMatchObject([{ destination: "local/out" }]);
+});

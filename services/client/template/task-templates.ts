@@ -150,7 +150,8 @@ export class TaskTemplates {
   }
 
   status(task: string): TemplateStatus[] {
-    const parts = { set: this.#set, watches: this.#watches, renderings: this.#renderings };
+    const { taskDirectory } = this.#options;
+    const parts = { taskDirectory, set: this.#set, watches: this.#watches, renderings: this.#renderings };
     return statusOf(task, [...this.#items.values()], parts, this.#options.secrets ?? []);
   }
 
