@@ -1,4 +1,4 @@
-import { ok, type Result } from "#core/base";
+import { type Failure, ok, type Result } from "#core/base";
 import { addressFrom, callExisting, NpmTransport, type Transport } from "#integrations/consul";
 import { type KeySource, type Resource, sameNames, type Setup } from "./resource.ts";
 
@@ -31,7 +31,20 @@ export function consulSetup(env: NodeJS.ProcessEnv, keys: KeySource): Result<Set
     aclObject(transport, "policy", { Name: POLICY }, { Rules: RULES }),
     aclObject(transport, "role", { Name: ROLE }, { Policies: [{ Name: POLICY }] }),
   ];
-  return ok({ address: address.value.socketPath ?? address.value.url, resources, close: () => transport.close() });
+  return ok({
+    address: address.value.socketPath ?? address.value.url,
+    resources,
+    hintFor,
+    close: () => transport.close(),
+  });
+}
+
+function hintFor({ code, message }: Failure): string | undefined {
+  if (message.includes("ACL support disabled")) return "a Consul without ACLs needs no setup, so you can run jobs now";
+  if (code === "denied") return "set CONSUL_HTTP_TOKEN to a management token";
+  return code === "unavailable"
+    ? "check that Consul is running and has a leader, and set CONSUL_HTTP_ADDR to its address"
+    : undefined;
 }
 
 /** Consul chooses the ids of most objects, so an existing object is recognised by the fields in `identity`. */

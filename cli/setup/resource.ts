@@ -1,4 +1,4 @@
-import type { Result } from "#core/base";
+import type { Failure, Result } from "#core/base";
 
 /** An object in Vault or Consul. */
 export interface Resource {
@@ -12,6 +12,8 @@ export interface Setup {
   readonly address: string;
   /** Each resource comes after those that it needs. */
   readonly resources: readonly Resource[];
+  /** Returns advice that replaces the general hint of a failure. */
+  readonly hintFor: (failure: Failure) => string | undefined;
   close(): void;
 }
 

@@ -1,4 +1,4 @@
-import { ok, type Result } from "#core/base";
+import { type Failure, ok, type Result } from "#core/base";
 import { vaultAddressFrom, VaultClient } from "#integrations/vault";
 import { type KeySource, type Resource, sameNames, type Setup } from "./resource.ts";
 
@@ -34,7 +34,14 @@ export function vaultSetup(env: NodeJS.ProcessEnv, keys: KeySource, kvPath: stri
     resourceAt(client, `policy ${NAME}`, `sys/policies/acl/${NAME}`, () => policy(client, kvPath)),
     resourceAt(client, `role ${NAME}`, `auth/${MOUNT}/role/${NAME}`, async () => ok(role)),
   ];
-  return ok({ address: address.value.url, resources, close: () => client.close() });
+  return ok({ address: address.value.url, resources, hintFor, close: () => client.close() });
+}
+
+function hintFor({ code }: Failure): string | undefined {
+  if (code === "denied") return "set VAULT_TOKEN to a token that may manage auth methods and policies";
+  return code === "unavailable"
+    ? "check that Vault is running and unsealed, and set VAULT_ADDR to its address"
+    : undefined;
 }
 
 function authMethod(client: VaultClient): Resource {

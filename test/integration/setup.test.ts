@@ -51,6 +51,8 @@ describe.skipIf(!component("bao") || !component("consul")).concurrent("setup", (
     expect((await setup("vault")).out).toContain("Nothing was changed");
     const missing = await setup("vault", "-check", "-y");
     expect([missing.code, missing.out]).toEqual([1, expect.stringContaining("role nomad-workloads")]);
+    const wrongUrl = `${agent.address}/v1/no-keys`;
+    expect((await setup("vault", "-y", "-jwks-url", wrongUrl)).out).toContain(`must be able to fetch ${wrongUrl}`);
     expect((await setup("vault", "-y")).out).toContain("Done");
     expect(await setup("vault", "-check")).toMatchObject({ code: 0 });
     const login = (jwt?: string) => vault.call<{ auth: { client_token: string } }>("auth/jwt-nomad/login", { jwt });

@@ -1,4 +1,4 @@
-import { err, failure, failureOf, ok, type Result } from "#core/base";
+import { err, type Failure, failure, failureOf, ok, type Result } from "#core/base";
 import type { KeySource, Resource, Setup } from "#cli/setup";
 import { confirm, type Context, fail, type Flag, readTextFile } from "#cli/shell";
 
@@ -17,9 +17,10 @@ export const setupFlags: readonly Flag[] = [
 /** Creates the resources that are missing, or removes those that exist. After a failure, another run continues the work. */
 export async function runSetup(context: Context, open: (keys: KeySource) => Result<Setup>): Promise<number> {
   const keys = keySourceOf(context);
-  const setup = keys.ok ? open(keys.value) : keys;
+  if (!keys.ok) return fail(context, "Error: ", keys.failure);
+  const setup = open(keys.value);
   if (!setup.ok) return fail(context, "Error: ", setup.failure);
-  return change(context, setup.value).finally(() => setup.value.close());
+  return change(context, setup.value, keys.value).finally(() => setup.value.close());
 }
 
 function keySourceOf({ flags, address }: Context): Result<KeySource> {
@@ -31,13 +32,15 @@ function keySourceOf({ flags, address }: Context): Result<KeySource> {
   }
 }
 
-async function change(context: Context, { address, resources }: Setup): Promise<number> {
+async function change(context: Context, setup: Setup, keys: KeySource): Promise<number> {
   const { flags, io } = context;
+  const { address, resources } = setup;
   const action = flags.bool("destroy") ? "remove" : "create";
   const pending: Resource[] = [];
   for (const resource of action === "remove" ? resources.toReversed() : resources) {
     const exists = await resource.exists();
-    if (!exists.ok) return fail(context, `Error reading the ${resource.name}: `, exists.failure);
+    if (!exists.ok)
+      return fail(context, `Error reading the ${resource.name}: `, withAdvice(exists.failure, setup, keys));
     if (exists.value === (action === "remove")) pending.push(resource);
   }
   if (pending.length === 0) {
@@ -50,8 +53,16 @@ async function change(context: Context, { address, resources }: Setup): Promise<
     return fail(context, "", failure("cancelled", "Nothing was changed.", { hint: "confirm with -y" }));
   for (const resource of pending) {
     const done = await resource[action]();
-    if (!done.ok) return fail(context, `Error: cannot ${action} the ${resource.name}: `, done.failure);
+    if (!done.ok)
+      return fail(context, `Error: cannot ${action} the ${resource.name}: `, withAdvice(done.failure, setup, keys));
   }
   io.out("Done.\n");
   return 0;
+}
+
+function withAdvice(reason: Failure, { address, hintFor }: Setup, { url }: KeySource): Failure {
+  const hint = /checking jwks/i.test(reason.message)
+    ? `the server at ${address} must be able to fetch ${url}; check -jwks-url and -jwks-ca-file, and run this command again`
+    : hintFor(reason);
+  return hint === undefined ? reason : { ...reason, hint };
 }
