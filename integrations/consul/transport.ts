@@ -164,5 +164,7 @@ function sharedContext(options: SecureContextOptions): object {
 
 /** Removes the prefixes that the package adds to messages. */
 function plainReason(error: Error): string {
+  if (error.message.includes("wrong version number"))
+    return "this port does not use TLS; use http:// or Consul's HTTPS port";
   return error.message.replace(/^(?:consul: )?(?:request: )?/, "");
 }

@@ -6,10 +6,10 @@ import { ExactNumber, orThrow } from "#core/base";
 import { vaultAddressFrom } from "./address.ts";
 import { VaultClient } from "./client.ts";
 
-async function clientOf(listener: RequestListener): Promise<VaultClient> {
+async function clientOf(listener: RequestListener, scheme = "http"): Promise<VaultClient> {
   const server = createServer(listener).listen(0, "127.0.0.1");
   await once(server, "listening");
-  const address = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const address = `${scheme}://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const client = new VaultClient(orThrow(vaultAddressFrom({ address }, {})));
   onTestFinished(() => {
     client.close();
@@ -41,5 +41,13 @@ test("an answer that is too large is refused", async () => {
   expect(await client.call("GET", "kv/sys/health")).toHaveProperty(
     "failure.message",
     expect.stringContaining("larger than 4 MiB"),
+  );
+});
+
+test("an https address of a server without TLS is explained", async () => {
+  const client = await clientOf((_request, response) => response.end(), "https");
+  expect(await client.call("GET", "kv/a")).toHaveProperty(
+    "failure.message",
+    expect.stringContaining("does not use TLS"),
   );
 });

@@ -70,10 +70,7 @@ export class VaultClient {
 
   /** The error does not become the cause of the failure, because it contains the request with its token. */
   #explain({ response, message = "" }: Partial<NodeVault.ApiResponseError>, request: string): Result<never> {
-    const [vault, reason] = [
-      `Vault at ${this.#address.url}`,
-      message.trim().replace(/\s+/g, " ").slice(0, REASON_LENGTH_MAX),
-    ];
+    const [vault, reason] = [`Vault at ${this.#address.url}`, plainReason(message)];
     const status = response?.statusCode;
     if (status === undefined || status > 500 || TEMPORARY_STATUSES.has(status))
       return err("unavailable", `${vault} is not available: ${reason || "the connection failed"}`, {
@@ -86,6 +83,12 @@ export class VaultClient {
       });
     return err(status === 404 ? "not_found" : "invalid", refusal);
   }
+}
+
+function plainReason(message: string): string {
+  if (/EPROTO.*wrong version number/.test(message.slice(0, REASON_LENGTH_MAX)))
+    return "this port does not use TLS; begin the address with http://";
+  return message.trim().replace(/\s+/g, " ").replace("1 error occurred: * ", "").slice(0, REASON_LENGTH_MAX);
 }
 
 function targetOf({ path, query }: Call): string {
