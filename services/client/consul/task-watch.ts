@@ -19,7 +19,7 @@ export class TaskWatch implements Disposable {
   #listening: Disposable | undefined;
   #current: { readonly token: Secret | undefined; readonly watch: Disposable } | undefined;
   #last: { readonly text: string | undefined } | undefined;
-  #isDegraded = false;
+  #trouble: Failure | undefined;
 
   constructor(cluster: ConsulCluster, question: Question, observer: ConsulObserver) {
     this.#cluster = cluster;
@@ -67,14 +67,14 @@ export class TaskWatch implements Disposable {
   }
 
   #setTrouble(reason: Failure | undefined): void {
-    if (!reason || this.#isDegraded) return;
-    this.#isDegraded = true;
+    if (!reason || reason.message === this.#trouble?.message) return;
+    this.#trouble = reason;
     this.#observer.degraded(reason);
   }
 
   #recover(): void {
-    if (!this.#isDegraded) return;
-    this.#isDegraded = false;
+    if (!this.#trouble) return;
+    this.#trouble = undefined;
     this.#observer.recovered();
   }
 }
