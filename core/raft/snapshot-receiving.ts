@@ -64,6 +64,8 @@ export function handleSnapshotReceived(server: Server, snapshotId: string): void
   if (incoming === undefined || incoming.snapshot.id !== snapshotId) return;
   server.incoming = undefined;
   const { snapshot } = incoming;
+  // The file is the newest one on disk even if it is not installed, so this server sends it when it leads.
+  if (snapshot.index > (server.snapshot?.index ?? 0)) server.snapshot = snapshot;
   if (snapshot.index > server.commitIndex) {
     if (server.log.termAt(snapshot.index) === snapshot.term) commitTo(server, snapshot.index);
     else install(server, snapshot);
@@ -79,7 +81,6 @@ function install(server: Server, snapshot: SnapshotDescription): void {
   server.writes.reset(index);
   server.commitIndex = index;
   server.appliedIndex = index;
-  server.snapshot = snapshot;
   if (server.mustReach > 0 && index >= server.mustReach) server.clearMustReach();
   server.persist({ reset: { index, term } });
   server.emit({ type: "restore", term: server.term, index, epoch: server.writes.epoch, snapshot });
