@@ -18,7 +18,7 @@ export const regionMutants: readonly (Mutant & { readonly witness: RegionWitness
     file: "services/server/leader/leader.js",
     from: "store.openEvaluations()",
     to: "[]",
-    witness: { region: 6 },
+    witness: { region: 36 },
   },
   {
     name: "neverUnblocks",
