@@ -36,7 +36,10 @@ export async function logIn(
   if (!answer.ok) {
     const { code, message } = answer.failure;
     if (code === "unavailable") return answer;
-    const reason = code === "denied" ? "the method is missing, or no binding rule grants a role or service" : message;
+    const reason =
+      code === "denied"
+        ? "the method, a binding rule, or the role nomad-NAMESPACE-tasks for the namespace of the job is missing"
+        : message;
     return err(
       code,
       `cannot log in with the auth method "${AuthMethod}": ${reason}; run \`drover setup consul -check\``,
