@@ -84,7 +84,10 @@ async function stopProcesses(options: StopOptions): Promise<Result<number>> {
   }
   const stubborn = await endRuns(link, timers, SIGTERM, TERMINATE_MS);
   const left = stubborn === 0 ? 0 : await endRuns(link, timers, SIGKILL, KILL_MS);
-  link.end();
+  const supervisor = link.end();
+  if (supervisor)
+    for (let waitedMs = 0; isSame(supervisor) && waitedMs < KILL_MS; waitedMs += END_STEP_MS)
+      await sleep(timers, END_STEP_MS);
   return left === 0 ? ok(found.value.length) : err("timeout", `${left} tasks are still running`);
 }
 

@@ -3,6 +3,7 @@ import { createConnection, type Socket } from "node:net";
 import { constants } from "node:os";
 import { dirname } from "node:path";
 import { err, failureOf, type Logger, ok, product, type Result, type TimerHandle, type Timers } from "#core/base";
+import type { ProcessIdentity } from "#client/process";
 import { sleep } from "#client/waiting";
 import { isPrivate, supervisorEntry, supervisorPlaces, type SupervisorPlaces } from "./places.ts";
 import {
@@ -208,10 +209,10 @@ export class SupervisorLink {
     this.#failPending("the agent is stopping");
   }
 
-  /** Ends the supervisor. The next one reads from files how the runs have ended. */
-  end(): void {
+  /** Kills the supervisor and returns its process. The next one reads from files how the runs have ended. */
+  end(): ProcessIdentity | undefined {
     this.close();
-    killSupervisor(this.#places);
+    return killSupervisor(this.#places);
   }
 
   #ask(request: Request): Promise<Result<unknown>> {

@@ -50,9 +50,10 @@ function openLog(path: string): number {
 }
 
 /** Ends the current supervisor, if there is one. Its runs continue, and the next supervisor takes them over. */
-export function killSupervisor(places: SupervisorPlaces): void {
+export function killSupervisor(places: SupervisorPlaces): ProcessIdentity | undefined {
   const read = readChecked(places.self, { current: 1, oldest: 1 });
-  if (!read.ok || read.value === undefined) return;
+  if (!read.ok || read.value === undefined) return undefined;
   const self = read.value.body as ProcessIdentity;
   if (isSame(self)) sendSignal(self, SIGKILL);
+  return self;
 }
