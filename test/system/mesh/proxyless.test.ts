@@ -69,7 +69,8 @@ describe.skipIf(!isPresent)("the xDS client of gRPC", () => {
     const config = JSON.stringify({ xds_servers: servers, node: { id: NODE, locality: {} } });
     const script = join(import.meta.dirname, "proxyless-client.cjs");
     client = spawn(process.execPath, [script, tools, "xds:///api"], {
-      env: { ...process.env, GRPC_XDS_BOOTSTRAP_CONFIG: config },
+      // With Envoy's defaults for outlier detection, this client crashes at its first check, ten seconds after its start.
+      env: { ...process.env, GRPC_XDS_BOOTSTRAP_CONFIG: config, GRPC_EXPERIMENTAL_ENABLE_OUTLIER_DETECTION: "false" },
       stdio: ["pipe", "pipe", "inherit"],
     });
     lines = createInterface({ input: client.stdout as NodeJS.ReadableStream })[Symbol.asyncIterator]();
