@@ -116,6 +116,7 @@ const tasks = {
   vault: recipe({
     "namespace?": [""],
     "cluster?": ["default"],
+    "on_outage?": ["keep", "stop"],
     "change_mode?": ["noop", "signal"],
     "change_signal?": signal,
   }),
