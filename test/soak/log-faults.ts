@@ -55,7 +55,8 @@ async function damageLog({ folder, random }: Trial, damage: (path: string, writt
   const path = server.segmentOf(DATA);
   damage(path, readFileSync(path).findLastIndex((byte) => byte !== 0) + 1);
   const { code } = await server.verify(DATA);
-  if (code === 0) return expectJobs(server, count);
+  // Damage to the marker after the last batch looks like a torn write, which is a finding but no loss.
+  if (code === 0 || code === 2) return expectJobs(server, count);
   await server.acceptLoss(DATA, await server.startInVain(DATA));
   const left = await jobsOf(await server.start(DATA));
   assert.deepEqual(left, jobNames(left.length), "the jobs that are left are not the first ones");

@@ -54,7 +54,8 @@ export class LoneServer {
   async acceptLoss(data: string, refused: CommandResult): Promise<void> {
     assert.equal(refused.code, 1, refused.out);
     assert.match(refused.out, /raft log in .*: 000000000001\.wal at offset \d+: /);
-    assert.match(refused.out, /Entr(y|ies) \d+.* acknowledged and cannot be read/);
+    // If the file was cut off within its last batch, nothing tells which entries it had.
+    assert.match(refused.out, /Entr(y|ies) \d+.* acknowledged and cannot be read|Entries after \d+, if there were any/);
     const command = /drover (operator raft accept-loss -after \d+ \S+)`/.exec(refused.out)?.[1];
     assert.ok(command, `the start names no command to continue:\n${refused.out}`);
     const verified = await this.verify(data);
@@ -65,7 +66,7 @@ export class LoneServer {
     assert.match(accepted.out, /raft-damaged-/);
   }
 
-  /** Runs `operator raft log -verify`. The exit code is 0 for a clean log and 3 for a damaged one. */
+  /** Runs `operator raft log -verify`. It exits with 0 for a clean log, 2 for a finding without a loss, and 3 for a loss. */
   verify(data: string): Promise<CommandResult> {
     return drover(["operator", "raft", "log", "-verify", data], this.folder);
   }
