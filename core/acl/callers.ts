@@ -6,7 +6,9 @@ import { type Caller, unknownCaller } from "./caller.ts";
 import { compileRules, type Grants, Permissions } from "./permissions.ts";
 import { parseRules, type Rules } from "./rules.ts";
 
-/** The limits for the compiled combinations of policies: their number, and the characters of their rules. */
+/**
+ * The limits of the cache of compiled policy combinations: the number of entries, and the total length of their rules.
+ */
 const COMBINATIONS_MAX = 4096;
 const RULES_LENGTH_MAX = 16 * 1024 * 1024;
 

@@ -1,13 +1,13 @@
 import type { ChangeSet, Store } from "#core/store";
 
 /**
- * Remembers when each table last changed in each namespace. The index of a whole table would tell a team when the
- * others are at work.
+ * Remembers when each table last changed in each namespace. The index of a whole table would reveal to one team when
+ * other teams make changes.
  */
 export class NamespaceIndexes {
   readonly #byTable = new Map<string, Map<string, number>>();
   #store: Store | undefined;
-  /** Nothing is known about the changes up to this index, so every namespace counts as changed then. */
+  /** Nothing is known about the changes up to this index, so every namespace counts as changed at this index. */
   #floor = 0;
 
   changed({ index, rows, allocations }: ChangeSet, store: Store): void {
@@ -20,7 +20,10 @@ export class NamespaceIndexes {
     for (const { slot } of allocations) ofAllocations.set(store.allocations.jobAt(slot).namespace, index);
   }
 
-  /** The result is at least 1, because a blocking query with index 0 would not wait. */
+  /**
+   * Returns the index of the last change to these tables in a visible namespace. It is at least 1, because a blocking
+   * query with index 0 would not wait.
+   */
   latest(store: Store, tables: readonly string[], isVisible: (namespace: string) => boolean): number {
     let latest = Math.max(1, store === this.#store ? this.#floor : store.lastIndex);
     for (const table of tables)

@@ -5,7 +5,7 @@ type Capabilities = ReadonlySet<string>;
 interface Glob {
   readonly pattern: string;
   readonly prefix: string;
-  /** The texts between the asterisks. */
+  /** The literal parts between the asterisks. */
   readonly inner: readonly string[];
   readonly suffix: string;
   readonly fixedLength: number;
@@ -48,7 +48,10 @@ function globOf([pattern, capabilities]: readonly [string, Capabilities]): Glob 
   return { pattern, prefix, inner, suffix, fixedLength: pattern.replaceAll("*", "").length, capabilities };
 }
 
-/** The result must not depend on the order of the policies, so a tie goes to a denial and then to the alphabet. */
+/**
+ * The result must not depend on the order of the policies, so on a tie a denial wins, and after that the pattern that
+ * sorts first.
+ */
 function byPrecedence(left: Glob, right: Glob): number {
   return (
     right.fixedLength - left.fixedLength ||

@@ -49,7 +49,7 @@ describe("permissions", () => {
     expect(names.filter((name) => permissions.inNamespace(name, "read-job"))).toEqual(["test", "prod-db"]);
   });
 
-  test("yield to a denial in either order", () => {
+  test("are overridden by a denial, whichever policy comes first", () => {
     const allowing = 'namespace "a" { policy = "write" } namespace "*x" { policy = "read" } node { policy = "write" }';
     const denying = 'namespace "a" { policy = "deny" } namespace "x*" { policy = "deny" } node { policy = "deny" }';
     const answers = (of: Permissions) => [

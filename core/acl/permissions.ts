@@ -52,7 +52,10 @@ function regionCapabilities(rules: Rules): ReadonlySet<string> {
   return new Set(granting.flatMap(({ kind, capabilities }) => capabilities.map((name) => `${kind}:${name}`)));
 }
 
-/** Names contain no line breaks, so an asterisk in the namespace cannot match a part of the path, or the reverse. */
+/**
+ * Joins a namespace and a path with a line break. Names contain none, so an asterisk in the namespace cannot match a
+ * part of the path, or the reverse.
+ */
 function variableKey(namespace: string, path: string): string {
   return `${namespace}\n${path}`;
 }
@@ -118,7 +121,10 @@ export class Permissions {
     return this.isManagement || this.#grants.nodePools.get(pool).has(capability);
   }
 
-  /** Jobs need no rule for their pool, but a denial keeps them out. The pool `all` contains every denied pool. */
+  /**
+   * Says whether the caller's jobs may run in a pool. That needs no rule, but a denial forbids it. The pool `all`
+   * includes every node, so a denial of any pool forbids it too.
+   */
   mayRunIn(pool: string): boolean {
     const { nodePools } = this.#grants;
     return !(pool === "all" ? nodePools.anywhere : nodePools.get(pool)).has(DENY);

@@ -11,7 +11,10 @@ export type Condition = (valueOf: (variable: string) => CelInput) => Result<bool
 const environment = celEnv({ funcs: strings });
 const TYPE_NAMES = ["bool", "bytes", "double", "int", "list", "map", "null_type", "string", "type", "uint"];
 
-/** Refuses unknown variables, fields and functions, which CEL would notice only when a job reaches them. */
+/**
+ * Compiles a condition. Unknown variables, fields and functions are refused here, because CEL would notice them only
+ * when it evaluates that part for a job.
+ */
 export function compileCondition(text: string, variables: readonly string[]): Result<Condition> {
   try {
     const parsed = parse(text);
@@ -70,7 +73,7 @@ function referenceOf({ exprKind: { case: kind, value } }: Expression): Reference
   return owner && [...owner, value.field];
 }
 
-/** In a call such as `strings.quote(x)`, the first word belongs to the name of the function and is no variable. */
+/** In a call such as `strings.quote(x)`, the first word belongs to the name of the function and is not a variable. */
 function receiverOf(name: string, target: Expression | undefined): Expression | undefined {
   if (target?.exprKind.case === "identExpr" && environment.funcs.find(`${target.exprKind.value.name}.${name}`))
     return undefined;

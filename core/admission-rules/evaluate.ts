@@ -9,7 +9,7 @@ const VIOLATIONS_MAX = 20;
 /** The error of a rule is cut off after this many characters, because it may quote the job. */
 const ERROR_LENGTH_MAX = 300;
 
-/** A rule that cannot be evaluated counts as violated. */
+/** Evaluates the rules for a job. A rule that cannot be evaluated counts as violated. */
 export function violationsOf(rules: readonly AdmissionRule[], input: RuleInput): Violation[] {
   const violations: Violation[] = [];
   for (const rule of rules)

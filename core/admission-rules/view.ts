@@ -36,6 +36,10 @@ class GuardedMap extends Map<string, Seen> {
   }
 }
 
+/**
+ * Converts declared data to CEL values. Unless interpolation is allowed, a value with `${…}` becomes unreadable, so
+ * that a job cannot evade a rule with a value that the node fills in later.
+ */
 export class View {
   readonly #allowsInterpolation: boolean;
   readonly #known = new WeakMap<object, CelInput>();

@@ -1,11 +1,11 @@
 import { err, matchesGlob, ok, type Result } from "#core/base";
 import { type AdmissionPolicy, enforcementLevels } from "#core/model";
 
-/** The file of an admission policy may have this many characters. */
+/** The maximum number of characters in the file of an admission policy. */
 export const POLICY_LENGTH_MAX = 16 * 1024;
-/** The description of an admission policy may have this many characters. */
+/** The maximum number of characters in the description of an admission policy. */
 const DESCRIPTION_LENGTH_MAX = 256;
-/** An admission policy may name this many namespaces. */
+/** The maximum number of namespaces that an admission policy may name. */
 const NAMESPACES_MAX = 100;
 
 /** Checks everything but the rules. */

@@ -54,8 +54,8 @@ const LINE = new RegExp(
 );
 
 /**
- * Puts the place in the job file before each violation in a text. Only the command line has the file, and Nomad's API
- * has nothing but texts for errors and warnings.
+ * Prefixes each violation in `text` with its position in the job file. The violations are parsed from the text because
+ * only the command line has the file, and Nomad's API returns errors and warnings as plain strings.
  */
 export function withPlaces(text: string, placeOf: (part: Part) => string): string {
   return text.replaceAll(LINE, (line, group?: string, task?: string, block?: string) => {

@@ -59,9 +59,9 @@ describe("a request that changes something", () => {
 
   it.each([
     ["a foreign page", { origin: "https://evil.example", site: "cross-site" }],
-    ["a foreign page in a browser that says no more", { origin: "https://evil.example" }],
+    ["a foreign page in a browser that sends only Origin", { origin: "https://evil.example" }],
     ["another port of this machine", { origin: "http://127.0.0.1:8080", site: "same-site" }],
-    ["another web server on a machine of the agent's name", { host: "node-1:4646", origin: "http://node-1" }],
+    ["another web server with the agent's host name", { host: "node-1:4646", origin: "http://node-1" }],
     ["a page without an origin", { origin: "null" }],
     ["a foreign page that hides its origin", { site: "cross-site" }],
   ])("is refused from %s", (_, headers) => {

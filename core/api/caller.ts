@@ -100,7 +100,7 @@ function isKnownHost(called: string, { own, allowed }: HostNames): boolean {
   return [...own, ...allowed].some((known) => nameOf(known) === name);
 }
 
-/** Returns the host without its port and without a final dot. The result is empty if the text is not a host. */
+/** Returns the host without its port and without a final dot. The result is empty if the string is not a valid host. */
 function nameOf(host: string): string {
   return /^(\[[0-9a-f:.]+\]|[^:[\]]+?)\.?(:\d*)?$/.exec(host)?.[1] ?? "";
 }

@@ -1,7 +1,7 @@
 import { type Failure, failure } from "#core/base";
 import { CallerQuota } from "./caller-quota.ts";
 
-/** This many connections beyond the limit are accepted, only to tell their callers why they are refused. */
+/** The maximum number of connections beyond the limit that are accepted just to tell the caller why it is refused. */
 const TOLD_MAX = 16;
 
 /** The part of a socket that is needed to count connections. */

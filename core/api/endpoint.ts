@@ -40,7 +40,8 @@ export interface Endpoint {
 const KIB = 1024;
 export const BODY_BYTES_MAX = 64 * KIB;
 /**
- * A log entry holds a job of up to 1 MiB. As JSON the job is larger, and the request may contain its source file too.
+ * The maximum size of a request body with a job. A log entry holds a job of up to 1 MiB. As JSON the job is larger, and
+ * the request may contain its source file too.
  */
 export const JOB_BYTES_MAX = 8 * KIB * KIB;
 

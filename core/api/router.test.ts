@@ -27,7 +27,7 @@ test("a wrong method is told apart from an unknown path", () => {
   expect(named("GET", "/v2/jobs")).toBe("unknown");
 });
 
-test("a route that is not built is told apart from a wrong method", () => {
+test("metrics and search are routed, but only for their own methods", () => {
   expect(named("GET", "/v1/metrics")).toBe("metrics.read {}");
   expect(named("PUT", "/v1/metrics")).toBe("wrong-method");
   expect(named("POST", "/v1/search")).toBe("search.prefix {}");

@@ -58,7 +58,10 @@ function match(method: string, path: string): Route {
   return { kind: "unknown" };
 }
 
-/** Returns the beginning of a path, such as `/v1/jo`. It is short enough that no pattern of the API has a parameter in it. */
+/**
+ * Returns the beginning of a path, such as `/v1/jo`, by which patterns are grouped so that a request is compared with
+ * only a few. The beginning is too short to contain a parameter.
+ */
 function sectionOf(path: string): string {
   return path.startsWith("/v1/") ? path.slice(0, "/v1/jo".length) : "";
 }

@@ -1,6 +1,6 @@
 import { type Endpoint, READ, WRITE } from "./endpoint.ts";
 
-/** JSON may need six characters for each byte of the items. */
+/** The body limit is well above the size of a variable, because JSON may need six characters for each byte. */
 const VARIABLE_BODY_BYTES_MAX = 512 * 1024;
 
 const path = "/v1/var/:path+";

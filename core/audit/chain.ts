@@ -1,4 +1,4 @@
-/** Returns the SHA-256 of a text in hexadecimal digits. */
+/** Returns the SHA-256 of a string in hexadecimal. */
 export type Digest = (text: string) => string;
 
 /** Identifies a line, and through its hash also all lines before it. */
@@ -11,7 +11,10 @@ export const CHAIN_START: ChainLink = { sequence: 0, hash: "0".repeat(64) };
 
 const LINE = /^(\{"sequence":(\d{1,15}),.*"previous":"([\da-f]{64})"),"hash":"([\da-f]{64})"\}$/s;
 
-/** The hash covers the text before it and not the values, so that no canonical form of JSON is needed. */
+/**
+ * Builds the line that follows `last`. Its hash covers the text of the line up to the hash, not the parsed values, so
+ * no canonical form of JSON is needed.
+ */
 export function chainLine(last: ChainLink, fields: object, digest: Digest): ChainLink & { readonly line: string } {
   const sequence = last.sequence + 1;
   const content = JSON.stringify({ sequence, ...fields, previous: last.hash }).slice(0, -1);

@@ -1,8 +1,11 @@
 const WINDOW_MS = 10 * 60_000;
-/** The suppressed denials of this many senders are counted separately in one line of the audit log. */
+/** The maximum number of senders whose suppressed denials are counted by name. The rest are counted as "others". */
 const NAMED_SENDERS_MAX = 10;
 
-/** Limits the denials that get a line within ten minutes, and counts the others. */
+/**
+ * Limits how many denied requests are written to the audit log in ten minutes, per sender and in total, and counts the
+ * rest.
+ */
 export class DenialBudget {
   readonly #limits: { readonly each: number; readonly all: number };
   readonly #used = new Map<string, number>();
@@ -14,7 +17,7 @@ export class DenialBudget {
     this.#limits = limits;
   }
 
-  /** Uses up one line of the budget, if there is one. */
+  /** Uses up one line of the budget. Returns false if none is left. */
   admits(sender: string, nowMs: number): boolean {
     if (nowMs >= this.#windowEndMs) this.#startWindow(nowMs);
     const used = this.#used.get(sender) ?? 0;

@@ -1,6 +1,6 @@
 import { CHAIN_START, type ChainLink, type Digest, linkOf } from "./chain.ts";
 
-/** `audit verify` lists this many problems. */
+/** `audit verify` lists at most this many problems. */
 const PROBLEMS_MAX = 100;
 
 const NOTICE = /^\{"sequence":\d+,"time":"[^"]*","event":"(pruned|lost|suppressed)","(?:through|count)":(\d+)/;
@@ -24,7 +24,7 @@ export class ChainVerifier {
   #omitted = 0;
   #hasAnchor = false;
 
-  /** `anchor` is a line that the log is known to have had. */
+  /** `anchor` identifies a line that the log is known to have contained. It reveals a truncated or rewritten log. */
   constructor(digest: Digest, anchor?: ChainLink) {
     this.#digest = digest;
     this.#anchor = anchor;

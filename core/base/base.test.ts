@@ -27,7 +27,7 @@ describe("crc32c", () => {
     expect(crc32c(new Uint8Array(32))).toBe(0x8a9136aa);
   });
 
-  test("gives the same checksum for a text in two parts as for the whole text", () => {
+  test("gives the same checksum for data in two parts as for the whole", () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 100 }), fc.nat(100), (bytes, cut) => {
         const at = Math.min(cut, bytes.length);
@@ -99,7 +99,7 @@ test("a misspelt name finds the nearest known name, and an unrelated name finds 
   expect(nearest("zebra", known)).toBeUndefined();
 });
 
-test("bytes are ordered like texts, and a prefix comes first", () => {
+test("bytes are ordered lexicographically, and a prefix comes first", () => {
   expect(compareBytes(utf8Encode("ab"), utf8Encode("abc"))).toBeLessThan(0);
   expect(compareBytes(utf8Encode("b"), utf8Encode("abc"))).toBeGreaterThan(0);
 });

@@ -37,7 +37,7 @@ export class FixedWidthWriter {
     this.#view.setUint32(at + 4, Math.floor(value / WORD), true);
   }
 
-  /** Writes a text of at most 255 bytes of UTF-8, preceded by its length in one byte. */
+  /** Writes a string of at most 255 bytes of UTF-8, preceded by its length in one byte. */
   text(value: string): void {
     if (value.length <= TEXT_BYTES_MAX && PRINTABLE_ASCII.test(value)) return this.#ascii(value);
     const encoded = utf8Encode(value);
@@ -47,7 +47,9 @@ export class FixedWidthWriter {
     this.#bytes.set(encoded, at);
   }
 
-  /** The encoder would create a buffer for each text, which costs more than this loop. */
+  /**
+   * Writes an ASCII string byte by byte. That is faster than `TextEncoder`, which allocates a buffer for each string.
+   */
   #ascii(value: string): void {
     this.u8(value.length);
     const at = this.#room(value.length);
@@ -79,7 +81,9 @@ export class FixedWidthWriter {
   }
 }
 
-/** Reads fields. If one of them does not fit, `isBroken` becomes true, and all values from then on are empty. */
+/**
+ * Reads fields. If one of them is truncated or invalid, `isBroken` becomes true, and all values from then on are empty.
+ */
 export class FixedWidthReader {
   readonly #bytes: Uint8Array;
   readonly #view: DataView;

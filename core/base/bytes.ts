@@ -1,7 +1,7 @@
 import { assert } from "./assert.ts";
 
 const encoder = new TextEncoder();
-/** By default, a byte order mark at the beginning would be dropped, and two different ids could become the same. */
+/** `ignoreBOM` keeps a leading byte order mark. By default it is dropped, so two different ids could decode alike. */
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 export function utf8Encode(text: string): Uint8Array {

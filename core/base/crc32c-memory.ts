@@ -36,7 +36,7 @@ const TABLES_BYTES = SLICES * TABLE_BYTES;
 /**
  * Allocates memory whose checksums are computed by WebAssembly, two to three times as fast as by JavaScript. Where
  * WebAssembly is missing or forbidden, the memory is plain. Each compiled block reserves gigabytes of address space, so
- * use this only for a few blocks that live long.
+ * use this only for a few long-lived blocks.
  */
 export function compiledMemory(length: number): ChecksumMemory {
   try {
@@ -135,7 +135,7 @@ function lookUpData(byte: number): Code {
 
 const lowByteTimesFour = code(i32(0xff), op.i32And, i32(2), op.i32Shl);
 
-/** Computes a byte times four: it shifts the byte to two bits above its place and masks the rest. */
+/** Extracts a byte of a word, multiplied by four: it shifts the byte to bits 2 to 9 and masks the rest. */
 function shiftedByte(word: number, byte: number): Code {
   return code(get(word), i64(8 * byte - 2), op.i64Shr, op.i32Wrap, i32(0x3fc), op.i32And);
 }

@@ -47,7 +47,7 @@ const [t0, t1, t2, t3, t4, t5, t6, t7, t8, t9, t10, t11, t12, t13, t14, t15] = c
 
 /**
  * Computes the CRC-32C of `bytes` from `start` up to `end`. To continue a checksum, pass the previous result as `seed`.
- * To bind a checksum to a place, pass any 32-bit value.
+ * Any other 32-bit seed also works, for example to make the checksum depend on where the data is stored.
  *
  * The loop takes sixteen bytes a step. It extends the "slicing-by-8" algorithm of Kounavis and Berry (2005) to twice
  * the width.

@@ -5,8 +5,8 @@ export function slicesOf<T>(items: readonly T[], length: number): (readonly T[])
 }
 
 /**
- * Divides a list into parts whose sizes add up to at most `sizeMax`, in the same order. An item that is larger has a
- * part of its own.
+ * Divides a list into parts whose sizes add up to at most `sizeMax`, in the same order. An item larger than `sizeMax`
+ * gets a part of its own.
  */
 export function slicesWithin<T>(items: readonly T[], sizeOf: (item: T) => number, sizeMax: number): (readonly T[])[] {
   const parts: T[][] = [];

@@ -247,6 +247,7 @@ export class Canary {
     this.#limitHold();
   }
 
+  /** Starts a new window if the current one has been open for too long during the wait for approval. */
   #guard(callers: readonly CallerReading[]): void {
     if (this.#nowMs - this.#windowSinceMs >= GUARD_WINDOW_MS) this.#openWindow(callers);
   }

@@ -53,8 +53,8 @@ export function checkExtras(plan: Extended): Result<void> {
 }
 
 function gateMistake({ gates, steps }: Extended): string | undefined {
-  const strange = gates.find((percent) => !steps.includes(percent));
-  return strange === undefined ? undefined : `-gate: ${strange} is not one of the steps ${steps.join(", ")}`;
+  const unknown = gates.find((percent) => !steps.includes(percent));
+  return unknown === undefined ? undefined : `-gate: ${unknown} is not one of the steps ${steps.join(", ")}`;
 }
 
 function mirrorMistake({ mirrorPercent: percent }: Extended): string | undefined {
@@ -133,8 +133,8 @@ function hooksMistake({ webhooks }: Extended): string | undefined {
 function hookMistake(hook: Webhook): string | undefined {
   if (!isUrl(hook.url) && !isReference(hook.url))
     return "the URL must be env:NAME, file:PATH, or an http or https URL without a password";
-  const strange = hook.events.find((kind) => !noticeKinds.includes(kind));
-  if (strange !== undefined) return `events: ${JSON.stringify(strange)} is not one of ${noticeKinds.join(", ")}`;
+  const unknown = hook.events.find((kind) => !noticeKinds.includes(kind));
+  if (unknown !== undefined) return `events: ${JSON.stringify(unknown)} is not one of ${noticeKinds.join(", ")}`;
   if (hook.timeoutMs <= 0 || hook.timeoutMs > WEBHOOK_TIMEOUT_MAX_MS)
     return "timeout must be longer than 0s, and at most 60s";
   const isCount = Number.isInteger(hook.retries) && hook.retries >= 0 && hook.retries <= RETRIES_MAX;
@@ -144,15 +144,15 @@ function hookMistake(hook: Webhook): string | undefined {
 function headersMistake({ headers, secretHeaders }: Headers): string | undefined {
   const names = [...Object.keys(headers), ...Object.keys(secretHeaders)];
   if (names.length > HEADERS_MAX) return `there may be at most ${HEADERS_MAX} headers`;
-  const strange = names.find((name) => !isToken(name));
-  if (strange !== undefined) return `headers: ${JSON.stringify(strange)} cannot be the name of a header`;
+  const invalid = names.find((name) => !isToken(name));
+  if (invalid !== undefined) return `headers: ${JSON.stringify(invalid)} cannot be the name of a header`;
   if (!Object.values(headers).every((value) => isText(value, 4_096)))
     return "headers: the values must be printable ASCII text";
   const isKept = Object.values(secretHeaders).every(isReference);
   return isKept ? undefined : 'secret_headers: the values must say where the secret is: "env:NAME" or "file:PATH"';
 }
 
-/** Whether a text says where a secret is found (`env:NAME` or `file:PATH`), in place of the secret itself. */
+/** Whether a string says where a secret is found (`env:NAME` or `file:PATH`), instead of being the secret itself. */
 export function isReference(text: string): boolean {
   return /^(?:env:[A-Za-z_][A-Za-z0-9_]*|file:\/?[^\s].*)$/.test(text);
 }

@@ -6,8 +6,8 @@ export interface FurtherCheck {
   /** The time between two runs. Without it, the plan's interval applies. */
   readonly intervalMs?: number;
   /**
-   * The longest time that one run may take, at most the interval. Without it, a run may take ten seconds or the
-   * interval, whichever is shorter.
+   * The timeout of one run, which is at most the interval. Without it, a run may take ten seconds or the interval,
+   * whichever is shorter.
    */
   readonly timeoutMs?: number;
   /** The number of runs that may fail in the whole rollout; one more failure rolls it back. */
@@ -48,7 +48,7 @@ export interface Headers {
 
 const TIMEOUT_MS = 10_000;
 
-/** Returns the longest time that a run of the check may take; `usualMs` is the plan's interval. */
+/** Returns the timeout of one run of the check; `usualMs` is the plan's interval. */
 export function checkTimeoutMs({ timeoutMs, intervalMs }: FurtherCheck, usualMs: number): number {
   return timeoutMs ?? Math.min(TIMEOUT_MS, intervalMs ?? usualMs);
 }

@@ -33,8 +33,8 @@ export function outcomeOfStatus(status: number, wanted: number): CheckOutcome {
 }
 
 /**
- * Judges how a program ended: exit code 0 passes and 1 fails. Any other end says nothing about the new version and is
- * inconclusive. `said` is the last line of the program's output.
+ * Judges how a program exited: exit code 0 passes and 1 fails. Any other code, or a signal, says nothing about the new
+ * version and is inconclusive. `said` is the last line of the program's output.
  */
 export function outcomeOfExit(code: number | null, signal: string | null, said: string): CheckOutcome {
   const ended = code === null ? `ended by ${signal ?? "a signal"}` : `exit code ${code}`;

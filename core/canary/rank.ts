@@ -9,8 +9,7 @@ import { countOf, type Histogram, quantileOf } from "./histogram.ts";
  */
 
 /**
- * The new version may take 1.4 times as long as stable. That is halfway, as a ratio, between equally long and twice as
- * long.
+ * The new version may take 1.4 times as long as stable. That is the geometric mean of equally long and twice as long.
  */
 const TOLERATED_RATIO = 1.4;
 /**

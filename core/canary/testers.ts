@@ -22,7 +22,7 @@ export function parseTester(text: string): Result<Tester> {
   return ok({ kind: kind as Tester["kind"], name, ...(value !== undefined && { value }) });
 }
 
-/** Whether a text can be the name of a header or a cookie (a `token` in RFC 9110, section 5.6.2). */
+/** Whether a string can be the name of a header or a cookie (a `token` in RFC 9110, section 5.6.2). */
 export function isToken(name: string): boolean {
   return /^[!#$%&'*+.^_`|~0-9A-Za-z-]{1,128}$/.test(name);
 }

@@ -11,7 +11,7 @@ import { ofRequests, percent, slower, tooManyErrors } from "./wording.ts";
 /** The result of checking a step, with the figures that it is based on. */
 export interface StepCheck {
   readonly verdict: Verdict;
-  /** The reason for the verdict, as a text for people. */
+  /** The reason for the verdict, in human-readable form. */
   readonly reason: string;
   readonly canary: Samples;
   readonly stable: Samples;
@@ -36,8 +36,8 @@ const CALLERS_SHOWN = 3;
 /** If stable gave at least this many answers in the window, its latencies from earlier steps are left out. */
 const STABLE_ENOUGH = 20;
 /**
- * The bounds for the share of answers that are slower than `maxP99Ms`. A share of 2 % breaks the limit; half a per cent
- * keeps it.
+ * The bounds for the share of answers that are slower than `maxP99Ms`. A share of 2 % breaks the limit; a share of
+ * 0.5 % meets it.
  */
 const P99_BOUNDS = { good: 0.005, goodAtMost: 0.005, bad: 0.02 };
 

@@ -133,7 +133,7 @@ class VersionCount {
   readonly #first: VersionReading;
   #last: VersionReading;
   #lastMs: number;
-  /** The number of started attempts at each reading, as far back as an answer can take. */
+  /** The number of started attempts at each reading of the last `NORMAL_MAX_MS`. */
   #starts: readonly { readonly atMs: number; readonly started: number }[];
   answered = emptyTally;
 
@@ -157,7 +157,7 @@ class VersionCount {
   }
 
   /**
-   * Returns the counts, with unanswered requests as errors. These are requests that the callers gave up, and requests
+   * Returns the counts, with unanswered requests as errors. These are requests that the callers abandoned, and requests
    * that have been waiting longer than `normalMs`.
    */
   tally(normalMs: number): Tally {

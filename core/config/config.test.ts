@@ -23,7 +23,7 @@ test("plugins and their settings may have any name", () => {
   );
 });
 
-test("durations, numbers and booleans may be written as texts", () => {
+test("durations, numbers and booleans may be written as strings", () => {
   const text =
     'client {\n  max_kill_timeout = "45s"\n  gc_max_allocs = "7"\n  enabled = "true"\n  gc_disk_usage_threshold = 80.5\n}\n';
   expect(settings(text).client).toEqual({

@@ -101,7 +101,7 @@ class Reader {
     return plainValue(this.#evaluator.evaluate(attribute.expression, emptyScope));
   }
 
-  /** Converts a value to the type of its key. Older files write numbers and booleans as texts, which is allowed. */
+  /** Converts a value to the type of its key. Older files write numbers and booleans as strings, which is allowed. */
   #convert(value: Plain, key: Key, attribute: Attribute, path: string): unknown {
     switch (key.kind) {
       case "text":

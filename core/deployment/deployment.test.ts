@@ -4,7 +4,7 @@ import { empty } from "#core/schema";
 import { RolloutWorld, sampleGroup, sampleJob, sampleTask } from "#test/support";
 
 /**
- * Creates a service job with this number of instances. `text` is an argument of its task, so another text needs new
+ * Creates a service job with this number of instances. `text` is an argument of its task, so changing it replaces the
  * instances.
  */
 function web(text: string, count: number, update: Partial<UpdateStrategy> = {}): Job {

@@ -8,7 +8,7 @@ import { failing, nextStep, type Step } from "./next-step.ts";
 /** The time that nodes have to report to a new leader before it ends a deployment because of its deadline. */
 const GRACE_MS = 30_000;
 const RETRY_MS = 1000;
-/** Deadlines may be this much further ahead than the clock allows, because the clocks of servers differ a little. */
+/** The tolerance before a deadline counts as too far in the future. The clocks of servers differ a little. */
 const AHEAD_MAX_MS = 60_000;
 
 /** A command that ends or promotes a deployment. */

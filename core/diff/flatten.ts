@@ -2,7 +2,7 @@ import type { Field, Struct } from "#core/schema";
 import { wireName } from "#core/wire";
 
 /**
- * The plain fields of a noun as texts, by their names in the API. Entries of a map are named like `Meta[key]`. Fields
+ * The plain fields of a noun as strings, by their names in the API. Entries of a map are named like `Meta[key]`. Fields
  * that were not set are missing.
  */
 export type Flat = ReadonlyMap<string, string>;
@@ -12,7 +12,7 @@ const empty: Flat = new Map();
 export interface FlattenOptions {
   /** These fields are left out because readers do not need them. Indexes are an example. */
   readonly omitted?: ReadonlySet<string>;
-  /** These lists of texts are shown as one field. */
+  /** These lists of strings are shown as one field. */
   readonly joined?: ReadonlySet<string>;
   /** These fields are shown as `nil` when they are absent. */
   readonly shownNil?: ReadonlySet<string>;

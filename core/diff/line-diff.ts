@@ -91,7 +91,7 @@ function furthest(reach: Int32Array, diagonal: number, round: number): number {
   return comesFromAbove(reach, diagonal, round) ? at(reach, diagonal + 1, round) : at(reach, diagonal - 1, round) + 1;
 }
 
-/** Splits a text into lines. If the last line has no line break, it says so in the words of `diff`. */
+/** Splits a text into lines. If the last line has no line break, the marker that `diff` prints for this is appended. */
 function linesOf(text: string): string[] {
   const lines = text.split("\n");
   const last = lines.pop() as string;

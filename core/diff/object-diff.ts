@@ -11,7 +11,9 @@ export interface View extends FlattenOptions {
   readonly parts: readonly Part[];
 }
 
-/** A field that is not plain: an object, several objects, a list of texts, or a value without a declared structure. */
+/**
+ * A field that is not plain: an object, several objects, a list of strings, or a value without a declared structure.
+ */
 export type Part =
   | {
       readonly as: "one";
@@ -96,7 +98,7 @@ function items(value: unknown): readonly Value[] {
 }
 
 function setDiffs(view: View, old: readonly Value[], current: readonly Value[]): ObjectDiff[] {
-  // The items are compared as texts, because a list may have thousands of them.
+  // The items are encoded as strings and looked up in sets, because a list may have thousands of them.
   const [before, after] = [old.map(encodeValue), current.map(encodeValue)];
   const [known, wanted] = [new Set(before), new Set(after)];
   const gone = old.filter((_, at) => !wanted.has(before[at] as string));
@@ -143,7 +145,7 @@ function mapDiffs(view: View, old: Value, current: Value): ObjectDiff[] {
   );
 }
 
-/** Compares two lists of texts regardless of their order. With `contextual`, unchanged texts are included. */
+/** Compares two lists of strings regardless of their order. With `contextual`, unchanged strings are included. */
 export function textsDiff(
   name: string,
   old: readonly string[] | null,

@@ -50,8 +50,8 @@ export function nextCheckMs(check: Check, state: CheckState, nowMs: number): num
 }
 
 /**
- * Applies an answer. `upMs` is the time for which all tasks that the check may restart have been running. It is
- * undefined if one of them does not run. A failure then does not count towards a restart.
+ * Applies an answer. `upMs` is how long all tasks that the check may restart have been running. It is undefined if one
+ * of them is not running, in which case a failure does not count towards a restart.
  */
 export function afterAnswer(
   check: Check,

@@ -86,7 +86,7 @@ describe("the state of a check", () => {
     services: [serviceWith(httpCheck({ checkRestart: empty(CheckRestart, { limit: 2, graceNs: 5 * SECOND_NS }) }))],
   }) as [Check];
 
-  /** Applies answers at these times. Each is `ok` or a reason; the tasks run since time 0. */
+  /** Applies answers at these times. Each is `ok` or the reason for a failure. The tasks started at time 0. */
   function play(...answers: readonly Answer[]): CheckState {
     return answers.reduce(
       (state, [atMs, output]) =>
@@ -121,7 +121,7 @@ describe("the state of a check", () => {
     expect(play([0, "ok"], [10_000, "500"], [20_000, "ok"]).passingSinceMs).toBe(20_000);
   });
 
-  test("asks for a restart after so many failures in a row that the limit is reached", () => {
+  test("asks for a restart when consecutive failures reach the limit", () => {
     const due = (...answers: readonly Answer[]) => isRestartDue(check, play(...answers));
     expect(due([0, "ok"], [10_000, "500"])).toBe(false);
     expect(due([0, "ok"], [10_000, "500"], [20_000, "500"])).toBe(true);

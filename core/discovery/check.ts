@@ -20,7 +20,7 @@ export type Probe =
 export interface CheckRestartRules {
   readonly limit: number;
   readonly graceMs: number;
-  /** The tasks to restart. Without any, these are the main tasks. */
+  /** The tasks to restart. An empty list means the main tasks. */
   readonly tasks: readonly string[];
 }
 

@@ -35,7 +35,7 @@ function offered(group: Partial<TaskGroup>, serving: Serving, known: Partial<All
 describe("an offered service", () => {
   const everything: Serving = { group: true, tasks: ["main"] };
 
-  test("has the address of its port, and its texts are resolved for its group or task", () => {
+  test("has the address of its port, and its name and tags are interpolated for its group or task", () => {
     const services = [native({ name: "web-${OWNER}", tags: ["of-${OWNER}"] })];
     expect(offered({ services, tasks: [sampleTask({ services })] }, everything)).toMatchObject([
       { key: "group-web-web-group-http", name: "web-group", tags: ["of-group"], address: "10.0.0.1", port: 20_000 },

@@ -23,7 +23,7 @@ export interface DnsQuestion {
 /** The fields of a service instance that DNS answers need. */
 export type DnsInstance = Pick<ServiceRegistration, "address" | "port" | "tags" | "notReady">;
 
-/** The largest number of instances in an answer. */
+/** The maximum number of instances in an answer. */
 export const DNS_INSTANCES_MAX = 256;
 
 const REFUSED: DnsAnswer = { status: "refused", records: [], additional: [] };

@@ -4,7 +4,7 @@ export type DnsName =
   | { readonly kind: "service"; readonly namespace: string; readonly service: string; readonly tag: string }
   /** An address that is written as a name, because SRV records can only point to names. */
   | { readonly kind: "address"; readonly address: string }
-  /** The domain itself, or a name that only leads to others. */
+  /** The domain itself, or a name such as `service` that has no records but has names below it. */
   | { readonly kind: "empty" }
   /** There is no such name. */
   | { readonly kind: "unknown" };

@@ -28,7 +28,7 @@ export interface OfferedFrom {
   readonly network?: AllocNetworkStatus | undefined;
   /** The addresses that drivers have given to tasks, by the names of the tasks. */
   readonly driverAddresses?: ReadonlyMap<string, DriverAddress | undefined>;
-  /** Replaces references such as `${NOMAD_ALLOC_INDEX}` in a text of this owner's services. */
+  /** Replaces references such as `${NOMAD_ALLOC_INDEX}` in a string that belongs to one of this owner's services. */
   readonly resolve: (text: string, owner: ServiceOwner) => string;
 }
 
@@ -99,7 +99,10 @@ function placeAt(address: string, port: number | undefined): Place | undefined {
   return port === undefined ? undefined : { address, port };
 }
 
-/** Returns undefined if the node's address is meant. That is also the address of a task that has no other network. */
+/**
+ * Returns the address inside the container or the group's network, if `mode` asks for it. Returns undefined if the
+ * node's address applies, as it does for a task without a network of its own.
+ */
 function innerAddress(mode: string, owner: ServiceOwner, from: OfferedFrom): DriverAddress | undefined {
   if (mode !== "driver" && !mode.startsWith("alloc")) return undefined;
   const ofDriver = mode === "driver" ? from.driverAddresses?.get(owner ?? "") : undefined;

@@ -13,8 +13,8 @@ const NOTHING: Serving = { group: false, tasks: [] };
 
 /**
  * Decides which services answer. Those of a task answer while it runs. Those of the group answer from the time when all
- * main tasks have started, and also while one of them is restarted. All end as soon as the allocation is stopped, so
- * that callers have its shutdown delay to notice. Paused tasks do not count.
+ * main tasks have started, and also while one of them is restarted. All are withdrawn as soon as the allocation is told
+ * to stop, so that callers can notice during its shutdown delay. Paused tasks do not count.
  */
 export function servingNow(machine: Pick<AllocMachine, "isStopping" | "tasks">): Serving {
   const tasks = [...machine.tasks];

@@ -7,9 +7,14 @@ import { movesOf, nodeStep } from "./next-moves.ts";
 /** All draining nodes are looked at again after this time, because some decisions depend only on the time. */
 const LOOK_AGAIN_MS = 5000;
 const RETRY_MS = 1000;
-/** The most allocations that are told to move with one log entry, because an entry is applied without a pause. */
+/**
+ * The maximum number of allocations that one log entry marks for migration. Applying an entry blocks the event loop.
+ */
 const MOVES_PER_ENTRY = 250;
-/** A tick stops after nodes with this many allocations, and again after jobs with as many. The others wait for the next. */
+/**
+ * The maximum number of allocations that a tick looks at, counted separately for nodes and for jobs. The remaining
+ * nodes and jobs wait for the next tick.
+ */
 const ALLOCATIONS_PER_TICK_MAX = 5000;
 
 type DrainCommand = Extract<Command, { name: "drainCompletion" | "drainDeadline" | "allocationMigration" }>;
@@ -24,7 +29,7 @@ export class Drainer {
   readonly #nodes = new Set<string>();
   /** The services that have had allocations on draining nodes. */
   readonly #services = new Set<JobCounts>();
-  /** Holds those services that have changed and must be looked at again. */
+  /** The services that have changed and must be looked at again. */
   readonly #jobs = new Set<JobCounts>();
   /** The deadlines that must be corrected before anything else happens on their nodes, by the id of the node. */
   readonly #misdated = new Map<string, { readonly fromMs: number; readonly toMs: number }>();
@@ -104,8 +109,8 @@ export class Drainer {
   }
 
   /**
-   * Creates the commands that let these allocations move. Each has an evaluation for each of its jobs, because the
-   * scheduler may process it before the next command is written.
+   * Creates the commands that mark these allocations for migration. Every command carries its own evaluation for each
+   * of its jobs, because the evaluation of an earlier command may have been processed already.
    */
   #moves(store: Store, leaving: ReadonlySet<number>, nowMs: number): DrainCommand[] {
     const { allocations } = store;

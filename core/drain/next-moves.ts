@@ -38,11 +38,11 @@ function isOverdue({ drainStrategy }: Node, nowMs: number): boolean {
 
 /** The facts about a group's live allocations that a drain needs. */
 interface GroupState {
-  /** The number of allocations that do their work and will stay for now. */
+  /** The number of working allocations that are not migrating yet. */
   working: number;
-  /** Allocations on draining nodes that do their work. */
+  /** The working allocations on draining nodes. */
   readonly movable: number[];
-  /** Allocations on draining nodes that do not work, so that nothing is lost if they leave. */
+  /** The unhealthy allocations on draining nodes. Nothing is lost if they leave at once. */
   readonly broken: number[];
 }
 

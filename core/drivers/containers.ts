@@ -152,7 +152,7 @@ export const containerPlugin = {
   oom_score_adj: setting.ignored,
   recover_stopped: setting.ignored,
   windows_allow_insecure_container_admin: setting.ignored,
-  /** Ignoring this could run the tasks of a rootless Podman as root. */
+  /** This key is refused, because ignoring it could run the tasks of a rootless Podman as root. */
   socket: setting.unsupported,
   gc: block({
     image: bool(true),

@@ -13,7 +13,10 @@ export const isolationTask = {
 export const isolationPlugin = {
   default_pid_mode: setting.oneOf("private", "host"),
   default_ipc_mode: setting.oneOf("private", "host"),
-  /** In the node's PID namespace, a task can reach the files of all other tasks of its user through /proc. */
+  /**
+   * Host modes are off by default: in the node's PID namespace, a task can reach the files of all other tasks of its
+   * user through /proc.
+   */
   allow_host_modes: setting.bool(),
   /** None of the default capabilities lets a task become root or open the files of other users. */
   allow_caps: setting.texts(["audit_write", "net_bind_service", "sys_chroot"]),
@@ -55,6 +58,6 @@ export const qemuPlugin = {
   image_paths: setting.texts(),
   args_allowlist: setting.texts(),
   emulators_allowlist: setting.texts(),
-  /** Machines that need devices of the node, such as tap interfaces, cannot run in isolation. */
+  /** Switch this off for virtual machines that need devices of the node, such as tap interfaces. */
   isolate: setting.bool(true),
 };

@@ -140,7 +140,7 @@ export function ignoredSettings(declared: DeclaredSettings, body: Body): string[
 const isAbsoluteOrEmpty = (value: unknown): value is string =>
   typeof value === "string" && (value === "" || value.startsWith("/"));
 
-/** The kinds of settings. Numbers and booleans may be written as texts, because interpolation produces texts. */
+/** The kinds of settings. Numbers and booleans may be written as strings, because interpolation produces strings. */
 export const setting = {
   text: (fallback = ""): Setting<string> => converted("a string", fallback, asText),
   texts: (fallback: readonly string[] = []) => converted("a list of strings", fallback, asTexts),

@@ -35,7 +35,7 @@ export function refuseTaskSettings(driver: string, config: Readonly<Record<strin
   return wrong.length > 0 ? wrong : refusalsOf(Object.keys(declared));
 }
 
-/** A value with `${…}` passes, because only the node can know what it will be. */
+/** Returns the error message for one key, if any. A value with `${…}` passes, because only the node can resolve it. */
 function refuseSetting(driver: string, declared: DeclaredSettings, key: string, value: unknown): string | undefined {
   const read = ownMember(declared, key)?.(value ?? undefined, key);
   if (read === undefined) return unknownSetting(driver, declared, key);

@@ -6,9 +6,11 @@ import { eventFilter, type Interest, wantsAllocations } from "./interest.ts";
 
 const SUBSCRIBERS_MAX = 1024;
 const SUBSCRIBERS_PER_OWNER_MAX = 64;
-/** The limit applies to the history, and to the unread events of each subscriber. */
+/** The maximum number of events in the history, and of unread events per subscriber. */
 const EVENTS_MAX = 20_000;
-/** While nobody subscribes to allocations, only so many of their changes in each minute are copied for the history. */
+/**
+ * While nobody subscribes to allocations, at most this many allocation changes per minute are copied for the history.
+ */
 const UNWATCHED_COPIES_MAX = 200;
 const MINUTE_MS = 60_000;
 
@@ -106,7 +108,7 @@ export class EventBroker {
   unsubscribe(subscription: Subscription): void {
     if (!this.#subscriptions.delete(subscription) || !wantsAllocations(subscription.interest)) return;
     this.#allocationReaders--;
-    // The subscriber may be about to resume after a broken connection.
+    // Keep copying for a minute, because the subscriber may be about to resume after a broken connection.
     this.#refill(EVENTS_MAX);
   }
 
@@ -114,7 +116,7 @@ export class EventBroker {
     for (const subscription of this.#subscriptions) subscription.end(reason);
   }
 
-  /** A snapshot skips events, so neither open streams nor the history could go on without a gap. */
+  /** Ends all streams and clears the history. Restoring a snapshot skips events, so both would have a gap. */
   stateReplaced(): void {
     this.#history.length = this.#historyCount = 0;
     this.endStreams("a snapshot has replaced the state of this server");

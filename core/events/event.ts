@@ -5,7 +5,7 @@ export interface RegionEvent {
   readonly key: string;
   readonly namespace: string;
   readonly filterKeys: readonly string[] | null;
-  /** Most events are never read, so their JSON is made on demand. */
+  /** Returns the changed object as JSON. It is built on demand, because most events are never read. */
   readonly payload: () => string;
 }
 
@@ -15,7 +15,7 @@ export interface EventBatch {
   readonly events: readonly RegionEvent[];
 }
 
-/** Returns the line of a batch in parts, because a batch may contain thousands of allocations. */
+/** Yields the JSON line of a batch in parts, because a batch may contain thousands of allocations. */
 export function* batchParts({ index, events }: EventBatch): Generator<string> {
   for (const [at, { topic, type, key, namespace, filterKeys, payload }] of events.entries()) {
     const head = JSON.stringify({

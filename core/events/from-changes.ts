@@ -24,7 +24,9 @@ import type { RegionEvent } from "./event.ts";
 
 type Change = ChangeSet["rows"][number];
 
-/** Nomad leaves these out of events. They cannot match inside a string, because quotes are escaped there. */
+/**
+ * Matches the empty fields that Nomad leaves out of events. It cannot match inside a string, where quotes are escaped.
+ */
 const OMITTED_FIELDS = /,"(?:(?:Job|TaskStates|NetworkStatus)":null|ClientDescription":"")/g;
 
 /** As in Nomad, the type of most events names the log entry that caused them, and not the object. */
@@ -179,7 +181,10 @@ const topics: Readonly<Partial<Record<TableName, Describe>>> = {
   }),
 };
 
-/** These events only refer to rows, which never change. An entry may write a row twice, which makes one event. */
+/**
+ * Creates the events for changed rows. Row objects are immutable, so the events need no copies. A row that an entry
+ * writes twice gets one event.
+ */
 export function rowEvents({ rows, command }: ChangeSet, store: Store): RegionEvent[] {
   const events = new Map<string, RegionEvent>();
   for (const change of rows) {
@@ -189,7 +194,7 @@ export function rowEvents({ rows, command }: ChangeSet, store: Store): RegionEve
   return [...events.values()];
 }
 
-/** Allocations and their services are changed in place, so these events need copies. */
+/** Creates the events for allocations and their services. Both are changed in place, so the events hold copies. */
 export function allocationEvents({ rows, allocations, command }: ChangeSet, store: Store): RegionEvent[] {
   const type = typeOfCommand.get(command) ?? "AllocationUpdateDesiredStatus";
   const slots = [...new Set(allocations.map(({ slot }) => slot))].filter((slot) => store.allocations.isUsedAt(slot));

@@ -35,7 +35,7 @@ export function parseTopics(values: readonly string[]): Result<Interest["topics"
   );
 }
 
-/** Returns a topic of which the subscriber could never read an event. */
+/** Returns the first requested topic whose events the subscriber may never read, if any. */
 export function forbiddenTopic({ topics, namespace, permissions }: Interest): string | undefined {
   const isOpen = (topic: string): boolean => {
     if (topic === ANY) return ["Node", ...capabilityOfTopic.keys()].some(isOpen);
@@ -47,7 +47,10 @@ export function forbiddenTopic({ topics, namespace, permissions }: Interest): st
   return topics.find(({ topic }) => !isOpen(topic))?.topic;
 }
 
-/** Each event is checked on its own, so no wildcard widens what a token may read (CVE-2025-0937). */
+/**
+ * Returns a test for whether a subscriber wants an event and may read it. Permissions are checked for each event, so no
+ * wildcard widens what a token may read (CVE-2025-0937).
+ */
 export function eventFilter({ topics, namespace, permissions }: Interest): (event: RegionEvent) => boolean {
   const keysOfTopic = new Map<string, Set<string>>();
   for (const { topic, key } of topics) keysOfTopic.set(topic, (keysOfTopic.get(topic) ?? new Set<string>()).add(key));

@@ -119,7 +119,7 @@ function isWanted(value: unknown, { isWanted: decides }: Row): boolean {
   return value !== "" && value !== 0 && value !== false;
 }
 
-/** Returns the label of a map's item, or the value of an argument that is a text. */
+/** Returns the label of a map's item, or the value of an argument that is a string. */
 function titleOf(item: unknown, key: string | number | undefined): string {
   if (typeof key === "string") return ` ${JSON.stringify(key)}`;
   return typeof item === "string" && key === undefined ? ` = ${JSON.stringify(item)}` : "";

@@ -12,7 +12,9 @@ export interface Row {
    * job runs and the block has no effect.
    */
   readonly effect: "fails" | "ignored";
-  /** Says whether this value asks for the feature. By default, every value does except false, 0 and the empty text. */
+  /**
+   * Says whether this value asks for the feature. By default, every value does except false, 0 and the empty string.
+   */
   readonly isWanted?: (value: never) => boolean;
   /**
    * Says what this version lacks and what to do instead, where the name of the block does not say it. The text

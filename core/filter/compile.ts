@@ -7,7 +7,7 @@ import { type Expression, FilterFault, Parser, type Selector } from "./syntax.ts
 const LENGTH_MAX = 8192;
 /** The step limit for one row. An expression may have hundreds of patterns, and a row is tested synchronously. */
 const ROW_STEPS_MAX = 200_000;
-/** The largest size of all compiled patterns of an expression together. Compiling larger ones would take too long. */
+/** The maximum total size of the compiled patterns of an expression. Compiling more would take too long. */
 const PATTERNS_SIZE_MAX = 50_000;
 /** The work that equals one pattern step: characters compared, characters written as JSON, or items visited. */
 const COMPARED_PER_STEP = 400;
@@ -31,7 +31,7 @@ interface Selected {
   readonly read: Read;
 }
 
-/** Counts the work for one row. A step is one instruction of a pattern for one character of a text. */
+/** Counts the work for one row. A step is one instruction of a pattern for one character of a string. */
 class Work {
   #stepsLeft = 0;
   #patternsSize = 0;
@@ -144,7 +144,7 @@ function compileTest(context: Context, { selector, ...wanted }: Expression & { r
   };
 }
 
-/** A test needs the name of its field for messages, and counts the work for the present row. */
+/** The name of the tested field, for messages, and the work counter of the current row. */
 interface Tested {
   readonly name: string;
   readonly work: Work;

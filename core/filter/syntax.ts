@@ -8,7 +8,7 @@ export type Expression =
   | { readonly kind: "not"; readonly part: Expression }
   | { readonly kind: "test"; readonly selector: Selector; readonly operator: Operator; readonly value: string };
 
-/** Is thrown to abort parsing, with the message for the caller. */
+/** Aborts parsing. Its message is shown to the caller. */
 export class FilterFault extends Error {}
 
 const DEPTH_MAX = 50;
@@ -20,10 +20,10 @@ const SPACES = /[ \t\r\n]+/y;
 const operators = ['"!="', '"=="', '"contains"', '"in"', '"is"', '"matches"', '"not"', SPACE];
 const values = ['"\\""', '"`"', "[-0-9]", "[a-zA-Z]", SPACE];
 
-/** A word, number or quoted text at the beginning of a test. */
+/** A word, number or quoted string at the beginning of a test. */
 interface Operand {
   readonly text: string;
-  /** Undefined for numbers and quoted texts, which cannot name a field. */
+  /** Undefined for numbers and quoted strings, which cannot name a field. */
   readonly selector: Selector | undefined;
 }
 

@@ -3,9 +3,11 @@ import { AdmissionPolicy } from "#core/model";
 import { struct, text } from "#core/schema";
 import type { Applying, Outcome } from "./outcome.ts";
 
-/** A region may have this many admission policies. */
+/** A region may have at most this many admission policies. */
 const ADMISSION_POLICIES_MAX = 100;
-/** All admission policies together may have this many characters. Compiling them then takes about one second. */
+/**
+ * All admission policies together may have at most this many characters. Compiling that much takes about one second.
+ */
 const TOTAL_LENGTH_MAX = 128 * 1024;
 
 export const admissionCommandTypes = {

@@ -45,7 +45,7 @@ export function noteReturn(applying: Applying, slot: number): void {
   renewServices(applying, slot);
 }
 
-/** Marks the services of an allocation as changed, because they are ready only while its state is known. */
+/** Marks the services of an allocation as changed, because they count as not ready while it is unknown. */
 function renewServices({ store, index }: Applying, slot: number): void {
   const services = servicesAt(store.allocations, slot).map((service) => ({ ...service, modifyIndex: index }));
   store.services.set(slot, services, index);

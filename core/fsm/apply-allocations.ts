@@ -79,8 +79,8 @@ function applyStops(applying: Applying, stop: StopBatch): void {
 }
 
 /**
- * Records which evaluation will replace these broken allocations. Their time of modification stays, because the delay
- * before their replacement counts from it.
+ * Records which evaluation will replace these broken allocations. Their modify time is kept, because the reschedule
+ * delay counts from it.
  */
 function postpone(store: Store, slots: readonly number[], followupEvalId: string): void {
   const { allocations } = store;
@@ -93,8 +93,8 @@ function postpone(store: Store, slots: readonly number[], followupEvalId: string
 }
 
 /**
- * Lets allocations continue under another version of their job. A healthy one stays healthy, unless the new version
- * checks its services in a different way.
+ * Updates allocations in place to another version of their job. A healthy one stays healthy, unless the new version has
+ * different service checks.
  */
 function moveAll(applying: Applying, plan: PlanResult, job: Job): void {
   const { store, timeMs } = applying;
@@ -222,8 +222,8 @@ function nameSuccessor(store: Store, evicted: number, slot: number): void {
 }
 
 /**
- * Removes the failed predecessors that a new allocation no longer remembers. Otherwise, a job that fails every few
- * seconds would fill the state until the next garbage collection.
+ * Deletes the failed predecessors that have dropped out of a new allocation's reschedule history. Otherwise, a job that
+ * fails every few seconds would fill the state until the next garbage collection.
  */
 function forgetOldest(store: Store, previous: number, { events }: RescheduleTracker): void {
   const remembered = new Set((events ?? []).map(({ prevAllocId }) => prevAllocId));
@@ -268,8 +268,8 @@ function applyReport(applying: Applying, node: number, report: AllocationReport)
   if (before === "unknown") noteReturn(applying, slot);
   const desired = isWorkRecovered(store, slot, report) ? "run" : allocations.desiredAt(slot);
   applying.countHealth(slot, -1);
-  // A node repeats its reports after a restart. The time of a failure must not change, because attempts are counted
-  // from it.
+  // A node repeats its reports after a restart. The time of a failure must not change, because reschedule attempts are
+  // timed from it.
   const isRepeated = before === "failed" && report.clientStatus === "failed";
   const changeTimeMs = isRepeated ? allocations.columns.modifyTimeMs.get(slot) : timeMs;
   store.setAllocationStatuses(slot, "client", { desired, client: report.clientStatus, timeMs: changeTimeMs });
@@ -291,8 +291,8 @@ function isWorkRecovered({ allocations }: Store, slot: number, { clientStatus }:
 
 /**
  * Returns the health that a report states or implies. A node reports no health for an allocation whose tasks could not
- * even start, or whose health is decided by hand, but a deployment must not wait for one that has failed. The tasks of
- * an allocation that the servers have stopped end too, which says nothing about its health.
+ * even start, or whose health is decided by hand, but a deployment must not wait for one that has failed. An allocation
+ * that the servers have stopped gets no verdict, because its tasks exit whether it is healthy or not.
  */
 function healthOf({ allocations }: Store, slot: number, { clientStatus, isHealthy }: AllocationReport): boolean | null {
   if (allocations.desiredAt(slot) !== "run") return null;

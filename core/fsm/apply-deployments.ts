@@ -64,7 +64,7 @@ function withNewDeadlines(deployment: Deployment, timeMs: number): Deployment["t
 
 const verbs: Partial<Record<DeploymentStatus, string>> = { failed: "fail", paused: "pause", running: "pause" };
 
-/** Finds a deployment that is still going on. `what` completes the message for one that is over. */
+/** Finds a deployment that is still active. `what` completes the message for one that is over. */
 function activeDeployment(store: Store, id: string, what: string): Result<Deployment> {
   const deployment = store.deployments.get(id);
   if (!deployment) return err("invalid", "deployment not found");
@@ -94,8 +94,8 @@ export function applyDeploymentStatus(applying: Applying, command: DeploymentSta
 }
 
 /**
- * Registers an earlier version of the job again. The same entry ends the deployment, so that no crash can separate
- * them.
+ * Registers an earlier version of the job again. The same entry ends the deployment, so that a crash cannot leave one
+ * without the other.
  */
 function revert(
   applying: Applying,

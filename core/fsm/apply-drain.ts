@@ -10,7 +10,7 @@ import type { AllocationMigration, DrainCompletion, DrainDeadline, NodeDrain } f
 import type { Applying, Outcome } from "./outcome.ts";
 
 const YEAR_MS = 365 * 86_400_000;
-/** A longer deadline would lead to a date that cannot be written. */
+/** The maximum deadline of a drain. A much longer one would give a date that cannot be encoded. */
 const DEADLINE_MS_MAX = 100 * YEAR_MS;
 
 export function applyNodeDrain(applying: Applying, drain: NodeDrain): Result<Outcome> {

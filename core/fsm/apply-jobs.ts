@@ -38,8 +38,8 @@ function refuseByIndex({ enforceIndex, jobModifyIndex }: JobRegister, existing: 
 }
 
 /**
- * The namespace and the node pool existed when the request was checked, but may have been deleted before this entry of the
- * log. The job would then belong to nothing.
+ * Refuses a job whose namespace or node pool does not exist. Both existed when the request was checked, but an earlier
+ * log entry may have deleted them since.
  */
 function refuseByPlace({ namespaces, nodePools }: Store, { namespace, nodePool }: Job): string | undefined {
   if (namespace !== "default" && !namespaces.get(namespace))
@@ -159,7 +159,7 @@ export function applyJobDeregister(applying: Applying, command: JobDeregister): 
   return ok({ jobModifyIndex: index });
 }
 
-/** The nodes learn of this together with the stop of each allocation. */
+/** Marks the live allocations of a job to skip their shutdown delay. Nodes get the mark together with the stop. */
 function skipShutdownDelay(store: Store, { namespace, id }: Job): void {
   for (const slot of store.allocations.ofJob(namespace, id)) {
     if (!store.allocations.isLiveAt(slot)) continue;

@@ -23,7 +23,7 @@ function addRootKey(applying: Applying, { key, isFull }: RootKeyAdd): Result<Out
     return err("invalid", `the keyring is full: it holds ${ROOT_KEYS_MAX} keys`, {
       hint: "remove old keys with `drover operator root keyring remove`",
     });
-  // A prepublished key would later replace the new key, although it may have leaked together with the old one.
+  // Retire prepublished keys. They would later replace the new key, although they may have leaked with the old one.
   for (const waiting of earlier.filter(({ state }) => state === "prepublished"))
     change(applying, waiting.keyId, { state: "inactive", retireTimeMs: applying.timeMs });
   store.rootKeys.put({ ...key, state: "prepublished", createIndex: index, modifyIndex: index });
@@ -41,7 +41,10 @@ function activateRootKey(applying: Applying, { keyId }: RootKeyName): Result<Out
   return change(applying, keyId, { state: "active", activeTimeMs: timeMs, signsFromIndex: previous ? index : 0 });
 }
 
-/** A variable that was encrypted before the rotation can reach the log after the leader has last looked for such variables. */
+/**
+ * Marks a key as inactive if no data uses it any more. This is checked again here, because a variable that was
+ * encrypted before the rotation can reach the log after the leader's last scan.
+ */
 function finishRekeying(applying: Applying, { keyId }: RootKeyName): Result<Outcome> {
   const { store } = applying;
   const isFinished = store.rootKeys.get(keyId)?.state === "rekeying" && encryptedData(store, keyId) === undefined;

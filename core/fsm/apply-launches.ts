@@ -5,10 +5,10 @@ import { createChild } from "./children.ts";
 import type { DueLaunch, JobDispatch, PeriodicLaunches } from "./commands.ts";
 import type { Applying, Outcome } from "./outcome.ts";
 
-/** The largest payload of a dispatched job. */
+/** The maximum payload size of a dispatched job. */
 const PAYLOAD_BYTES_MAX = 16 * 1024;
 
-/** The most launches of one job that may wait for room. Further ones are skipped, because they would fill the state. */
+/** The maximum number of pending launches of one job. Further ones are skipped, because they would fill the state. */
 const PENDING_MAX = 100;
 
 /**

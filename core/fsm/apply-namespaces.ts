@@ -30,7 +30,10 @@ function choiceProblems(choice: Namespace["nodePoolConfiguration"]): string[] {
   return choice?.denied?.includes(fallback) ? [`the default ${JSON.stringify(fallback)} cannot be denied`] : [];
 }
 
-/** The command line writes "default" into a job that names no cluster, so another default would have no effect. */
+/**
+ * Checks the choice of Vault or Consul clusters. Only "default" may be the default: the command line writes that name
+ * into a job that names no cluster, so another default would have no effect.
+ */
 function clusterProblems(choice: Namespace["vaultConfiguration"]): string[] {
   return (choice?.default || "default") === "default"
     ? choiceProblems(choice)

@@ -62,7 +62,10 @@ export function putNodeEvaluations(applying: Applying, change: EvaluatedChange):
   if (change.evaluatedIndex > 0) evaluateOverlooked(applying, change);
 }
 
-/** Evaluates the allocations and system jobs that were still on their way through the log when the leader chose the evaluations. */
+/**
+ * Creates the evaluations that the leader missed: those for allocations and system jobs that were written after
+ * `evaluatedIndex`, when the leader had already chosen the evaluations for this node.
+ */
 function evaluateOverlooked(applying: Applying, { nodeId, evaluatedIndex }: EvaluatedChange): void {
   const { store, index, timeMs: nowMs } = applying;
   const { allocations, nodes } = store;
@@ -71,7 +74,7 @@ function evaluateOverlooked(applying: Applying, { nodeId, evaluatedIndex }: Eval
     .filter((slot) => allocations.columns.createIndex.get(slot) > evaluatedIndex)
     .flatMap((slot) => store.job(allocations.jobAt(slot).namespace, allocations.jobAt(slot).id) ?? []);
   const registered = store.systemJobs().filter((job) => job.jobModifyIndex > evaluatedIndex);
-  // All servers must compute the same ids, and no other entry may compute them too.
+  // Seeding with the index gives the same ids on all servers, and different ids for every entry.
   const random = new Prng(~index);
   for (const job of new Set([...placed, ...registered])) {
     const known = { nodeId, jobModifyIndex: job.jobModifyIndex };

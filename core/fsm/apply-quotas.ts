@@ -30,7 +30,10 @@ function quotaDelete({ store: { quotas } }: Applying, { name }: QuotaDelete): Re
   return ok({});
 }
 
-/** A change that does not grow is always allowed, so that locks keep working after a quota was lowered. */
+/**
+ * Refuses a variable that would exceed its quota. A change that does not enlarge the variable is always allowed, so
+ * that locks keep working after a quota was lowered.
+ */
 export function refuseVariable({ quotas, variables }: Store, variable: StoredVariable): Result<never> | undefined {
   const quota = quotas.of(variable.namespace);
   if (!quota) return undefined;

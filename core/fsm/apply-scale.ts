@@ -19,7 +19,8 @@ import type { Applying, Outcome } from "./outcome.ts";
 const EVENTS_MAX = 20;
 
 /**
- * The most bytes of events that are kept for a job. They are one row, and a snapshot cannot contain a very large row.
+ * The maximum total size of the events that are kept for a job. They are one row, and a snapshot cannot contain a very
+ * large row.
  */
 const EVENTS_BYTES_MAX = 4 * 1024 * 1024;
 
@@ -103,7 +104,7 @@ export function checkScale(store: Store, request: Scale): Result<{ readonly job:
   if (count !== null && count < 0) return refuse("scaling action count can't be negative", "Count");
   const job = store.job(namespace, jobId);
   if (!job) return err("not_found", `job ${JSON.stringify(jobId)} not found`);
-  // Dead jobs outlive their namespace, and no quota would limit them.
+  // A dead job can outlive its namespace. If it could be scaled up again, no quota would limit it.
   if (namespace !== "default" && !store.namespaces.get(namespace))
     return refuse(`job is in nonexistent namespace ${JSON.stringify(namespace)}`, "Namespace");
   if (jobModifyIndex !== 0 && jobModifyIndex !== job.jobModifyIndex) {

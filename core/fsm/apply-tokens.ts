@@ -7,7 +7,7 @@ import type { AclBootstrap, TokensDelete, TokensReencrypt } from "./token-comman
 const TOKENS_MAX = 250_000;
 const POLICIES_MAX = 10_000;
 const ROLES_MAX = 10_000;
-/** A further one-time token replaces the oldest one of the same token. */
+/** The maximum number of one-time tokens per ACL token. Another one replaces the oldest. */
 const ONE_TIME_SECRETS_MAX = 8;
 
 const KEY_IS_GONE = err("unavailable", "the key that encrypted the token was removed before the token was stored", {
@@ -84,7 +84,10 @@ function aclPolicyDelete({ store }: Applying, { name }: Pick<AclPolicy, "name">)
   return ok({});
 }
 
-/** An update has a create index. It must not bring back a role that was deleted in the meantime. */
+/**
+ * Creates a role if its `createIndex` is 0, and updates it otherwise. An update must not bring back a role that was
+ * deleted in the meantime.
+ */
 function rolePut({ store, index }: Applying, role: AclRole): Result<Outcome> {
   const isNew = role.createIndex === 0;
   if (!isNew && !store.roles.get(role.id)) return unknownRole();

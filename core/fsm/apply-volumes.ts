@@ -6,7 +6,7 @@ import { refuseVolume } from "./apply-quotas.ts";
 import type { Applying, Outcome } from "./outcome.ts";
 import type { VolumeKey, VolumePut } from "./volume-commands.ts";
 
-/** A node lists all its volumes in its registration, which must fit into a log entry. */
+/** The maximum number of volumes on a node. Its registration lists them all, and must fit into a log entry. */
 export const NODE_VOLUMES_MAX = 500;
 const USERS_NAMED_MAX = 20;
 
@@ -68,7 +68,7 @@ function confirm(applying: Applying, { volume, evaluations }: VolumePut): Result
   return ok({});
 }
 
-/** Begins a deletion. From now on, the scheduler gives the volume to nobody. */
+/** Begins a deletion. From now on, the scheduler places no allocation on the volume. */
 function retire(applying: Applying, { namespace, id }: VolumeKey): Result<Outcome> {
   const { store } = applying;
   const volume = store.volumes.get(namespace, id);

@@ -14,8 +14,8 @@ import type { Applying } from "./outcome.ts";
 import { emptySummary } from "./summary.ts";
 
 /**
- * Moves a child job from one status to another in the summary of its parent. The empty status means that it is not
- * there.
+ * Moves a child job from one status to another in the summary of its parent. The empty status stands for a child that
+ * does not exist yet, or no longer exists.
  */
 export function countChild({ store, index }: Applying, child: Job, from: Job["status"], to: Job["status"]): void {
   if (child.parentId === "" || from === to) return;

@@ -316,7 +316,7 @@ const dueLaunchFields = {
    */
   afterMs: int(4),
   evaluationId: text(5),
-  /** Launches the job for a user, whatever its schedule and its running instances are. */
+  /** Launches the job at a user's request, regardless of its schedule and its running instances. */
   isForced: bool(6),
 };
 export interface DueLaunch extends InferFields<typeof dueLaunchFields> {}

@@ -68,8 +68,8 @@ export function withStates(
 }
 
 /**
- * Returns the time by which a group must make progress if it has made some just now. The state contains only whole
- * milliseconds.
+ * Returns the time by which a group must make progress if it has made some just now. It is rounded up, because the
+ * state stores only whole milliseconds.
  */
 export function progressDeadlineMs({ progressDeadlineNs }: DeploymentState, timeMs: number): number {
   return progressDeadlineNs === 0 ? 0 : timeMs + Math.ceil(progressDeadlineNs / 1e6);

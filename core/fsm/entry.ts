@@ -41,8 +41,7 @@ export function encodeEntry(entry: Omit<LogEntry, "payload">, writePayload: (wri
 }
 
 /**
- * A log entry that reads its bytes on demand. Hardly anybody needs the request id, so its text is created only when
- * asked for.
+ * A log entry that reads its bytes on demand. The request id is rarely needed, so it is decoded only when asked for.
  */
 export class ReadEntry implements LogEntry {
   readonly type: number;

@@ -349,7 +349,7 @@ describe("the state machine", () => {
 describe("a snapshot", () => {
   const fileOf = (store: Store): Uint8Array => concatBytes([...persist(store)]);
 
-  function lived(): RegionBook {
+  function usedRegion(): RegionBook {
     const book = regionBook(
       [1, 2, 3].map((number) => sampleNode(number)),
       [
@@ -375,7 +375,7 @@ describe("a snapshot", () => {
   }
 
   test("restores the same state as a replay of the log", () => {
-    const book = lived();
+    const book = usedRegion();
     const restored = restore([fileOf(book.store)]);
     if (!restored.ok) throw new Error(restored.failure.message);
     expect(stateHash(restored.value)).toBe(stateHash(book.store));
@@ -384,13 +384,13 @@ describe("a snapshot", () => {
   });
 
   test("can be read in pieces of any length", () => {
-    const file = fileOf(lived().store);
+    const file = fileOf(usedRegion().store);
     const pieces = Array.from({ length: Math.ceil(file.length / 7) }, (_, at) => file.subarray(at * 7, at * 7 + 7));
     expect(restore(pieces).ok).toBe(true);
   });
 
   test("contains the state at the time when it was taken, no matter what changes before it is written", () => {
-    const book = lived();
+    const book = usedRegion();
     const before = fileOf(book.store);
     const taken = persist(book.store);
     book.register(sampleJob({ stop: true }));

@@ -15,7 +15,10 @@ export function setHealth(applying: Applying, slot: number, isHealthy: boolean):
   });
 }
 
-/** Lets the node of an allocation judge its health again. The caller updates the counts of its deployment. */
+/**
+ * Resets the health of an allocation to undecided, so that its node judges it again. The caller updates the counts of
+ * its deployment.
+ */
 export function forgetHealth({ store, index }: Applying, slot: number): void {
   const canary = store.controlAt(slot).deploymentStatus?.canary ?? false;
   store.setAllocationHealth(slot, "undecided");

@@ -22,7 +22,7 @@ const RootKeySigner: Struct<RootKeySigner, DraftFields<typeof rootKeySignerField
 );
 
 const rootKeyRewrapFields = { keyId: text(1), dataKey: ref(2, () => WrappedKey) };
-/** Stores a root key as another wrapping key has encrypted it. */
+/** Replaces the stored form of a root key with one that another wrapping key has encrypted. */
 export interface RootKeyRewrap extends InferFields<typeof rootKeyRewrapFields> {}
 const RootKeyRewrap: Struct<RootKeyRewrap, DraftFields<typeof rootKeyRewrapFields>> = struct(
   "RootKeyRewrap",

@@ -34,7 +34,10 @@ function addPart({ store }: Applying, { uploadId, position, data }: InferFields<
   return ok({});
 }
 
-/** A server that has loaded a snapshot in the middle of a restore has the parts, but has not decoded them yet. */
+/**
+ * Returns the reader that has decoded the parts so far. It is rebuilt if this server has loaded a snapshot of its own
+ * in the middle of a restore.
+ */
 function readerOf(restoration: Restoration): SnapshotReader {
   const known = readers.get(restoration);
   if (known) return known;
@@ -48,7 +51,7 @@ function finish(applying: Applying, upload: Upload): Result<Outcome> {
   if (restoration.uploadId !== upload.uploadId) return interrupted;
   const read = readerOf(restoration).finish();
   cancel(applying, upload);
-  // Newer servers accept this snapshot, so a server that merely refused it would differ from them.
+  // Stop this server. Newer servers accept the snapshot, so merely refusing it would make the states diverge.
   if (!read.ok && read.failure.code === "not_built")
     throw new FailureError({ ...read.failure, hint: "start a newer version of Drover" });
   return read.ok ? ok({ restored: continuing(read.value, applying) }) : read;

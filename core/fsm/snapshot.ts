@@ -223,15 +223,18 @@ export interface PersistedState extends Iterable<Uint8Array>, Disposable {}
 
 /**
  * Takes the current state for a snapshot. Its pieces are encoded only when they are read, which may take many turns of
- * the event loop. The file begins with a magic text, the version of the format, and the index. Blocks follow; each
- * consists of its length, the number of its section, its content, and a CRC-32C of the section number and the content.
- * A reader of format version n accepts n and n-1.
+ * the event loop. The file is a series of blocks. Each consists of its length, the number of its section, its content,
+ * and a CRC-32C of the section number and the content. The first block holds a magic string, the version of the format,
+ * the index and the id of the region. A reader of format version n accepts n and n-1.
  */
 export function persist(store: Store): PersistedState {
   return persistWith(store, store.restoration);
 }
 
-/** Leaves out the data about restores, which is valid only together with the log of this region. */
+/**
+ * Works like `persist`, but leaves out the data about restores, which is valid only together with the log of this
+ * region.
+ */
 export function persistForBackup(store: Store): PersistedState {
   return persistWith(store, noRestoration);
 }

@@ -1,6 +1,6 @@
 import type { Member } from "./member.ts";
 
-/** A change in the state of a member, as the service hears it. */
+/** A change in the state of a member, as it is reported to the service. */
 export type MemberNews = "join" | "update" | "leave" | "fail" | "reap";
 
 export type GossipEffect =

@@ -75,7 +75,7 @@ export class Gossip {
     return this.#pool.health.score;
   }
 
-  /** A number above every incarnation that was used so far. The service stores it for the next start. */
+  /** The current incarnation of this member. */
   get incarnation(): number {
     return this.#pool.incarnation;
   }
@@ -170,6 +170,7 @@ export class Gossip {
     this.#pool.sendPacket(address, [encodeMessage({ type: "suspect", name, incarnation, from: this.#pool.name })]);
   }
 
+  /** Answers an outdated accusation against this member by sending its current incarnation to the sender. */
   #answerOldNews(news: Suspect | Dead, from: string): void {
     if (news.name !== this.#pool.name || this.#pool.isLeaving || news.incarnation >= this.#pool.incarnation) return;
     this.#pool.sendPacket(from, [encodeMessage(aliveOf(this.#pool))]);
@@ -258,7 +259,9 @@ export class Gossip {
     for (const member of this.#pool.pick(gossipFanout, hears)) this.#pool.sendPacket(member.address, []);
   }
 
-  /** Contacts a failed member from time to time, so that the two halves of a divided network find each other again. */
+  /**
+   * Contacts a failed member from time to time, so that the two halves of a partitioned network find each other again.
+   */
   #reconnect(): void {
     const failed = this.#pool.pick(1, (member) => member.state === "failed")[0];
     this.#exchangeWith(failed?.address);

@@ -123,7 +123,7 @@ export function askSuspects(pool: Pool): void {
   }
 }
 
-/** Says goodbye on behalf of another member. That member is told too, so that it can refute this if it is alive. */
+/** Declares that another member has left. That member is told too, so that it can refute this if it is alive. */
 export function forceLeave(pool: Pool, name: string, prunes: boolean): void {
   const known = pool.members.get(name);
   if (known === undefined || name === pool.name) return;

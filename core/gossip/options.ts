@@ -85,15 +85,15 @@ export interface GossipOptions {
   /** The first key encrypts, and every key can decrypt. The list is empty without encryption. */
   readonly keys?: readonly Uint8Array[] | undefined;
   /**
-   * A number above every incarnation that this name has used, so that old news about it loses. The service keeps it on
-   * disk.
+   * A number above every incarnation that this name has used, so that it overrides old news about the name. The server
+   * passes the current time.
    */
   readonly incarnation?: number | undefined;
-  /** Rare decisions that a simulation forces on purpose. They are absent in production. */
+  /** Lets a simulation force rare code paths. It is absent in production. */
   readonly buggify?: Buggify | undefined;
 }
 
-/** The largest size of a datagram, without the headers of the network below it. */
+/** The maximum size of a datagram, not counting the UDP and IP headers. */
 export const PACKET_BYTES_MAX = 1_400;
 export const NAME_BYTES_MAX = 128;
 export const USER_EVENT_BYTES_MAX = 512;

@@ -30,8 +30,8 @@ interface Errand {
 
 const ERRANDS_MAX = 1_024;
 /**
- * The part of the probe's timeout after which a helper reports that it has no answer, so that the asker hears it in
- * time.
+ * The fraction of the probe's timeout after which a helper reports that it has no answer, so that the requester hears
+ * it in time.
  */
 const NACK_SHARE = 0.8;
 const SEQUENCE_MASK = 0xffff_ffff;

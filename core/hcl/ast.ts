@@ -23,7 +23,7 @@ export interface Literal extends Span {
   readonly value: Value;
 }
 
-/** A text with interpolations `${…}` and directives `%{…}`. A single interpolation keeps the type of its value. */
+/** A string with interpolations `${…}` and directives `%{…}`. A single interpolation keeps the type of its value. */
 export interface Template extends Span {
   readonly kind: "template";
   readonly parts: readonly TemplatePart[];

@@ -46,14 +46,14 @@ export class Budget {
   readonly #weights = new WeakMap<Value, number>();
 
   /**
-   * Returns the number of values inside a value, counting the value itself. Long texts count more than once.
+   * Returns the number of values inside a value, counting the value itself. Long strings count more than once.
    *
    * Values share their parts, so a short text can describe a huge value, such as `[l, l]` where `l` is `[m, m]`, and so
    * on. A value that is too large to be walked through is refused.
    */
   weigh(value: Value): number {
     if (value.kind === "string") return 1 + (value.value.length >> 7);
-    // A number with a large exponent has many digits, which take long to write.
+    // A number with a large exponent has many digits, which are slow to format.
     if (value.kind === "number" && typeof value.value !== "number") return 4 + (Math.abs(value.value.exponent) >> 3);
     const parts = "items" in value ? value.items : "entries" in value ? value.entries.values() : undefined;
     if (parts === undefined) return 1;

@@ -24,7 +24,7 @@ export interface Diagnostic {
 export interface CompatibleText {
   /** The text has the form `summary; detail`. */
   readonly text: string;
-  /** Is printed before the text instead of the range. An example is `<nil>: `. */
+  /** This prefix is printed instead of the range. An example is `<nil>: `. */
   readonly place?: string;
 }
 
@@ -33,11 +33,11 @@ export interface DiagnosticExtra {
   readonly expected?: readonly string[];
   /** Names something that is not known. Together with `expected`, it gives the suggestion. */
   readonly unknown?: string;
-  /** Holds the words of compatible programs in the form `summary; detail`. */
+  /** Holds Nomad's wording in the form `summary; detail`. */
   readonly compatible?: string;
 }
 
-/** Nobody reads more problems than this, so further ones are dropped. */
+/** The maximum number of problems per source. Further ones are dropped, because nobody would read them. */
 export const DIAGNOSTICS_MAX = 100;
 
 /** Collects the problems of one source. */
@@ -84,7 +84,7 @@ export function diagnosticLine(diagnostic: Diagnostic): string {
   return `${placeText(diagnostic)}${ownText(diagnostic)}`;
 }
 
-/** Formats a problem as one line in the words of compatible programs, if those are known. */
+/** Formats a problem as one line in Nomad's wording, if that is known. */
 export function compatibleLine(diagnostic: Diagnostic): string {
   const { compatible, range } = diagnostic;
   const place = compatible?.place ?? (range === undefined ? "<nil>: " : placeText(diagnostic));
@@ -156,7 +156,7 @@ function width(characters: readonly string[]): number {
 
 const LISTED_MAX = 12;
 
-/** Names may occur twice, because an argument and a block can have the same name. */
+/** Lists the expected names without duplicates, which occur when an argument and a block have the same name. */
 function oneOf(expected: readonly string[]): string {
   const names = [...new Set(expected)];
   if (names.length === 1) return names[0] as string;

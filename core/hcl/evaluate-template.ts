@@ -5,7 +5,7 @@ import type { Evaluation, Scope } from "./scope.ts";
 import { boolType, stringType } from "./type.ts";
 import { aTypeName, stringValue, unknownValue, type Value } from "./value.ts";
 
-/** Evaluates a template to a text. If it consists of a single interpolation, the result is the value itself. */
+/** Evaluates a template to a string. If it consists of a single interpolation, the result is the value itself. */
 export function evaluateTemplate(evaluator: Evaluation, template: Template, scope: Scope): Value {
   const [only] = template.parts;
   if (template.parts.length === 1 && only?.kind === "interpolation") {
@@ -19,7 +19,7 @@ export function evaluateTemplate(evaluator: Evaluation, template: Template, scop
   return stringValue(text);
 }
 
-/** Joins the texts of all parts. The result is undefined if a part is unknown. */
+/** Joins the text of all parts. The result is undefined if a part is unknown. */
 function partsText(evaluator: Evaluation, parts: readonly TemplatePart[], scope: Scope): string | undefined {
   let text = "";
   let known = true;

@@ -40,7 +40,7 @@ export interface EvaluatorOptions {
   readonly functions?: FunctionTable;
   readonly diagnostics?: Diagnostics;
   readonly budget?: Budget;
-  /** Keeps references to unknown names as text, such as `${node.class}`, so that somebody can resolve them later. */
+  /** Keeps references to unknown names as text, such as `${node.class}`, so that they can be resolved later. */
   readonly keepsUnknownReferences?: boolean;
 }
 

@@ -3,7 +3,10 @@ import type { Attribute, Block, Expression, JsonMember, JsonNode, JsonObject, La
 import type { Diagnostics } from "./diagnostic.ts";
 import { stringValue } from "./value.ts";
 
-/** If a name is repeated, its lists are joined and its objects are merged. Otherwise its last value counts. */
+/**
+ * Turns members into arguments. If a name is repeated, its lists are joined and its objects are merged; for other
+ * values, the last one counts.
+ */
 export function hcl1Attributes(members: readonly JsonMember[]): Attribute[] {
   const byName = new Map<string, JsonMember[]>();
   for (const member of members) {
@@ -60,7 +63,10 @@ export function hcl1Blocks(member: JsonMember, labelCount: number, diagnostics: 
   return descend(member.value, []);
 }
 
-/** In a block, a name without quotes is taken for a nested block, so that a forgotten label is noticed. */
+/**
+ * Says whether the members of an object stand for labels. In a block, a name without quotes is taken for a nested block
+ * instead, so that a forgotten label is noticed.
+ */
 function holdsLabels({ members, writtenAs }: JsonObject): boolean {
   if (writtenAs === "block" && (members.length === 0 || !members.every(isQuoted))) return false;
   return members.every(({ value }) => (value.kind === "jsonArray" ? value.items[0] : value)?.kind === "jsonObject");

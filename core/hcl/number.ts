@@ -135,7 +135,7 @@ function fromDecimal(negative: boolean, digits: bigint, exponent10: number, prec
 
 const powersOfTen: bigint[] = [];
 
-/** Remembers each power, so that a file with many decimals is read faster. There are at most `DECIMAL_EXPONENT_MAX`. */
+/** Caches each power, so that a file with many decimals is read faster. `DECIMAL_EXPONENT_MAX` bounds the cache. */
 function powerOfTen(exponent: number): bigint {
   return (powersOfTen[exponent] ??= 10n ** BigInt(exponent));
 }

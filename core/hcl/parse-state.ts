@@ -13,7 +13,9 @@ export class ParseState {
   readonly expression: (state: ParseState) => Expression | undefined;
   /** Marks the innermost block that was still open at the end of the file. */
   unclosedBlock: Span | undefined;
-  /** Whether a string or heredoc without an end contains the rest of the file. Open blocks are then not reported. */
+  /**
+   * Whether an unterminated string or heredoc has swallowed the rest of the file. Open blocks are then not reported.
+   */
   unclosedText = false;
   #depth = 0;
 
@@ -34,7 +36,7 @@ export class ParseState {
     return { start, end };
   }
 
-  /** Enters a level of nesting. If it is too deep, this is reported and the result is false. Call `leave` otherwise. */
+  /** Enters a level of nesting. If it is too deep, this reports that and returns false. After true, call `leave`. */
   enter(): boolean {
     if (this.#depth >= limits.nesting) {
       this.fault("Nesting too deep", `Expressions and blocks may be nested at most ${limits.nesting} levels deep.`);

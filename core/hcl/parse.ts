@@ -70,7 +70,9 @@ function parseFile(source: Source, diagnostics: Diagnostics): Body {
   return body;
 }
 
-/** Drops the other diagnostics, because the file was read only in part. */
+/**
+ * Reports that the file has too many tokens. It drops the other diagnostics, because the file was read only in part.
+ */
 function refuseSize(diagnostics: Diagnostics): Body {
   diagnostics.list.length = 0;
   const detail = `A file may have at most ${limits.tokens} names, values, operators and brackets.`;
@@ -81,7 +83,10 @@ function refuseSize(diagnostics: Diagnostics): Body {
 const COMPATIBLE_UNCLOSED =
   "Unclosed configuration block; There is no closing brace for this block before the end of the file. This may be caused by incorrect brace nesting elsewhere in this file.";
 
-/** Reports only the cause. An open comment or string explains why blocks appear to be open. */
+/**
+ * Reports an unclosed comment or block. A block is not reported if an unclosed comment or string has swallowed its
+ * closing brace.
+ */
 function reportUnclosed(state: ParseState): void {
   const start = state.scanner.unclosedComment;
   if (start !== undefined)

@@ -76,7 +76,7 @@ export function typeOf(value: Value): Type {
   }
 }
 
-/** Returns a text that identifies a value: two values of one type have the same text only if they are equal. */
+/** Returns a string that identifies a value: two values of one type have the same string only if they are equal. */
 export function identity(value: Value): string {
   switch (value.kind) {
     case "string":

@@ -43,8 +43,8 @@ export type NestedSpec =
   /** The block may occur once, several times as a list, or several times as a map whose keys are the labels. */
   | { readonly as: "one" | "list" | "map"; readonly field: string; readonly extra: boolean; readonly spec: BlockSpec }
   /**
-   * The block has arguments with arbitrary names. Their values are texts, lists of texts, or anything. The block may
-   * also be written as an argument with an object.
+   * The block has arguments with arbitrary names. Their values are strings, lists of strings, or anything. The block
+   * may also be written as an argument with an object.
    */
   | { readonly as: "texts" | "textLists" | "free"; readonly field: string; readonly extra?: boolean };
 

@@ -98,8 +98,9 @@ export const defaultUpdate: UpdateStrategyDraft = {
 };
 
 /**
- * Completes the `update` block of the job. Without such a block, only service and system jobs get the default. The API
- * shows the missing block of other jobs as one in which every value is zero, and such a job can be sent back.
+ * Completes the `update` block of the job. Without such a block, only service and system jobs get the default. A block
+ * in which every value is zero counts as missing, because the API shows a missing block that way and a client may
+ * submit such a job again.
  */
 export function canonicalJobUpdate(type: string, update: JobDraft["update"]): UpdateStrategyDraft | null {
   const isMissing = update === null || isZero(update);

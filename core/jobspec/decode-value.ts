@@ -40,7 +40,7 @@ export function decodeValue(expression: Expression, spec: AttributeSpec, scope: 
   }
 }
 
-/** Reads every argument of a body as a text or as a list of texts. */
+/** Reads every argument of a body as a string or as a list of strings. */
 export function decodeTexts(
   attributes: ReadonlyMap<string, Attribute>,
   lists: boolean,
@@ -119,7 +119,7 @@ function truncated(value: Value): Value {
   return number.kind === "number" ? numberValue(Math.trunc(toFloat64(number.value))) : number;
 }
 
-/** Reads a duration, which is a text such as "30s" or a whole number of nanoseconds. */
+/** Reads a duration, which is a string such as "30s" or a whole number of nanoseconds. */
 function duration(value: Value): number {
   if (value.kind === "number") return nanoseconds(value);
   if (value.kind !== "string") throw new UnsuitableValue(`a duration such as "30s" is required`);

@@ -10,11 +10,11 @@ export interface NameFault {
   readonly isKnown: boolean;
 }
 
-/** A job with a longer id could not be stopped, because the id would not fit into the path of a request. */
+/** The maximum length of a job's id. The id must fit into the path of a request, or the job could not be stopped. */
 const ID_LENGTH_MAX = 1000;
-/** Evaluations contain the names of groups several times, and tasks have a folder with their name. */
+/** The maximum length of a group or task name. Evaluations repeat group names, and task names become folder names. */
 const NAME_LENGTH_MAX = 200;
-/** Error messages show this much of a name. */
+/** Error messages show at most this many characters of a name. */
 const SHOWN_LENGTH_MAX = 300;
 
 /**

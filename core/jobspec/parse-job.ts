@@ -97,7 +97,7 @@ export function parseJobFile(text: string, options: ParseOptions = {}): ParsedJo
 const independent =
   /^(Unsupported argument|Unsupported block type|Unsuitable value type|Extraneous label .*|Duplicate .*)$/;
 
-/** Adds mistakes to the syntax errors, but leaves out those that a syntax error may have caused. */
+/** Combines the syntax errors with the errors from evaluation, except those that a syntax error may have caused. */
 function withIndependent(syntax: readonly Diagnostic[], meaning: readonly Diagnostic[]): Diagnostic[] {
   const all = [...syntax, ...meaning.filter((item) => independent.test(item.summary) && item.range !== undefined)];
   return all.sort((a, b) => (a.range?.start.offset ?? -1) - (b.range?.start.offset ?? -1));

@@ -1,10 +1,10 @@
 /**
- * A list of problems. Problems of the same part of a job can be combined into one text, which counts and lists them
+ * A list of problems. Problems of the same part of a job can be combined into one message, which counts and lists them
  * under a title. Nomad's API nests them in this way. The order is that of the checks.
  */
 export type Problems = readonly string[];
 
-/** Combines problems into a text such as `2 errors occurred:`, followed by a bullet for each. */
+/** Combines problems into a message such as `2 errors occurred:`, followed by a bullet for each. */
 export function listed(problems: Problems): string {
   const count = `${problems.length} error${problems.length === 1 ? "" : "s"} occurred:`;
   return `${count}\n\t* ${problems.join("\n\t* ")}\n\n`;
@@ -24,12 +24,12 @@ export function grouped(problems: Problems): Problems {
   return problems.length === 0 ? [] : [listed(problems)];
 }
 
-/** Returns the texts whose condition is true. */
+/** Returns the messages whose condition is true. */
 export function when(...checks: readonly (readonly [boolean, string])[]): Problems {
   return checks.filter(([holds]) => holds).map(([, text]) => text);
 }
 
-/** Returns only the first text whose condition is true. Use this for checks that stop at the first mistake. */
+/** Returns only the first message whose condition is true. Use this for checks that stop at the first mistake. */
 export function firstOf(...checks: readonly (readonly [boolean, string])[]): Problems {
   const found = checks.find(([holds]) => holds);
   return found === undefined ? [] : [found[1]];

@@ -17,7 +17,7 @@ import { affinity, constraint } from "./schema-placement.ts";
 
 const port = block(Port, "static=value to host_network ignore_collision", { label: "label" });
 
-/** Separates the ports. One with a number is reserved, and the scheduler chooses a number for each of the others. */
+/** Splits the ports into reserved ones, which have a static number, and dynamic ones, which the scheduler assigns. */
 function splitPorts(draft: Draft, extras: Extras): Draft {
   const ports = (extras["ports"] ?? []) as readonly PortDraft[];
   const reserved = ports.filter((item) => item.value > 0);

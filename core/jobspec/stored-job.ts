@@ -92,7 +92,8 @@ function storedScaling(
   const target = { Namespace: job.namespace, Job: job.id, Group: group.name };
   return {
     ...policy,
-    // The API finds a policy by its id alone, so a chosen id could hide the policy of another namespace.
+    // A group's policy always gets a new id. The API finds policies by id alone, so an id that the submitter chose
+    // could shadow a policy of another namespace.
     id: task === undefined ? options.newId() : policy.id,
     type: policy.type || "horizontal",
     target: task === undefined ? target : { ...target, Task: task.name },

@@ -17,7 +17,7 @@ import { taskProblems } from "./validate-task.ts";
 
 /** Internal jobs of the servers have this type. */
 const CORE_TYPE = "_core";
-/** The next launch of every expression is computed when a server starts, and again after each launch. */
+/** The maximum number of cron expressions of a job. Each is evaluated when a server starts and after every launch. */
 const CRONS_MAX = 50;
 const jobTypes = ["service", "batch", "system", "sysbatch"];
 

@@ -83,7 +83,7 @@ function neededNs(policy: ReschedulePolicy, attempts: number): number {
   return delay;
 }
 
-/** Returns the most attempts that fit into the interval, which are fewer than the policy wants. */
+/** Returns the maximum number of attempts that fit into the interval. Call it only if `policy.attempts` do not fit. */
 function possibleAttempts(policy: ReschedulePolicy): number {
   let [possible, tooMany] = [0, policy.attempts];
   while (tooMany - possible > 1) {

@@ -108,7 +108,7 @@ function duplicates(group: TaskGroup): Problems {
   return when([twice.length > 0, `Services are not unique: [${[...new Set(twice)].join(" ")}]`]);
 }
 
-/** Checks that script checks name a task to run in, because a service of a group does not belong to one. */
+/** Checks that script checks name a task to run in, because a service of a group has no task of its own. */
 function scriptCheckProblems(group: TaskGroup): Problems {
   const names = new Set((group.tasks ?? []).map((task) => task.name));
   const problems = (group.services ?? []).flatMap((service) =>

@@ -8,7 +8,7 @@ import { ambiguousNative, connectGroupProblems, exposeProblems } from "./validat
 import { jobProblems } from "./validate-job.ts";
 import { jobWarnings, warningText } from "./warnings.ts";
 
-/** The most allocations that all groups of a job together may ask for. */
+/** The maximum number of allocations that all groups of a job together may ask for. */
 export const JOB_COUNT_MAX = 50_000;
 
 /** Tells the validation about the region. If a function is missing, every name counts as existing. */
@@ -32,10 +32,10 @@ export interface ValidateOptions extends StoreOptions {
 export interface JobValidation {
   /** Holds the job as it would be stored. */
   readonly job: Job;
-  /** Lists the problems as texts, nested as in Nomad's API. */
+  /** Lists the error messages, nested as in Nomad's API. */
   readonly errors: Problems;
   readonly warnings: Problems;
-  /** Combines all errors into one text, which is empty if there are none. */
+  /** Combines all errors into one message, which is empty if there are none. */
   readonly errorText: string;
   readonly warningText: string;
   /** Says why the job cannot be brought into its stored form. It is absent if it can. */

@@ -209,7 +209,7 @@ export function stepName(reference: { readonly steps: readonly { readonly key: V
 
 /** Helps to compute values that were given as text and to report problems with them. */
 export interface TextValues {
-  /** Computes a text as an expression without names. A mistake is reported and gives undefined. */
+  /** Evaluates a string as an expression that may not use variables. A mistake is reported and gives undefined. */
   readonly compute: (text: string, name: string, origin: GivenValue["origin"]) => Value | undefined;
   /** Reports a problem. It has a place only if `extra` contains one. */
   readonly report: (summary: string, detail: string, extra?: Pick<Diagnostic, "range" | "line" | "compatible">) => void;
@@ -277,7 +277,10 @@ function reportTypeMismatch({ name }: Variable, given: GivenValue, reason: strin
   });
 }
 
-/** Interprets a text. For primitive types, or without a type, it is the value itself. Otherwise it is an expression. */
+/**
+ * Interprets the string of a flag or an environment variable. For primitive types, or without a type, it is the value
+ * itself. Otherwise it is an expression.
+ */
 function textValue(variable: Variable, given: GivenValue, text: string, texts: TextValues): Value | undefined {
   const kind = variable.type?.kind ?? "string";
   if (kind === "string" || kind === "number" || kind === "bool")

@@ -10,7 +10,10 @@ import { type Problems, quoted, when } from "./problems.ts";
 import { constraint } from "./schema-placement.ts";
 import { constraintProblems } from "./validate-placement.ts";
 
-/** Plugins run as root and put the name into paths and commands. The ending is that of a `per_alloc` volume. */
+/**
+ * Volume names are restricted because plugins run as root and put the name into paths and commands. The optional
+ * suffix, such as `[0]`, is for `per_alloc` volumes.
+ */
 const NAME = /^\w[\w.-]{0,127}(\[\d{1,9}\])?$/;
 const PATH_LENGTH_MAX = 1024;
 const CONSTRAINTS_MAX = 32;

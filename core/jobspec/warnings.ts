@@ -110,8 +110,8 @@ function shutdownDelayWarnings(group: TaskGroup): Problems {
 }
 
 /**
- * Combines warnings into a text such as `2 warnings:`, followed by a bullet for each. Nomad's API does the same.
- * Without warnings, the text is empty.
+ * Combines warnings into a message such as `2 warnings:`, followed by a bullet for each. Nomad's API does the same.
+ * Without warnings, the result is empty.
  */
 export function warningText(warnings: Problems): string {
   if (warnings.length === 0) return "";

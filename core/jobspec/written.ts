@@ -1,6 +1,6 @@
 import type { Attribute, Label, Span } from "#core/hcl";
 
-/** A block as it stands in the file. It is kept so that problems found later can refer to its line. */
+/** A block as it is written in the file. It is kept so that problems found later can refer to its line. */
 export interface WrittenBlock {
   readonly type: string;
   readonly labels: readonly Label[];

@@ -55,29 +55,38 @@ export function workloadToken(
   return ok({ claims, ttlMs: identity.ttlNs / 1e6, createIndex: allocations.columns.createIndex.get(slot) });
 }
 
-/** The identity of a task ends with its allocation, even if its token never expires. */
+/** Whether a task's identity is still valid. It ends with the allocation, even if its token never expires. */
 export function mayUseIdentity(store: Store, slot: number, taskName: string): boolean {
   const task = store.allocations.versionAt(slot).group.tasks?.find(({ name }) => name === taskName);
   return task !== undefined && (mayRunTasks(store, slot) || isCleaningUp(store, slot, task));
 }
 
-/** An allocation may count as failed before its poststop tasks have run. */
+/** Whether this is a poststop task that has yet to finish. Its allocation may already count as failed. */
 function isCleaningUp(store: Store, slot: number, task: Task): boolean {
   if (task.lifecycle?.hook !== "poststop" || store.allocations.clientAt(slot) !== "failed") return false;
   return ownMember(readAllocation(store, slot).alloc.taskStates ?? {}, task.name)?.state !== "dead";
 }
 
-/** Launched and dispatched jobs have the identity of their parent, because nobody knows their own ids in advance. */
+/**
+ * Returns the job id that identities use. Periodic launches and dispatched jobs use the id of their parent, because
+ * their own ids are not known in advance.
+ */
 export function familyId({ id, parentId }: Job): string {
   return parentId !== "" && id.startsWith(`${parentId}/`) ? parentId : id;
 }
 
-/** Without this, the job `web:api` would match a verifier's rule for the subjects of the job `web`. */
+/**
+ * Escapes one part of a subject. Otherwise, the job `web:api` would match a verifier's rule for the subjects of the job
+ * `web`.
+ */
 export function escaped(part: string): string {
   return part.replace(/[%:]/g, encodeURIComponent);
 }
 
-/** The namespace and the servers define the values. A job can only choose among the optional ones. */
+/**
+ * Returns the extra claims of an identity. The namespace and the servers' configuration define their values; a job can
+ * only choose among the optional ones.
+ */
 export function extraClaims(
   { namespaces }: Store,
   job: Job,
@@ -129,7 +138,7 @@ type Holder = { readonly slot: number; readonly task: string } | { readonly node
 /** Finds the task or node that may call the API with a correctly signed token. */
 export function holderOf(store: Store, claims: Claims, region: string, nowMs: number): Result<Holder> {
   const { sub, aud, exp, nomad_allocation_id: allocId, nomad_task: task, nomad_node_id: nodeId } = claims;
-  // Otherwise, any service to which a task proves its identity could act as that task here.
+  // Without the audience check, any service that a task shows its token to could use it to act as that task here.
   if (![aud].flat().includes(OWN_AUDIENCE)) return err("denied", `the audience of the identity is not ${OWN_AUDIENCE}`);
   if (typeof exp === "number" && exp * 1000 <= nowMs) return err("denied", "the identity has expired");
   if (typeof allocId === "string" && typeof task === "string") {

@@ -4,7 +4,7 @@ import type { Store } from "#core/store";
 import { escaped, extraClaims, familyId, mayUseIdentity, type TokenDraft } from "./claims.ts";
 import { mayRunTasks } from "./rotation.ts";
 
-/** A node uses the identity for one login, so the identity expires even if its block sets no `ttl`. */
+/** The lifetime of an identity whose block sets no `ttl`. It may expire, because a node uses it for only one login. */
 const LOGIN_TTL_MS = 3_600_000;
 
 /** The blocks `service_identity` and `task_identity` of a Consul cluster. */
@@ -16,7 +16,10 @@ interface Request {
   readonly name: string;
 }
 
-/** Names the identity of a service, or of a task if `service` is empty. The name of an `identity` block has no colon. */
+/**
+ * Names the identity of a service, or of a task if `service` is empty. The colons keep it apart from the names of
+ * `identity` blocks, which cannot contain one.
+ */
 export function consulIdentityName(cluster: string, service: string): string {
   return `consul:${cluster}:${service}`;
 }
@@ -77,7 +80,10 @@ function serviceIdentity(group: TaskGroup, taskName: string, cluster: string, na
   return (services.find((each) => each.name === name) ?? services.find((each) => mayBecome(each.name, name)))?.identity;
 }
 
-/** Only the node can interpolate a name, so the server checks the text around the references. */
+/**
+ * Whether a name with `${…}` references could be interpolated to `name`. Only the node can interpolate, so this
+ * compares the text before the first reference and after the last.
+ */
 function mayBecome(written: string, name: string): boolean {
   const first = written.indexOf("${");
   return (

@@ -2,7 +2,9 @@ import { shortId } from "#core/base";
 import type { Node, RootKey } from "#core/model";
 import type { Store } from "#core/store";
 
-/** Verifiers get this long to learn about an overdue key, for example after the server was switched off for weeks. */
+/**
+ * If a rotation is overdue, for example after weeks of downtime, verifiers still get this long to fetch the new key.
+ */
 const NOTICE_MS = 3_600_000;
 const NODE_IDENTITY_TTL_MS = 86_400_000;
 
@@ -17,7 +19,10 @@ type RotationStep =
   | { readonly kind: "prepublish"; readonly dueMs: number; readonly publishTimeMs: number }
   | { readonly kind: "activate"; readonly dueMs: number; readonly keyId: string };
 
-/** The next key is published when half of the active key's time is over, so that verifiers know it before it signs. */
+/**
+ * Returns the next step of the rotation and when it is due. The next key is published halfway through the lifetime of
+ * the active key, so that verifiers know it before it signs.
+ */
 export function nextRotationStep({ rootKeys }: Store, rules: RotationRules, nowMs: number): RotationStep | undefined {
   const waiting = rootKeys.all.find(({ state }) => state === "prepublished");
   if (waiting) return { kind: "activate", dueMs: waiting.publishTimeMs, keyId: waiting.keyId };

@@ -44,7 +44,7 @@ export class ByteView {
     this.#view.setUint32(offset + 4, Math.floor(value / WORD), true);
   }
 
-  /** Reads a text of at most 47 bytes from a field of 48 bytes. */
+  /** Reads a string of at most 47 bytes from a field of 48 bytes. */
   text(offset: number): string | undefined {
     const length = this.u8(offset);
     if (length >= TEXT_FIELD_BYTES) return undefined;

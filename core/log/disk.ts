@@ -44,7 +44,7 @@ export function sequenceOf(name: string): number | undefined {
 }
 
 /**
- * The number of spare files that may wait to become segments. One is prepared ahead, and the others are recycled.
+ * The maximum number of spare files that wait to become segments. One is prepared ahead, and the others are recycled.
  * Further files are removed to free their space.
  */
 export const SPARES_MAX = 4;

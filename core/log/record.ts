@@ -34,7 +34,7 @@ const kindNames: readonly (RecordKind | undefined)[] = [
 export const RECORD_HEADER_BYTES = 16;
 /** The index and the term, which precede an entry's data. */
 export const ENTRY_PREFIX_BYTES = 16;
-/** The largest size of a batch. A batch is written, verified and cut off as a whole. */
+/** The maximum size of a batch. A batch is written, verified and cut off as a whole. */
 export const BATCH_BYTES_MAX = 16 * 1024 * 1024;
 
 export interface RecordHeader {
@@ -61,7 +61,8 @@ export function writeRecordHeader(view: ByteView, offset: number, kind: RecordKi
 }
 
 /**
- * Sets the checksums of the record at `offset`, which must be complete otherwise. Returns the offset after the record.
+ * Sets the checksums of the record at `offset`, whose other bytes must already be written. Returns the offset after the
+ * record.
  */
 export function sealRecord(view: ByteView, offset: number, seed: number): number {
   const bodyAt = offset + RECORD_HEADER_BYTES;

@@ -81,6 +81,10 @@ interface Segment {
   readonly next: SegmentHeader | undefined;
 }
 
+/**
+ * Reads the chain of segments once, oldest first. After damage it stops passing entries on, but keeps scanning to learn
+ * how much was lost and whether a snapshot covers the loss.
+ */
 class LogRecovery {
   readonly #disk: Disk;
   readonly #files: SegmentFiles;
@@ -171,7 +175,10 @@ class LogRecovery {
     this.#highestSeen = Math.max(this.#highestSeen, lostIndex);
   }
 
-  /** A reset stands for the entries of a snapshot from the leader, which this server has acknowledged. */
+  /**
+   * Handles a reset record, which says that this server installed a snapshot from the leader. If that snapshot is
+   * missing now, acknowledged entries are lost.
+   */
   #reset(sequence: number, index: number, term: number): void {
     if (index > this.#snapshotIndex) this.#highestSeen = Math.max(this.#highestSeen, index);
     if (this.#isDamaged) return;
@@ -271,8 +278,9 @@ class LogRecovery {
   }
 
   /**
-   * A segment gets its full length before its first record is written. If the file is shorter now and unused space is
-   * left before its end, only unused space is missing. Otherwise nobody knows how much of the log is missing.
+   * Checks for a truncated file. A segment gets its full length before its first record is written. If the file is
+   * shorter now and unused space is left before its end, only unused space is missing. Otherwise nobody knows how much
+   * of the log is missing.
    */
   #checkLength({ sequence, size, header }: Segment, offset: number, hasRecords: boolean): void {
     if (size >= header.fileBytes || (!hasRecords && size - offset >= RECORD_HEADER_BYTES)) return;

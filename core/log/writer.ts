@@ -22,7 +22,7 @@ export interface LogWriterOptions {
   /** Lets a simulation force rare decisions. This is absent in production. */
   readonly buggify?: Buggify;
   /**
-   * The largest number of files that wait to become segments. It is never more than `SPARES_MAX`, which is the default.
+   * The maximum number of files that wait to become segments. It is never more than `SPARES_MAX`, which is the default.
    */
   readonly sparesMax?: number;
   /** Allocates the memory in which writes are put together. By default this is ordinary memory. */
@@ -77,7 +77,7 @@ export class LogWriter {
   #nextSlot: number;
 
   /**
-   * Begins a new segment after the recovered part of the log. A torn or damaged rest of the old segment stays where it
+   * Begins a new segment after the recovered part of the log. A torn or damaged tail of the old segment stays where it
    * is.
    */
   constructor(disk: Disk, options: LogWriterOptions, recovery: Recovery, nowMs: number) {
@@ -173,7 +173,7 @@ export class LogWriter {
   }
 
   /**
-   * Gives up the segments that contain only entries before `before`, because a durable snapshot contains these entries.
+   * Releases the segments that contain only entries before `before`, because a durable snapshot contains these entries.
    * Their files are recycled or removed.
    */
   release(before: number): void {

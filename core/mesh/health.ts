@@ -1,8 +1,8 @@
 import type { HealthCheck, HealthRow } from "./chain.ts";
 
 /**
- * Matches the check that a proxy started by Drover keeps passing by reporting to Consul, but not the proxy's alias
- * check.
+ * Matches the TTL check of a proxy that Drover started, but not its alias check. The proxy keeps the TTL check passing
+ * by reporting to Consul.
  */
 const PROXY_CHECK = /^drover-mesh:(?!.*:alias$)/;
 /** The output with which a healthy proxy reports to Consul. */
@@ -25,8 +25,8 @@ export function untilReported(before: readonly HealthRow[], now: readonly Health
 
 /**
  * Whether a proxy that was healthy is critical only because its Consul agent has restarted. Until the proxy reports
- * again, the agent shows such a check as critical, with the output of its last success. The output can stay so for
- * minutes if the proxy has ended, so this must not count as healthy for long.
+ * again, the agent shows such a check as critical, with the output of its last success. If the proxy has exited, the
+ * check can keep that output for minutes, so callers must not treat it as healthy for long.
  */
 export function isAgentRestarted(before: readonly HealthRow[], now: readonly HealthRow[]): boolean {
   const unheard = now.filter((row) => row.Checks.some(isUnheardProxy)).map(idOf);

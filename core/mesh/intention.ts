@@ -77,7 +77,7 @@ export function hasPermissions({ Permissions: permissions }: Intention): boolean
   return permissions !== undefined && permissions !== null && permissions.length > 0;
 }
 
-/** Whether the path of a request can decide. */
+/** Whether any of the intentions has a permission that depends on the path of a request. */
 export function hasPathRule(intentions: readonly Intention[]): boolean {
   return intentions.some(({ Permissions: permissions }) =>
     permissions?.some(({ HTTP: http }) => http?.PathExact || http?.PathPrefix || http?.PathRegex),

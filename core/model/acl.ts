@@ -95,7 +95,7 @@ export const AclTokenStub: Struct<AclTokenStub, DraftFields<typeof aclTokenStubF
 const aclTokenFields = {
   ...aclTokenStubFields,
   secretId: text(12, { secret: true }),
-  /** Answers contain a text such as `1h0m0s`. Requests may also contain nanoseconds. */
+  /** Responses contain a string such as `1h0m0s`. Requests may also give a number of nanoseconds. */
   expirationTtl: any(13),
 };
 export interface AclToken extends InferFields<typeof aclTokenFields> {}
@@ -123,7 +123,10 @@ const storedAclTokenFields = {
     ref.of(() => OneTimeSecret),
   ),
 };
-/** Requests are authenticated with the hash of the secret. The encrypted secret is only needed to show it again. */
+/**
+ * The stored form of a token. Requests are authenticated with the hash of the secret. The encrypted secret is only
+ * needed to show it again.
+ */
 export interface StoredAclToken extends InferFields<typeof storedAclTokenFields> {}
 export const StoredAclToken: Struct<StoredAclToken, DraftFields<typeof storedAclTokenFields>> = struct(
   "StoredAclToken",

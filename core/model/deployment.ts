@@ -67,7 +67,7 @@ export function isCanarying({ desiredCanaries, promoted }: DeploymentState): boo
   return desiredCanaries > 0 && !promoted;
 }
 
-/** Returns the progress of a group, which may have a name such as `constructor`. */
+/** Returns the progress of a group. The lookup is safe for group names such as `constructor`. */
 export function deploymentStateOf({ taskGroups }: Deployment, group: string): DeploymentState | undefined {
   return taskGroups && Object.hasOwn(taskGroups, group) ? taskGroups[group] : undefined;
 }
@@ -79,7 +79,7 @@ const deploymentUpdateResponseFields = {
   revertedJobVersion: int(4, { nullable: true }),
   index: int(5),
 };
-/** Answers an action on a deployment. */
+/** The response to an action on a deployment. */
 export interface DeploymentUpdateResponse extends InferFields<typeof deploymentUpdateResponseFields> {}
 export const DeploymentUpdateResponse: Struct<
   DeploymentUpdateResponse,

@@ -77,7 +77,7 @@ const evaluationFields = {
   planAnnotations: ref(20, () => PlanAnnotations, { nullable: true, omitEmpty: true }),
   classEligibility: map(21, bool, { omitEmpty: true }),
   quotaLimitReached: text(22, { omitEmpty: true }),
-  /** Another attempt is worthwhile when the quota has this much left of any one of these resources. */
+  /** Maps resources to amounts. The evaluation is worth retrying once the quota has that amount of any of them left. */
   quotaNeeded: map(40, int, { omitEmpty: true }),
   missingNonNodeResources: list(23, text, { omitEmpty: true }),
   escapedComputedClass: bool(24, { omitEmpty: true }),

@@ -28,7 +28,7 @@ const stubFields = {
   namespace: text(1),
   id: text(2),
   name: text(3),
-  /** A registered volume has no plugin. */
+  /** This is empty for a volume that was registered instead of being created by a plugin. */
   pluginId: text(4),
   nodePool: text(5),
   nodeId: text(6),
@@ -60,7 +60,7 @@ const volumeFields = {
   ),
   parameters: map(17, text, { omitEmpty: true }),
   hostPath: text(18),
-  /** Only answers of the API list the allocations that use the volume. */
+  /** The allocations that use the volume. Only API responses fill in this field. */
   allocations: list(
     19,
     ref.of(() => AllocListStub),
@@ -93,13 +93,13 @@ const claimFields = {
   taskGroupName: text(4),
   /** The latest allocation of the instance. */
   allocId: text(5),
-  /** A volume from the configuration of a node has no id. */
+  /** This is empty for a volume from the configuration of a node, which has no id. */
   volumeId: text(6),
   volumeName: text(7),
   createIndex: int(8),
   modifyIndex: int(9),
   nodeId: text(10),
-  /** The number of the instance, which ends the names of its allocations. */
+  /** The number of the instance: the `index` in the allocation name `job.group[index]`. */
   nameIndex: int(11),
 };
 /** Ties one instance of a group to the sticky volume that it used first. */

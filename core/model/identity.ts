@@ -21,7 +21,7 @@ const vaultFields = {
   changeMode: text(6),
   changeSignal: text(7),
   allowTokenExpiration: bool(8),
-  /** "keep" or "stop". The empty text means "keep". Nomad does not have this field. */
+  /** "keep" or "stop". The empty string means "keep". Nomad does not have this field. */
   onOutage: text(9, { omitEmpty: true, draftOmitEmpty: true }),
   /** This field is obsolete. Drafts have it so that validation can refuse it with a clear message. */
   policies: list(101, text, { draftOnly: true }),

@@ -63,7 +63,7 @@ export const GroupExplanation: Struct<GroupExplanation, DraftFields<typeof group
 const jobWaitFields = {
   /** A word for programs, such as `stopped` or `deployment`. */
   kind: text(1),
-  /** The task group that waits, or an empty text if it is the whole job. */
+  /** The task group that waits, or an empty string if it is the whole job. */
   group: text(2),
   message: text(3),
   /** The command or event that ends the waiting. */
@@ -88,7 +88,7 @@ const jobExplanationFields = {
     5,
     ref.of(() => GroupExplanation),
   ),
-  /** The number of task groups that have no place either, but are not explained, because there are too many. */
+  /** The number of further task groups that cannot be placed, but were left out of `groups` to limit its length. */
   omittedGroups: int(6),
 };
 export interface JobExplanation extends InferFields<typeof jobExplanationFields> {}

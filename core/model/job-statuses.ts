@@ -1,4 +1,4 @@
-/** Declares the statuses of jobs, with which a web interface shows many jobs at once. */
+/** Declares the job statuses that a web interface uses to show many jobs at once. */
 import {
   bool,
   type DraftFields,

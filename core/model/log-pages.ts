@@ -1,6 +1,6 @@
 import { bool, type DraftFields, type InferFields, int, list, ref, type Struct, struct, text } from "#core/schema";
 
-/** The number of logs that one request may ask for. */
+/** The maximum number of logs that one request may ask for. */
 export const LOGS_PER_REQUEST_MAX = 64;
 
 const logPositionFields = { file: int(1), offset: int(2) };
@@ -81,12 +81,12 @@ const keptAllocationFields = {
   nodeId: text(6),
   tasks: list(7, text),
 };
-/** An allocation that was collected, but whose logs are still on its node. */
+/** An allocation that was garbage-collected, but whose logs are still on its node. */
 export interface KeptAllocation extends InferFields<typeof keptAllocationFields> {}
 export const KeptAllocation: Struct<KeptAllocation, DraftFields<typeof keptAllocationFields>> = struct(
   "KeptAllocation",
   keptAllocationFields,
 );
 
-/** Nodes that keep the logs of collected allocations have this attribute, so that no others are asked for them. */
+/** Marks the nodes that keep the logs of garbage-collected allocations. Only these nodes are asked for such logs. */
 export const KEEPS_LOGS = "drover.keeps_logs";

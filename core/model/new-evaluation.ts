@@ -3,7 +3,7 @@ import { Evaluation } from "./evaluation.ts";
 import type { Job } from "./job.ts";
 import type { EvaluationTrigger } from "./words.ts";
 
-/** Supplies the values of a new evaluation that core cannot make by itself. */
+/** Supplies the values of a new evaluation that core cannot generate itself. */
 export interface EvaluationOrigin {
   readonly id: string;
   readonly nowMs: number;

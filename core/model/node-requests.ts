@@ -48,7 +48,7 @@ const nodeChangeResponseFields = {
   evalCreateIndex: int(3),
   index: int(4),
 };
-/** Answers a change of a node's eligibility or drain. */
+/** The response to a request that changes a node's eligibility or drain. */
 export interface NodeChangeResponse extends InferFields<typeof nodeChangeResponseFields> {}
 export const NodeChangeResponse: Struct<NodeChangeResponse, DraftFields<typeof nodeChangeResponseFields>> = struct(
   "NodeChangeResponse",
@@ -86,7 +86,7 @@ const nodeUpdateResponseFields = {
   knownLeader: bool(13),
   nextToken: text(14),
 };
-/** Answers an evaluation or a removal of a node. */
+/** The response to a request that evaluates or removes a node. */
 export interface NodeUpdateResponse extends InferFields<typeof nodeUpdateResponseFields> {}
 export const NodeUpdateResponse: Struct<NodeUpdateResponse, DraftFields<typeof nodeUpdateResponseFields>> = struct(
   "NodeUpdateResponse",

@@ -114,7 +114,7 @@ export const QuotaEffect: Struct<QuotaEffect, DraftFields<typeof quotaEffectFiel
   quotaEffectFields,
 );
 
-/** Whether only a quota held the allocations of a group back, so that the scheduler did not look for nodes. */
+/** Whether a quota alone held back the allocations of a group. In that case the scheduler examined no nodes. */
 export function isHeldByQuotaAlone(metric: AllocMetric | undefined): boolean {
   return Boolean(metric?.quotaExhausted?.length) && metric?.nodesEvaluated === 0 && metric.nodePool === "";
 }

@@ -9,7 +9,7 @@ function policy(known: Partial<ReschedulePolicy>): ReschedulePolicy {
 }
 
 /**
- * Fails again and again, each time `runsForSeconds` after the start of the replacement. Returns the delays in seconds.
+ * Simulates repeated failures, each `runsForSeconds[n]` after the replacement starts. Returns the delays in seconds.
  */
 function delays(of: ReschedulePolicy, attempts: number, runsForSeconds: readonly number[] = []): (number | "none")[] {
   let events: readonly RescheduleEvent[] = [];

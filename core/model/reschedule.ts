@@ -1,7 +1,7 @@
 import type { RescheduleEvent } from "./allocation.ts";
 import type { ReschedulePolicy } from "./policy.ts";
 
-/** The number of attempts that an allocation remembers if their number is not limited. */
+/** The maximum number of attempts that an allocation remembers under an unlimited policy. */
 const REMEMBERED = 5;
 const NS_PER_MS = 1e6;
 

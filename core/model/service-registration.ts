@@ -24,7 +24,7 @@ export const ServiceRegistration: Struct<ServiceRegistration, DraftFields<typeof
   serviceRegistrationFields,
 );
 
-/** The largest number of services that an allocation can offer. They are all registered in one log entry. */
+/** The maximum number of services that an allocation can offer. They are all registered in one log entry. */
 export const SERVICES_PER_GROUP_MAX = 100;
 
 const offeredServiceFields = {

@@ -1,6 +1,6 @@
 /**
- * Declares auth methods and binding rules. Their durations have the type `any`, because the API writes them as texts such
- * as `1h0m0s`, and also reads numbers of nanoseconds.
+ * Declares auth methods and binding rules. Their durations have the type `any`, because the API writes them as strings
+ * such as `1h0m0s`, and also reads numbers of nanoseconds.
  */
 import {
   any,
@@ -111,7 +111,7 @@ const storedAuthMethodFields = {
   config: ref(10, () => AuthMethodConfig),
   encrypted: ref(20, () => EncryptedItems, { nullable: true }),
 };
-/** The secret fields of its configuration hold only a placeholder. Their values are in `encrypted`. */
+/** The stored form of an auth method. Secret fields of `config` hold a placeholder; their values are in `encrypted`. */
 export interface StoredAuthMethod extends InferFields<typeof storedAuthMethodFields> {}
 export const StoredAuthMethod: Struct<StoredAuthMethod, DraftFields<typeof storedAuthMethodFields>> = struct(
   "StoredAuthMethod",

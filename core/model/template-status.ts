@@ -27,12 +27,12 @@ const templateStatusFields = {
   changeMode: text(4),
   /** The state is `current`, `waiting` for a missing value, or `pending` during the quiet period after a change. */
   state: text(5),
-  /** The number of complete renderings since the agent has started. */
+  /** The number of complete renderings since the agent started. */
   renderings: int(6),
   renderTimeMs: instantMs(7),
   changeTimeMs: instantMs(8),
   changeReason: text(9),
-  /** The number of all sources. The list may contain fewer. */
+  /** The total number of sources. The list may contain fewer. */
   sourceCount: int(10),
   sources: list(
     11,

@@ -2,7 +2,10 @@ import type { TaskGroup } from "./group.ts";
 import type { Service } from "./service.ts";
 import type { Task } from "./task.ts";
 
-/** A stored service says "default" if its author has named no cluster, so the `consul` blocks around it decide then. */
+/**
+ * Returns the Consul cluster of a service, task or group. A stored service says "default" if its author named no
+ * cluster, so in that case the `consul` block of the task or the group decides.
+ */
 export function consulClusterOf(group: TaskGroup, task?: Task, service?: Service): string {
   if (service?.cluster && service.cluster !== "default") return service.cluster;
   return (task?.consul ?? group.consul)?.cluster || "default";

@@ -28,7 +28,7 @@ const commonFields = {
 };
 
 const variableLockFields = { id: text(1), ttl: any(2), lockDelay: any(3) };
-/** Answers contain the durations as texts such as `15s`. Requests may also contain nanoseconds. */
+/** A lock as the API shows it. Responses give durations as strings such as `15s`; requests may also use nanoseconds. */
 export interface VariableLock extends InferFields<typeof variableLockFields> {}
 const VariableLock: Struct<VariableLock, DraftFields<typeof variableLockFields>> = struct(
   "VariableLock",
@@ -40,7 +40,7 @@ const variableFields = {
   items: map(7, text, { omitEmpty: true }),
   lock: ref(8, () => VariableLock, { nullable: true, omitEmpty: true }),
 };
-/** Lists leave out the items. */
+/** A variable as the API shows it. Listings leave out the items. */
 export interface Variable extends InferFields<typeof variableFields> {}
 export const Variable: Struct<Variable, DraftFields<typeof variableFields>> = struct("Variable", variableFields);
 

@@ -19,7 +19,7 @@ export function hostVolumeRequests({ volumes }: TaskGroup): VolumeRequest[] {
   return Object.values(volumes ?? {}).filter(({ type }) => type === "host");
 }
 
-/** `nameIndex` is the number of the instance. With `per_alloc`, each instance has a volume of its own. */
+/** Returns how instance number `nameIndex` uses a volume. With `per_alloc`, each instance has a volume of its own. */
 export function volumeUse({ source, perAlloc, readOnly, accessMode }: VolumeRequest, nameIndex: number): VolumeUse {
   const name = perAlloc ? `${source}[${nameIndex}]` : source;
   if (readOnly) return { name, access: "read" };

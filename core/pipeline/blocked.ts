@@ -3,7 +3,7 @@ import { type ChangeSet, type JobCounts, rowKey, type Store } from "#core/store"
 import { QuotaWaiters } from "./quota-waiters.ts";
 import { NewRoom, type RoomGain } from "./room.ts";
 
-/** `BlockedEvaluations` tracks the latest end of an allocation for at most this many jobs. */
+/** `BlockedEvaluations` remembers when an allocation last ended for at most this many jobs. */
 const JOBS_MAX = 1000;
 
 /** The consequences of adding an evaluation to the blocked ones. */
@@ -23,7 +23,7 @@ export interface Blocking {
  */
 export class BlockedEvaluations {
   readonly #byJob = new Map<string, Evaluation>();
-  /** The part of `#byJob` that room on a node may help. */
+  /** The subset of `#byJob` that waits for room on a node, and not just for a quota. */
   readonly #roomWaiters = new Map<string, Evaluation>();
   readonly #quotaWaiters = new QuotaWaiters();
   /**
@@ -82,8 +82,8 @@ export class BlockedEvaluations {
   }
 
   /**
-   * Repeats `unblockByQuota` for unused room. With `isThorough`, it does so even if the usage has not changed, because a
-   * plan that was counted against a quota may never have been written.
+   * Removes and returns further evaluations whose quotas still have room. With `isThorough`, it does so even if the
+   * usage has not changed, because a plan that was counted against a quota may never have been written.
    */
   unblockUnusedQuota(store: Store, isThorough: boolean): Evaluation[] {
     return this.#removeAll(this.#quotaWaiters.chooseAgain(store, isThorough));

@@ -6,7 +6,7 @@ import { rowKey } from "#core/store";
 const NACK_TIMEOUT_MS = 60_000;
 /** The delays before the second and the third attempt, which is the last one. */
 const REQUEUE_DELAYS_MS = [1000, 20_000];
-/** At most this many evaluations of a job wait behind the one that is next. A flapping node causes new ones without end. */
+/** At most this many evaluations of a job queue behind its current one. A flapping node keeps causing new ones. */
 const PENDING_PER_JOB_MAX = 10;
 
 /** An evaluation that was handed to a worker. The token proves that the worker still holds it. */
@@ -70,8 +70,8 @@ export class Broker {
   }
 
   /**
-   * Forgets an evaluation that was canceled or deleted while it waited. One that is next in turn or with a worker
-   * stays.
+   * Forgets an evaluation that was canceled or deleted while it waited. An evaluation that is next in line for its job,
+   * or that a worker holds, is kept.
    */
   withdraw(evaluation: Pick<Evaluation, "id" | "namespace" | "jobId">): void {
     const { id } = evaluation;

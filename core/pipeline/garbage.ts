@@ -96,9 +96,9 @@ export function* findGarbage(store: Store, rules: GarbageRules, nowMs: number): 
 }
 
 /**
- * A flapping node keeps triggering evaluations of all its jobs, so an age limit alone does not bound their number. Call
- * the returned function with every evaluation and its allocations. Whenever a job has one too many, it returns the
- * oldest.
+ * Finds the node-triggered evaluations that exceed `NODE_EVALUATIONS_MAX`. An age limit alone does not bound their
+ * number, because a flapping node keeps triggering them. Call the returned function with every evaluation and its
+ * allocations. Whenever a job has one too many, the function returns the oldest.
  */
 function surplusFinder(
   store: Store,
@@ -116,7 +116,7 @@ function surplusFinder(
   };
 }
 
-/** Whether an allocation was stopped and no longer matters. A failed one does, because somebody may want to see why. */
+/** Whether an allocation was stopped and no longer matters. A failed one still matters for diagnosis. */
 function isSuperseded(store: Store, slot: number): boolean {
   const { allocations } = store;
   const client = allocations.clientAt(slot);
@@ -125,7 +125,7 @@ function isSuperseded(store: Store, slot: number): boolean {
   return allocations.columns.isReplaced.get(slot) === 1 || allocations.jobAt(slot).type === "system";
 }
 
-/** Returns a function that counts rows, and says when a step has had enough of them. */
+/** Returns a function that counts rows, and returns true each time the count reaches `ROWS_PER_STEP`. */
 function stepCounter(): (rows: number) => boolean {
   let count = 0;
   return (rows) => {

@@ -30,7 +30,7 @@ export class Heartbeats {
     this.#deadlines.delete(nodeId);
   }
 
-  /** Gives every node more time, because this process could not listen for a while. */
+  /** Extends every deadline, to make up for a time in which this process could not receive heartbeats. */
   postpone(byMs: number): void {
     for (const [nodeId, atMs] of this.#deadlines) this.renew(nodeId, atMs + byMs);
   }
@@ -50,7 +50,7 @@ export class Heartbeats {
 
 export interface HeartbeatRules {
   readonly minTtlMs: number;
-  /** The largest number of heartbeats per second that all nodes of the region together should send. */
+  /** The maximum number of heartbeats per second that all nodes of the region together should send. */
   readonly maxPerSecond: number;
 }
 

@@ -89,7 +89,7 @@ describe("a periodic job", () => {
     expect(region.store.summary("default", "a")?.children).toEqual({ pending: 3, running: 0, dead: 0 });
   });
 
-  test("is launched once after a time without a leader, however many launches it has missed", () => {
+  test("is launched once after a period without a leader, however many launches it has missed", () => {
     const region = new Region("2026-05-04T10:00:30Z");
     region.register("a", { specs: ["*/10 * * * *"] });
     region.nowMs = Date.parse("2026-05-04T10:35:00Z");

@@ -6,10 +6,10 @@ import { rowKey, type Store } from "#core/store";
 /** A stored time that is further in the future than this was written while a clock was wrong, and is ignored. */
 const AHEAD_MAX_MS = 24 * 3_600_000;
 
-/** The most launches that one log entry holds. */
+/** The maximum number of launches in one log entry. */
 const AT_ONCE_MAX = 200;
 
-/** The most jobs whose next launch is found in one call, so that many jobs do not hold up a new leader. */
+/** The maximum number of jobs that one call of `takeDue` loads, so that a new leader with many jobs does not stall. */
 const READ_MAX = 500;
 
 interface Next extends Omit<DueLaunch, "evaluationId"> {
@@ -44,7 +44,7 @@ export class Launches {
     if (launchMs !== undefined) this.#add({ key, namespace, jobId, launchMs, afterMs, isForced: false });
   }
 
-  /** Removes and returns the launches that are due. If a job has missed several times, it is launched once. */
+  /** Removes and returns the launches that are due. A job that has missed several launches is launched once. */
   takeDue(store: Store, nowMs: number): Next[] {
     for (const { namespace, id } of this.#unread.splice(0, READ_MAX)) this.update(store, namespace, id, nowMs);
     const due: Next[] = [];
@@ -58,7 +58,7 @@ export class Launches {
     return due;
   }
 
-  /** Returns launches that could not be written, unless their jobs have changed since. */
+  /** Requeues launches that could not be written, unless their jobs have changed since. */
   putBack(launches: readonly Next[]): void {
     for (const launch of launches) if (!this.#next.has(launch.key)) this.#add(launch);
   }

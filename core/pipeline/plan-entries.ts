@@ -7,8 +7,8 @@ import { type PlacementBatch, type Store, writePlacementRow } from "#core/store"
 import { ByteWriter } from "#core/wire";
 
 /**
- * The largest number of stops or placements in one log entry. An entry is applied without a pause, so this limit
- * decides for how long the event loop is busy: one to three milliseconds.
+ * The maximum number of stops or placements in one log entry. An entry is applied without a pause, so this limit
+ * determines how long the event loop is blocked: one to three milliseconds.
  */
 const CHANGES_PER_ENTRY = 250;
 
@@ -63,7 +63,8 @@ function* entriesOf(store: Store, parts: PlanParts, random: Random): Generator<P
   const postponedPairs = postponed.flatMap(({ evalId, slots }) => slots.map((slot) => ({ evalId, slot })));
   for (const pairs of slicesOf(postponedPairs, CHANGES_PER_ENTRY))
     yield { ...common, postponed: postponements(store, pairs) };
-  // A lower target comes last. Otherwise, the allocations that this plan stops could seem to complete the deployment.
+  // Changes to the deployment's targets come last. If a target were lowered first, allocations that this plan is about
+  // to stop could seem to complete the deployment.
   for (const targets of slicesOf(parts.decision.targets ?? [], CHANGES_PER_ENTRY)) yield { ...common, targets };
 }
 

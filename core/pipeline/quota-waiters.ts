@@ -8,7 +8,7 @@ import { type QuotaAccount, rowKey, RowTable, type Store } from "#core/store";
 export class QuotaWaiters {
   /** Waiters with the same namespace and needs share a sorted queue, of which only the beginning is examined. */
   readonly #byQuota = new Map<string, Map<string, RowTable<Evaluation>>>();
-  /** The quotas that may have room for a waiter, because it has just arrived or because a woken one may not use its share. */
+  /** The quotas to check again: a waiter has just arrived, or one that was woken might leave its share unused. */
   readonly #unsettled = new Set<string>();
 
   add(evaluation: Evaluation): void {
@@ -34,7 +34,10 @@ export class QuotaWaiters {
     return names.flatMap((name) => this.choose(store, name, isThorough));
   }
 
-  /** Chooses by priority, and then by age. Unless `isThorough` is set, it skips waiters that have seen the present usage. */
+  /**
+   * Chooses the waiters that fit into a quota, by priority and then by age. Unless `isThorough` is set, it skips those
+   * that were evaluated after the usage last changed.
+   */
   choose({ quotas }: Store, name: string, isThorough = false): Evaluation[] {
     this.#unsettled.delete(name);
     const [quota, queues] = [quotas.named(name), [...(this.#byQuota.get(name)?.values() ?? [])]];

@@ -48,7 +48,7 @@ describe("the end of an allocation", () => {
     expect(wakes(region(1, ...running), job("large", 6000), "first")).toBe(false);
   });
 
-  test("wakes a job that could take the rest from less important ones", () => {
+  test("wakes a job that could get the missing room by preempting less important ones", () => {
     const running = [job("first", 3000), job("second", 3000, { priority: 20 })];
     expect(wakes(region(1, ...running), job("equal", 8000, { priority: 20, type: "system" }), "first")).toBe(false);
     expect(wakes(region(1, ...running), job("forbidden", 8000, { priority: 80 }), "first")).toBe(false);

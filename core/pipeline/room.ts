@@ -15,8 +15,8 @@ const READY = codeOf(nodeStatuses, "ready");
 const ELIGIBLE = codeOf(nodeEligibilities, "eligible");
 
 /**
- * At most this many nodes are examined for the waiting evaluations after one gain of room. All further nodes count as
- * if they had enough room.
+ * At most this many nodes are examined for the waiting evaluations after one gain of room. Any further nodes are
+ * assumed to have enough room.
  */
 const CHECKS_MAX = 1000;
 
@@ -29,7 +29,7 @@ export interface RoomGain {
   readonly jobs: ReadonlySet<JobCounts>;
 }
 
-/** Finds the nodes on which allocations have ended, or which changed themselves. */
+/** Finds the nodes on which allocations have ended, and the nodes that have changed. */
 export function roomGainOf(store: Store, { index, rows, allocations: changes }: ChangeSet): RoomGain | undefined {
   const { allocations, nodes } = store;
   const [gained, jobs] = [new Set<number>(), new Set<JobCounts>()];
@@ -133,7 +133,10 @@ export class NewRoom {
     return byClass(this.#store, new Set(earlier.flatMap(([, nodes]) => nodes)));
   }
 
-  /** Returns the most of each resource that any node has, if allocations up to this priority may be evicted. */
+  /**
+   * Returns the largest amount of each resource that any node offers, if allocations up to this priority may be
+   * evicted.
+   */
   #mostFor(priority: number): Room {
     const known = this.#most.get(priority);
     if (known) return known;

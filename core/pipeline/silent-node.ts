@@ -13,7 +13,7 @@ export interface Silence {
 
 /**
  * Evaluates the `disconnect` blocks of the allocations on a node that sends no heartbeats. Everything follows from the stored
- * state, so the next leader continues where this one ends.
+ * state, so the next leader continues where this one left off.
  */
 export function silenceOf(store: Store, nodeId: string, nowMs: number): Silence {
   const { allocations, nodes } = store;

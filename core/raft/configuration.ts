@@ -31,7 +31,7 @@ export function encodeConfiguration(configuration: Configuration): Uint8Array {
   return utf8Encode(JSON.stringify(configuration.members.map(({ id, address, suffrage }) => [id, address, suffrage])));
 }
 
-/** Returns undefined when the bytes are not a configuration. It never throws, whatever the bytes. */
+/** Decodes a configuration, or returns undefined if the bytes are not one. It never throws. */
 export function decodeConfiguration(bytes: Uint8Array): Configuration | undefined {
   const rows = parseRows(bytes);
   if (rows === undefined || rows.length > MEMBERS_MAX) return undefined;
@@ -85,7 +85,7 @@ export class ConfigurationHistory {
     return this.#last.voters;
   }
 
-  /** The voters of the previous configuration, or nobody if the log no longer holds it. */
+  /** The voters of the previous configuration, or an empty list if the log no longer holds it. */
   get previousVoters(): readonly ServerId[] {
     return this.#versions[this.#versions.length - 2]?.voters ?? [];
   }

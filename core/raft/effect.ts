@@ -43,9 +43,7 @@ export interface SendEffect extends Stamp {
   readonly message: Message;
 }
 
-/**
- * Committed entries in order. Each entry appears exactly once between two starts. `index` is the index of the last one.
- */
+/** Committed entries in order. While the server runs, no entry appears twice. `index` is that of the last entry. */
 export interface ApplyEffect extends Stamp {
   readonly type: "apply";
   readonly entries: readonly Entry[];

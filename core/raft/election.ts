@@ -8,8 +8,8 @@ import type { Server } from "./server.ts";
 /**
  * Normally only voters of the latest configuration campaign. A server that this configuration demotes may campaign too
  * until the configuration is committed, because it may hold the only copy of the entry that demotes it, and then nobody
- * else could win (thesis §4.2.2). After a restart a server does not know what is committed, so it may campaign without
- * need; the pre-vote keeps that from disturbing a working cluster. A server that lost acknowledged entries never
+ * else could win (thesis §4.2.2). After a restart a server does not know what is committed, so it may campaign
+ * needlessly; the pre-vote keeps that from disturbing a working cluster. A server that lost acknowledged entries never
  * campaigns.
  */
 function mayCampaign(server: Server): boolean {
@@ -31,8 +31,8 @@ export function electionTimeout(server: Server): void {
 }
 
 /**
- * The connections of a process close when it dies, so its followers need not wait for the election timeout. They all
- * learn it at the same moment, and campaign in turn to avoid a split vote. If only one connection has failed, the other
+ * Campaigns early if the leader's connection has closed, which usually means that the leader died. All followers notice
+ * at the same moment, so they campaign in turn to avoid a split vote. If only one connection has failed, the other
  * servers still hear the leader and refuse the pre-vote.
  */
 export function handleDisconnection(server: Server, from: ServerId): void {
@@ -179,7 +179,7 @@ function belongsToCampaign(server: Server, response: VoteResponse): boolean {
 
 /**
  * Starts an election at once because the leader asked this server to take over (thesis §3.10). There is no pre-vote,
- * and the other servers do not refuse their vote out of loyalty to the old leader.
+ * and the other servers may grant their vote even though they still hear the old leader.
  */
 export function handleTimeoutNow(server: Server, term: number): void {
   if (term !== server.term || server.role === "leader" || !mayCampaign(server)) return;

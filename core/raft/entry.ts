@@ -15,7 +15,7 @@ export interface Entry {
   readonly data: Uint8Array;
 }
 
-/** A larger command is refused before it enters the log, so that one entry can never delay heartbeats for long. */
+/** The maximum size of a command. The limit keeps a single entry from delaying heartbeats for long. */
 export const ENTRY_BYTES_MAX = 1024 * 1024;
 
 /** The bytes that an entry takes in an append in addition to its data. A constant, so that both sides count alike. */

@@ -30,8 +30,8 @@ export function handleAppendRequest(server: Server, request: AppendRequest): voi
 }
 
 /**
- * Entries up to the commit index are the same on every leader (paper §5.4), even if they are no longer in this server's
- * log.
+ * Whether this server has the entry that precedes those of the request. Entries up to the commit index match without a
+ * comparison, even if they are no longer in this server's log, because every leader has the same ones (paper §5.4).
  */
 function isPreviousKnown(server: Server, request: AppendRequest): boolean {
   return (

@@ -33,21 +33,21 @@ export interface RaftOptions {
    */
   readonly trailingEntries: number;
   /**
-   * The memory for applied entries that every follower has already. They are kept because the followers of a new leader
-   * may lag a little.
+   * The memory limit for applied entries that every follower already has. They are kept because the followers of a new
+   * leader may lag a little.
    */
   readonly appliedBytesMax: number;
   /**
-   * The memory for applied entries that some follower still lacks. If they take more, that follower gets a snapshot
-   * instead.
+   * The memory limit for applied entries that some follower still lacks. If they take more, that follower gets a
+   * snapshot instead.
    */
   readonly heldBytesMax: number;
-  /** The largest number of bytes of entries in one append. */
+  /** The maximum total size of the entries in one append. */
   readonly appendBytesMax: number;
-  /** The largest number of entries that are proposed and not yet committed. Further proposals are refused. */
+  /** The maximum number of entries that are proposed and not yet committed. Further proposals are refused. */
   readonly uncommittedEntriesMax: number;
   readonly uncommittedBytesMax: number;
-  /** The largest number of reads that wait for a round. Further reads are refused. */
+  /** The maximum number of reads that wait for a round. Further reads are refused. */
   readonly readsMax: number;
   /**
    * The limits for the number of appends in flight to one follower: the minimum applies on a LAN, the maximum on a
@@ -56,7 +56,7 @@ export interface RaftOptions {
   readonly inflightMin: number;
   readonly inflightMax: number;
   readonly snapshotChunkBytes: number;
-  /** Rare decisions that a simulation forces on purpose. They are absent in production. */
+  /** Lets a simulation force rare code paths. It is absent in production. */
   readonly buggify?: Buggify;
 }
 

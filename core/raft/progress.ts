@@ -22,7 +22,7 @@ export interface SnapshotTransfer {
 type Mode = "probe" | "replicate" | "snapshot";
 
 const SMOOTHING = 1 / 8;
-/** A follower that has ever confirmed an append within this time is on the local network. */
+/** A follower that has ever confirmed an append within this time is assumed to be on the local network. */
 const LAN_MS = 10;
 
 /** The leader's knowledge about one follower in its term. */

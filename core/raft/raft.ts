@@ -157,7 +157,7 @@ export class Raft {
   }
 
   /**
-   * Describes everything except time that decides what this server does next. A search through many states uses it to
+   * Describes everything except time that decides what this server does next. A state-space search uses it to
    * recognize a state that it has seen before.
    */
   fingerprint(): string {

@@ -12,7 +12,7 @@ import { continueTransfer } from "./transfer.ts";
 const noBytes = new Uint8Array(0);
 /**
  * If this many entries commit together, more are likely to follow. The followers then learn of the commit from the next
- * append or regular heartbeat, which saves two messages for each of them.
+ * append or regular heartbeat, which saves two messages per follower.
  */
 const BUSY_ENTRIES = 16;
 

@@ -129,10 +129,7 @@ export class Server {
     this.#isHardStateDirty = true;
   }
 
-  /**
-   * Ends the time in which this server may not vote: a leader has replicated the log to it past the entries that it had
-   * lost.
-   */
+  /** Lets this server vote again, now that a leader has replicated the log to it past the entries that it had lost. */
   clearMustReach(): void {
     this.mustReach = 0;
     this.#isHardStateDirty = true;
@@ -167,7 +164,7 @@ export class Server {
     this.emit({ type: "reply", term: this.term, index: this.log.lastIndex, epoch: this.writes.epoch, id, outcome });
   }
 
-  /** Draws a new waiting time between T and 1.5 T, where T is the election timeout (paper §5.2). */
+  /** Picks a random new timeout between T and 1.5 T, where T is the election timeout (paper §5.2). */
   resetElectionTimer(): void {
     const spreadMs = this.options.random.below(Math.floor(this.electionMs / 2) + 1);
     this.electionAtMs = this.nowMs + this.electionMs + (this.buggify("raft/election/no-spread") ? 0 : spreadMs);

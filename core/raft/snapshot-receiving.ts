@@ -49,8 +49,8 @@ export function handleChunkSaved(server: Server, snapshotId: string, nextOffset:
   if (incoming === undefined || incoming.snapshot.id !== snapshotId) return;
   incoming.isSaving = false;
   incoming.nextOffset = nextOffset;
-  // After a failure of the disk, an answer would make the leader start again at once, and without end. Without an answer,
-  // it waits for one election timeout.
+  // An offset of 0 means that saving failed. An answer would make the leader restart the transfer at once, in an
+  // endless loop. Without an answer, it waits for one election timeout.
   if (nextOffset > 0) answer(server, incoming.snapshot, nextOffset, false);
 }
 

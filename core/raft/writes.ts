@@ -108,8 +108,8 @@ export class SyncWatch {
   #reportedMs = Number.NEGATIVE_INFINITY;
 
   /**
-   * Returns the 99th percentile if it should be reported: each time that all samples have been replaced, if it is above
-   * `limitMs`.
+   * Records the duration of a sync. Each time the window of samples has been refilled, it computes the 99th percentile,
+   * and returns it if it exceeds `limitMs`.
    */
   record(tookMs: number, limitMs: number, nowMs: number): number | undefined {
     this.#samples[this.#next] = tookMs;

@@ -28,8 +28,8 @@ export const methods = {
 /** A node refuses larger messages from a server. Data that may exceed this size is sent in parts. */
 export const MESSAGE_BYTES_MAX = 8 * 1024 * 1024;
 /**
- * A server refuses larger messages from a node. A message may become an entry of the log, which holds 1 MiB. Reading a
- * message of this size blocks the server for up to 0.2 s.
+ * A server refuses larger messages from a node. A message may become an entry of the log, which is limited to 1 MiB.
+ * Reading a message of this size blocks the server for up to 0.2 s.
  */
 export const REQUEST_BYTES_MAX = 1280 * 1024;
 /** Data that is sent in parts is split into messages of about this size. */

@@ -33,7 +33,7 @@ export const LogsRequest: Struct<LogsRequest, DraftFields<typeof logsRequestFiel
 
 const restartRequestFields = {
   allocId: text(1),
-  /** The task to restart, or the empty text for all running tasks. */
+  /** The task to restart, or the empty string for all running tasks. */
   task: text(2),
   /** Whether tasks that have finished run again too. */
   allTasks: bool(3),
@@ -61,7 +61,9 @@ const openRequestFields = {
   restart: ref(4, () => RestartRequest, { nullable: true }),
   checks: ref(5, () => ChecksRequest, { nullable: true }),
   pause: ref(9, () => PauseRequest, { nullable: true }),
-  /** Asks for the `operation` of this volume. The answer is the volume as JSON, with its path and capacity. */
+  /**
+   * Asks the node to carry out this volume's `operation`. The answer is the volume as JSON, with its path and capacity.
+   */
   volume: ref(10, () => HostVolume, { nullable: true }),
   sendDisk: ref(15, () => SendDisk, { nullable: true }),
   readIdentity: bool(17),

@@ -42,7 +42,7 @@ const fileRequestFields = {
   /** The offset counts from here. The value is `start` or `end`. */
   origin: text(3),
   offset: int(4),
-  /** The largest number of bytes to read. 0 means that there is no limit. */
+  /** The maximum number of bytes to read. 0 means that there is no limit. */
   limitBytes: int(5),
   follow: bool(6),
 };
@@ -105,12 +105,12 @@ export const commandChannels = {
   stderr: "stderr",
   /** The command has taken one `CommandInput`. */
   taken: "taken",
-  /** The command has ended, and `offset` is its exit code. This is the last frame. */
+  /** The command has exited, and `offset` is its exit code. This is the last frame. */
   exit: "exit",
 } as const;
 
 /**
- * A server sends at most this many inputs that the command has not taken yet. So a node never has to stop reading the
- * call, and notices at once when the caller is gone.
+ * The maximum number of inputs that a server has sent and the command has not taken yet. With this limit, a node can
+ * always keep reading the stream, and so notices at once when the caller is gone.
  */
 export const COMMAND_INPUTS_MAX = 8;

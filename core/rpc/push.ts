@@ -22,7 +22,7 @@ export interface PushedChanges {
   readonly removed: readonly string[];
 }
 
-/** Jobs never change and are needed in this form again and again, so each is encoded only once. */
+/** Caches the binary form of jobs, which are immutable and are sent many times. */
 const encodedJobs = new WeakMap<Job, Uint8Array>();
 
 export function encodedJob(job: Job): Uint8Array {
@@ -36,6 +36,7 @@ export function encodedJob(job: Job): Uint8Array {
 /** An estimate of the size of an allocation in a message, apart from its job. */
 const ALLOCATION_BYTES = 256;
 
+/** Collects the allocations of one message, together with their jobs. */
 class Part {
   readonly jobs: Uint8Array[] = [];
   readonly changed: PushedAllocation[] = [];
@@ -45,8 +46,8 @@ class Part {
   #jobBytes = 0;
 
   /**
-   * Whether an allocation of this job belongs in another message. A job may be larger than a message should be. Its
-   * allocations are still sent together, because the job would otherwise be sent again with each of them.
+   * Whether an allocation of this job belongs in another message. A job alone may exceed the target size of a message.
+   * Its allocations are still sent together, because the job would otherwise be sent again with each of them.
    */
   isFullFor(job: Job, partBytes: number): boolean {
     const bytes = this.changed.length * ALLOCATION_BYTES;

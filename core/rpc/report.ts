@@ -23,7 +23,7 @@ export interface AllocationNews {
 
 /** The approximate size limit for the details that servers store about an allocation. */
 const DETAILS_BYTES_MAX = 120 * 1024;
-/** The size of a service in a report, without its texts. */
+/** The size of a service in a report, without its strings. */
 const SERVICE_BYTES = 16;
 
 /**

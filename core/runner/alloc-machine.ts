@@ -23,6 +23,7 @@ export interface AllocSnapshot {
   readonly tasks: Readonly<Record<string, TaskSnapshot>>;
   readonly beganAtMs: number;
   readonly isStopping: boolean;
+  /** Whether the allocation has exceeded `max_run_duration`. */
   readonly hasOutrun: boolean;
 }
 
@@ -134,7 +135,7 @@ export class AllocMachine {
     return this.#turn(nowMs, () => this.#feed(name, input, nowMs));
   }
 
-  /** Runs the lifecycle again from the prestart tasks on, unless the allocation is already ending. */
+  /** Runs the lifecycle again, starting with the prestart tasks, unless the allocation is already ending. */
   restartAll(reason: string, nowMs: number): readonly AllocEffect[] {
     return this.#turn(nowMs, () => {
       const isEnding = this.#isStopping || [...this.tasks].some((task) => task.isEnding || task.state.failed);
@@ -143,7 +144,7 @@ export class AllocMachine {
     });
   }
 
-  /** Overrides the schedule of a task, or with the empty state, lets the task follow it again. */
+  /** Overrides the schedule of a task. An empty `override` makes the task follow its schedule again. */
   overrideSchedule(name: string, override: PauseState, nowMs: number): readonly AllocEffect[] {
     return this.step(
       name,
@@ -152,7 +153,9 @@ export class AllocMachine {
     );
   }
 
-  /** Returns the tasks that their schedules pause or resume now. Any input makes the machine act on them. */
+  /**
+   * Returns the tasks that are due to be paused or resumed by their schedules. The next input of any kind does that.
+   */
   behindSchedule(nowMs: number): TaskMachine[] {
     if (this.#isStopping) return [];
     return this.#live().filter(({ spec, state }) => pauseStateAt(spec.hours, state.paused, nowMs) !== state.paused);

@@ -4,11 +4,12 @@ import { empty } from "#core/schema";
 import { formatDuration } from "#core/values";
 import type { PauseState } from "./pause.ts";
 
-/** The number of events that a task keeps. The oldest ones are dropped. */
+/** The maximum number of events that a task keeps. The oldest ones are dropped. */
 export const TASK_EVENTS_MAX = 10;
 
 /**
- * The result of a process. If `unknownCause` is set, nobody observed its end, and the code and the signal mean nothing.
+ * The result of a process. If `unknownCause` is set, its exit was not observed, and the code and the signal mean
+ * nothing.
  */
 export interface Exit {
   readonly code: number;

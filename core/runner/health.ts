@@ -14,7 +14,7 @@ export interface HealthRules {
 
 /** The state of the service checks that the health of an allocation depends on. */
 export interface ChecksHealth {
-  /** The time for which all of them have passed. It is 0 while one does not, and infinite if there are none. */
+  /** How long all of the checks have been passing. It is 0 while one is not passing, and infinite if there are none. */
   readonly passingMs: number;
   /** Says which check does not pass, and why. */
   readonly trouble: string | undefined;
@@ -45,7 +45,8 @@ export function judgeHealth(
   const lasting = stages.filter((task) => task.spec.stage === "main" || task.spec.sidecar);
   const isLost = stages.some((task) => task.state.failed) || lasting.some((task) => task.isDead);
   if (isLost) return { kind: "unhealthy", event: undefined };
-  // A rollout cannot wait for the hours of a paused task, nor for the tasks of later stages that wait for it.
+  // A rollout cannot wait until the schedule resumes a paused task, so it ignores such tasks and the tasks of later
+  // stages that wait for them.
   const hasPause = stages.some(({ phase }) => phase === "paused");
   const awaited = hasPause ? lasting.filter(({ phase }) => phase !== "paused" && phase !== "waiting") : lasting;
   const isUp = awaited.every((task) => task.state.state === "running");

@@ -42,7 +42,7 @@ export class RestartTracker {
   }
 
   decide(rules: RestartRules, cause: EndCause, nowMs: number, random: Random): RestartDecision {
-    // The delay gives the servers time to say that they have replaced the task in the meantime.
+    // The servers may have replaced the task while the machine was down. The delay gives them time to say so.
     if (cause === "reboot")
       return { kind: "restart", delayNs: jittered(rules.delayNs, random), reason: "The machine was restarted" };
     if (cause === "success" && !rules.onSuccess) return { kind: "complete" };

@@ -56,7 +56,10 @@ export function taskSpec(job: Job, group: TaskGroup, task: Task, limits: SpecLim
   };
 }
 
-/** A schedule that this node cannot read, for example because it lacks the time zone, makes the task fail its validation. */
+/**
+ * Returns the hours of a task's schedule. A schedule that this node cannot read, for example because it lacks the time
+ * zone, is ignored here; the task fails its validation instead.
+ */
 function hoursOf(task: Task, { localTimeZone }: SpecLimits): RunningHours | undefined {
   const hours = runningHoursOf(task, localTimeZone);
   return hours.ok ? hours.value : undefined;

@@ -7,8 +7,8 @@ export interface DescribedStatus {
 
 /**
  * Derives the status of an allocation from the states of its tasks. `hasRun` says that its main tasks have started, or
- * would have but for a pause. Before that, an allocation in which no task runs is pending; after that, it counts as running
- * until all tasks are dead.
+ * would have if they were not paused. Before that, an allocation in which no task runs is pending; after that, it
+ * counts as running until all tasks are dead.
  */
 export function clientStatus(tasks: Iterable<TaskState>, hasRun: boolean): DescribedStatus {
   const states = [...tasks];

@@ -42,14 +42,17 @@ export type TaskInput =
   | { readonly kind: "prepare-failed"; readonly event: EventDraft; readonly recoverable: boolean }
   | { readonly kind: "started"; readonly run: number }
   | { readonly kind: "start-failed"; readonly run: number; readonly message: string; readonly recoverable: boolean }
-  /** The last agent died before the driver began the run. The hooks run again, because the machine may have been restarted. */
+  /**
+   * The previous agent died before the driver began the run. The hooks run again, because the machine may have been
+   * restarted.
+   */
   | { readonly kind: "never-started" }
   /** Stops the task for good and marks it as failed. */
   | { readonly kind: "fail"; readonly event: EventDraft }
   | { readonly kind: "exited"; readonly exit: Exit }
   | { readonly kind: "timer"; readonly timer: TaskTimer }
   | { readonly kind: "kill"; readonly why?: EventDraft | undefined; readonly skipShutdownDelay?: boolean }
-  /** If the task does not work, `isFailure` makes the restart count against the restart policy. */
+  /** `isFailure` means that the task is unhealthy, and makes the restart count against the restart policy. */
   | { readonly kind: "restart"; readonly reason: string; readonly isFailure?: boolean }
   | { readonly kind: "pause"; readonly state: PauseState }
   /** Adds an event to the task and changes nothing else. */
@@ -81,7 +84,10 @@ export interface TaskSnapshot {
 
 const FORCE_KILL = "SIGKILL";
 
-/** The life of one task. The caller passes in what happens, and carries out the returned effects in their order. */
+/**
+ * The state machine of one task. The caller passes in what happens, and carries out the returned effects in their
+ * order.
+ */
 export class TaskMachine {
   #spec: TaskSpec;
   readonly #random: Random;
@@ -97,12 +103,12 @@ export class TaskMachine {
    * `#isFailing` is set.
    */
   #isRestartAsked: boolean;
-  /** True if the restart was asked for because the task does not work. */
+  /** True if the restart was asked for because the task is unhealthy. */
   #isFailing: boolean;
   /** True from a restart of all tasks until this task has started again. It waits for its stage as it did at first. */
   #isRewound: boolean;
   #skipsShutdownDelay = false;
-  /** The run of an earlier agent that has not been found yet. A pause waits for that, because the run may have finished. */
+  /** A previous agent's run that the driver has not recovered yet. It may have exited, so a pause must wait. */
   #unconfirmedRun: number | undefined;
   #effects: TaskEffect[] = [];
 
@@ -191,14 +197,14 @@ export class TaskMachine {
   }
 
   /**
-   * Returns the rest of a restart's delay. It is never more than the whole delay, even if the wall clock was set back.
+   * Returns the remaining restart delay. It is never more than the whole delay, even if the wall clock was set back.
    */
   #restDelayMs(nowMs: number): number {
     const wholeMs = this.#restartDueMs - (this.#state.lastRestartMs ?? 0);
     return Math.min(wholeMs, this.#restartDueMs - nowMs);
   }
 
-  /** Called when the driver has found the process of this run again. Continues a kill that the last agent began. */
+  /** Called when the driver has found the process of this run again. Continues a kill that the previous agent began. */
   recovered(nowMs: number): readonly TaskEffect[] {
     this.#effects = [];
     this.#unconfirmedRun = undefined;
@@ -274,7 +280,7 @@ export class TaskMachine {
     else this.#launch();
   }
 
-  /** In the other phases, the task notices the change when it has been prepared, has started, or has exited. */
+  /** Pauses a running task or resumes a paused one. Other phases act on the change when they end. */
   #changePause(paused: PauseState, nowMs: number): void {
     if (paused === this.#state.paused) return;
     this.#state = { ...this.#state, paused };
@@ -285,7 +291,7 @@ export class TaskMachine {
     if (this.#phase === "paused" && !isTaskPaused(this.#state)) this.#launchAgain();
   }
 
-  /** A pause does not count as a restart. It may be over by the time the process has exited. */
+  /** Handles an exit caused by a pause, which does not count as a restart. The pause may already be over. */
   #stoppedForPause(): void {
     this.#isRestartAsked = false;
     this.#isFailing = false;
@@ -308,7 +314,7 @@ export class TaskMachine {
     this.#do({ kind: "start", run: this.#run });
   }
 
-  /** The run keeps its number, so that a driver recognizes what an interrupted start has left. */
+  /** The run keeps its number, so that the driver recognizes any leftovers of the interrupted start. */
   #neverStarted(): void {
     if (this.#phase !== "starting") return;
     this.#run--;
@@ -338,7 +344,7 @@ export class TaskMachine {
 
   #exited(exit: Exit, nowMs: number): void {
     const wasSignaled = this.#phase === "killing" || this.#isRestartAsked;
-    // The end of a short task can be reported before its start.
+    // The exit of a short task can be reported before its start.
     if (this.#phase === "starting") this.#started(nowMs);
     if (!this.hasProcess) return;
     this.#disarm("kill", "shutdown-delay");

@@ -24,7 +24,7 @@ interface Machine {
   readonly runs: Map<string, Run>;
   isCut: boolean;
   wasCut: boolean;
-  /** The time at which a server has answered last. */
+  /** The time at which a server last answered. */
   heardAtMs: number;
 }
 
@@ -284,7 +284,7 @@ test("one of two allocations is stopped even if the node is ready before it repo
 });
 
 describe("an allocation whose node is away", () => {
-  test("keeps its place if it has a better score than its replacement, and else loses it", async () => {
+  test("keeps its place if it has a better score than its replacement, and otherwise loses it", async () => {
     for (const busy of [1, 2]) {
       const region = await FragileRegion.of(2);
       await region.open(busy, true);

@@ -26,7 +26,7 @@ export interface ReunionOptions {
   readonly job: Job;
   readonly group: TaskGroup;
   readonly nowMs: number;
-  /** Whether an allocation runs a version of the job that a new one would have to replace. */
+  /** Whether an allocation runs an earlier version of the job and cannot be updated in place. */
   readonly isOutdated: (slot: number) => boolean;
   readonly isCanary: (slot: number) => boolean;
 }

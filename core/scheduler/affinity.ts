@@ -28,9 +28,7 @@ export class Affinities {
     return this.#weights === 0;
   }
 
-  /**
-   * Returns the weights of the affinities that the node meets, divided by the sum of all weights without their signs.
-   */
+  /** Returns the total weight of the affinities that the node meets, divided by the sum of all absolute weights. */
   scoreAt(slot: number): number {
     return this.#scores.at(slot) ?? 0;
   }

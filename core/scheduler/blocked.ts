@@ -3,8 +3,8 @@ import { empty } from "#core/schema";
 import type { Decision } from "./schedule.ts";
 
 /**
- * The length of all explanations in an evaluation. A job can have thousands of groups, and an evaluation must fit into
- * a log entry. Otherwise the job would never be scheduled.
+ * The maximum total length of the explanations in an evaluation. A job can have thousands of groups, and it would never
+ * be scheduled if its evaluation did not fit into a log entry.
  */
 const EXPLANATIONS_LENGTH_MAX = 128 * 1024;
 
@@ -34,7 +34,7 @@ export function blockedEvaluation(
 }
 
 /**
- * Explains why groups found no room. Once the explanations are too long, the other groups only get the number of nodes.
+ * Explains why groups found no room. Once the explanations are too long, the remaining groups get only node counts.
  */
 function explained(failures: Decision["failures"]): Record<string, AllocMetric> {
   let length = 0;

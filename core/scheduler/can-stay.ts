@@ -1,7 +1,10 @@
 import { distinctHosts } from "./feasibility.ts";
 import type { Fit, FitContext } from "./fit.ts";
 
-/** Whether the place of an allocation that the plan was going to stop is still free, by the rules of its own version. */
+/**
+ * Whether an allocation that the plan was going to stop can keep running after all. Its resources must still be free,
+ * and the `distinct` constraints of its own job version must still allow it.
+ */
 export function canStay(slot: number, fit: Fit, { store, changes, collisions, jobNodes }: FitContext): boolean {
   const { allocations, nodes } = store;
   const [node, usage] = [allocations.columns.node.get(slot), allocations.usageAt(slot)];

@@ -5,9 +5,9 @@ const UNIQUE = "unique.";
 const SECOND_SEED = 0x9e3779b9;
 
 /**
- * Returns a hash of the working drivers of a node and of everything that constraints can ask for, apart from what is unique to the node: its
- * addresses, and the attributes and metadata whose name contains `unique.`. Nodes with the same class can run the same
- * groups, so the scheduler has to check only one of them.
+ * Returns a hash of the working drivers of a node and of everything that constraints can ask for, except what is unique
+ * to the node: its addresses, and the attributes and metadata whose name contains `unique.`. Nodes with the same class
+ * can run the same groups, so the scheduler has to check only one of them.
  */
 export function computedClassOf(node: Node): string {
   const parts = [node.datacenter, node.nodeClass, node.nodePool];

@@ -25,14 +25,14 @@ export function resolveTarget(node: Node, target: string): string | undefined {
   return undefined;
 }
 
-/** The step budget of one evaluation for searching long texts: a base amount, plus an amount for each node. */
+/** The step budget of one evaluation for searching long strings: a base amount, plus an amount for each node. */
 const STEPS = 1_000_000;
 const STEPS_PER_NODE = 100;
 
 /**
- * Searches texts for patterns and words, for the constraints of one evaluation. The author of a job can choose both
- * sides of a constraint, and repeat it for many groups, so the total work is limited. Once it is used up, nothing is
- * found any more.
+ * Searches strings for patterns and words, for the constraints of one evaluation. The author of a job can choose both
+ * sides of a constraint, and repeat it for many groups, so all searches share a budget. Once it is used up, they report
+ * no match.
  */
 export class TextSearch {
   readonly #compiled = new Map<string, Regex | undefined>();
@@ -49,7 +49,7 @@ export class TextSearch {
     return regex.findAll(text, 1, (steps) => (this.#stepsLeft -= steps)).length > 0;
   }
 
-  /** Whether a list separated by commas contains every word, or some word, of another one. */
+  /** Whether a comma-separated list contains every word, or some word, of another one. */
   hasWords(list: string, wanted: string, how: "every" | "some"): boolean {
     const steps = list.length + wanted.length;
     if (steps > this.#stepsLeft) return false;
@@ -127,7 +127,7 @@ function matchesVersion(kind: "version" | "semver", value: string, text: string)
   return version !== undefined && constraint !== undefined && satisfies(version, constraint);
 }
 
-/** Compares two values as numbers if both are numbers, and otherwise as texts. */
+/** Compares two values as numbers if both are numbers, and otherwise as strings. */
 function order(left: string, right: string): number {
   const [a, b] = [Number(left), Number(right)];
   if (left.trim() !== "" && right.trim() !== "" && Number.isFinite(a) && Number.isFinite(b)) return a - b;
@@ -138,7 +138,7 @@ function words(list: string): string[] {
   return list.split(",").map((word) => word.trim());
 }
 
-/** Returns the text under which placement metrics count a constraint. */
+/** Returns the label under which placement metrics count a constraint. */
 export function constraintText({ lTarget, operand, rTarget }: Constraint): string {
   return [lTarget, operand, rTarget].filter((part) => part !== "").join(" ");
 }

@@ -3,7 +3,7 @@ import { isReplacedWhileAbsent, whereaboutsOf } from "./absence.ts";
 import type { Broken } from "./reschedule.ts";
 import { isNodeLost, reasons, type Stop, stopOf } from "./stops.ts";
 
-/** Says which allocations of a job cannot go on where they are. */
+/** Says which allocations of a job cannot keep running where they are. */
 export class Departures {
   readonly #store: Store;
   readonly #broken: Broken;

@@ -85,8 +85,8 @@ export class EarlierProperties {
   }
 
   /**
-   * A limit that was exceeded before the plan, for example because a node has changed, is no reason to stop a running
-   * allocation.
+   * Whether an allocation of this version may stay on the node. A limit that was already exceeded before the plan, for
+   * example because a node has changed, is no reason to stop a running allocation.
    */
   allows(version: GroupVersion, node: Node): boolean {
     let known = this.#versions.get(version);

@@ -13,7 +13,7 @@ import { PENALTY, ScoreLists } from "./score-lists.ts";
 import { Spreads, withBoost } from "./spread.ts";
 import { MISSING_VOLUMES, VolumeNeeds } from "./volumes.ts";
 
-/** The nodes on which the predecessors of an allocation have failed. Most allocations have none. */
+/** An empty set of penalties. Penalties are the nodes on which the predecessors of an allocation have failed. */
 export const noPenalties: ReadonlySet<number> = new Set();
 
 /** The refusal of a node that was removed while the job was being scheduled. */
@@ -57,8 +57,9 @@ export class Fit {
   readonly staticPorts: ReadonlySet<number>;
   readonly spreads: Spreads;
   /**
-   * Whether only the nodes whose attribute value has the fewest allocations compete. With scores alone, a well-packed node
-   * would outweigh an even spread. A job with affinities or further spreads asks for such a compromise.
+   * Whether an even spread is enforced: only nodes whose attribute value has the fewest allocations compete. With
+   * scores alone, a well-packed node would outweigh the spread. Jobs with affinities or further spreads ask for a
+   * trade-off, so scores alone decide for them.
    */
   readonly isKeptEven: boolean;
   /** Whether all nodes of a computed class can run the group if one of them can. */
@@ -249,7 +250,7 @@ export class Fit {
     return count === 0 ? 0 : -(count + 1) / Math.max(1, this.ask.group.count);
   }
 
-  /** The result is valid until the next call. */
+  /** Returns the shares of CPU and memory that would stay free on the node. The next call overwrites the result. */
   #freeShares(slot: number): Readonly<FreeShares> {
     this.#context.changes.measureFree(slot, this.usageOn(slot), this.#free);
     return this.#free;
@@ -261,7 +262,10 @@ export class Fit {
   }
 }
 
-/** Most groups have no volumes. For them the fields are named, which is several times as fast as `...usage`. */
+/**
+ * Copies a usage with other ports. Most have no volumes and are copied field by field, which is several times as fast
+ * as `...usage`.
+ */
 function withPorts(usage: Usage, ports: Usage["ports"]): Usage {
   const { cpuMhz, memoryMib, diskMib } = usage;
   return usage.volumes ? { ...usage, ports } : { cpuMhz, memoryMib, diskMib, ports };

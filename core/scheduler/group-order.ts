@@ -22,7 +22,7 @@ export function* placingOrder<T extends GroupPlan>(
   );
   const choices = new Map<T, number>();
   if (!isSystemJob(job) && placing.length > 1 && placing.some(({ destructive }) => destructive.length > 0)) {
-    // A search limits its work, and counting must not use up what the placements need.
+    // Counting gets its own `TextSearch`, so that it does not use up the search budget of the placements.
     const residence = new Residence(store, job, new TextSearch(store.nodes.size));
     for (const plan of placing) {
       yield;

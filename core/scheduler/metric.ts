@@ -4,7 +4,7 @@ import type { Ask } from "./ask.ts";
 import type { Refusal } from "./fit.ts";
 
 /**
- * A metric lists at most this many distinct datacenters, classes or reasons. Nodes choose these texts, and a metric
+ * A metric lists at most this many distinct datacenters, classes or reasons. Nodes choose these strings, and a metric
  * must fit into a log entry with many others.
  */
 const KINDS_MAX = 100;

@@ -14,7 +14,7 @@ import { resolveTarget } from "./constraint.ts";
 export interface MissingNetwork {
   readonly kind: "network-mode" | "host-network";
   readonly name: string;
-  /** The explanation of the node. It is undefined if the node does not know the name. */
+  /** The node's explanation. It is undefined if the node does not know the name. */
   readonly reason: string | undefined;
 }
 
@@ -26,7 +26,7 @@ export function hostNetworkOn(node: Node, written: Port["hostNetwork"]): string 
 
 /** The networks that a group needs on its node. */
 export class NetworkNeeds {
-  /** The names as the job has written them. */
+  /** The names as written in the job, before interpolation. */
   readonly hostNetworks: readonly string[];
   readonly #mode: string | undefined;
 

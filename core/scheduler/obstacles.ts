@@ -47,7 +47,7 @@ type Counts = Map<number, number>;
 
 /**
  * Finds everything that keeps nodes from taking more allocations of a job. `decision` is what the scheduler would do
- * now. Its changes count as done, so that the room that it uses is not offered again.
+ * now. Its changes count as done, so the room that they take is not offered again.
  */
 export class Prospects {
   readonly #store: Store;

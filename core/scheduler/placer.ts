@@ -24,7 +24,7 @@ export class Placer {
   readonly #tally: NodeTally;
   readonly #heap: ScoreHeap | SpreadRanking;
   readonly #exhausted: number[] = [];
-  /** The scores that the latest placement has reported. Most of its runners-up are reported by the next one too. */
+  /** Caches the scores that the latest placement reported, because the next one reports mostly the same runners-up. */
   #reported: readonly NodeScores[] = [];
   #reportedOrdering = 0;
 

@@ -20,7 +20,10 @@ export function isMemoryMaxDenied(store: Store, { nodePool }: Job, { tasks }: Ta
   return isAsked && !allowsOversubscription(store, nodePool);
 }
 
-/** The default pool of a namespace is always allowed. Denying any pool also denies `all`, which contains its nodes. */
+/**
+ * Whether a namespace lets jobs use a node pool. Its default pool is always allowed. Denying any pool also denies
+ * `all`, which includes the nodes of that pool.
+ */
 export function allowsPool(namespace: Namespace | undefined, pool: string): boolean {
   const rules = namespace?.nodePoolConfiguration;
   if (!rules || pool === (rules.default || "default")) return true;

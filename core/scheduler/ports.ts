@@ -29,7 +29,7 @@ interface Search {
   readonly slot: number;
   readonly node: Node;
   readonly addresses: NodeAddresses;
-  /** The ports that the allocation has got so far. They are not recorded if it wants only one. */
+  /** The ports assigned to the allocation so far. They are not recorded if it wants only one. */
   readonly own: Set<string> | undefined;
 }
 
@@ -98,7 +98,10 @@ function findDynamic(search: Search, port: Port, seed: number): AllocatedPortMap
   return undefined;
 }
 
-/** The fields are copied by name, because spreading these objects would take a fifth of the time of a placement. */
+/**
+ * Builds the network that an allocation gets. The fields are copied by name, because spreading these objects would take
+ * a fifth of the time of a placement.
+ */
 function describe(
   { device, ip }: NodeAddresses,
   network: NetworkResource,

@@ -11,7 +11,7 @@ import { chooseVictims, type Victim, type VictimContext } from "./victims.ts";
  */
 const DESCRIBED_MAX = 20;
 const DESCRIPTION_BYTES_MAX = 128 * 1024;
-/** A dry run is not stored, so it describes more evicted allocations, but without their task states. */
+/** The limit for a dry run, which is not stored and so can list more allocations. It leaves out their task states. */
 const ANNOUNCED_MAX = 500;
 const NODES_PER_STEP = 200;
 
@@ -135,7 +135,7 @@ export class EvictingPlacer {
 
   /**
    * Places one allocation on the best node where that is possible. Nodes in `penalties` are chosen only if no other is
-   * left. Each node that has to be looked at in detail is a step.
+   * left. It yields before each node that it examines in detail.
    */
   *place(penalties: ReadonlySet<number>): Generator<undefined, EvictingPlace | undefined, undefined> {
     const aside: number[] = [];

@@ -90,7 +90,7 @@ export class QuotaBudget {
     addCharge(this.#used, this.#chargeOf(wanted), -1);
   }
 
-  /** Counts an old allocation again after its replacement was refunded. Returns false if the plan has used its share. */
+  /** Charges an old allocation again after its replacement was refunded. Returns false if it no longer fits. */
   keep(slot: number): boolean {
     return this.#take(this.#chargeAt(slot), FREE);
   }

@@ -163,7 +163,7 @@ function leftBehind(store: Store, slots: readonly number[], rollout: Rollout | u
   const isLeft = (slot: number): boolean => {
     const desired = allocations.desiredAt(slot);
     if (allocations.columns.isReplaced.get(slot) === 1 || rollout?.canaries.has(slot)) return false;
-    // A node gives allocations up if it cannot reach a server.
+    // A node reports an allocation as lost after stopping it because no server could be reached.
     if (desired === "run") return allocations.clientAt(slot) === "lost";
     return desired === "evict" || replacedLater.has(store.controlAt(slot).desiredDescription);
   };

@@ -115,7 +115,7 @@ function pendingFollowUps(store: Store, slots: readonly number[], evalId: string
   return found;
 }
 
-/** Assigns allocations to evaluations that come at the right time, and creates those that are missing. */
+/** Assigns allocations to evaluations that are due at the right time, and creates those that are missing. */
 function assign(
   delayed: readonly Delayed[],
   kept: readonly Evaluation[],

@@ -20,7 +20,10 @@ export interface Rollout {
   readonly number: number | undefined;
   /** The slots of all canaries that nobody has promoted, including those of earlier versions. */
   readonly canaries: ReadonlySet<number>;
-  /** Whether an automatic revert begins. It needs no canaries, because its version is stable and nobody may be there to promote them. */
+  /**
+   * Whether this version is an automatic revert. A revert needs no canaries, because it restores a stable version and
+   * there might be nobody to promote them.
+   */
   readonly beginsRevert: boolean;
 }
 

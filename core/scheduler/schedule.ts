@@ -87,7 +87,7 @@ export interface Decision {
   readonly deployment: Deployment | null;
   /** The new targets of the running deployment of a system job. */
   readonly targets?: readonly GroupTarget[];
-  /** The id of the deployment to which the new allocations belong, or an empty text. */
+  /** The id of the deployment to which the new allocations belong, or an empty string. */
   readonly deploymentId: string;
   /** The broken allocations that later evaluations will replace. */
   readonly postponed: readonly Postponement[];
@@ -168,6 +168,7 @@ const PLACES_PER_STEP = 50;
 /** With spreads, each placement compares all combinations of attribute values. */
 const COMBINATIONS_PER_STEP = 5000;
 
+/** Builds the `Decision` for one evaluation of a job that is not stopped. */
 class Scheduling {
   readonly #evaluation: Evaluation;
   readonly #slots: readonly number[];
@@ -308,7 +309,7 @@ class Scheduling {
     return stopCounts(this.#store, strays, stops);
   }
 
-  /** Stops an allocation. One that has already ended has freed its resources before. */
+  /** Stops an allocation. If it has already ended, its resources are not freed a second time. */
   #stop(stop: Stop): void {
     const { allocations } = this.#store;
     this.#stopped.set(stop.slot, stop);
@@ -329,7 +330,7 @@ class Scheduling {
       .map((slot) => allocations.columns.node.get(slot));
   }
 
-  /** Returns the number of allocations that the group should have. */
+  /** Places the new allocations of a group, and returns the total number of allocations that it should have. */
   *#placeGroup(
     plan: GroupPlan | SystemGroupPlan,
     candidates: readonly number[],
@@ -366,7 +367,8 @@ class Scheduling {
 
   /**
    * Lets an allocation of an earlier version continue, because the new version has found no place. Otherwise a job that asks
-   * for too much would lose what works. The allocation stops all the same if this plan has already used its resources.
+   * for too much would lose its working allocations. The allocation still stops if this plan has already used its
+   * resources.
    */
   #keep(slot: number | undefined, fit: Fit, context: FitContext): void {
     const { allocations } = this.#store;

@@ -15,7 +15,7 @@ export interface ScoreInput {
 
 /**
  * Builds the lists of scores that metrics report. Neighbours in a ranking often have the same scores. They share one list,
- * which saves computing the powers, and leaves less for the garbage collector to move while the plan exists.
+ * which saves recomputing `exactFit`, and leaves less for the garbage collector to move while the plan exists.
  */
 export class ScoreLists {
   readonly #algorithm: Algorithm;

@@ -11,7 +11,7 @@ const powersOfTen = Float64Array.from({ length: TABLE_SIZE + 1 }, (_, index) => 
 export type Algorithm = "binpack" | "spread";
 
 /**
- * Scores how well an allocation fits, from 0 to 1. The formula is the one of Nomad: with "binpack", (20 - 10^freeCpu -
+ * Scores how well an allocation fits, from 0 to 1. The formula is Nomad's: with "binpack", (20 - 10^freeCpu -
  * 10^freeMemory) / 18. This function reads the powers from a table, which is precise enough for ranking.
  */
 export function rankFit(freeCpu: number, freeMemory: number, algorithm: Algorithm): number {

@@ -21,8 +21,9 @@ interface Bucket {
 
 /**
  * Orders nodes for jobs with spreads. Each placement changes the boosts of many nodes, but all nodes with the same
- * attribute values have the same boost. They are in heaps whose order the boost does not change. So a placement costs at
- * most as much as there are combinations of values, however many nodes there are. It has the same methods as `ScoreHeap`.
+ * attribute values have the same boost. They are in heaps whose order the boost does not change. The cost of a
+ * placement therefore grows with the number of value combinations, not of nodes. The class has the same methods as
+ * `ScoreHeap`.
  */
 export class SpreadRanking {
   readonly #fit: Fit;
@@ -47,7 +48,7 @@ export class SpreadRanking {
     return this.#size;
   }
 
-  /** Counts how often the zones were ordered. As long as this number stays, so do the boosts of the competing nodes. */
+  /** Counts how often the zones were ordered. While it is unchanged, so are the boosts of the competing nodes. */
   get orderings(): number {
     return this.#orderings;
   }
@@ -99,7 +100,10 @@ export class SpreadRanking {
     return this.#zones[this.#orderedLeaders().bestSlot()] as Zone;
   }
 
-  /** In an even spread, all competing zones have the same boost, which mostly stays until each has had its turn. */
+  /**
+   * Updates the leaders after the best zone has changed. In an even spread, all competing zones have the same boost,
+   * which usually does not change until each has had its turn, so their order can be kept.
+   */
   #bestChanged(zone: Zone): void {
     const { spreads, isKeptEven } = this.#fit;
     const leaders = this.#leaders;

@@ -49,7 +49,7 @@ describe("spreads", () => {
     expect(datacenters(book, book.decide())).toEqual({ dc1: 6, dc2: 2, dc3: 2 });
   });
 
-  test("allocations that run already count", () => {
+  test("allocations that are already running are counted", () => {
     const book = region(9, { datacenters: ["dc1"] }, 2);
     book.run();
     book.register(sampleJob({ spreads: [spreadOver()], taskGroups: [sampleGroup({ count: 6 })] }));
@@ -63,7 +63,7 @@ describe("spreads", () => {
     expect(book.decide().placed.flatMap(({ placements }) => placements)).toHaveLength(2);
   });
 
-  test("a value whose nodes are full does not hold up the others", () => {
+  test("a value whose nodes are full does not block the others", () => {
     const small = empty(NodeResources, {
       cpu: { cpuShares: 100, totalCpuCores: 1, reservableCpuCores: null },
       memory: { memoryMb: 8192 },

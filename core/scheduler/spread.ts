@@ -96,6 +96,7 @@ export class Spreads {
   }
 }
 
+/** One `spread` block, with the number of allocations for each value of its attribute. */
 class SpreadRule {
   readonly #attribute: string;
   /** The weight of this spread, divided by the sum of all weights. */

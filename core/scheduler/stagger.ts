@@ -15,7 +15,10 @@ export function staggerEnds(
   return ends.filter((endMs) => endMs > nowMs && endMs <= nowMs + delayMs).sort((one, other) => one - other);
 }
 
-/** The delay must leave the next allocation enough time to become healthy before the progress deadline. */
+/**
+ * Returns the `stagger`, capped so that the next allocation has enough time to become healthy before the progress
+ * deadline.
+ */
 function staggerMs({ staggerNs, progressDeadlineNs, healthyDeadlineNs }: UpdateStrategy): number {
   const spareNs = progressDeadlineNs === 0 ? Infinity : progressDeadlineNs - healthyDeadlineNs;
   return Math.floor(Math.min(staggerNs, spareNs) / 1e6);

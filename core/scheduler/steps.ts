@@ -19,7 +19,7 @@ export function* filterInSteps<T>(items: readonly T[], isWanted: (item: T) => bo
   return wanted;
 }
 
-/** Takes all steps without a pause. */
+/** Runs all steps without a pause. */
 export function withoutPauses<T>(steps: Steps<T>): T {
   for (;;) {
     const step = steps.next();

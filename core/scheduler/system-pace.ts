@@ -100,7 +100,7 @@ export function systemPaceOf({ store, job, group, candidates, moment, rollout }:
   };
 }
 
-/** For a system job, `canary` is a percentage of the nodes that change. */
+/** Returns the initial number of canaries. For a system job, `canary` is a percentage of the nodes that change. */
 function firstCanaries({ canary, maxParallel }: UpdateStrategy, changing: number): number {
   return Math.min(maxParallel, changing, Math.ceil((canary * changing) / 100));
 }

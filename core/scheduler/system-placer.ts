@@ -33,7 +33,7 @@ interface Batch {
   readonly job?: Job | undefined;
   readonly isCanary?: boolean;
   readonly places: readonly NodePlace[];
-  /** Allocations that are replaced instead of those whose nodes refuse the new version. */
+  /** Further old allocations. Whenever a node refuses the new version, the next of these is replaced instead. */
   readonly spare: readonly number[];
 }
 

@@ -90,7 +90,7 @@ export function* systemGroupPlan(input: SystemGroup): Steps<SystemGroupPlan> {
 
 /**
  * Whether an allocation of a system job is the one that its node should have, so that the node needs no other. This includes
- * a failed one, because its replacement would most likely fail on the same node again, without end.
+ * a failed one, because its replacement would most likely fail on the same node again, in an endless loop.
  */
 export function covers({ allocations }: Store, job: Job, slot: number): boolean {
   if (allocations.desiredAt(slot) !== "run") return false;
@@ -136,7 +136,10 @@ function notNeeded(store: Store, slot: number): Stop {
   return store.allocations.isLiveAt(slot) ? stop : { ...stop, clientStatus: null };
 }
 
-/** A canary of an earlier rollout is never updated in place, because it would remain a canary that nobody can promote. */
+/**
+ * Sorts allocations by the update that they need. A canary of an earlier rollout is never updated in place, because it
+ * would remain a canary that nobody can promote.
+ */
 function* compareVersions(
   { store, job, group, moment, rollout }: SystemGroup,
   here: readonly number[],

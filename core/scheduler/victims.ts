@@ -4,7 +4,7 @@ import type { Fit } from "./fit.ts";
 
 /** A job may only preempt jobs whose priority is lower by at least this much. */
 const PRIORITY_GAP = 10;
-/** The most allocations that are evicted for a single one. Their ids are stored with it. */
+/** The maximum number of allocations that are evicted for one new allocation, which stores their ids. */
 const VICTIMS_MAX = 100;
 /** Added to the distance for each allocation of a group that is evicted beyond its `migrate.max_parallel`. */
 const CROWD_PENALTY = 50;
@@ -86,7 +86,7 @@ class VictimSearch {
     const { staticPorts } = this.#fit;
     const left: Victim[] = [];
     for (const candidate of this.#candidates()) {
-      // No other allocation can free a static port.
+      // The holder of a needed static port is always evicted, because no other eviction can free that port.
       if (candidate.usage.ports.some(({ value }) => staticPorts.has(value))) this.#evict(candidate);
       else left.push(candidate);
     }

@@ -4,8 +4,9 @@ import type { PlaceBatch } from "./batches.ts";
 import { VolumeNeeds } from "./volumes.ts";
 
 /**
- * Splits a batch so that the instances in each part need the same volumes. An instance with a volume of its own gets only
- * the nodes that have it as candidates. Otherwise a job would cost the number of its instances times the number of nodes.
+ * Splits a batch so that the instances in each part need the same volumes. If an instance has a volume of its own, only
+ * the nodes with that volume are its candidates. Otherwise the cost of scheduling a job would be the number of its
+ * instances times the number of nodes.
  */
 export function* splitByVolumes(
   store: Store,

@@ -90,7 +90,10 @@ export class VolumeNeeds {
   }
 }
 
-/** A job that names no access mode may read any volume, and write to those that allow several writers. */
+/**
+ * Whether a volume supports the requested access mode. A job that names no mode may read any volume, and write to those
+ * that allow several writers.
+ */
 export function allowsAccess({ requestedCapabilities }: HostVolume, { accessMode, readOnly }: VolumeRequest): boolean {
   const modes = (requestedCapabilities ?? [])
     .filter(({ attachmentMode }) => attachmentMode === "file-system")

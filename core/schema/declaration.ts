@@ -44,7 +44,7 @@ export interface Field<T = unknown, D = unknown> extends FieldOptions {
   /** Identifies the field in the binary form. Never change or reuse a number. */
   readonly number: number;
   readonly type: FieldType;
-  /** Lists the allowed words, if the text must be one of them. The empty text means "not set". */
+  /** Lists the allowed words, if the string must be one of them. The empty string means "not set". */
   readonly words?: readonly string[];
   readonly __type?: T;
   readonly __draft?: D;

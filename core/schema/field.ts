@@ -21,7 +21,7 @@ function scalar<T>(kind: "text" | "bool" | "int" | "float" | "duration" | "insta
 
 export const text = scalar<string>("text");
 
-/** Declares a text that must be one of the given words. A misspelt word does not compile. */
+/** Declares a string that must be one of the given words. A misspelt word does not compile. */
 export function word<const W extends readonly string[], const O extends FieldOptions>(
   number: number,
   words: W,
@@ -31,7 +31,7 @@ export function word<const W extends readonly string[], const O extends FieldOpt
 }
 
 /**
- * Declares a text that should be one of the words in `W`. Other words are accepted too, because a newer version on
+ * Declares a string that should be one of the words in `W`. Other words are accepted too, because a newer version on
  * another machine may know more of them.
  */
 export function openWord<W extends string>(number: number): Made<W, W, FieldOptions> {
@@ -62,7 +62,7 @@ export function list<T, D, const O extends FieldOptions>(
   return { number, type: { kind: "list", of: of(0).type }, ...options };
 }
 
-/** Declares a map with text keys. It is written in the order of the keys. */
+/** Declares a map with string keys. It is written in the order of the keys. */
 export function map<T, D, const O extends FieldOptions>(
   number: number,
   of: Element<T, D>,

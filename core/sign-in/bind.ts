@@ -24,7 +24,8 @@ export function grantedToken(store: Store, method: AuthMethod, claims: MappedCla
   const values = new Map(Object.entries(claims.value).map(([name, value]) => [`value.${name}`, value]));
   values.set("auth_method_type", method.type).set("auth_method_name", method.name);
   const name = fillPlaceholders(method.tokenNameFormat, values).slice(0, LABEL_LENGTH_MAX);
-  // Users choose some of their claims, and operators see the name in a terminal.
+  // Control characters are replaced, because users choose some of their claims, and operators see the name in a
+  // terminal.
   const token = { name: name.replace(/[\p{Cc}\p{Cs}]/gu, "?"), global: method.tokenLocality === "global" };
   const rules = store.signIn
     .rulesOf(method.name)
@@ -38,7 +39,10 @@ export function grantedToken(store: Store, method: AuthMethod, claims: MappedCla
   });
 }
 
-/** With a misspelt name, a selector such as `"guests" not in list.grups` would match every user. */
+/**
+ * Returns the first claim that a rule's selector uses and the auth method does not map. Without this check, a misspelt
+ * selector such as `"guests" not in list.grups` would match every user.
+ */
 export function unmappedClaim({ selector }: BindingRule, { config }: AuthMethod): string | undefined {
   if (selector === "") return undefined;
   const namesIn = (kind: string | undefined): string[] =>

@@ -21,7 +21,7 @@ export function signingAlgorithms({ signingAlgs }: AuthMethodConfig): string[] {
   return [...(signingAlgs?.length ? signingAlgs : ALGORITHMS)];
 }
 
-/** Reads a text such as `1h` or a number of nanoseconds. Anything else gives NaN. */
+/** Converts a string such as `1h`, or a number of nanoseconds, to milliseconds. Anything else gives NaN. */
 export function durationMsOf(value: unknown): number {
   const valueNs = typeof value === "string" ? parseDuration(value || "0") : (value ?? 0);
   return typeof valueNs === "number" ? valueNs / 1e6 : Number.NaN;
@@ -154,7 +154,7 @@ function isOneSet(...values: readonly unknown[]): boolean {
   return values.filter(Boolean).length === 1;
 }
 
-/** The state machine runs these checks, because they depend on the other methods. */
+/** Checks a method against the other stored methods. The state machine runs this, because it depends on the state. */
 export function checkMethodFits({ signIn: { methods } }: Store, method: AuthMethod): Result<never> | undefined {
   const others = [...methods.values()].filter(({ name }) => name !== method.name);
   const rival = method.default && others.find((other) => other.default);

@@ -58,7 +58,10 @@ export function checkBindingRule({ signIn }: Store, rule: BindingRule): Result<n
   ]);
 }
 
-/** The state machine runs these checks, because the method or the rule may be deleted while the write is on its way. */
+/**
+ * Checks a rule against the stored methods and rules. The state machine runs this, because the method or the rule may
+ * be deleted while the write is in flight.
+ */
 export function checkRuleFits(
   { signIn: { methods, rules } }: Store,
   rule: BindingRule,

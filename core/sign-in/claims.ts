@@ -40,12 +40,12 @@ function timeFault({ iat, nbf, exp }: UserClaims, config: AuthMethodConfig, nowM
   return undefined;
 }
 
-/** A negative setting turns a leeway off. */
+/** Returns the allowed clock skew plus `leeway`. A negative setting turns either of them off. */
 export function toleranceMs({ clockSkewLeeway }: AuthMethodConfig, leeway: unknown): number {
   return Math.max(0, durationMsOf(clockSkewLeeway) || DEFAULT_CLOCK_SKEW_MS) + Math.max(0, durationMsOf(leeway));
 }
 
-/** Claims that are missing or have another form are left out. */
+/** Applies the claim mappings of an auth method. Claims that are missing or have the wrong type are left out. */
 export function mappedClaims(claims: UserClaims, config: AuthMethodConfig): MappedClaims {
   const values = Object.entries(config.claimMappings ?? {}).flatMap(([path, name]) =>
     scalarTexts([claimAt(claims, path)]).map((text) => [name, text] as const),

@@ -3,7 +3,7 @@ import type { AuthMethodConfig } from "#core/model";
 
 const LOOPBACK_PORT = /^(http:\/\/(?:localhost|127\.0\.0\.1|\[::1\])):\d+(?=\/|$)/;
 
-/** Refuses a request with empty fields in the words of Nomad's API. */
+/** Refuses a request if one of these fields is empty. The message has the wording of Nomad's API. */
 export function requireFields(request: string, fields: Readonly<Record<string, string>>): Result<never> | undefined {
   const lines = Object.entries(fields).flatMap(([name, value]) => (value === "" ? [`\t* missing ${name}\n`] : []));
   if (lines.length === 0) return undefined;

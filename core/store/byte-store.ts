@@ -7,7 +7,7 @@ const LENGTH_BYTES = 3;
 /** A free piece is divided for a smaller record only if it is at most this many units larger. */
 const SPLIT_UNITS_MAX = 64;
 
-/** The length of the longest record that a `ByteStore` accepts. */
+/** The maximum length of a record in a `ByteStore`. */
 export const RECORD_BYTES_MAX = CHUNK_BYTES - LENGTH_BYTES;
 
 /** The records as they were when the view was taken. */

@@ -11,7 +11,7 @@ interface Part {
   length: number;
 }
 
-/** Slots are ordered by these values. The columns no longer contain those of rows that have been removed. */
+/** The sort key of a slot. It is a copy, because the columns lose these values when the row is removed. */
 interface Key {
   readonly createIndex: number;
   readonly id: UuidWords;
@@ -25,7 +25,7 @@ interface Place {
 
 /**
  * The slots of the allocations in the order in which they were created. Those that one log entry created are ordered by
- * id. A list can therefore begin anywhere without looking at the rows before it. Each slot takes about four bytes.
+ * id. A listing can therefore begin anywhere without looking at the rows before it. Each slot takes about four bytes.
  */
 export class CreationOrder {
   readonly #createIndex: Column;
@@ -139,7 +139,8 @@ export class CreationOrder {
 }
 
 /**
- * Finds the first number from `start` and below `end` for which `isTrue` is false, or `end`. After that number, it must always be false.
+ * A binary search that returns the first number in [`start`, `end`) for which `isTrue` is false, or `end` if there is
+ * none. `isTrue` must be false for all later numbers too.
  */
 function countWhile(end: number, isTrue: (at: number) => boolean, start = 0): number {
   let low = start;

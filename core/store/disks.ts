@@ -53,13 +53,19 @@ function lastHeir(store: Store, slot: number): Allocation | undefined {
   return heir;
 }
 
-/** The job's status stands in for counting attempts, because a batch job is dead when it has none left. */
+/**
+ * Whether a failed allocation may still be rescheduled. This checks the job's status instead of counting attempts,
+ * because a batch job is dead when it has no attempts left.
+ */
 function awaitsRescheduling(store: Store, { clientStatus, namespace, jobId }: Allocation): boolean {
   const job = store.job(namespace, jobId);
   return clientStatus === "failed" && job !== undefined && !job.stop && job.status !== "dead";
 }
 
-/** An allocation that was drained or evicted has no replacement as long as its group waits for room. */
+/**
+ * Whether the group has fewer live allocations than it should. In that case the replacement of a drained or evicted
+ * allocation may still be waiting for room.
+ */
 function lacksInstances(store: Store, { namespace, jobId, taskGroup }: Allocation): boolean {
   const job = store.job(namespace, jobId);
   if (job === undefined || job.stop || job.status === "dead") return false;

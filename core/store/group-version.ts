@@ -18,7 +18,7 @@ export interface GroupVersion {
   readonly jobNumber: number;
   readonly jobCounts: JobCounts;
   readonly counts: GroupCounts;
-  /** With this count, a new quota finds its usage without visiting allocations. */
+  /** The number of live allocations. A new quota computes its usage from it, without visiting allocations. */
   liveAllocations: number;
 }
 

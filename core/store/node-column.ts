@@ -1,6 +1,7 @@
 /**
- * Numbers by the slot of a node. Snapshots contain the rows of nodes instead, so this column needs no chunks that can be
- * frozen. The scheduler reads a dozen values of every node for each job, which is much faster from a plain array.
+ * Numbers by the slot of a node. Unlike a `Column`, it has no chunks and cannot be frozen, because snapshots contain
+ * the rows of nodes instead. The scheduler reads a dozen values of every node for each job, which is much faster from a
+ * plain array.
  */
 export class NodeColumn {
   readonly #values: number[] = [];

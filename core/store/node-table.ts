@@ -35,7 +35,7 @@ export interface NodeColumns {
  * node is deleted, its slot stays in use until no allocation refers to it.
  */
 export class NodeTable {
-  /** The names of all node classes, datacenters and pools. */
+  /** The names of all computed classes, datacenters and pools. */
   readonly names = new SharedValues<string>();
   readonly columns: NodeColumns = makeColumns();
   readonly volumeUses = new VolumeCounts();
@@ -243,7 +243,7 @@ export class NodeTable {
   }
 }
 
-/** Each address with reserved ports takes 8 KiB. */
+/** The maximum number of addresses per node whose reserved ports are tracked. Each of them takes 8 KiB. */
 const RESERVING_ADDRESSES_MAX = 64;
 const DOWN = codeOf(nodeStatuses, "down");
 

@@ -30,7 +30,10 @@ export function allowedBy(limit = 0): number {
   return limit === 0 ? Infinity : Math.max(0, limit);
 }
 
-/** A job in the pool `all` may run on the nodes of any pool, so it counts in each of them. */
+/**
+ * Returns what one allocation of the group is charged on a meter. A job in the pool `all` may run on the nodes of any
+ * pool, so it counts in each of them.
+ */
 export function measure({ pool, amountOf }: Meter, { nodePool }: Job, group: TaskGroup): number {
   if (pool !== "" && nodePool !== pool && nodePool !== "all") return 0;
   return Math.min(
@@ -63,7 +66,10 @@ function memoryMaxOf({ memoryMb, memoryMaxMb, secretsMb }: Resources, task: Task
   return memoryMaxMb < 0 ? Infinity : Math.max(memoryMb + secretsMb, memoryMaxMb, hardLimitMb(task));
 }
 
-/** A container can also raise its limit in its `config`. The node may interpolate a text there into any amount. */
+/**
+ * Returns the `memory_hard_limit` with which a container can raise its limit. A string that is not an integer counts as
+ * unlimited, because the node could interpolate it to any amount.
+ */
 function hardLimitMb({ config }: Task): number {
   const written = config?.["memory_hard_limit"] ?? 0;
   const amount = typeof written === "string" ? Number(written) : written;

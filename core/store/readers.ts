@@ -16,7 +16,10 @@ export class Readers {
     };
   }
 
-  /** Fails while readers of the earlier period remain, because only they can know the slots that were freed in it. */
+  /**
+   * Begins a new period, which lets the store recycle slots. Returns false instead while readers of the earlier period
+   * remain, because they may still use the slots that were freed in it.
+   */
   beginPeriod(): boolean {
     if (this.#earlier.count > 0) return false;
     this.#earlier = this.#current;

@@ -7,7 +7,7 @@ export interface Restoration {
    * of the log, because new rows must have higher indexes than the restored ones.
    */
   readonly indexOffset: number;
-  /** The id of the restore in progress, or an empty text. */
+  /** The id of the restore in progress, or an empty string. */
   readonly uploadId: string;
   /** The parts of its snapshot that have arrived. */
   readonly parts: readonly Uint8Array[];

@@ -2,7 +2,9 @@ import type { HostVolume, StoredVariable } from "#core/model";
 
 export const MIB = 1024 * 1024;
 
-/** The path counts too, because a variable that is only a lock has no items. */
+/**
+ * Returns the size of a variable for quotas. The path counts too, because a variable that is only a lock has no items.
+ */
 export function variableSizeBytes({ path, encrypted }: StoredVariable): number {
   return path.length + (encrypted?.data.length ?? 0);
 }

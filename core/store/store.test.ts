@@ -88,7 +88,7 @@ describe("a blocking query", () => {
   });
 });
 
-test("an allocation is found by its id, also in capital letters, and a text that is not an id finds nothing", () => {
+test("an allocation is found by its id, even in upper case, and a string that is not an id finds nothing", () => {
   const book = running(1);
   const { allocations } = book.store;
   const [slot] = book.slots() as [number];

@@ -193,7 +193,7 @@ export class Store {
     return ids.map((id) => this.evaluations.get(id)).filter((evaluation) => evaluation !== undefined);
   }
 
-  /** Skips the finished evaluations, of which a system job has one for every recent change of a node. */
+  /** Returns a job's open evaluations without visiting the finished ones, of which a system job can have many. */
   openEvaluationsOf(namespace: string, jobId: string): Evaluation[] {
     return this.#evaluationCounts.openOf(namespace, jobId);
   }

@@ -38,7 +38,7 @@ export class TokenTable {
     }
   }
 
-  /** The order may differ between servers. */
+  /** Returns the tokens that are encrypted with this key, in an order that may differ between servers. */
   encryptedWith(keyId: string): Iterable<StoredAclToken> {
     return this.#byKey.get(keyId) ?? [];
   }
@@ -47,7 +47,7 @@ export class TokenTable {
     return this.#byKey.has(keyId);
   }
 
-  /** The index of the table `acl_token_bootstrap` records the bootstrap, even after its token is deleted. */
+  /** Records the ACL bootstrap as the index of the table `acl_token_bootstrap`, which outlives the bootstrap token. */
   noteBootstrap(): void {
     this.#note({ table: "acl_token_bootstrap", id: "", namespace: "", kind: "upsert" });
   }

@@ -122,7 +122,7 @@ export class UsageChanges {
     return !this.#frees((claims) => claims.hasPort(slot, port)) || this.nodes.portsAt(slot).isReserved(port);
   }
 
-  /** Whether a placement that is not written yet has got the port. */
+  /** Whether a placement that is not written yet has claimed the port. */
   isPortClaimed(slot: number, port: HostPort): boolean {
     return this.#taken.hasPort(slot, port) || (this.#beneath?.isPortClaimed(slot, port) ?? false);
   }

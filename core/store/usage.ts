@@ -21,7 +21,7 @@ export interface Usage {
   readonly volumes?: readonly VolumeUse[];
 }
 
-/** Returns the most that an allocation of the group uses at any one time, without its ports. */
+/** Returns the peak usage of an allocation of the group, without its ports. */
 export function groupUsage(group: TaskGroup): Usage {
   return {
     cpuMhz: peakOf(group, ({ cpu }) => cpu),
@@ -32,8 +32,8 @@ export function groupUsage(group: TaskGroup): Usage {
 }
 
 /**
- * Prestart tasks run before the main tasks, poststop tasks after them, and sidecars all the time, so the largest of these
- * three phases counts.
+ * Returns the largest amount that a group needs in any of its three phases: before, during and after the main tasks.
+ * Prestart sidecars count in the first two.
  */
 export function peakOf({ tasks }: TaskGroup, amountOf: (resources: Resources, task: Task) => number): number {
   let [before, during, after] = [0, 0, 0];

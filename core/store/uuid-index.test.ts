@@ -8,7 +8,7 @@ test("a UUID is read as four words", () => {
   expect(uuidWords(ID)).toEqual([0xffffffff, 0x01234567, 0x89abcdef, 1]);
 });
 
-test.each(["g", "é", " "])("a text with %j at any position is not a UUID", (wrong) => {
+test.each(["g", "é", " "])("a string with %j at any position is not a UUID", (wrong) => {
   for (let at = 0; at < ID.length; at++) expect(uuidWords(ID.slice(0, at) + wrong + ID.slice(at + 1))).toBeUndefined();
 });
 

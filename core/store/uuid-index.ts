@@ -19,7 +19,7 @@ function charOf(code: number): string {
 }
 
 /**
- * Converts the text of a UUID into words. Returns undefined for any other text. Every report of a node comes through
+ * Converts a UUID string into words. Returns undefined for any other string. Every report of a node comes through
  * here, so this function creates no intermediate strings.
  */
 export function uuidWords(id: string): UuidWords | undefined {

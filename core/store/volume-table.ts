@@ -69,7 +69,10 @@ export class VolumeTable implements VolumeRows {
     this.#note({ table: "host_volumes", id, namespace, kind: "delete" });
   }
 
-  /** An empty `pool` means the whole region. A registered volume that names no pool counts in each of them. */
+  /**
+   * Returns the total size of a namespace's volumes in a node pool, or in the whole region if `pool` is empty. A
+   * registered volume that names no pool counts in every pool.
+   */
   sizeMib(namespace: string, pool: string): number {
     const sizes = this.#sizesMib;
     return pool === "" ? sizes.get(namespace) : sizes.get(rowKey(namespace, pool)) + sizes.get(rowKey(namespace, ""));

@@ -35,7 +35,8 @@ export interface WatchedTables {
 type Wake = () => void;
 
 /**
- * Derives one kind of watch key from an allocation. `numberOf` identifies the key cheaply, so it is built only once.
+ * Derives one kind of watch key from an allocation. `numberOf` is a cheap stand-in for the key, which lets `notify`
+ * build each distinct key only once.
  */
 interface AllocationKeys {
   readonly kind: string;

@@ -55,7 +55,7 @@ const body = fc.letrec<{ node: string }>((tie) => ({
 const parse = (source: string): Tree => parseTree(source, defaultDelimiters, functionNames);
 const print = (source: string): string => printTree(parse(source));
 
-/** Returns a tree without positions and with adjacent texts joined, because printing a tree changes both. */
+/** Returns a tree without positions and with adjacent text nodes joined, because printing a tree changes both. */
 function shape(value: unknown): unknown {
   if (value instanceof Map) return [...value].map(([name, list]) => [name, shape(list)]);
   if (Array.isArray(value)) return joined(value.map(shape));

@@ -3,7 +3,7 @@ import type { AclPolicy, AclRole } from "#core/model";
 import type { Store } from "#core/store";
 import { type Check, firstRefusal, invalid, LABEL_LENGTH_MAX, LINKS_MAX, NAME_FORM, NAME_HINT } from "./refusal.ts";
 
-/** `rulesFailure` is what the parser has found wrong with the rules. */
+/** Validates an ACL policy. `rulesFailure` is the error from parsing its rules, if there was one. */
 export function checkAclPolicy(policy: AclPolicy, rulesFailure: Failure | undefined): Result<void> {
   if (rulesFailure) return invalid("policy", `failed to parse rules: ${rulesFailure.message}`, rulesFailure.hint);
   return firstRefusal("policy", [...labelChecks(policy), ...bindingChecks(policy)]) ?? ok(undefined);

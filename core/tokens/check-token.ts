@@ -7,7 +7,7 @@ import { firstRefusal, LABEL_LENGTH_MAX, LINKS_MAX, NAME_FORM, NAME_HINT } from 
 /** The part of a token that can be changed later. */
 type TokenGrants = Pick<StoredAclToken, "name" | "type" | "policies" | "roleIds">;
 
-/** Checks what a request wants to grant. Its roles must exist, but its policies may be written later. */
+/** Checks what a request wants to grant. The token's roles must exist, but its policies may be created later. */
 export function grantsOf(store: Store, sent: AclToken): Result<TokenGrants> {
   const { name, type } = sent;
   const [policies, roles] = [[...new Set(sent.policies)], sent.roles ?? []];
@@ -37,7 +37,10 @@ function roleIdsOf({ roles }: Store, links: NonNullable<AclToken["roles"]>): Res
   return ok([...ids]);
 }
 
-/** A second bootstrap needs the index of the last one, so a reset file works only once. */
+/**
+ * Checks that ACLs may be bootstrapped. A repeated bootstrap must name the index of the previous one. That index then
+ * changes, so a reset file works only once.
+ */
 export function checkBootstrap(store: Store, resetIndex: number): Result<void> {
   const index = store.tableIndex("acl_token_bootstrap");
   if (index === 0 || index === resetIndex) return ok(undefined);

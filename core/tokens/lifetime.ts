@@ -14,7 +14,7 @@ export function hasExpired({ expirationTimeMs }: Pick<AclToken, "expirationTimeM
   return expirationTimeMs !== null && expirationTimeMs !== 0 && expirationTimeMs <= nowMs;
 }
 
-/** A request may contain a TTL, an expiration time, or neither. If it contains both, the earlier end counts. */
+/** Computes when a new token expires. If the request has both a TTL and an expiration time, the earlier one applies. */
 export function lifetimeOf(sent: AclToken, { minMs, maxMs }: TtlBounds, nowMs: number): Result<Lifetime> {
   const ttlMs = ttlMsOf(sent);
   if (!ttlMs.ok) return ttlMs;

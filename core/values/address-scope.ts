@@ -1,6 +1,6 @@
 import { type Cidr, cidrContains, type IpAddress, parseCidr, parseIp } from "./cidr.ts";
 
-/** Clouds hand out the credentials of a machine at these addresses. */
+/** The addresses of cloud metadata services, which hand out a machine's credentials. */
 const METADATA = ["169.254.0.0/16", "100.100.100.200/32", "fe80::/10", "fd00:ec2::/32", "fd20:ce::254/128"];
 const LOOPBACK = ["127.0.0.0/8", "0.0.0.0/8", "::/127"];
 

@@ -13,7 +13,7 @@ export function parseCoreList(text: string): number[] | undefined {
   return [...cores].sort((left, right) => left - right);
 }
 
-/** Writes a list of cores in the same form. */
+/** Formats a list of cores with ranges, such as `0,2-4`. */
 export function formatCoreList(cores: readonly number[]): string {
   const ranges: [low: number, high: number][] = [];
   for (const core of cores.toSorted((left, right) => left - right)) {

@@ -140,8 +140,8 @@ function nearestWorkday(year: number, month: number, wanted: number): number {
 }
 
 /**
- * Reads the field for the day of the month. All parts of the list become a few sets, so that a day is tested equally fast
- * however long the list is.
+ * Parses the day-of-month field. Its entries are collected in sets, so that a long list does not slow down the test of
+ * a day.
  */
 function dayOfMonth(text: string): DayTest {
   const spec: FieldSpec = { name: "day-of-month", low: 1, high: 31 };
@@ -162,7 +162,7 @@ function dayOfMonth(text: string): DayTest {
     [...workdays].some((wanted) => wanted <= daysInMonth(year, month) && day === nearestWorkday(year, month, wanted));
 }
 
-/** Reads the field for the day of the week, also into a few sets. */
+/** Parses the day-of-week field into sets, as `dayOfMonth` does. */
 function dayOfWeek(text: string): DayTest {
   const spec: FieldSpec = { name: "day-of-week", low: 0, high: 7, names: dayNames };
   const days = new Set<number>();

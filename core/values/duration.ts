@@ -15,7 +15,7 @@ const nanoseconds: ReadonlyMap<string, bigint> = new Map(
 const part = /(\d*)(?:\.(\d*))?([a-zµμ]*)/y;
 const INT64_MAX = 2n ** 63n - 1n;
 
-/** Returns nanoseconds, or a text that says what is wrong. */
+/** Returns the duration in nanoseconds, or an error message. */
 export function parseDuration(text: string): number | string {
   const sign = /^[+-]/.exec(text)?.[0] ?? "";
   const body = text.slice(sign.length);

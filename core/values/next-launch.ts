@@ -1,7 +1,7 @@
 import { type CronExpression, type CronTime, nextCron } from "./cron.ts";
 import { ZoneClock } from "./time-zone.ts";
 
-/** There are about 600 time zones. The limit only matters if one zone is written in many ways. */
+/** The maximum number of cached clocks. There are about 600 time zones, so only variant spellings can exceed it. */
 const CLOCKS_MAX = 1000;
 
 /** The clocks of the time zones in use. Creating one takes much longer than reading it. */
@@ -65,7 +65,7 @@ function nextMatch(expression: CronExpression, clock: ZoneClock, shown: CronTime
     const moments = clock.momentsOf(time);
     const ms = moments.find((moment) => moment > afterMs);
     if (ms !== undefined) return ms;
-    // Clocks skip full quarters of an hour, so the rest of this quarter need not be tried second by second.
+    // A clock change skips whole quarter hours, so there is no need to try the rest of this one second by second.
     if (moments.length === 0) time = { ...time, minute: time.minute - (time.minute % 15) + 14, second: 59 };
   }
   return undefined;

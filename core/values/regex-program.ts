@@ -35,7 +35,7 @@ class Compiler {
     return this.program.length;
   }
 
-  /** Appends the code of a node. It continues with whatever is appended next. */
+  /** Appends the instructions for a node. They fall through to whatever is appended next. */
   node(node: RegexNode): void {
     switch (node.kind) {
       case "empty":

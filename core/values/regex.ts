@@ -4,7 +4,7 @@ import { type Assertion, isWordCharacter, parseRegex, RegexFault } from "./regex
 
 /**
  * A match as offsets in UTF-16 units: the start and end of the whole match, then the start and end of each group. A
- * group that took no part has -1.
+ * group that did not participate in the match has -1.
  */
 export type RegexMatch = readonly number[];
 
@@ -95,7 +95,7 @@ export class Regex {
     return result + text.slice(at);
   }
 
-  /** Returns the text of a group, or an empty text if the group took no part in the match. */
+  /** Returns the text of a group, or an empty string if the group did not participate in the match. */
   group(text: string, match: RegexMatch, index: number): string {
     const start = match[index * 2] ?? -1;
     return start < 0 ? "" : text.slice(start, match[index * 2 + 1]);
@@ -188,7 +188,10 @@ class Machine {
     }
   }
 
-  /** Advances every path by one character. If one has matched, its captures are returned and worse ones end. */
+  /**
+   * Advances every path by one character. If a path has matched, this returns its captures and drops the paths with
+   * lower priority.
+   */
   private step(at: number, code: number, width: number): number[] | undefined {
     this.#next.clear();
     for (let index = 0; index < this.#current.size; index++) {

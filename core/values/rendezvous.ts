@@ -12,9 +12,9 @@ interface Weighable {
 }
 
 /**
- * Chooses instances by rendezvous hashing: each instance is weighed together with the caller's key, and the lightest
- * ones are taken. When instances come or go, few callers have to change theirs. Nomad agents choose the same instances
- * for the same key; docs/decisions/0060-template-language.md explains how their rule was found.
+ * Chooses instances by rendezvous hashing: each instance is hashed together with the caller's key, and those with the
+ * lowest hashes are chosen. When instances come or go, few callers have to switch. Nomad agents choose the same
+ * instances for the same key; docs/decisions/0060-template-language.md explains how their rule was found.
  */
 export function chooseInstances<T extends Weighable>(
   instances: Iterable<T>,

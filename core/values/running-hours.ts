@@ -4,7 +4,10 @@ import { type CronExpression, parseCron } from "./cron.ts";
 import { isTimeZone, nextLaunchMs } from "./next-launch.ts";
 
 const MINUTE_MS = 60_000;
-/** There is an end on every day, unless a clock change skips it. */
+/**
+ * How far back to search for the latest end. Every day has an end unless a clock change skips it, so two days and an
+ * hour are enough.
+ */
 const LOOK_BACK_MS = 49 * 60 * MINUTE_MS;
 
 /** Recurring periods, each of which lasts from a start until the next end. */
@@ -35,7 +38,10 @@ export class RunningHours {
     return ok(new RunningHours(starts.value, ends.value, timeZone));
   }
 
-  /** The answer changes only at full minutes. If a start and an end coincide, the start wins. */
+  /**
+   * Says whether a time falls within a period. The answer changes only on the minute. If a start and an end coincide,
+   * the start wins.
+   */
   includes(timeMs: number): boolean {
     const minuteMs = timeMs - (timeMs % MINUTE_MS);
     if (this.#known?.minuteMs !== minuteMs) {
@@ -45,7 +51,9 @@ export class RunningHours {
     return this.#known.isIncluded;
   }
 
-  /** Uses bisection, because a day may have more than a thousand ends. */
+  /**
+   * Finds the latest end at or before `timeMs`. It uses bisection, because a day may have more than a thousand ends.
+   */
   #latestEndMs(timeMs: number): number {
     let [lowMs, highMs] = [timeMs - LOOK_BACK_MS, timeMs];
     while (lowMs < highMs) {
@@ -62,7 +70,10 @@ export class RunningHours {
   }
 }
 
-/** Without this restriction, the node would search until 2099 every minute for a start that never comes. */
+/**
+ * Restricts an expression to the previous, current and next year. Otherwise a start that never comes would make the
+ * node search up to 2099 every minute.
+ */
 function inYearsAround(expression: CronExpression, timeMs: number): CronExpression {
   const { year } = readingOf({ seconds: timeMs / 1000, nanoseconds: 0, offsetMinutes: 0 });
   const years = [year - 1, year, year + 1].filter((each) => expression.years?.has(each) ?? true);

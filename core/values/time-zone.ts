@@ -4,7 +4,7 @@ import type { CronTime } from "./cron.ts";
 const SECOND_MS = 1000;
 const MINUTE_MS = 60 * SECOND_MS;
 const DAY_MS = 24 * 60 * MINUTE_MS;
-/** Clocks change only at full quarters of an hour. */
+/** Clock changes happen only on the quarter hour. */
 const QUARTER_MS = 15 * MINUTE_MS;
 /** A clock change repeats at most this much time. */
 const REPEAT_MAX_MS = 180 * MINUTE_MS;
@@ -13,7 +13,7 @@ const OFFSETS_MAX = 2000;
 /** Converts between moments and the clocks of a time zone, which is given by its IANA name. */
 export class ZoneClock {
   readonly #format: Intl.DateTimeFormat;
-  /** The known differences from UTC, by quarter of an hour. Asking the platform takes a hundred times longer. */
+  /** Caches the UTC offset of each quarter hour. Asking the platform takes a hundred times longer. */
   readonly #offsets = new Map<number, number>();
 
   constructor(timeZone: string) {

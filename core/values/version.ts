@@ -81,7 +81,7 @@ export interface VersionConstraint {
   readonly terms: readonly Term[];
 }
 
-/** Reads a constraint such as `>= 1.2, < 2`, of which all terms must hold. Malformed text gives undefined. */
+/** Reads a constraint such as `>= 1.2, < 2`, whose terms must all hold. Malformed text gives undefined. */
 export function parseVersionConstraint(kind: "version" | "semver", text: string): VersionConstraint | undefined {
   if (text.length > TEXT_MAX) return undefined;
   const terms: Term[] = [];
@@ -97,7 +97,7 @@ export function parseVersionConstraint(kind: "version" | "semver", text: string)
   return { kind, terms };
 }
 
-/** Reads a version without its trailing zeros, which semver constraints allow. */
+/** Reads a shortened version such as `1` or `1.2`, which semver constraints allow. */
 function parseShort(text: string): Version | undefined {
   return /^v?\d+(\.\d+)?$/.test(text) ? parseVersion(text) : undefined;
 }

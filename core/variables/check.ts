@@ -32,11 +32,11 @@ export function checkVariable({ namespace, path, items }: Variable): Result<void
 function isTooLarge(items: NonNullable<Variable["items"]>): boolean {
   let text = "";
   for (const [name, value] of Object.entries(items)) text += name + value;
-  // A character takes at most three bytes, so most texts need not be encoded.
+  // A UTF-16 unit takes at most three bytes in UTF-8, so most variables pass without being encoded.
   return text.length * 3 > ITEMS_BYTES_MAX && utf8Encode(text).length > ITEMS_BYTES_MAX;
 }
 
-/** Nomad's API puts this prefix before the reason. */
+/** Returns a `bad_request` failure with the prefix that Nomad's API puts before the reason. */
 export function refused(reason: string, hint: string): Result<never> {
   return err("bad_request", `RPC Error:: 400,${reason}`, { hint });
 }

@@ -53,6 +53,7 @@ function nextLock(held: StoredLock | null | undefined, { operation, lock }: Vari
   if (operation === "release") return null;
   if (!held || !lock) return lock;
   if (operation === "expire") return { ...held, isExpired: true };
-  // A write that names only the id carries the default durations. The holder still relies on those that it chose.
+  // A write that names only the lock's id carries the default durations, which must not shorten those that the holder
+  // chose.
   return { ...held, ttlNs: Math.max(held.ttlNs, lock.ttlNs), delayNs: Math.max(held.delayNs, lock.delayNs) };
 }

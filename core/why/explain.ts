@@ -88,7 +88,10 @@ function* situationOf(store: Store, job: Job, { group }: ExplainScope, nowMs: nu
   return { store, job, groups, slots, slotsOfGroup, decision, changing, nowMs };
 }
 
-/** Nodes are examined if a group lacks a place, if the caller names a node, or if a system job runs on no node. */
+/**
+ * Says whether to examine the nodes for a group. That is needed if the group has unplaced allocations, if the caller
+ * names a node, or if a system job runs on no node.
+ */
 function isExplained(situation: Situation, { name, count }: TaskGroup, { node }: ExplainScope): boolean {
   const { store, job, decision, slotsOfGroup } = situation;
   if (node === undefined && isHeldByQuotaAlone(decision.failures.get(name))) return false;
@@ -97,7 +100,7 @@ function isExplained(situation: Situation, { name, count }: TaskGroup, { node }:
   return !slotsOfGroup.get(name)?.some((slot) => store.allocations.desiredAt(slot) === "run");
 }
 
-/** Answers the question in one sentence. */
+/** Summarises the state of the job in one sentence. */
 function summaryOf(situation: Situation, waits: readonly JobWait[]): string {
   const { store, job, groups, slots } = situation;
   const { allocations } = store;

@@ -6,7 +6,7 @@ import type { Place } from "./situation.ts";
 
 const NAMES_MAX = 3;
 
-/** An allocation that has something which another one needs. */
+/** An allocation that holds a resource that another allocation needs. */
 interface Holder {
   readonly job: Job;
   /** The short id of the allocation. */
@@ -14,13 +14,13 @@ interface Holder {
   readonly amount: number;
 }
 
-/** The jobs that have some of a resource, with the sum of what their allocations have. */
+/** A job, with the total amount of a resource that its allocations hold. */
 interface JobShare {
   readonly job: Job;
   amount: number;
 }
 
-/** Finds the allocation that has a port of the node. If there is none, the node reserves the port itself. */
+/** Finds the allocation that holds a port of the node. If there is none, the node reserves the port itself. */
 export function portHolder(place: Place, port: number): Holder | undefined {
   const usesPort = ({ ports }: Usage): number => (ports.some(({ value }) => value === port) ? 1 : 0);
   return holdersOf(place, usesPort)[0];
@@ -31,7 +31,7 @@ export function volumeHolder(place: Place, use: VolumeUse): Holder | undefined {
   return holdersOf(place, ({ volumes }) => (volumes?.some((other) => areRivalUses(use, other)) ? 1 : 0))[0];
 }
 
-/** The caller may not be allowed to see other namespaces, so explanations never name their jobs. */
+/** Names a holder, unless it is in another namespace, which the caller might not be allowed to see. */
 export function holderName({ job }: Place, holder: Holder): string {
   return holder.job.namespace === job.namespace ? `${holder.job.id}/${holder.id}` : "a job of another namespace";
 }
@@ -45,7 +45,7 @@ export function roomRemedy(place: Place, { kind, missing }: Shortage): string {
   const { job, store } = place;
   const priorityMax = evictablePriority(store, job);
   const isOther = (other: Job): boolean => other.id !== job.id && other.namespace === job.namespace;
-  // The shortage remains even after evicting everything that the job may evict.
+  // The shortage already assumes that the job evicts everything it may, so evictable allocations are left out.
   const holders = holdersOf(place, (usage) => amountOf(usage, kind)).filter(
     (holder) => isOther(holder.job) && !mayEvict(job, priorityMax, holder.job),
   );
@@ -89,7 +89,7 @@ function sharesOf(holders: readonly Holder[]): JobShare[] {
   return [...shares.values()];
 }
 
-/** Names as many jobs as are needed, those that have the most first. */
+/** Names enough jobs to cover the missing amount, starting with those that hold the most. */
 function severalText(shares: readonly JobShare[], missing: number): string {
   const chosen: string[] = [];
   let left = missing;

@@ -10,8 +10,8 @@ const KINDS_MAX = 100;
 const NODES_PER_STEP = 20;
 
 /**
- * The harder it is to remove an obstacle, the more it weighs. A lack of resources weighs up to 1, according to the part
- * that is missing.
+ * The harder it is to remove an obstacle, the more it weighs. A resource shortage weighs up to 1, in proportion to the
+ * amount that is missing.
  */
 const weights: Readonly<Record<Exclude<Obstacle["kind"], "cores" | "cpu" | "memory" | "disk">, number>> = {
   present: 0,
@@ -49,12 +49,12 @@ export interface NodeSearch {
   readonly obstaclesOf: (slot: number) => readonly Obstacle[];
   /** The slot of the only node to explain, or undefined for all nodes. */
   readonly node: number | undefined;
-  /** The number of nodes that are described. The others are only counted. */
+  /** The maximum number of nodes to describe. The others are only counted. */
   readonly nodesMax: number;
 }
 
 /**
- * Examines the nodes in small steps, counts their obstacles, and describes those that are the closest to taking an
+ * Examines the nodes in small steps, counts their obstacles, and describes the nodes that come closest to accepting an
  * allocation.
  */
 export function* explainNodes(search: NodeSearch, unplaced: number): Generator<undefined, GroupExplanation, undefined> {
@@ -106,7 +106,7 @@ function count(
   counts.set(key, { nodes, nodeClass, kind, message });
 }
 
-/** Returns nothing if the node was removed since it was examined. */
+/** Describes the obstacles of a node. The list is empty if the node has been removed since it was examined. */
 function describeNode({ store, job, group }: NodeSearch, { slot, obstacles }: Examined): NodeExplanation[] {
   const node = store.nodes.at(slot);
   if (!node) return [];

@@ -42,7 +42,7 @@ export function placeableIn({ groups, decision }: Situation): number {
   return placed.reduce((sum, { placements }) => sum + placements.length, 0);
 }
 
-/** Truncates a text that comes from a job or node, so that answers have a limited size. */
+/** Truncates a string from a job or node, to limit the size of answers. */
 export function clipped(text: string): string {
   return text.length <= TEXT_LENGTH_MAX ? text : `${text.slice(0, TEXT_LENGTH_MAX)}…`;
 }

@@ -34,7 +34,7 @@ function linesOf({ summary, waits }: JobExplanation): string[] {
 
 const ask = (world: RolloutWorld): string[] => linesOf(explain(world.store, START_MS + world.seconds * 1000));
 
-/** Creates a service job with this number of allocations. Another `text` needs new allocations. */
+/** Creates a service job with this number of allocations. Changing `text` forces new allocations. */
 function web(text: string, count: number, update: Partial<UpdateStrategy> = {}): Job {
   const strategy = empty(UpdateStrategy, { maxParallel: 1, progressDeadlineNs: 60e9, ...update });
   const tasks = [sampleTask({ config: { command: "/bin/true", args: [text] } })];
@@ -69,7 +69,7 @@ describe("a job that needs nothing from nodes", () => {
     ]);
   });
 
-  test("waits for somebody who dispatches it", () => {
+  test("waits to be dispatched", () => {
     const { waits } = askStored({ type: "batch", parameterizedJob: empty(ParameterizedJobConfig) });
     expect(waits).toMatchObject([{ kind: "parameterized", remedy: "Dispatch it with `drover job dispatch web`." }]);
   });
@@ -87,7 +87,7 @@ test.each([
   ["sysbatch", "The job is complete."],
   ["system", "The only allocation runs."],
   ["service", "The only allocation runs."],
-])("a %s job that has done its part waits for nothing", (type, summary) => {
+])("a %s job that is running or complete waits for nothing", (type, summary) => {
   const book = regionBook([sampleNode(1)], [sampleJob({ type })]);
   book.run({ type });
   book.report("running", book.slots());
@@ -152,7 +152,7 @@ describe("a job that is rolled out", () => {
     );
   });
 
-  test("waits with its last allocation", () => {
+  test("uses the singular when only one allocation waits", () => {
     const world = running(2);
     world.register(web("two", 2));
     expect(ask(world)).toContainEqual(
@@ -227,7 +227,7 @@ test.each([
     "force_pause",
     "was paused by hand. Let it follow its schedule with `drover alloc pause -state=scheduled ID trade`.",
   ],
-] as const)("a task in the state %s is not said to run", (paused, text) => {
+] as const)("a task in the state %s is reported as paused", (paused, text) => {
   const schedule = { cron: { start: "30 9 * * * *", end: "0 16", timezone: "UTC" } };
   const tasks = [sampleTask({ name: "trade", schedule })];
   const book = regionBook([sampleNode(1)], [sampleJob({ taskGroups: [sampleGroup({ tasks })] })]);

@@ -6,10 +6,10 @@ import { deploymentWaits } from "./deployment-waits.ts";
 import { pausedTaskWaits } from "./paused-tasks.ts";
 import { allocationsText, jobCommand, placeableIn, type Situation, unplacedIn } from "./situation.ts";
 
-/** A job may have thousands of groups. An answer names the reasons for some of them. */
+/** The maximum number of waits in one answer. A job may have thousands of groups. */
 const WAITS_MAX = 50;
 
-/** Explains a job that does not want to run now, whatever its nodes are like. Returns undefined for all others. */
+/** Explains a stopped, parameterized or periodic job, which needs no node itself. Returns undefined for other jobs. */
 export function idleWaitOf(store: Store, job: Job, nowMs: number): JobWait | undefined {
   if (job.stop) {
     const remedy = `Start it again with ${jobCommand("job start", job)}.`;

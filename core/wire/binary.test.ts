@@ -14,7 +14,7 @@ import {
 } from "#core/wire";
 import { any, durationNs, instantMs, int, list, map, ref, type Struct, struct, text, timeMs } from "#core/schema";
 
-test("numbers and texts of every size survive the binary form", () => {
+test("numbers and strings of every size survive the binary form", () => {
   const value = fc.tuple(
     fc.maxSafeNat(),
     fc.maxSafeInteger(),

@@ -1,7 +1,8 @@
 /**
  * Implements the binary form of nouns. It contains the fields that differ from their zero value. Each field is a key
- * followed by its value. The key combines the field's number with the way in which the value ends, so that a reader can
- * skip fields that it does not know. Absent fields are zero, and absent lists and nullable fields are null.
+ * followed by its value. The key combines the field's number with its wire type (integer, float or length-prefixed
+ * bytes), so that a reader can skip fields that it does not know. Absent fields are zero, and absent lists and nullable
+ * fields are null.
  */
 import { assert, failure, FailureError, failureOf, ok, type Result, Secret } from "#core/base";
 import { empty, type Field, type FieldType, type Struct } from "#core/schema";
@@ -14,7 +15,7 @@ import { INSTANT_MAX_MS, TIME_MAX_MS, TIME_MIN_MS } from "./time.ts";
 const WIRE_INT = 0;
 const WIRE_FLOAT = 1;
 const WIRE_BYTES = 2;
-const WIRE_BITS = 4;
+const WIRE_TYPE_SLOTS = 4;
 
 type Wire = typeof WIRE_INT | typeof WIRE_FLOAT | typeof WIRE_BYTES;
 
@@ -100,7 +101,7 @@ function codecOf(struct: Struct): StructCodec {
 
 function memberOf(name: string, field: Field): Member {
   const codec = fieldCodec(field);
-  return { name, key: field.number * WIRE_BITS + codec.wire, isNullable: field.nullable === true, codec };
+  return { name, key: field.number * WIRE_TYPE_SLOTS + codec.wire, isNullable: field.nullable === true, codec };
 }
 
 function fieldCodec(field: Field): Codec {
@@ -133,7 +134,7 @@ function readMembers(struct: Struct, byKey: ReadonlyMap<number, Member>, reader:
     const key = reader.uint();
     const member = byKey.get(key);
     if (member) result[member.name] = member.codec.read(reader);
-    else skip(reader, key % WIRE_BITS);
+    else skip(reader, key % WIRE_TYPE_SLOTS);
   }
   return result;
 }
@@ -145,8 +146,9 @@ function skip(reader: ByteReader, wire: number): void {
 }
 
 /**
- * A whole number within limits. Reading refuses what JSON cannot express, because a single such value in the state
- * would make every list that contains it fail. Writing asserts the same, so that no entry of the log is unreadable.
+ * Writes and reads an integer within limits. Reading refuses what JSON cannot express, because a single such value in
+ * the state would make every list that contains it fail. Writing asserts the same, so that no entry of the log is
+ * unreadable.
  */
 function wholeCodec(min: number, max: number): Codec {
   const isWithin = (value: number): boolean => value >= min && value <= max;
@@ -188,8 +190,8 @@ const textCodec: Codec = {
 };
 
 /**
- * Writes and reads a text from a closed list. Reading refuses any other text, and writing asserts that the text is in
- * the list. Otherwise a log entry could hold a word that the servers do not know when they replay it.
+ * Writes and reads a string from a fixed list. Reading refuses any other string, and writing asserts that the string is
+ * in the list. Otherwise a log entry could hold a word that the servers do not know when they replay it.
  */
 function wordCodec(words: readonly string[]): Codec {
   const known = new Set(words);
@@ -305,10 +307,10 @@ function mapCodec(item: Codec): StructCodec {
 }
 
 /**
- * A noun begins with a mark. Without it, a noun whose values are all zero would have no bytes, like null in a list or
- * map. Null is refused where the declaration does not allow it: the code that gets the value expects a noun, and the
- * bytes may come from anybody who reaches the RPC port. A nullable field needs no exception, because it is not written
- * if it is null.
+ * Writes and reads a nested noun, which begins with a marker byte. Without the marker, a noun whose values are all zero
+ * would have no bytes, and so look like null in a list or map. Null is refused where the declaration does not allow it:
+ * the code that gets the value expects a noun, and the bytes may come from anybody who reaches the RPC port. A nullable
+ * field needs no exception, because it is not written if it is null.
  */
 function refCodec(struct: () => Struct, isNullable: boolean): Codec {
   const MARK = 1;

@@ -11,12 +11,12 @@ const spare: Uint8Array[] = [];
 
 const SLAB_BYTES = 64 * 1024;
 const SLICE_BYTES_MAX = 2 * 1024;
-/** At seven bits a byte, 2^63 takes ten bytes. */
+/** At seven bits per byte, 2^63 takes ten bytes. */
 const UINT_BYTES_MAX = 10;
-/** Texts up to the length of a UUID are copied in a loop. */
+/** ASCII strings up to the length of a UUID are copied in a loop instead of going through the encoder. */
 const LOOP_CHARACTERS_MAX = 36;
 const FLOAT_BYTES = 8;
-/** Numbers are converted here, because a `DataView` for each would cost more than the conversion. */
+/** The scratch space for converting floats. Creating a `DataView` for each would cost more than the conversion. */
 const floatBytes = new Uint8Array(FLOAT_BYTES);
 const float = new DataView(floatBytes.buffer);
 
@@ -51,7 +51,7 @@ export class Slab {
   }
 }
 
-/** Appends numbers and texts to a growing buffer. Do not use a writer after `finish`. */
+/** Appends numbers and strings to a growing buffer. Do not use a writer after `finish`. */
 export class ByteWriter {
   readonly #slab: Slab | undefined;
   #from: number;
@@ -88,13 +88,13 @@ export class ByteWriter {
     this.#buffer[this.#length++] = value;
   }
 
-  /** Writes a whole number from 0 to 2^63 with seven bits a byte, the lowest bits first. */
+  /** Writes an integer from 0 to 2^63 as a varint: seven bits per byte, the lowest bits first. */
   uint(value: number): void {
     if (!Number.isInteger(value) || value < 0 || value > 2 ** 63) refuse("uint", value);
     this.#reserve(UINT_BYTES_MAX);
     let rest = value;
     while (rest >= 0x80) {
-      // Bit operators keep the lowest bits of any whole number, and are much faster than the remainder of a large one.
+      // `&` gives the correct low bits even beyond 2^32, and is much faster than `%` on large numbers.
       this.#buffer[this.#length++] = (rest & 0x7f) | 0x80;
       rest = Math.floor(rest / 0x80);
     }
@@ -133,7 +133,7 @@ export class ByteWriter {
   text(value: string): void {
     this.#reserve(UINT_BYTES_MAX + 3 * value.length);
     const start = this.#length - this.#from;
-    // This is the width of the length in most cases. If the text turns out longer, `#putLength` moves it.
+    // Guess the size of the length prefix. If the prefix needs more bytes, `#putLength` moves the string.
     const room = value.length < 0x80 ? 1 : 2;
     this.#length += room;
     if (value.length > LOOP_CHARACTERS_MAX || !this.#ascii(value))
@@ -142,8 +142,8 @@ export class ByteWriter {
   }
 
   /**
-   * Writes a short text if it consists of ASCII characters only. That avoids the array view that the encoder needs. For
-   * any other text, it returns false and leaves the length unchanged.
+   * Writes a short string if it consists of ASCII characters only. That avoids the array view that the encoder needs.
+   * For any other string, it returns false and leaves the length unchanged.
    */
   #ascii(value: string): boolean {
     const buffer = this.#buffer;
@@ -231,7 +231,7 @@ export class ByteReader {
     return value;
   }
 
-  /** Reads a number with seven bits a byte, the lowest bits first. It is exactly the number that was written. */
+  /** Reads a varint of up to 2^63. Even beyond 2^53, the result is exactly the number that was written. */
   #whole(): number {
     let value = 0;
     let scale = 1;
@@ -262,7 +262,7 @@ export class ByteReader {
     return this.take(this.uint());
   }
 
-  /** Reads four bytes, the highest first. */
+  /** Reads a big-endian unsigned 32-bit integer. */
   uint32(): number {
     const at = this.#skip(4);
     const byte = (offset: number): number => this.#bytes[at + offset] as number;

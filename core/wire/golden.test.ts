@@ -17,7 +17,7 @@ const folder = join(shared, "conformance/jobspec");
 const isPresent = existsSync(folder);
 if (!isPresent && process.env["CI"]) throw new Error(`no golden cases at ${folder}; set DROVER_SHARED`);
 
-/** Rewrites a JSON text with sorted keys, so that texts can be compared. */
+/** Rewrites JSON with sorted keys, so that documents can be compared as strings. */
 function canonical(text: string): string {
   const parsed = parseJson(text);
   if (!parsed.ok) throw new Error(parsed.failure.message);

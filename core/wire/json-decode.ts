@@ -31,7 +31,7 @@ export function jsonReader<T>(struct: Struct<T>, form: Form = "stored"): JsonRea
   return (value) => attempt(() => read(value, struct.name) as T);
 }
 
-/** Creates a reader for a value that is not a noun, such as a list of texts. */
+/** Creates a reader for a value that is not a noun, such as a list of strings. */
 export function jsonReaderOfType<T>(name: string, type: FieldType): JsonReader<T> {
   const read = readerOfType(type, "stored");
   return (value) => attempt(() => read(value, name) as T);
@@ -141,7 +141,7 @@ function readDuration(value: unknown, path: string): number {
     : refuse(value, path, "a whole number of nanoseconds that a 64-bit float can hold exactly");
 }
 
-/** Converts nanoseconds since 1970 to whole milliseconds, rounding down. */
+/** Converts nanoseconds since 1970 to whole milliseconds, dropping the fraction. */
 function readInstant(value: unknown, path: string): number {
   const isExact = value instanceof ExactNumber && /^-?\d+$/.test(value.literal);
   const timeMs = isExact

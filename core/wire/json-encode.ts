@@ -15,7 +15,7 @@ const encoders: Encoders = { stored: new WeakMap(), draft: new WeakMap(), reveal
 
 /**
  * Encodes a noun as Go's encoding/json does: fields in declared order, null for nil, and map keys sorted. Fields that
- * are marked as secret are written as empty texts.
+ * are marked as secret are written as empty strings.
  */
 export function encodeJson<T>(struct: Struct<T>, value: T): string {
   return writerOf(struct, "stored")(value);
@@ -138,7 +138,7 @@ function writeText(value: unknown): string {
   return jsonText(value instanceof Secret ? String(value.reveal("wire")) : (value as string));
 }
 
-/** Encodes a text as a JSON string. U+2028 and U+2029 are escaped, as in Go. */
+/** Encodes a string as a JSON literal. U+2028 and U+2029 are escaped, as in Go. */
 export function jsonText(text: string): string {
   const literal = JSON.stringify(text);
   return /[\u2028\u2029]/.test(literal)

@@ -12,7 +12,7 @@ const DEPTH_MAX = 1000;
  * Parses JSON. A number that a double cannot hold exactly becomes an `ExactNumber`. Like Go's decoder, the parser
  * ignores everything after the first value.
  *
- * Most texts contain no long number and are not deeply nested. For those, JSON.parse is used because it is faster.
+ * Most documents contain no long number and are not deeply nested. For those, JSON.parse is used because it is faster.
  */
 export function parseJson(text: string, limits: JsonLimits = { depthMax: DEPTH_MAX }): Result<unknown> {
   if (LONG_NUMBER.test(text) || nestsDeeperThan(text, limits.depthMax)) return parseExactly(text, limits);
@@ -35,7 +35,10 @@ function nestsDeeperThan(text: string, depthMax: number): boolean {
   return false;
 }
 
-/** A search is much faster than a loop over all characters, and most texts have too few brackets to need that loop. */
+/**
+ * Counts the occurrences of a character, up to `countMax`. This is much faster than the loop in `nestsDeeperThan`, and
+ * most documents have too few brackets to need that loop.
+ */
 function countUpTo(text: string, character: string, countMax: number): number {
   let count = 0;
   for (let at = text.indexOf(character); at >= 0 && count < countMax; at = text.indexOf(character, at + 1)) count++;

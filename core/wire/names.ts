@@ -7,7 +7,7 @@ const initialisms = new Set(
   ),
 );
 
-/** These names, given as `Struct.field`, do not follow the rule. */
+/** These names, given as `Struct.field`, do not follow the spelling rule of `wireName`. */
 const exceptions: ReadonlyMap<string, string> = new Map(
   Object.entries({
     "AclPolicyWithRules.rulesJson": "RulesJSON",
@@ -69,7 +69,10 @@ function spellWord(word: string): string {
   return word.charAt(0).toUpperCase() + word.slice(1);
 }
 
-/** Returns a function that finds the field for a JSON name. Like Go's decoder, it ignores the case if it must. */
+/**
+ * Returns a function that finds the field for a JSON name. Like Go's decoder, it prefers an exact match, and otherwise
+ * ignores case.
+ */
 export function fieldNameOf(struct: Struct, form: Form = "stored"): (wire: string) => string | undefined {
   const names = fieldsOf(struct, form).map(([name, field]) => [wireNameIn(form, struct, name, field), name] as const);
   const exact = new Map(names);

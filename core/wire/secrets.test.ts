@@ -6,7 +6,7 @@ import { type FieldType, type Struct, zeroOf } from "#core/schema";
 import { encodeJson, encodeJsonDraft, encodeJsonList, encodeJsonWithSecrets, encodeValue } from "#core/wire";
 
 const SOUNDS_SECRET = /(secret|secretId|password|token|privateKey|pemKey)$/i;
-/** These texts give nobody access. */
+/** These fields are named like secrets, but grant no access. */
 const HARMLESS = /^(next|\w*idempotency)Token$/i;
 
 function nounIn(type: FieldType): Struct[] {
@@ -52,7 +52,7 @@ test("the JSON of a noun does not depend on its secrets, unless they are asked f
   );
 });
 
-test("every text that is named like a secret is marked as one", () => {
+test("every string field that is named like a secret is marked as one", () => {
   const unmarked = [...nouns].flatMap((noun) =>
     noun.entries
       .filter(

@@ -24,8 +24,8 @@ export function formatTime(timeMs: number): string {
 }
 
 /**
- * Returns the milliseconds of an RFC 3339 text, or undefined if it is malformed. Fractions of a millisecond are cut
- * off. Exactly `0001-01-01T00:00:00Z` gives 0, which means "not set".
+ * Returns the milliseconds of an RFC 3339 timestamp, or undefined if it is malformed. Fractions of a millisecond are
+ * cut off. Exactly `0001-01-01T00:00:00Z` gives 0, which means "not set".
  */
 export function parseTime(text: string): number | undefined {
   const match = RFC3339.exec(text);
@@ -47,7 +47,7 @@ export function parseTime(text: string): number | undefined {
   const seconds =
     daysFromCivil({ year, month, day }) * 86_400 + hour * 3600 + minute * 60 + second - offsetMinutes * 60;
   const timeMs = seconds * 1000 + fractionMs;
-  // A text can also name the year 0, or leave the allowed years through its offset.
+  // The year may be 0, or the offset may push the time outside the allowed years.
   return timeMs >= TIME_MIN_MS && timeMs <= TIME_MAX_MS ? timeMs : undefined;
 }
 

@@ -26,8 +26,8 @@ export function textOf(value: Value | undefined): string {
 }
 
 /**
- * Counts the length of all texts inside a value against the budget. This must happen before the value is written out,
- * because it may contain the same long text many times.
+ * Counts the length of all strings inside a value against the budget. This must happen before the value is written out,
+ * because it may contain the same long string many times.
  */
 export function chargeTexts(value: Value | undefined, budget: Budget): void {
   if (value === undefined) return;

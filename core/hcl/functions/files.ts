@@ -111,7 +111,7 @@ export function fileFunctions(files: FileAccess): FunctionTable {
 
 const names = ["abspath", "basename", "dirname", "pathexpand", "file", "filebase64", "fileexists", "fileset"];
 
-/** These replace the file functions where a file is read on behalf of somebody else, for example by a server. */
+/** These replace the file functions where a job file is parsed on behalf of somebody else, for example by a server. */
 export const disabledFileFunctions: FunctionTable = new Map(
   names.map((name) => {
     const refuse = (): never => {

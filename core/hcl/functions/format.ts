@@ -104,7 +104,7 @@ function numberVerb(value: HclNumber, spec: Verb, position: number): string {
   if (whole === 0n && precision === 0) return "";
   const digits = (whole < 0n ? -whole : whole).toString(form.base).padStart(precision ?? 0, "0");
   const lead = signOf(whole < 0n, spec) + (flags.includes("#") ? form.prefix : "");
-  // As in C, the precision of an integer decides about its leading zeros alone.
+  // As in C, the flag `0` is ignored if an integer has a precision.
   const padding = precision === undefined ? spec : { ...spec, flags: flags.replaceAll("0", "") };
   return padded(letter === "X" ? digits.toUpperCase() : digits, padding, lead);
 }
@@ -125,7 +125,7 @@ function signOf(isNegative: boolean, { flags }: Verb): string {
   return flags.includes("+") ? "+" : flags.includes(" ") ? " " : "";
 }
 
-/** Pads a text to the width of the verb. `lead` holds the sign and the prefix, which stay in front of any zeros. */
+/** Pads a string to the width of the verb. `lead` holds the sign and the prefix, which stay in front of any zeros. */
 function padded(text: string, { width, flags }: Verb, lead = ""): string {
   const missing = Math.max(0, width - lead.length - countGraphemes(text));
   if (flags.includes("-")) return lead + text + " ".repeat(missing);

@@ -24,7 +24,7 @@ export function made(text: string, budget: Budget): Value {
 const PIECE_UNITS = 4096;
 
 /**
- * Applies a function to each character. The result is built in larger pieces, because a text that grows character by
+ * Applies a function to each character. The result is built in larger pieces, because a string that grows character by
  * character takes far more memory.
  */
 export function inPieces(text: string, apply: (character: string) => string): string {
@@ -39,8 +39,8 @@ export function inPieces(text: string, apply: (character: string) => string): st
 }
 
 /**
- * Removes the characters of a kind from both ends. The loops take linear time. A regular expression for the end would
- * try every such run in the text.
+ * Removes the characters that match `kind` from both ends. It uses loops, because a regular expression such as `/\s+$/`
+ * can take quadratic time.
  */
 function trimmed(text: string, kind: RegExp): string {
   let start = 0;

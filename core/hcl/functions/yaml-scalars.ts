@@ -34,7 +34,7 @@ export function readScalar(node: Scalar, budget: Budget): Value {
   if (read === undefined) throw unsupportedTag(node);
   const value = node.type === "PLAIN" || node.type === undefined ? read(text) : stringValue(text);
   if (value === undefined) throw new FunctionFault(`${JSON.stringify(text)} does not fit its tag ${tag}`, 0);
-  // A short text such as 1e-999 can stand for a number that takes long to compute, and longer to write as a key.
+  // A short text such as 1e-999 can stand for a number that is slow to compute, and slower still to format as a key.
   if (value.kind === "number") budget.walk(value);
   return value;
 }

@@ -1,7 +1,7 @@
 import { concatBytes, utf8Encode } from "#core/base";
 
 /**
- * The tags of ASN.1 types in the encoding DER (ITU-T X.690). This file supports the part of DER that certificates need.
+ * The tags of ASN.1 types in the DER encoding (ITU-T X.690). This file supports the part of DER that certificates need.
  */
 export const Tag = {
   boolean: 0x01,

@@ -59,7 +59,7 @@ export type Dependency = { readonly name: string } & (
 
 export type DependencyOf<K extends Dependency["kind"]> = Extract<Dependency, { readonly kind: K }>;
 
-/** The namespace and the region that the path of a variable means unless it names others. */
+/** The default namespace and region for the paths of variables. */
 export interface VariableScope {
   readonly namespace: string;
   readonly region: string;

@@ -2,8 +2,8 @@ import type { Value } from "../values/value.ts";
 import type { Dependency } from "./dependency.ts";
 
 /**
- * The answer of a data source: a value, the fact that there is none, or an error. `secrets` lists the texts that error
- * messages must not show.
+ * The answer of a data source: a value, the fact that there is none, or an error. `secrets` lists the strings that
+ * error messages must not show.
  */
 export type Answer =
   | { readonly kind: "value"; readonly value: Value; readonly secrets?: readonly string[] }

@@ -164,10 +164,7 @@ function fitted(arg: Value, param: Param): Value {
   return checkedArgument(arg, param);
 }
 
-/**
- * Calls a method of the scratch store. In Handlebars the name of the method is the first argument: `{{scratch "Set"
- * "key" value}}`.
- */
+/** Calls a method of the scratch store. Its name is the first argument, as in `{{scratch "Set" "key" value}}`. */
 function scratch(declared: TemplateFunction, [name, ...args]: readonly Value[], session: Session): Value {
   const store = declared.call([], session) as Struct;
   const methods = store.type.methods ?? {};

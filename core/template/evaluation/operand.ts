@@ -87,10 +87,7 @@ export class PipelineCompiler {
       walk.from(run, frame, dot, piped, head(run, frame, dot), isUntypedAt(run, frame));
   }
 
-  /**
-   * Returns a function that tells whether the head of a chain came from a list or map of the element type `interface
-   * {}`.
-   */
+  /** Returns a function that tells whether the head of a chain came from a list or map of `interface {}` elements. */
   #isHeadUntyped(word: Operand): (run: Run, frame: Frame) => boolean {
     if (word.type === "field") return (run) => run.isDotUntyped;
     if (word.type !== "variable") return () => false;
@@ -349,7 +346,7 @@ function settle(operand: Operand, param: Param): Value | ArgumentMismatch {
   }
 }
 
-/** Refuses a text that is longer than the whole output may be. */
+/** Refuses a string that exceeds the limit for the whole output. */
 function bounded(value: Value, { session }: Run): Value {
   if (typeof value === "string" && value.length > session.limits.outputMax)
     throw new CallFault(`the text is longer than ${session.limits.outputMax} characters`);

@@ -238,6 +238,7 @@ function isPlain({ type }: Int): boolean {
   return type === "int" || type === "int64";
 }
 
+/** Executes a `range` action over a list, a map, an integer or a channel. */
 class Loop {
   readonly #node: BranchNode;
   readonly #slots: readonly (number | undefined)[];

@@ -48,7 +48,7 @@ export const base64OfBytes = (bytes: Uint8Array): string => encodeBase(bytes, ST
 export const base64UrlEncode = (value: string): string => encodeBase(bytesOfText(value), URL_SAFE, 6, 4);
 export const base32Encode = (value: string): string => encodeBase(bytesOfText(value), BASE32, 5, 8);
 
-/** Decodes a text. If it is malformed, returns an error message in the words of Go's decoders instead of the bytes. */
+/** Decodes a string. If it is malformed, returns the error message of Go's decoders instead of the bytes. */
 export function decodeBytes(encoded: string, kind: "base64" | "base64url" | "base32"): Uint8Array | string {
   const isBase32 = kind === "base32";
   const alphabet = isBase32 ? BASE32 : kind === "base64" ? STANDARD : URL_SAFE;

@@ -49,7 +49,7 @@ describe("formatting, compared with exact arithmetic", () => {
     );
   });
 
-  it("prints the shortest text that reads back as the same number", () => {
+  it("prints the shortest string that reads back as the same number", () => {
     fc.assert(
       fc.property(doubles, (value) => {
         const text = show(value);
@@ -80,7 +80,7 @@ describe("formatting, compared with exact arithmetic", () => {
     );
   });
 
-  it("quotes texts so that they read back unchanged", () => {
+  it("quotes strings so that they read back unchanged", () => {
     fc.assert(
       fc.property(fc.string({ unit: "grapheme" }), (text) => {
         const read: unknown = JSON.parse(

@@ -35,7 +35,7 @@ function binaryParts(value: number): { readonly mantissa: bigint; readonly expon
 }
 
 /**
- * Formats a number with one of Go's verbs. A precision of -1 gives the shortest text that reads back as the same
+ * Formats a number with one of Go's verbs. A precision of -1 gives the shortest string that reads back as the same
  * number.
  */
 export function formatFloat(value: number, verb: string, precision: number): string {

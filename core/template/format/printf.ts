@@ -10,10 +10,7 @@ interface Size {
   readonly isMissing: boolean;
 }
 
-/**
- * Formats values like Go's `fmt.Sprintf`, including its marks for mistakes, such as `%!d(string=x)` and `%!(EXTRA
- * int=2)`.
- */
+/** Formats values like Go's `fmt.Sprintf`, including error markers such as `%!d(string=x)` and `%!(EXTRA int=2)`. */
 export function sprintf(format: string, args: readonly Value[]): string {
   return new Formatter(format, args).run();
 }

@@ -16,7 +16,7 @@ export function isPrintable(character: string): boolean {
   return printable.test(character);
 }
 
-/** Writes a text as a Go string literal. With `asciiOnly`, all characters outside ASCII are escaped. */
+/** Writes a string as a Go string literal. With `asciiOnly`, all characters outside ASCII are escaped. */
 export function quote(text: string, asciiOnly = false, mark = '"'): string {
   if (!asciiOnly && mark === '"' && /^[ !#-[\]-~]*$/.test(text)) return `"${text}"`;
   let quoted = mark;
@@ -37,7 +37,7 @@ function quoteCharacter(character: string, asciiOnly: boolean, mark: string): st
   return code < 0x10000 ? `\\u${hex.padStart(4, "0")}` : `\\U${hex.padStart(8, "0")}`;
 }
 
-/** Whether a text can be written between backquotes, where nothing can be escaped. */
+/** Whether a string can be written between backquotes, where nothing can be escaped. */
 export function canBackquote(text: string): boolean {
   // oxlint-disable-next-line no-control-regex -- control characters are what is refused
   return !/[`\u0000-\u0008\u000a-\u001f\u007f\ufeff\ud800-\udfff]/.test(

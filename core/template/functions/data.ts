@@ -49,7 +49,7 @@ function variableScopeOf({ host }: Session): VariableScope {
 
 function variableOfPath(session: Session, path: Value, form: "block" | "exists"): Dependency {
   const scope = variableScopeOf(session);
-  // Tasks of different namespaces share the cache if their templates have the same text.
+  // The key includes the scope, because tasks of different namespaces share the cache if their templates are the same.
   return session.queries.get(`variable.${form}@${scope.namespace}.${scope.region}`, text(path), (query) =>
     variableQuery(query, form, scope),
   );

@@ -41,8 +41,8 @@ function encoded(name: string, session: Session, write: () => string): string {
 }
 
 /**
- * Parses JSON. An empty text is not an error but gives an empty map. The other parse functions likewise return an empty
- * map, false or 0, as they do in Nomad's templates.
+ * Parses JSON. An empty string is not an error but gives an empty map. The other parse functions likewise return an
+ * empty map, false or 0, as they do in Nomad's templates.
  */
 export function parseJson(source: string, session: Session): Value {
   session.step(source.length >> 4);

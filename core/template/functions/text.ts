@@ -50,7 +50,7 @@ export function trimSpace(value: string): string {
   return value.replace(/^[\s\u0085]+|[\s\u0085]+$/g, "");
 }
 
-/** Replaces all occurrences of a text. An empty text occurs before, between and after the characters. */
+/** Replaces all occurrences of a substring. An empty substring matches before, between and after the characters. */
 export function replaceText(value: string, from: string, to: string, session: Session): string {
   session.step(value.length >> 4);
   const parts = from === "" ? ["", ...Array.from(value), ""] : value.split(from);

@@ -18,8 +18,8 @@ const TEMPLATES_MAX = 500;
 const CHARACTERS_MAX = 4 * 1024 * 1024;
 
 /**
- * Remembers parsed templates, so that a change of data does not parse them again. When the cache is full, the templates
- * that have not been used for the longest time are dropped. Templates that cannot be parsed are not stored.
+ * Remembers parsed templates, so that a change of data does not parse them again. When the cache is full, the least
+ * recently used templates are dropped. Templates that cannot be parsed are not stored.
  */
 export class TemplateCache {
   readonly #templates = new Map<string, ParsedTemplate>();
@@ -57,7 +57,7 @@ export class TemplateCache {
   }
 }
 
-/** A template is written in Handlebars if its file says so, or if it begins with a Handlebars comment, which Go refuses. */
+/** A template is Handlebars if its file extension says so, or if it begins with `{{!`, which is invalid in Go. */
 export function dialectOf(file: string, source: string, leftDelimiter = "{{"): TemplateText["dialect"] {
   const beginsWithComment = leftDelimiter === "{{" && source.trimStart().startsWith("{{!");
   return beginsWithComment || /\.(hbs|handlebars)$/.test(file) ? "handlebars" : "go";

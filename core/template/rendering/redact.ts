@@ -5,8 +5,8 @@ const MARK = "[redacted]";
 
 /**
  * Removes secrets from an error message. Secrets of fewer than four characters are only removed if they are a complete
- * quoted text, so that a secret `u` does not damage every word with that letter. Quoted texts that are not part of the
- * template's source are removed as well, because they may have been computed from a secret.
+ * quoted string, so that a secret `u` does not damage every word with that letter. Quoted strings that are not part of
+ * the template's source are removed as well, because they may have been computed from a secret.
  */
 export function redact(failure: Failure, secrets: readonly string[], source: string): Failure {
   const known = [...new Set(secrets)]
@@ -21,23 +21,23 @@ export function redact(failure: Failure, secrets: readonly string[], source: str
   };
 }
 
-/** Removes secrets from a text, such as the name of a dependency. */
+/** Removes secrets from a string, such as the name of a dependency. */
 export function withoutSecrets(text: string, secrets: readonly string[]): string {
   const candidates = secrets.filter((secret) => secret !== "" && secret.length <= text.length);
   return candidates.sort((left, right) => right.length - left.length).reduce(replaceSecret, text);
 }
 
-/** A message that was cut off because of its length may end inside a quoted text. */
+/** Matches quoted strings. The closing quote may be missing, because long messages are cut off. */
 const QUOTED = /"((?:[^"\\]|\\.)*)(?:"|$)|`([^`]*)(?:`|$)|(?<!\w)'([^']*)'/g;
 /** These messages continue with a value that has no quotes. */
 const UNQUOTED =
   /(can't iterate over|can't use|non-comparable type|improper constraint:|explode:|password template|out of range:|yaml:(?: line \d+:)?) .*/s;
-/** The reason follows `at <NODE>` in messages of Go templates, and the position in those of Handlebars. */
+/** Finds where the reason of an error begins: after `at <NODE>` for Go templates, after the position for Handlebars. */
 const REASON = />: |execute: template: :[\d:]+ (?!executing)/;
 
 /**
- * Removes texts that may have been computed from a secret. Only the reason is searched, because the rest of the message
- * is quoted from the template's source.
+ * Removes strings that may have been computed from a secret. Only the reason is searched, because the rest of the
+ * message is quoted from the template's source.
  */
 function redactDerived(text: string, source: string): string {
   const reason = text.search(REASON);

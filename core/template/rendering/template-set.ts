@@ -64,7 +64,7 @@ interface MemberState {
   /** Whether the next output is written even if it has not changed, which repairs a damaged file. */
   mustWrite: boolean;
   /**
-   * The answers that arrived while the template was being rendered, with their times. They are undefined while the
+   * The answers that arrived while the template was being rendered, with their times. The field is undefined while the
    * template is not being rendered.
    */
   late: Map<string, ChangeTime> | undefined;
@@ -127,7 +127,8 @@ export class TemplateSet {
 
   /**
    * Stores a new answer. The owner must not report an answer that equals the last one, and should call `due`
-   * afterwards. The first answer has no quiet period, because the change that made the template ask for it has had one.
+   * afterwards. The first answer to a dependency is rendered without a quiet period (`wait`), because the change that
+   * made the template ask for it has already had one.
    */
   receive(dependency: Dependency, answer: Answer, changeTime: ChangeTime): void {
     const time = this.#answers.has(dependency.name) ? changeTime : "urgent";

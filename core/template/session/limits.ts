@@ -1,19 +1,19 @@
-/** Limits for one rendering. On a node, the worker thread also has a limit of time and memory. */
+/** Limits for one rendering. On a node, the worker thread also has time and memory limits. */
 export interface Limits {
   /**
-   * The number of steps: each action, iteration and function call is one step, and work on large values counts for
-   * more.
+   * The maximum number of steps. Each action, iteration and function call is one step, and work on large values counts
+   * for more.
    */
   readonly stepsMax: number;
-  /** The length of the output, in characters. */
+  /** The maximum length of the output, in characters. */
   readonly outputMax: number;
-  /** The depth to which templates may call other templates. */
+  /** The maximum depth to which templates may call other templates. */
   readonly depthMax: number;
-  /** The length of a source in Go's template language, in characters. */
+  /** The maximum length of a source in Go's template language, in characters. */
   readonly sourceMax: number;
   /**
-   * The length of a Handlebars source, in characters. It is shorter because Handlebars only counts the steps of
-   * function calls.
+   * The maximum length of a Handlebars source, in characters. It is lower because only function calls count as steps in
+   * Handlebars.
    */
   readonly handlebarsSourceMax: number;
 }

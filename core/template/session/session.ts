@@ -7,7 +7,7 @@ import type { Value } from "../values/value.ts";
 import type { Host } from "./host.ts";
 import type { Limits } from "./limits.ts";
 
-/** The number of dependencies that one template may have. The owner watches every one of them. */
+/** The maximum number of dependencies of one template. The caller has to watch every one of them. */
 const DEPENDENCIES_MAX = 10_000;
 
 /** A file that the template asks for with `writeToFile`. The caller writes it after the rendering has succeeded. */

@@ -24,7 +24,7 @@ export function textOf(value: Value): string {
 }
 
 /**
- * Converts a list to the texts of its elements, without those that are nil. Nil counts as an empty list, and any other
+ * Converts the elements of a list to strings, and skips those that are nil. Nil counts as an empty list, and any other
  * value as a list with one element.
  */
 export function textsOf(value: Value): string[] {
@@ -33,7 +33,7 @@ export function textsOf(value: Value): string[] {
   return [textOf(value)];
 }
 
-/** Converts any value to a float. Texts are parsed, booleans become 0 or 1, and everything else becomes 0. */
+/** Converts any value to a float. Strings are parsed, booleans become 0 or 1, and everything else becomes 0. */
 export function toFloat(value: Value): number {
   if (typeof value === "number") return value;
   if (value instanceof Int) return Number(value.value);

@@ -12,7 +12,7 @@ const declare = sprig("times");
 const local = sprig("times", "local");
 const SECOND_NS = 1_000_000_000;
 
-/** Formats seconds as a duration. As in Sprig, the seconds must be a text; other values count as zero. */
+/** Formats seconds as a duration. As in Sprig, the seconds must be a string; other values count as zero. */
 function duration(value: Value): string {
   const seconds = typeof value === "string" ? Number(value) : 0;
   return formatDuration(Number.isSafeInteger(seconds * SECOND_NS) ? seconds * SECOND_NS : 0);

@@ -38,7 +38,7 @@ export function parseTree(source: string, delimiters: Delimiters, functions: Rea
   return { source, templates: parser.parse() };
 }
 
-/** The number of errors that are reported for one source. */
+/** The maximum number of errors that are reported for one source. */
 const PROBLEMS_MAX = 100;
 
 /** Parses a template, continues after errors, and returns the errors together with the part that could be parsed. */
@@ -58,6 +58,7 @@ interface Body {
   readonly closedBy: Clause;
 }
 
+/** A recursive-descent parser for Go's template syntax. Its error messages match Go's. */
 class Parser {
   readonly #tokens: Cursor;
   readonly #functions: ReadonlySet<string>;
@@ -66,7 +67,7 @@ class Parser {
   #variables: string[] = ["$"];
   #rangeDepth = 0;
   #nesting = 0;
-  /** The errors found so far. If this is undefined, the first error ends parsing. */
+  /** The errors found so far. If this is undefined, parsing stops at the first error. */
   readonly #faults: TemplateFault[] | undefined;
   /** The blocks that are open at this point, so that an error can name the one that lacks its `{{end}}`. */
   readonly #open: Token[] = [];

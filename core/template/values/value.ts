@@ -116,13 +116,13 @@ export const stringMap: MapType = { key: "string", element: "string" };
 export const yamlMap: MapType = { key: ANY, element: ANY };
 
 /**
- * A Go map. `entries` is keyed by text: a string key is used as it is, and any other key is turned into a text that
+ * A Go map. `entries` is keyed by strings: a string key is used as it is, and any other key is encoded as a string that
  * also names its type.
  */
 export class GoMap {
   readonly type: MapType;
   readonly entries: Map<string, Value>;
-  /** The original keys that are not strings, by their text in `entries`. */
+  /** The original keys that are not strings, by their encoded form in `entries`. */
   readonly keys: Map<string, Value> = new Map();
 
   constructor(type: MapType = anyMap, entries: Iterable<readonly [string, Value]> = []) {
@@ -278,7 +278,7 @@ export function isTrue(value: Value): boolean {
 
 /**
  * Returns the text of a field or key whose value is known to be a string, number or boolean. Other values give an empty
- * text.
+ * string.
  */
 export function plainText(value: Value): string {
   if (typeof value === "string") return value;

@@ -62,7 +62,7 @@ export function consulAnswer(dependency: Dependency, body: unknown): Answer {
   }
 }
 
-/** Returns the beginning that all keys of a list have in common. */
+/** Returns the prefix that all keys of a list share. It ends with a slash unless it is empty. */
 export function keyFolderOf(prefix: string): string {
   return prefix.endsWith("/") || prefix === "" ? prefix : `${prefix}/`;
 }
@@ -86,7 +86,10 @@ function keyList(prefix: string, rows: readonly KeyRow[]): Answer {
   );
 }
 
-/** With `near`, Consul has sorted the instances by their distance, and that order is kept. */
+/**
+ * Filters and sorts the instances of a service. With `near`, Consul has sorted them by distance, and that order is
+ * kept.
+ */
 function instanceList({ tag, filters, near }: DependencyOf<"service">, rows: readonly InstanceRow[]): Answer {
   const kept = rows
     .filter(({ Service }) => tag === "" || Service.Tags?.includes(tag) === true)

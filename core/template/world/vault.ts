@@ -142,7 +142,7 @@ export class VaultWorld {
   }
 }
 
-/** Converts the body of a response from Vault, which is undefined for status 404, to the answer that templates receive. */
+/** Converts the body of a Vault response to the answer that templates receive. The body is undefined for status 404. */
 export function vaultAnswer(dependency: Dependency, response: unknown): Answer {
   const body = response as JsonObject | undefined;
   const data = (body?.["data"] ?? {}) as JsonObject;
