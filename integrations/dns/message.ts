@@ -17,11 +17,11 @@ const OPCODE_BITS = 0x7800;
 export interface Query {
   readonly packet: Packet;
   readonly question: DnsQuestion | undefined;
-  /** The size that the answer may have over UDP. */
+  /** The maximum size of the answer over UDP. */
   readonly udpBytesMax: number;
 }
 
-/** Reads a message. Returns undefined if it is not a question that anybody could answer. */
+/** Parses a message. Returns undefined if it is malformed or is not a query. */
 export function readQuery(bytes: Uint8Array): Query | undefined {
   let packet: Packet;
   try {
@@ -29,7 +29,7 @@ export function readQuery(bytes: Uint8Array): Query | undefined {
   } catch {
     return undefined;
   }
-  // Two servers that answer each other's answers would never stop.
+  // Ignore responses. Otherwise two servers could reply to each other forever.
   if (packet.type !== "query") return undefined;
   const only = packet.questions?.length === 1 ? packet.questions[0] : undefined;
   const asked = optionOf(packet)?.udpPayloadSize ?? PLAIN_BYTES_MAX;

@@ -7,7 +7,7 @@ import { readQuery, type Reply, TCP_BYTES_MAX, writeReply } from "./message.ts";
 /** Answers a question, or returns undefined if the services are not known at the moment. It must not reject. */
 export type LookUp = (question: DnsQuestion) => Promise<Reply>;
 
-/** The number of questions that are looked up at the same time. Others are dropped, and their clients retry. */
+/** The maximum number of concurrent lookups. Further questions are dropped, and their clients retry. */
 const QUESTIONS_MAX = 1_000;
 const CONNECTIONS_MAX = 256;
 const IDLE_MS = 10_000;
@@ -20,7 +20,7 @@ export class DnsServer {
   readonly #tcp: Server;
   readonly #connections = new Set<Socket>();
   #udp: UdpSocket | undefined;
-  #asked = 0;
+  #activeLookups = 0;
 
   constructor(domain: string, lookUp: LookUp) {
     this.#domain = domain;
@@ -50,7 +50,7 @@ export class DnsServer {
       return err("io", `DNS address ${host}:${port}: ${message}`, { cause: cause as Error, field: "ports.dns", hint });
     }
     udp.removeAllListeners("error");
-    // An unreachable caller must not end the agent.
+    // An unreachable caller must not crash the agent.
     for (const socket of [udp, this.#tcp]) socket.on("error", () => {});
     // A query must never crash the agent, so one that causes an error is dropped.
     udp.on("message", (bytes, from) => void this.#answerOverUdp(udp, bytes, from).catch(() => {}));
@@ -72,13 +72,15 @@ export class DnsServer {
     if (answer && this.#udp === socket) socket.send(answer, port, address);
   }
 
-  /** Returns undefined if the message gets no reply. Without `bytesMax`, the size that fits into a datagram applies. */
+  /**
+   * Returns the reply to a message, or undefined if it gets none. Without `bytesMax`, the query's UDP limit applies.
+   */
   async #answer(bytes: Uint8Array, bytesMax: number | undefined): Promise<Buffer | undefined> {
-    if (this.#asked >= QUESTIONS_MAX) return undefined;
+    if (this.#activeLookups >= QUESTIONS_MAX) return undefined;
     const query = readQuery(bytes);
     if (!query) return undefined;
-    if (query.question) this.#asked++;
-    const reply = query.question && (await this.#lookUp(query.question).finally(() => this.#asked--));
+    if (query.question) this.#activeLookups++;
+    const reply = query.question && (await this.#lookUp(query.question).finally(() => this.#activeLookups--));
     return writeReply(query, reply, this.#domain, bytesMax ?? query.udpBytesMax);
   }
 

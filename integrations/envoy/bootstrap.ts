@@ -7,7 +7,7 @@ const TCP_PROXY = "envoy.extensions.filters.network.tcp_proxy.v3.TcpProxy";
 const HTTP_OPTIONS = "envoy.extensions.upstreams.http.v3.HttpProtocolOptions";
 
 /**
- * The pauses between Envoy's attempts to reach its control plane. By default they grow to 30 s, and a new control plane
+ * The backoff between Envoy's attempts to reach its control plane. By default it grows to 30 s, and a new control plane
  * would have to wait that long for the Envoy that it adopts. Frequent attempts cost little, because the socket is on
  * the same machine.
  */

@@ -10,7 +10,7 @@ function without(kind: string, name: string): Resource[] {
   return splitter.filter((each) => each.kind !== kind || !each.name.includes(name));
 }
 
-/** Returns the resources with a text in their JSON replaced. */
+/** Returns the resources with a pattern replaced in their JSON. */
 function rewritten(pattern: RegExp, by: string): Resource[] {
   return splitter.map((each) => ({ ...each, json: JSON.parse(JSON.stringify(each.json).replace(pattern, by)) }));
 }

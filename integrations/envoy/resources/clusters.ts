@@ -18,10 +18,10 @@ import { upstreamTls } from "./tls.ts";
 const DEFAULT_CONNECT_MS = 5_000;
 
 /**
- * The number of requests that may wait for a connection, and of those that may be under way. With Envoy's default of
- * 1,024, requests fail with status 503 if a burst reaches a version to which no connection is open yet, or if the
- * machine is busy. A sidecar serves a single caller, which limits itself. This number allows for 500 requests a second
- * until Envoy's time limit of 15 s ends them.
+ * The default limit for pending requests, and also for active ones. With Envoy's default of 1,024, requests fail with
+ * status 503 if a burst reaches a version to which no connection is open yet, or if the machine is busy. A high limit
+ * is safe, because a sidecar serves only one caller. This one is enough for 500 requests a second that all wait until
+ * Envoy's 15 s timeout.
  */
 const REQUESTS_MAX = 8_192;
 const roomForBursts = { maxPendingRequests: REQUESTS_MAX, maxRequests: REQUESTS_MAX } as const;
@@ -183,7 +183,7 @@ function connectTimeout({ Resolver: resolver }: ChainNode): `${number}s` {
   return seconds(typeof parsed === "number" && parsed > 0 ? parsed / 1e6 : DEFAULT_CONNECT_MS);
 }
 
-/** Returns the limits of a cluster. Those that are not given leave room for bursts. */
+/** Returns the circuit breakers of a cluster. Request limits that are not given default to `REQUESTS_MAX`. */
 export function breakersOf(limits: Partial<Upstream["limits"]> = {}): CircuitBreakersJson {
   const { maxConnections, maxPendingRequests, maxConcurrentRequests } = limits;
   const threshold = {

@@ -72,7 +72,7 @@ function endpointOf(row: HealthRow, { onlyPassing, isRemote }: EndpointOptions):
 
 interface EndpointOptions {
   readonly onlyPassing: boolean;
-  /** Whether the instance is in another datacenter, so that its address for wide area networks is used. */
+  /** Whether the instance is in another datacenter, in which case its WAN address is used. */
   readonly isRemote: boolean;
 }
 

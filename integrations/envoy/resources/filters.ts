@@ -3,7 +3,10 @@ import { typed } from "./common.ts";
 
 const HCM = "envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager";
 
-/** By default two Envoys could listen on the same port without an error, and each would get some of the connections. */
+/**
+ * Turns off SO_REUSEPORT for a listener. With Envoy's default, two Envoys could listen on the same port without an
+ * error, and each would get some of the connections.
+ */
 export const exclusive = { enableReusePort: false } as const;
 
 export function connectionManager(manager: object): NetworkFilterJson {

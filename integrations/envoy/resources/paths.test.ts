@@ -54,7 +54,10 @@ test.skipIf(!existsSync(ENVOY))("another spelling of a path does not evade HTTP 
   }
 });
 
-/** Returns a configuration with the filters and rules of a service's proxy, but without TLS, so for any caller. */
+/**
+ * Returns a configuration with the filters and rules of a service's proxy, but without TLS. The rules apply to any
+ * caller.
+ */
 function configuration(port: number, servicePort: number): object {
   const { policies, ...rules } = rbacOf(intentions, { trustDomain: "x", defaultAllow: true, isHttp: true });
   const forAnyone = Object.entries(policies ?? {}).map(([name, policy]) => [

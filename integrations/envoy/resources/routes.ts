@@ -18,7 +18,7 @@ import { headerMatch } from "./rbac.ts";
 /** The sum of all weights. A weight of 1 is 0.01 %. */
 const WEIGHT_SUM = 10_000;
 /**
- * The maximal depth of nested splitters. Real chains have a few levels; the limit guards against a loop in Consul's
+ * The maximum depth of nested splitters. Real chains have a few levels; the limit guards against a loop in Consul's
  * data.
  */
 const DEPTH_MAX = 16;
@@ -147,7 +147,7 @@ export function wholeWeights(percents: readonly number[]): number[] {
   const whole = percents.map((percent) => Math.round(percent * 100));
   const largest = whole.indexOf(Math.max(...whole));
   const rest = WEIGHT_SUM - whole.reduce((sum, weight) => sum + weight, 0);
-  // A larger difference is no rounding error, so the weights stay as given.
+  // A larger difference is not a rounding error, so the weights stay as given.
   if (largest === -1 || Math.abs(rest) > whole.length) return whole;
   return whole.map((weight, at) => (at === largest ? weight + rest : weight));
 }

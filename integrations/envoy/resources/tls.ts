@@ -16,8 +16,8 @@ function commonContext(service: string, alpn: readonly string[]): object {
 }
 
 /**
- * The TLS settings for incoming connections. A client must show a certificate of the mesh; the intentions then decide
- * what it may do.
+ * The TLS settings for incoming connections. A client must present a certificate of the mesh; the intentions then
+ * decide what it may do.
  */
 export function downstreamTls(service: string, alpn: readonly string[]): TransportSocketJson {
   return {

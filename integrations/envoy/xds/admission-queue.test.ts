@@ -37,7 +37,7 @@ test("a closed connection makes room for another one and is not admitted itself"
   expect(admitted).toEqual([...range(48), 49]);
 });
 
-test("a connection that sends nothing holds up others for one second at most", async () => {
+test("a connection that sends nothing delays others for one second at most", async () => {
   const { time, admitted } = world();
   await turn();
   await time.pass(999);

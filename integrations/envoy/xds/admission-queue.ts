@@ -2,13 +2,13 @@ import type { Socket } from "node:net";
 import type { TimerHandle, Timers } from "#core/base";
 
 /**
- * The number of connections that may be waiting for their first configuration. Without a limit, Node would handle tens
- * of thousands of ready sockets before it runs any timer.
+ * The maximum number of admitted connections that are waiting for their first configuration. Without a limit, Node
+ * would handle tens of thousands of ready sockets before it runs any timer.
  */
 const ADMISSIONS_MAX = 48;
 /**
- * After this time, a connection that is still not configured stops counting towards the limit, so that it does not hold
- * up others.
+ * After this time, a connection that is still not configured stops counting towards the limit, so that it does not
+ * block others.
  */
 const ADMISSION_MS = 1000;
 

@@ -18,8 +18,8 @@ import { WholeStream, type WholeResponse } from "./whole-stream.ts";
 import { textField } from "./wire.ts";
 
 /**
- * The number of simultaneous streams. Further ones are refused and must try again, so that many reconnecting Envoys do
- * not slow down those that are being served.
+ * The maximum number of simultaneous streams. Further ones are refused and must try again, so that many reconnecting
+ * Envoys do not slow down those that are being served.
  */
 const STREAMS_MAX = 10_000;
 /** Connections beyond this number are closed without an answer. */

@@ -97,7 +97,7 @@ test("a changed cluster gets its endpoints again, and a changed listener its rou
   ]);
 });
 
-test("a refused resource is not sent again until its content changes, and does not hold up others", () => {
+test("a refused resource is not sent again until its content changes, and does not block others", () => {
   const stream = settled("cluster a1, endpoint a1, listener l1, route r1");
   expect(lines(stream.update(setOf("cluster a1, endpoint a1, listener l1, route r2")))).toEqual(["#5 route r2"]);
   expect(lines(stream.request(asking("route", { nonce: "5", refusal: "weights" })))).toEqual([]);

@@ -164,7 +164,7 @@ export class Subscription {
     const { name, version } = resource;
     this.has.set(name, version);
     if (this.refused.size > 0) this.refused.delete(name);
-    // If the resource has changed in the meantime, the new version must still be sent, or its removal.
+    // If the resource has changed in the meantime, its new version or its removal must still be sent.
     if (this.#resources.get(name)?.version === version) this.#touched.delete(name);
     else this.#touched.add(name);
   }

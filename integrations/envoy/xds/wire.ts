@@ -69,8 +69,9 @@ export class FieldReader {
   }
 
   /**
-   * Returns the text of a field inside the current field, which is itself a message. The text is empty if there is
-   * none. Reading stops at the first match, because the description of a node has over 500 extensions after its ID.
+   * Returns the text of a field inside the current field, which is itself a message. The result is empty if the field
+   * is absent. Reading stops at the first match, because the description of a node has over 500 extensions after its
+   * ID.
    */
   innerText(wanted: number): string {
     const inner = new FieldReader(this.#bytes, this.#from, this.#to);

@@ -1,12 +1,12 @@
 import type { Clock } from "#core/base";
 
 /**
- * Measures how long ago an instant of the wall clock was. The wall clock is read only once for each instant. After
- * that, the monotonic clock counts, so that a jump of the wall clock does not change a waiting time.
+ * Measures the time since a wall-clock timestamp. Each timestamp is converted to the monotonic clock when it is first
+ * seen, so a later jump of the wall clock does not change its age.
  */
 export class Ages {
   readonly #clock: Clock;
-  /** Instants of the wall clock, and the same instants on the monotonic clock. */
+  /** Maps wall-clock timestamps to the same instants on the monotonic clock. */
   readonly #known = new Map<number, number>();
 
   constructor(clock: Clock) {

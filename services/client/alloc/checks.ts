@@ -18,6 +18,7 @@ export interface CheckHooks {
 
 interface Running {
   readonly check: Check;
+  /** The check as JSON, for detecting changes. */
   readonly text: string;
   readonly stop: AbortController;
   state: CheckState;
@@ -38,7 +39,7 @@ export class AllocChecks {
   }
 
   /**
-   * Runs exactly these checks. Those that ran before and have not changed go on. If the new ones are trusted, they count as passed
+   * Replaces the set of running checks. Unchanged checks keep running. With `areTrusted`, new checks count as passing
    * until they fail.
    */
   update(checks: readonly Check[], areTrusted: boolean): void {

@@ -59,7 +59,7 @@ export class ConsulServices {
     return services.map(({ cluster }) => consul.cluster(cluster)).find((found) => !found.ok) ?? ok(undefined);
   }
 
-  /** Stops the scripts because the agent stops. The services stay registered, since the tasks keep running. */
+  /** Stops the script checks when the agent shuts down. The services stay registered, since the tasks keep running. */
   detach(): void {
     this.#keepChecks(new Set());
   }
@@ -110,7 +110,7 @@ export class ConsulServices {
     for (const { registration, registry, checks } of this.#services) {
       const { listed, problem } = registry.stateOf(registration.ID);
       firstProblem ??= problem && `Service "${registration.Name}" cannot be updated: ${problem}`;
-      // A check that cannot be updated says nothing about the task.
+      // While a service cannot be updated in Consul, its check results say nothing about the task, so ignore them.
       const results = new Map(problem ? [] : listed?.Checks?.map((result) => [result.CheckID, result]));
       for (const check of checks) this.#judge(check, results.get(check.id));
     }

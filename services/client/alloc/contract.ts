@@ -39,7 +39,7 @@ export interface AllocEnvironment {
   readonly timers: Timers;
   readonly random: Random;
   readonly logger: Logger;
-  /** All drivers. A task that runs needs its driver even after an operator has switched that driver off. */
+  /** All drivers. A running task needs its driver even after an operator has switched that driver off. */
   readonly drivers: ReadonlyMap<string, Driver>;
   /** The drivers that may start tasks. */
   readonly usableDrivers: Pick<ReadonlySet<string>, "has">;

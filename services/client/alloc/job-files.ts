@@ -5,7 +5,7 @@ import { type Logger, ok, type Result } from "#core/base";
 import type { Job } from "#core/model";
 import { readOrSetAside } from "#client/state";
 
-/** The versions of all files about allocations. In version 1, an allocation contained its job. */
+/** The format versions of the state files for allocations and jobs. In version 1, an allocation contained its job. */
 export const VERSIONS = { current: 2, oldest: 1 };
 /** Each job is stored twice, because all its allocations on this node depend on it. */
 const SUFFIXES = [".copy.json", ".job.json"];
@@ -70,7 +70,7 @@ export class JobFiles {
       if (!this.#users.has(name.slice(0, name.indexOf(".")))) rmSync(join(this.#directory, name), { force: true });
   }
 
-  /** Removes the jobs that only this allocation has used. Returns their files. */
+  /** Removes the jobs that only this allocation has used. Returns the paths of the removed files. */
   release(allocId: string): readonly string[] {
     const removed: string[] = [];
     for (const [key, users] of this.#users) {

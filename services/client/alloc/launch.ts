@@ -32,8 +32,9 @@ export function validate({ job, group, task }: TaskInJob, environment: AllocEnvi
 }
 
 /**
- * Returns the user that the task runs as, if it is not the agent's own user. Only root can give folders to another
- * user. A user that does not exist is ignored here, because the driver refuses it with a better message.
+ * Returns the user that the task runs as, if it is not the agent's own user. The result is undefined unless the agent
+ * is root, because only root can change the owner of a folder. A user that does not exist is ignored here, because the
+ * driver refuses it with a better message.
  */
 export function ownerOf(of: TaskInJob, environment: AllocEnvironment): User | undefined {
   const user = of.task.user || environment.drivers.get(of.task.driver)?.capabilities.defaultUser;

@@ -30,7 +30,7 @@ export class NamedTimers {
     this.#running.delete(name);
   }
 
-  /** Ends all timers, and starts no others. A timer would keep the process of the agent alive, which could then not end. */
+  /** Cancels all timers and ignores new ones, because a pending timer would keep the agent from exiting. */
   stop(): void {
     this.#isStopped = true;
     for (const timer of this.#running.values()) timer.cancel();

@@ -126,7 +126,7 @@ export class AllocRunner {
     return this.#allocation.desiredStatus === "run" && this.#allocation.clientStatus !== "lost";
   }
 
-  /** Whether a task of an earlier agent may have ended without anybody having noticed. */
+  /** Whether a task that an earlier agent started has not been recovered yet, so it may have exited unnoticed. */
   get isUnsure(): boolean {
     return [...this.#tasks.values()].some((task) => task.isUnsure);
   }
@@ -203,18 +203,18 @@ export class AllocRunner {
   /** Restarts the tasks of a check that has failed too often, or all main tasks if it names none. */
   #restartFailing({ name, restart }: Pick<Check, "name" | "restart">): void {
     const reason = `healthcheck: check ${JSON.stringify(name)} unhealthy`;
-    for (const { spec } of this.#tasksOr(restart?.tasks ?? []))
+    for (const { spec } of this.#namedOrMainTasks(restart?.tasks ?? []))
       this.#feed(spec.name, { kind: "restart", reason, isFailure: true });
   }
 
   #upMs(names: readonly string[]): number | undefined {
-    const tasks = this.#tasksOr(names);
+    const tasks = this.#namedOrMainTasks(names);
     if (tasks.some(({ phase }) => phase !== "running")) return undefined;
     return Math.min(...tasks.map(({ state }) => this.#ages.ageMs(state.startedAtMs ?? this.#nowMs)));
   }
 
   /** Returns the named tasks, or the main tasks if there are no names. */
-  #tasksOr(names: readonly string[]): TaskMachine[] {
+  #namedOrMainTasks(names: readonly string[]): TaskMachine[] {
     const isMeant = ({ spec }: TaskMachine): boolean =>
       names.length === 0 ? spec.stage === "main" : names.includes(spec.name);
     return [...this.#machine.tasks].filter(isMeant);
@@ -236,7 +236,10 @@ export class AllocRunner {
     return ok(task.state.paused);
   }
 
-  /** Looks at the clock every minute instead of waiting for the next change, because somebody may set the clock. */
+  /**
+   * Starts and pauses tasks according to their schedules. It checks every minute instead of sleeping until the next
+   * change, because the wall clock may be adjusted.
+   */
   #watchSchedules(): void {
     const machine = this.#machine;
     if (machine.beganAtMs === 0) return;

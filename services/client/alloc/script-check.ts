@@ -4,7 +4,7 @@ import { formatDuration } from "#core/values";
 import type { Driver } from "#client/driver/contract";
 import { sleep } from "#client/waiting";
 
-/** Consul stores no more of a check's output. */
+/** The maximum length of a check's output. Consul does not store more than this. */
 const OUTPUT_LENGTH_MAX = 4_096;
 
 export interface LiveTask {

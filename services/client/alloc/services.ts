@@ -48,7 +48,7 @@ export class AllocServices {
 
   /**
    * Finds out which services the allocation offers after a change. Interpolation takes much longer than the rest of a
-   * turn, so it happens only if the allocation or the set of serving tasks have changed.
+   * transition, so it happens only if the allocation or the set of serving tasks has changed.
    */
   follow(
     of: GroupInJob,

@@ -12,7 +12,7 @@ const PROGRESS_SUFFIX = ".progress.json";
 const RETRY_MS = 1_000;
 const APPENDS_MAX = 7;
 
-/** The job is in a file of its own, because many allocations share it. */
+/** The content of an allocation's file. It refers to its job by key, because many allocations share one job file. */
 interface AllocationFile {
   readonly jobKey?: string;
   readonly allocation?: unknown;
@@ -31,9 +31,9 @@ export interface AllocStoreOptions {
 
 /**
  * Stores the allocations of this client on disk. The allocation as the servers sent it and its progress are in separate
- * files, because the first changes rarely and the second often. There is a copy of the first, because without it, the
- * agent would end the tasks as processes that belong to no allocation. If the disk is full, this is logged once, and the
- * newest content is written as soon as there is room.
+ * files, because the first changes rarely and the second often. The allocation's file has a backup copy, because if it
+ * were lost, the agent would kill the tasks as orphans. If the disk is full, this is logged once, and the newest
+ * content is written as soon as there is room.
  */
 export class AllocStore {
   readonly #directory: string;
@@ -69,7 +69,10 @@ export class AllocStore {
     }
   }
 
-  /** The final progress replaces the file, because that reaches the disk sooner and so more often survives a power failure. */
+  /**
+   * Stores the progress of an allocation, usually by appending to its file. The final progress replaces the file
+   * instead: a replacement reaches the disk sooner, so it is more likely to survive a power failure.
+   */
   writeProgress(allocId: string, progress: AllocSnapshot, isFinal = false): void {
     const path = this.#path(allocId, PROGRESS_SUFFIX);
     const left = isFinal && !this.#ended.has(allocId) ? 0 : (this.#appendsLeft.get(allocId) ?? 0);
@@ -80,7 +83,7 @@ export class AllocStore {
 
   /**
    * Whether everything about an allocation is on disk. If it is not, the next agent would not recognize its tasks, and
-   * would end them and start them again.
+   * would kill and restart them.
    */
   isStored(allocId: string): boolean {
     const path = this.#path(allocId, ALLOCATION_SUFFIX);
@@ -115,7 +118,7 @@ export class AllocStore {
 
   /**
    * Reads all stored allocations. Damaged files are set aside. If a file was written by another version of Drover, this
-   * fails, because ignoring the file would end tasks that only the other version can manage.
+   * fails, because ignoring the file would kill tasks that only the other version can manage.
    */
   readAll(): Result<readonly StoredAlloc[]> {
     const { logger } = this.#options;
@@ -214,7 +217,7 @@ export class AllocStore {
 
 /**
  * Converts a value to one that JSON can represent. Bytes, such as a dispatch payload, become an object with a base64
- * text.
+ * string.
  */
 function encode(value: unknown): unknown {
   if (value instanceof Uint8Array) return { $bytes: Buffer.from(value).toString("base64") };

@@ -14,7 +14,9 @@ import { launchRequest, lostVariables, ownerOf, scopeOf, validate } from "./laun
 import type { NamedTimers } from "./named-timers.ts";
 import type { AllocStore } from "./store.ts";
 
-/** Without a reason, every call of `abort` would create an exception with a stack trace, which is slow. */
+/**
+ * A shared abort reason. Without it, every call of `abort` would create an exception with a stack trace, which is slow.
+ */
 const TASK_IS_OVER = new DOMException("The task is ending", "AbortError");
 
 const RECOVER_EVERY_MS = 1_000;
@@ -155,8 +157,8 @@ export class TaskRunner implements TaskControl {
   }
 
   /**
-   * Lets the driver forget a run, but only when its end is on disk. Until then, the next agent would ask for the run, and
-   * start the task again if nobody knew how it ended.
+   * Lets the driver forget a run, but only once its exit is on disk. Otherwise a restarted agent could ask the driver
+   * about a forgotten run, and would start the task again.
    */
   #release(run: number): void {
     const { driver } = this;
@@ -222,8 +224,8 @@ export class TaskRunner implements TaskControl {
   }
 
   /**
-   * Starts a run. If something in the job makes the driver throw an error, only the task fails. Otherwise, such a job would
-   * end one agent after the other.
+   * Starts a run. If something in the job makes the driver throw an error, only the task fails. Otherwise, such a job
+   * would crash one agent after another.
    */
   async #launch(run: number, signal: AbortSignal): Promise<StartResult> {
     const { environment, store, hooks, logger } = this.#host;
@@ -274,8 +276,8 @@ export class TaskRunner implements TaskControl {
   }
 
   /**
-   * Asks again until there is an answer. A task whose supervisor cannot be reached still runs, and would run twice if it
-   * was considered ended.
+   * Retries the recovery until the driver answers. A task whose supervisor is unreachable may still be running, and
+   * treating it as exited would start it twice.
    */
   #recoverLater(run: number, isRepeated: boolean, message: string): void {
     const { logger, environment, timers } = this.#host;

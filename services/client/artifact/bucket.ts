@@ -34,7 +34,10 @@ export class Bucket {
     this.key = unescape(names.join("/"));
   }
 
-  /** Asks for the object and not for a list, because credentials often allow nothing else. */
+  /**
+   * Says whether the key names an object rather than a folder. It requests the object instead of a listing, because
+   * credentials often do not allow listing.
+   */
   async isObject(): Promise<boolean> {
     if (this.#prefix === this.key) return false;
     const answer = await this.#ask(this.#pathOf(this.key));
@@ -46,7 +49,7 @@ export class Bucket {
     return successful(await this.#ask(this.#pathOf(key)));
   }
 
-  /** Lists the objects in the folder, with their paths from there. */
+  /** Lists the objects in the folder, with their paths relative to it. */
   async *list(): AsyncGenerator<{ readonly key: string; readonly path: string }> {
     const prefix = this.#prefix;
     for (let token: string | undefined = ""; token !== undefined; ) {
@@ -82,8 +85,8 @@ export class Bucket {
   }
 
   /**
-   * A signed request shows the key id and the session token, so the node's credentials are used only with trusted
-   * hosts.
+   * Says whether a host may be sent requests that are signed with the node's credentials. A signed request reveals the
+   * key id and the session token.
    */
   #isTrusted({ hostname, origin }: URL): boolean {
     const named = this.#order.settings.env["AWS_ENDPOINT_URL"] ?? "";

@@ -7,7 +7,7 @@ import { Slots } from "./slots.ts";
 const HEAP_MIB_MAX = 256;
 const TIMER_MS_MAX = 2 ** 31 - 1;
 const STOPPED = err("cancelled", "the download was stopped");
-/** The program is the compiled file, even if this file runs from source. */
+/** The entry point of the download process. It is always the compiled file, even if this module runs from source. */
 const ENTRY = new URL(
   import.meta.url.endsWith(".ts") ? "../../../dist/services/client/artifact/main.js" : "main.js",
   import.meta.url,
@@ -24,7 +24,7 @@ export class Downloader {
     this.#timers = timers;
   }
 
-  /** Resolves when the process of the download has ended, so that nothing is written afterwards. */
+  /** Downloads an artifact. It resolves only when the download process has exited, so nothing is written afterwards. */
   async get(
     job: string,
     download: Download,
@@ -80,6 +80,6 @@ function killGroup(leader: number): void {
   try {
     process.kill(-leader, "SIGKILL");
   } catch {
-    // All processes of the group have ended already.
+    // All processes of the group have already exited.
   }
 }

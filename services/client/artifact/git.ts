@@ -30,7 +30,10 @@ export async function cloneInto(tree: Tree, order: Order, progress: Progress): P
   await copy(top.path, "", tree);
 }
 
-/** The agent keeps ownership of the outer folder, so that the user who runs git cannot replace it with a link. */
+/**
+ * Creates git's working folder. The agent keeps ownership of the outer folder, so that the user who runs git cannot
+ * replace it with a link.
+ */
 function makeScratch({ scratch, source }: Order): void {
   const [home, key] = [join(scratch, "home"), join(scratch, "home/key")];
   process.umask(0o022);
@@ -75,7 +78,7 @@ class Git {
     await this.#run(CLONE, "checkout", "--quiet", shallow.length > 0 ? "FETCH_HEAD" : ref, "--");
   }
 
-  /** Fetches one level at a time, because the address of each submodule must be checked first. */
+  /** Fetches submodules one level at a time, because the address of each submodule must be checked first. */
   async #addSubmodules(folder: string, depth: number): Promise<void> {
     await this.#run(folder, "submodule", "--quiet", "init");
     const settings = (await this.#run(folder, "config", "--local", "--null", "--list")).split("\0");
@@ -100,6 +103,7 @@ class Git {
     return new URL(url.origin + url.pathname);
   }
 
+  /** Checks that the host is allowed. For HTTP, it also pins git to the addresses that were checked. */
   async #allow(url: URL): Promise<void> {
     const found = await allowedAddresses(url, this.#order.settings);
     if (!url.protocol.startsWith("http") || url.hostname.startsWith("[") || isIP(url.hostname)) return;
@@ -133,14 +137,20 @@ class Git {
   }
 }
 
-/** Only plain URLs are accepted. In an unusual one, git might see a different host than the one that was checked. */
+/**
+ * Parses the address of a submodule. Only plain URLs are accepted: in an unusual one, git might see a different host
+ * than the one that was checked.
+ */
 function submoduleUrl(address: string): URL {
   const source = parseSource(`git::${address}`, {});
   if (source.ok && /^(\w+:\/\/)?([\w.:-]+@)?[\w.:-]+(\/[\w.~+/-]*)?$/.test(address)) return new URL(source.value.url);
   throw new Error(`the submodule "${address}" must have a plain address for http, https, ssh or git`);
 }
 
-/** Git has no limit of its own, and a small repository can have a huge checkout. */
+/**
+ * Measures the clone regularly and throws if it exceeds the size limit. Git has no such limit, and a small repository
+ * can have a huge checkout.
+ */
 async function limitSize({ scratch, settings }: Order, progress: Progress, signal: AbortSignal): Promise<never> {
   const bytesMax = settings.unpackedBytesMax || Infinity;
   while (progress.bytes <= bytesMax) {

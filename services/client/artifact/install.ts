@@ -11,7 +11,7 @@ import { type Chunks, chunksOf, limited, type Progress } from "./streams.ts";
 import { Tree } from "./tree.ts";
 import { decompressed, formatOf, isArchive, unpack } from "./unpack.ts";
 
-/** The number of files in a repository or in the folder of a bucket. */
+/** The maximum number of files in a repository or in the folder of a bucket. */
 const FOLDER_FILES_MAX = 1_000_000;
 const FILE_MODE = 0o644;
 

@@ -3,7 +3,9 @@ import { failureOf } from "#core/base";
 import { install } from "./install.ts";
 import type { Notice, Order } from "./protocol.ts";
 
-/** A task keeps only its last ten events, so the interval between progress reports triples each time. */
+/**
+ * The delay of the first progress report. It triples after each report, because a task keeps only its last ten events.
+ */
 const FIRST_PROGRESS_MS = 5_000;
 const MESSAGE_LENGTH_MAX = 1000;
 const progress = { bytes: 0 };

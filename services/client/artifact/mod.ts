@@ -1,6 +1,6 @@
 /**
  * Downloads the artifacts of tasks. Each download runs in a process of its own (`main.ts`), so that it cannot block the agent
- * and can be ended at any moment. Inside that process, failures are thrown, because each of them ends the download.
+ * and can be killed at any moment. Inside that process, failures are thrown, because each of them ends the download.
  */
 export { Downloader } from "./downloader.ts";
 export { type ArtifactSettings, defaultArtifactSettings } from "./protocol.ts";

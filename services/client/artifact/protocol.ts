@@ -1,7 +1,7 @@
 import type { Owner } from "#client/confined";
 import type { Source } from "./source.ts";
 
-/** The `artifact` block of the client's configuration. A limit of 0 means that there is none. */
+/** The `artifact` block of the client's configuration. A limit of 0 means unlimited. */
 export interface ArtifactSettings {
   readonly timeoutsMs: Readonly<Record<Source["kind"], number>>;
   readonly downloadBytesMax: number;
@@ -35,14 +35,16 @@ export interface Download {
   readonly root: string;
   readonly destination: string;
   readonly owner: Owner | undefined;
-  /** A path that does not exist yet, at which git may work. The caller removes it. */
+  /** A path for git's working folder, which does not exist yet. The caller removes it. */
   readonly scratch: string;
 }
 
+/** The message that tells a download process what to fetch. */
 export interface Order extends Download {
   readonly settings: ArtifactSettings;
 }
 
+/** A message from a download process to the agent. */
 export type Notice =
   | { readonly kind: "progress"; readonly bytes: number }
   | { readonly kind: "done" }

@@ -18,7 +18,7 @@ test("the slow downloads of one job do not block those of another", async () => 
   expect(await granted(jobs, (slots) => slots.release("web"))).toEqual([...slow(8), "web", "web"]);
 });
 
-test("many jobs cannot start any number of downloads", async () => {
+test("even many jobs together cannot start more than 32 downloads", async () => {
   const jobs = Array.from({ length: 40 }, (_, index) => `job-${index}`);
   expect(await granted(jobs, (slots) => slots.release("job-0"))).toEqual(jobs.slice(0, 33));
 });

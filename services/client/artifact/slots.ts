@@ -1,6 +1,6 @@
 /** Each download runs in its own process. Downloads beyond this number wait. */
 const DOWNLOADS_MAX = 8;
-/** A job without a running download may exceed the usual limit, so that the slow downloads of others do not block it. */
+/** The higher limit for a job that has no running download, so that slow downloads of other jobs do not block it. */
 const WITH_FIRST_DOWNLOADS_MAX = 32;
 
 /** Decides when the downloads of a node begin. */

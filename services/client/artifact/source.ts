@@ -63,7 +63,10 @@ export function parseSource(written: string, given: Readonly<Record<string, stri
   });
 }
 
-/** Git decodes such an address before it looks for the host, so it could connect to a host that was never checked. */
+/**
+ * Detects git and ssh addresses with percent escapes before the path, or with `@[` in it. Git decodes an address before
+ * it extracts the host, so it could connect to a host that was never checked.
+ */
 function hidesHost({ protocol, username, password, host, pathname }: URL): boolean {
   return (
     !WEB.includes(protocol) && (`${username}${password}${host}`.includes("%") || unescape(pathname).includes("@["))
@@ -74,7 +77,7 @@ function isKind(name: string): name is Source["kind"] {
   return Object.hasOwn(protocols, name);
 }
 
-/** The query keeps its spelling, because it may be signed. */
+/** Returns the query without the download's own options. The rest is not re-encoded, because it may be signed. */
 function queryForServer(query: string, given: Readonly<Record<string, string>>): string {
   const pairs = `${query}&${new URLSearchParams(given).toString()}`.split("&");
   return pairs.filter((pair) => pair !== "" && !OWN_OPTIONS.has(pair.split("=")[0] ?? "")).join("&");

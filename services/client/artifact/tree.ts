@@ -33,7 +33,7 @@ export class Tree implements Disposable {
   readonly #top: Pinned;
   readonly #rules: TreeRules;
   readonly #written = { bytes: 0 };
-  /** The inodes of the files that were written. Other files in the destination may be secrets. */
+  /** The inodes of the written files. Hard links may point only to these, because other files may be secrets. */
   readonly #own = new Set<number>();
   #entries = 0;
   #isEmpty = true;
@@ -112,7 +112,10 @@ export class Tree implements Disposable {
     return orThrow(pinInside(this.#top.path, path, { createsFolders: true, owner: this.#rules.owner }));
   }
 
-  /** `create` must fail if the name exists, and so never follow a link. */
+  /**
+   * Removes the entry at `path` and calls `create`, which must fail if the name exists, so that it never follows a
+   * link.
+   */
   #replace<T>(path: string, create: (place: string) => T): T {
     using folder = this.#folder(dirname(path));
     const place = join(folder.path, basename(path));
@@ -126,7 +129,10 @@ export class Tree implements Disposable {
   }
 }
 
-/** `..` may only begin the target. After a name, which may itself be a link, nobody could tell where it leads. */
+/**
+ * Says whether a symbolic link stays inside the artifact. `..` is allowed only at the start of the target: after a
+ * name, which may itself be a link, its meaning is unknown.
+ */
 function staysInside(path: string, target: string): boolean {
   const names = namesOf(target);
   const upwards = names.slice(0, names.lastIndexOf("..") + 1);

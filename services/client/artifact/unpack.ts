@@ -33,7 +33,10 @@ const programs: ReadonlyMap<string, readonly string[]> = new Map([
   ["xz", ["xz", "-dc", "--memlimit=256MiB"]],
   ["zst", ["zstd", "-dc"]],
 ]);
-/** The bytes of a tar archive between two entries. Long names and attributes are kept in memory. */
+/**
+ * The maximum number of header bytes between two entries of a tar archive. Long names and attributes are kept in
+ * memory.
+ */
 const HEADER_BYTES_MAX = 4 * 1024 * 1024;
 const LINK_BYTES_MAX = 4096;
 const FILE_MODE = 0o644;

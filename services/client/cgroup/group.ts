@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { controlFolder, hierarchies, readControl, subfolders, trackingCgroup } from "./hierarchies.ts";
 
-/** A process that waits for a broken disk or file server cannot be killed, so the wait for it must end. */
+/** The time limit for removing a group. A process that is stuck on a broken disk or file server cannot be killed. */
 const REMOVE_MS = 10_000;
 const REMOVE_EVERY_MS = 10;
 const TICKS_PER_SECOND = 100;
@@ -19,7 +19,10 @@ export function cgroupMembers(cgroup: string): number[] {
   return membersOf(trackingCgroup(cgroup).folder);
 }
 
-/** Processes of other PID namespaces are listed as 0, which for kill(2) would mean our own process group. */
+/**
+ * Lists the pids in a group. It drops 0, which stands for processes of other PID namespaces: kill(2) would take it to
+ * mean the caller's own process group.
+ */
 function membersOf(folder: string): number[] {
   const lines = (readControl(join(folder, "cgroup.procs")) ?? "").split("\n");
   return lines.map(Number).filter((pid) => pid > 0);
@@ -48,7 +51,7 @@ function counters(cgroup: string, controller: string, file: string): ReadonlyMap
   return new Map([...text.matchAll(/^(\w+) (\d+)$/gm)].map(([, name, value]) => [name as string, Number(value)]));
 }
 
-/** Kills all processes of a group, and removes it when they are gone. Returns false if some of them stay. */
+/** Kills all processes of a group, and removes it when they are gone. Returns false if some of them survive. */
 export async function removeCgroup(cgroup: string): Promise<boolean> {
   let folders = hierarchies().roots.map((root) => join(root, cgroup));
   for (let waitedMs = 0; waitedMs < REMOVE_MS; waitedMs += REMOVE_EVERY_MS) {

@@ -11,7 +11,7 @@ interface Hierarchies {
   readonly roots: readonly string[];
 }
 
-/** A machine mounts its control groups when it boots, before it starts services. */
+/** The hierarchies are detected only once, because a machine mounts them at boot, before it starts services. */
 const mounted = findHierarchies();
 
 export function hierarchies(): Hierarchies {
@@ -52,7 +52,9 @@ export function canCreateCgroups(): boolean {
   }
 }
 
-/** Reads a file of a group. The group may vanish at any time, and the files depend on the kernel. */
+/**
+ * Reads a file of a group, or returns undefined. The group may vanish at any time, and not every kernel has every file.
+ */
 export function readControl(path: string): string | undefined {
   try {
     return readFileSync(path, "utf8");

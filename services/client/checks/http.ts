@@ -5,7 +5,7 @@ import { reasonOf, socketAddress } from "./reason.ts";
 
 type HttpProbe = Extract<Probe, { readonly kind: "http" }>;
 
-/** The part of an answer's body that is read and shown. */
+/** The maximum number of bytes of a response body that are read and shown. */
 const OUTPUT_BYTES_MAX = 3 * 1024;
 const HEADER_BYTES_MAX = 16 * 1024;
 const OK = 200;

@@ -86,7 +86,7 @@ test("a service that accepts connections and does not answer fails after the tim
   expect(answer.output).toMatch(/^Get "http:\/\/127\.0\.0\.1:\d+\/": dial tcp 127\.0\.0\.1:\d+: i\/o timeout$/);
 });
 
-test("a service that switches protocols fails, and does not hold up other checks for ever", async () => {
+test("a service that switches protocols fails, and does not block other checks forever", async () => {
   const answer = await askServer((_, response) =>
     response.writeHead(101, { Connection: "Upgrade", Upgrade: "websocket" }).end(),
   );

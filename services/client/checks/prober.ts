@@ -3,16 +3,16 @@ import type { CheckAnswer, Probe } from "#core/discovery";
 import { askHttp } from "./http.ts";
 import { askTcp } from "./tcp.ts";
 
-/** The largest number of checks that run at the same time. The others wait for their turn. */
+/** The maximum number of checks that run at the same time. The others wait for their turn. */
 const AT_ONCE_MAX = 64;
-/** The longest time that a service has to answer, whatever its check says. Otherwise, a few that hang would hold up the others. */
+/** The upper limit for the timeout of a check. Without it, a few hanging services could block all other checks. */
 const TIMEOUT_MAX_MS = 60_000;
 
 /** Runs the health checks of all allocations on this node. */
 export class Prober {
   readonly #timers: Timers;
   readonly #waiting: (() => void)[] = [];
-  #asked = 0;
+  #running = 0;
 
   constructor(timers: Timers) {
     this.#timers = timers;
@@ -38,8 +38,8 @@ export class Prober {
 
   /** Resolves when fewer than `AT_ONCE_MAX` checks are running. */
   #turn(): Promise<void> {
-    if (this.#asked < AT_ONCE_MAX) {
-      this.#asked++;
+    if (this.#running < AT_ONCE_MAX) {
+      this.#running++;
       return Promise.resolve();
     }
     return new Promise((resolve) => this.#waiting.push(resolve));
@@ -49,6 +49,6 @@ export class Prober {
   #done(): void {
     const next = this.#waiting.shift();
     if (next) next();
-    else this.#asked--;
+    else this.#running--;
   }
 }

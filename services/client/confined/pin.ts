@@ -21,7 +21,7 @@ export const PATH_ONLY = 0o10000000;
 const PIN_FLAGS = IS_LINUX ? PATH_ONLY : constants.O_RDONLY | constants.O_NONBLOCK;
 const FOLDER_MODE = 0o755;
 const LINKS_MAX = 40;
-/** The number of names that are looked up for one path, including those in the targets of links. */
+/** The maximum number of names that are looked up for one path, including those in the targets of links. */
 const STEPS_MAX = 256;
 
 export interface Owner {
@@ -143,7 +143,7 @@ function systemError(code: string): Error {
   return Object.assign(new Error(code), { code });
 }
 
-/** Compares only the text of two normalized paths. */
+/** Says whether `path` is `root` or below it. Both must be normalized, because they are compared only as strings. */
 export function isWithin(root: string, path: string): boolean {
   return path === root || path.startsWith(root.endsWith(sep) ? root : root + sep);
 }
@@ -160,8 +160,8 @@ export function makeNew(folder: string, mode: number): boolean {
 }
 
 /**
- * Reads a regular file up to the size that it had when it was pinned. The task may have enlarged it since, or may hold a lease
- * on it, for which a blocking open would wait.
+ * Reads a regular file up to the size that it had when it was pinned, because the task may have enlarged it since. The
+ * open is non-blocking, because a blocking one would wait if the task held a file lease.
  */
 export function readPinned({ path, stats }: Pinned): Buffer {
   const descriptor = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);

@@ -5,7 +5,10 @@ import { systemFailure } from "./failure.ts";
 import { type Owner, type Pinned, pinInside, readPinned } from "./pin.ts";
 
 const DEFAULT_MODE = 0o644;
-/** Writes are synchronous, so one name is enough, and the next write removes what a killed agent has left. */
+/**
+ * The name of the temporary file. Writes are synchronous, so one name is enough, and the next write removes what a
+ * killed agent has left.
+ */
 const TEMPORARY = ".drover.tmp";
 
 export interface FileAccess {

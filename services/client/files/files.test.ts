@@ -34,7 +34,7 @@ async function text(path: string, offset = 0, limit?: number): Promise<string> {
 const never = new AbortController().signal;
 const once = { origin: "start", offset: 0, follow: false } as const;
 
-/** Reads frames until they contain `bytes` characters, and returns their data as one text. Heartbeats are ignored. */
+/** Reads frames until they contain `bytes` characters, and returns their data as one string. Heartbeats are ignored. */
 async function take(stream: AsyncIterable<StreamFrame>, bytes: number): Promise<string> {
   let all = "";
   for await (const frame of stream) {
@@ -78,7 +78,7 @@ describe("files", () => {
     });
   });
 
-  test("errors for missing files have the texts of Nomad's API", async () => {
+  test("errors for missing files have the messages of Nomad's API", async () => {
     const missing = join(root, "none");
     expect(await files.list("none")).toMatchObject({
       failure: { code: "not_found", message: `open ${missing}: no such file or directory` },

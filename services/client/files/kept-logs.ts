@@ -9,7 +9,7 @@ import { LOG_FOLDER } from "./follow-logs.ts";
 import { type LogFile, logFiles } from "./log-pages.ts";
 import { findInside } from "./open.ts";
 
-/** The number of allocations whose logs a node keeps, however small they are. */
+/** The maximum number of allocations whose logs a node keeps, however small they are. */
 const KEPT_MAX = 10_000;
 const VERSIONS = { current: 1, oldest: 1 };
 /** This file is written last and removed first. A folder without it was left by an agent that was killed. */
@@ -17,7 +17,7 @@ const RECORD = "allocation.json";
 
 export interface KeptLogsOptions {
   readonly directory: string;
-  /** The size of all kept logs together. If it is 0, none are kept. */
+  /** The maximum total size of the kept logs. If it is 0, none are kept. */
   readonly maxBytes: number;
   readonly maxAgeMs: number;
   readonly clock: Pick<Clock, "nowMs">;
@@ -50,13 +50,16 @@ export class KeptLogs {
     return [...this.#kept.values()].map(({ allocation }) => allocation);
   }
 
-  /** `root` has the same layout as the directory of an allocation. */
+  /** Finds the kept logs of an allocation. `root` has the same layout as the directory of an allocation. */
   find(allocId: string): { readonly allocation: KeptAllocation; readonly root: string } | undefined {
     const kept = this.#kept.get(allocId);
     return kept && { allocation: kept.allocation, root: this.#rootOf(allocId) };
   }
 
-  /** Copies the logs out of the directory of an allocation. A failure is only logged, so that a full disk can be freed. */
+  /**
+   * Copies the logs out of the directory of an allocation. A failure is only logged, so that garbage collection can
+   * still free a full disk.
+   */
   keep(allocation: KeptAllocation, source: string): Promise<void> {
     return this.#inTurn(`keep the logs of ${allocation.id}`, async () => {
       if (this.#options.maxBytes <= 0 || this.#kept.has(allocation.id)) return;

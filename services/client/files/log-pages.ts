@@ -40,7 +40,7 @@ export function logFiles({ root, prefix }: LogPlace, first = 0): LogFile[] {
   });
 }
 
-/** Reads up to `pageBytes` of a log as whole lines. A line is divided only if it is longer than a page. */
+/** Reads up to `pageBytes` of a log as whole lines. A line is split only if it is longer than a page. */
 export async function readLogPage(
   place: LogPlace,
   { from, lastLines, waitsForLineEnd }: Pick<WantedLog, "from" | "lastLines" | "waitsForLineEnd">,
@@ -87,14 +87,14 @@ async function readPieces(
   return pieces;
 }
 
-/** If a file has no marks, its modification time is used for all its lines. */
+/** Reads the time marks of a byte range. If a file has no marks, its modification time is used for all its lines. */
 async function marksOf(root: string, file: LogFile, start: number, end: number): Promise<TimeMark[]> {
   const opened = await openInside(root, file.marksPath);
   const marks = opened.ok ? await thenClose(opened.value, (handle) => readMarks(handle, start, end)) : [];
   return marks.length > 0 ? marks : [{ offset: start, timeMs: file.modifiedMs }];
 }
 
-/** Returns no bytes if the file has just been removed. */
+/** Reads a part of a file. The result is empty if the file has just been removed. */
 async function readPart(root: string, path: string, position: number, length: number): Promise<Buffer> {
   const opened = length > 0 ? await openInside(root, path) : undefined;
   if (!opened?.ok) return Buffer.alloc(0);
@@ -110,7 +110,7 @@ async function thenClose<T>(handle: FileHandle, read: (handle: FileHandle) => Pr
   }
 }
 
-/** A line has the time of the piece in which it ends. */
+/** Groups the bytes into runs of whole lines. A line has the time of the piece in which it ends. */
 function linesOf(bytes: Buffer, pieces: readonly Piece[]): LogLines[] {
   const lines: LogLines[] = [];
   let [start, passed] = [0, 0];

@@ -17,13 +17,12 @@ export interface FingerprintConfig {
   readonly diskFreeMib: number;
   readonly minDynamicPort: number;
   readonly maxDynamicPort: number;
-  /** The processor cores that tasks may have for themselves. Undefined if they may have all cores of this process. */
+  /**
+   * The processor cores that tasks may reserve. If undefined, they may reserve every core that this process can use.
+   */
   readonly reservableCores: readonly number[] | undefined;
   readonly reserved: ReservedConfig;
-  /**
-   * The setting `options`, with the keys `fingerprint.denylist`, `fingerprint.allowlist`, `driver.allowlist` and
-   * `driver.denylist`.
-   */
+  /** The setting `options`. Fingerprinting reads its keys `driver.allowlist` and `driver.denylist`. */
   readonly options: Readonly<Record<string, string>>;
   /** The address of the node's HTTP API, as `IP:port`. */
   readonly advertiseAddress: string;

@@ -23,7 +23,10 @@ export class AgentAccess {
     this.#isEnforced = aclEnabled;
   }
 
-  /** The caller needs the same permission as for the endpoint `like`. */
+  /**
+   * Returns the reason for refusing a request, or undefined if it is allowed. The caller needs the same permission as
+   * for the endpoint `like`.
+   */
   async refusalOf(request: IncomingMessage, like: EndpointName = "agent.access.read"): Promise<Failure | undefined> {
     const { statusCode, headers } = (await this.#ask(request, like).catch(() => undefined)) ?? {};
     const hint = headers?.["x-drover-hint"]?.toString();

@@ -52,7 +52,7 @@ describe("a request that an agent forwards to a server", () => {
     expect(await forwardedNames("X-Nomad-Token: abc")).toContain("x-nomad-token");
   });
 
-  it("loses the headers that concern only one connection, because some of them would end the agent", async () => {
+  it("loses the headers that concern only one connection, because some of them would crash the agent", async () => {
     const names = await forwardedNames("Trailer: x", "TE: trailers", "Keep-Alive: timeout=5", "Upgrade: h2c");
     expect(names.toSorted()).toEqual(["connection", "host"]);
   });

@@ -9,7 +9,10 @@ export const TASK_HEADER = "x-drover-task-api";
 const JOB_CONNECTIONS_MAX = 256;
 const NODE_CONNECTIONS_MAX = 1024;
 const JOB_REQUESTS_MAX = 64;
-/** A server allows each node 150 waiting queries by default, and the templates of the node need some of them. */
+/**
+ * This limit stays below the 150 blocking queries that a server allows a node by default, because templates need some
+ * too.
+ */
 const NODE_REQUESTS_MAX = 128;
 /** Node ignores headers beyond about a thousand, so a task could otherwise push `TASK_HEADER` out of a request. */
 const HEADERS_MAX = 100;

@@ -30,7 +30,7 @@ export async function answerCall(stream: ByteStream, open: OpenRequest, requests
   stream.end();
 }
 
-/** Resolves when more may be written. */
+/** Writes a message, and resolves when the stream can take more. */
 function send(stream: ByteStream, message: Partial<CallUp>, signal: AbortSignal): Promise<void> {
   if (signal.aborted) return Promise.resolve();
   const bytes = encodeBinary(CallUp, empty(CallUp, message));

@@ -12,7 +12,7 @@ const RECONNECT_MAX_MS = 5_000;
 export type ByteStream = ClientDuplexStream<Buffer, Buffer>;
 
 export interface LinkTls {
-  /** Is called for each connection, because certificates can be reloaded. */
+  /** Returns the TLS settings. It is called for each connection, because certificates can be reloaded. */
   toServer(): Required<VerifyOptions> & { readonly secureContext: SecureContext; readonly servername: string };
 }
 

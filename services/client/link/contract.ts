@@ -11,8 +11,8 @@ import type {
 import type { AnswerFrame, DiskRequest, IdentityRequest } from "#core/rpc";
 
 /**
- * The client's connection to the servers. With `-dev` the server is in the same process; otherwise this is the node
- * stream.
+ * The client's connection to the servers. It calls the server directly if that is in the same process, and otherwise
+ * uses the node stream.
  */
 export interface ServerLink {
   /** Registers the node, or updates its registration. */

@@ -33,7 +33,7 @@ import { partsOf } from "./updates.ts";
 
 const RECONNECT_FIRST_MS = 250;
 const RECONNECT_MAX_MS = 15_000;
-/** The number of requests from servers that this node answers at the same time. */
+/** The maximum number of requests from servers that this node answers at the same time. */
 const ANSWERS_AT_ONCE_MAX = 256;
 
 type ServerConnections = Pick<Connections, "address" | "control" | "data" | "close">;
@@ -42,7 +42,7 @@ export interface RpcLinkOptions {
   /** The RPC addresses of the servers, as `host:port`. */
   readonly servers: readonly string[];
   readonly tls?: LinkTls | undefined;
-  /** The simulator replaces the real connections. */
+  /** Opens the connections to a server. The simulator uses this to replace the real ones. */
   readonly connect?: (address: string) => ServerConnections;
   readonly region: string;
   readonly introductionToken?: (node: Node) => Result<string> | Promise<Result<string>>;
@@ -124,7 +124,10 @@ export class RpcLink implements ServerLink {
     return ok(undefined);
   }
 
-  /** A refused identity says nothing about the health of the link, so it is not recorded as trouble. */
+  /**
+   * Asks a server to sign an identity. A refusal says nothing about the health of the link, so it is not recorded as
+   * trouble.
+   */
   async signIdentity(sign: IdentityRequest, signal: AbortSignal): Promise<Result<string>> {
     if (!this.#stream) return err("unavailable", "no server can be reached");
     const answer = await this.#stream.call({ sign }, signal);

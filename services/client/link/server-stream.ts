@@ -6,7 +6,7 @@ import { type ByteStream, reasonOf } from "./connection.ts";
 
 /** The time within which a server must answer. Otherwise it counts as gone. */
 const CALL_TIMEOUT_MS = 10_000;
-/** The largest number of calls that may wait for an answer. */
+/** The maximum number of calls that may wait for an answer. */
 const CALLS_MAX = 64;
 
 /** Called for messages that are not answers, and at the end of the stream. */

@@ -23,7 +23,7 @@ export class Servers {
   }
 
   /**
-   * Takes over the servers that the region has now. The configured addresses stay, because a client behind a NAT or a
+   * Updates the list to the region's current servers. The configured addresses stay, because a client behind a NAT or a
    * load balancer may reach no others. The current one stays too, because it works.
    */
   learn(members: readonly string[]): void {

@@ -1,6 +1,9 @@
 import { type Dir, opendirSync } from "node:fs";
 
-/** Tasks can create any number of files in the folder of their logs. More than this would block the agent. */
+/**
+ * The maximum number of names that are read from a log folder. Tasks can create any number of files there, and reading
+ * all of them would block the agent.
+ */
 const FILES_MAX = 10_000;
 /** The number of names that are read from the system at a time. */
 const NAMES_AT_ONCE = 1000;

@@ -13,12 +13,14 @@ const NUMBER_BYTES = 6;
 const MARK_BYTES = 2 * NUMBER_BYTES;
 /** Output within this time shares one mark. */
 const RESOLUTION_MS = 10;
-/** The marks of a file may take this much room, and a quarter of the file's size in addition. */
+/** The marks of a log file may take at most this many bytes plus a quarter of the log file's size. */
 const FREE_BYTES = 64 * 1024;
-/** The file of the marks stays open only this long, because descriptors limit how many tasks a node can run. */
+/** The marks file stays open only this long, because descriptors limit how many tasks a node can run. */
 const OPEN_MS = 2000;
 
-/** The name does not match patterns such as `*.stdout.*`, with which log shippers find logs. */
+/**
+ * Returns the name of a marks file. It does not match patterns such as `*.stdout.*`, with which log shippers find logs.
+ */
 export function marksFileName(prefix: string, index: number): string {
   return `.${prefix.replace(/\.(?=\w+$)/, "-")}-${index}.times`;
 }

@@ -44,7 +44,10 @@ export class Disks {
     return this.#held.has(allocId);
   }
 
-  /** `isKept` becomes false when somebody removes the files. The transfer then fails, because it might miss some of them. */
+  /**
+   * Streams the data of an allocation. `isKept` becomes false when somebody removes the files. The transfer then fails,
+   * because it might miss some of them.
+   */
   send(root: string, tasks: readonly string[], isKept: () => boolean): Result<NodeAnswer> {
     return isKept() && existsSync(root)
       ? ok({ frames: this.#frames(root, tasks, isKept) })

@@ -19,7 +19,7 @@ import { DiskWriter, type Received } from "./receive.ts";
 const SILENCE_MS = 60_000;
 const RETRY_FIRST_MS = 250;
 const RETRY_MAX_MS = 5_000;
-/** The number of attempts that may fail for other reasons than a node or server that is not ready. */
+/** The maximum number of failed attempts. Failures because a node or server is not ready do not count. */
 const FAULTS_MAX = 5;
 
 const ROOM_CHECK_MS = 1_000;
@@ -108,7 +108,10 @@ async function attempt(fetch: Fetch, deadlineMs: number): Promise<Result<Receive
   }
 }
 
-/** Tasks can exceed their `ephemeral_disk` size, so a larger disk is accepted if it fits into half of the free space. */
+/**
+ * Returns the size limit of a transfer. Tasks can exceed their `ephemeral_disk` size, so a larger disk is accepted if
+ * it fits into half of the free space.
+ */
 async function bytesMax(fetch: Fetch): Promise<number> {
   return Math.max(fetch.sizeMib * MIB, (await freeBytes(fetch)) / 2);
 }
@@ -118,7 +121,10 @@ async function freeBytes({ root }: Fetch): Promise<number> {
   return bavail * bsize;
 }
 
-/** Waits for more room than the last attempt had, because each attempt fills the disk for the other tasks of the node. */
+/**
+ * Waits until more space is free than the last attempt had. Retrying sooner would only fill the disk again, which harms
+ * the other tasks of the node.
+ */
 async function awaitRoom(fetch: Fetch, insufficientBytes: number): Promise<void> {
   for (let waitedMs = 0; waitedMs < ROOM_WAIT_MS && !fetch.signal.aborted; waitedMs += ROOM_CHECK_MS) {
     await sleep(fetch.timers, ROOM_CHECK_MS, fetch.signal);

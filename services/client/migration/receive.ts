@@ -17,12 +17,12 @@ import type { AnswerFrame } from "#core/rpc";
 import { DEPTH_MAX, type Details, detailsOf, malformed, SMALL_BYTES, tooLarge, treesOf } from "./entries.ts";
 
 const ENTRIES_MAX = 1_000_000;
-/** Even an empty entry uses the disk. */
+/** The disk space that is charged for each entry, because even an empty one takes some. */
 const ENTRY_BYTES = 512;
-/** The paths of files with hard links stay in memory until the end. */
+/** The limit for the total length of the paths of hard-linked files, which stay in memory until the transfer ends. */
 const LINKED_PATHS_LENGTH_MAX = 32 * 1024 * 1024;
 const NAME_LENGTH_MAX = 255;
-/** Files lose the bits setuid and setgid, with which one node could gain root on another. */
+/** Files lose their setuid and setgid bits, with which one node could gain root on another. */
 const FILE_BITS = 0o777;
 const FOLDER_BITS = 0o3777;
 
@@ -59,7 +59,7 @@ export class DiskWriter {
     this.#bytesMax = bytesMax;
   }
 
-  /** Throws unless all data has arrived. */
+  /** Writes the entries that the frames describe. Throws if the data is incomplete. */
   async write(frames: AsyncIterable<AnswerFrame> | Iterable<AnswerFrame>): Promise<Received> {
     try {
       for await (const frame of frames) {

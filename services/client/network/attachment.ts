@@ -115,8 +115,8 @@ export class Attachment {
   }
 
   /**
-   * A plugin that has finished is never called again. Once the address is free, another allocation may get it, and the plugin
-   * `firewall` would then remove the rules of that allocation.
+   * Calls a plugin with DEL. Once that has finished, the plugin is never called again: when the address is free,
+   * another allocation may get it, and the plugin `firewall` would then remove the rules of that allocation.
    */
   async #disconnect(at: number, logger: Logger): Promise<Result<unknown>> {
     const { plan, refusedAt, failedRemovals = 0 } = this.#progress;

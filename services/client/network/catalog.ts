@@ -117,8 +117,8 @@ export function askVersion(program: string): Promise<string | undefined> {
 }
 
 /**
- * Debian builds the plugins without a version, but jobs with a bridge have constraints on it. Such a plugin is given the
- * newest version of the protocol that it supports.
+ * Extracts the version from a plugin's output. Debian builds the plugins without a version, but jobs with a bridge have
+ * constraints on it. Such a plugin is given the newest version of the protocol that it supports.
  */
 export function versionIn(output: string): string | undefined {
   const found = /plugin (?:version )?v?(\d+\.\d+\.\d+)/.exec(output) ?? /supported:.*\b(\d+\.\d+\.\d+)/.exec(output);

@@ -36,7 +36,7 @@ export interface CniRequest {
 interface Call {
   readonly command: "ADD" | "DEL";
   readonly plugin: Plugin;
-  /** It is empty if the namespace no longer exists. */
+  /** The path is empty if the namespace no longer exists. */
   readonly namespacePath: string;
   readonly previous: JsonObject | undefined;
 }
@@ -94,7 +94,7 @@ function textsIn(list: unknown): string[] {
 
 type Args = Readonly<Record<string, string>>;
 
-/** CNI_ARGS has no way to quote these characters. */
+/** Says whether a pair is free of `;`, `=` and NUL, which CNI_ARGS has no way to quote. */
 const isSafe = (pair: readonly string[]): boolean => !/[;=\0]/.test(pair.join(""));
 
 /** Builds CNI_ARGS. Plugins may base their policies on the `identity` of an allocation, so the job cannot override it. */

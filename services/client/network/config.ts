@@ -10,7 +10,7 @@ export interface NetworkConfig {
   readonly allowsAddressArgs: boolean;
   readonly bridgeName: string;
   readonly bridgeSubnet: string;
-  /** It is empty if the bridge has no IPv6. */
+  /** This subnet is empty if the bridge has no IPv6. */
   readonly bridgeSubnetIpv6: string;
   readonly hasHairpin: boolean;
   /** Whether a mapped port answers on every address of the node. */

@@ -11,7 +11,7 @@ type Attributes = Readonly<Record<string, string>>;
 /** Describes the network modes of a node, and the plugins that they use, as attributes. */
 export class NetworkFingerprint {
   readonly #cniPath: string;
-  /** A plugin is asked again only when its file has changed. */
+  /** Caches the version of each plugin. A plugin is asked again only when its file has changed. */
   readonly #versions = new Map<string, { readonly changedAtMs: number; readonly version: string | undefined }>();
 
   constructor(cniPath: string) {
@@ -40,7 +40,9 @@ export class NetworkFingerprint {
   }
 }
 
-/** Replaces what a node says about its network modes. Clients of the API expect CNI networks among its resources too. */
+/**
+ * Replaces the network modes of a node. CNI networks are also listed in its resources, where API clients expect them.
+ */
 export function withModes(node: Node, attributes: Attributes): Node {
   const isOwn = (key: string): boolean => key.startsWith(MODE_ATTRIBUTE) || key.startsWith(VERSION_ATTRIBUTE);
   const others = Object.entries(node.attributes ?? {}).filter(([key]) => !isOwn(key));

@@ -15,7 +15,10 @@ export interface Rule {
 
 const additions = new Queues();
 
-/** Adds a rule unless it exists. The answer is not remembered, because a reload of the firewall removes all rules. */
+/**
+ * Adds a rule unless it exists. The result of the check is not cached, because a reload of the firewall removes all
+ * rules.
+ */
 export function ensureRule(folder: string, { program, position, text }: Rule): Promise<Result<unknown>> {
   const run = (action: string) => runLocked(folder, [program, "--wait", action, ...text.split(" ")]);
   return additions.run(text, async () => ((await run("--check")).ok ? ok(undefined) : run(position)));

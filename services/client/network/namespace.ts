@@ -7,7 +7,7 @@ const NSFS_MAGIC = 0x6e736673;
 
 type Place = Pick<CniRequest, "allocId" | "folder">;
 
-/** With this path, operators can look into the network with `ip netns exec ALLOCATION`. */
+/** Returns the path of an allocation's namespace. It is where `ip netns exec ALLOCATION` looks for it. */
 export function namespacePath(allocId: string): string {
   return `/run/netns/${allocId}`;
 }

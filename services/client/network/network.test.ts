@@ -9,7 +9,7 @@ import { checkedConfig, defaultNetwork } from "./config.ts";
 import { checkHostname, resolvText } from "./name-files.ts";
 import { Networks } from "./networks.ts";
 
-test("a plugin without a version gets that of its newest protocol", () => {
+test("a plugin that reports no version gets the version of its newest protocol", () => {
   const protocols = "\nCNI protocol versions supported: 0.1.0, 0.4.0, 1.0.0\n";
   const outputs = [`CNI bridge plugin v1.5.1${protocols}`, `CNI bridge plugin version unknown${protocols}`, "usage"];
   expect(outputs.map(versionIn)).toEqual(["v1.5.1", "v1.0.0", undefined]);
@@ -48,7 +48,7 @@ test("the status has the address inside the namespace, even if that is only IPv6
   });
 });
 
-test("names fall back to those of the node, and cannot add lines to a file", () => {
+test("DNS settings fall back to those of the node, and no value can inject lines into a file", () => {
   const node = { servers: ["10.0.0.1"], searches: ["node.test"], options: null };
   expect(resolvText([{ servers: [], searches: ["job.test"], options: null }, null, node])).toEqual(
     ok("nameserver 10.0.0.1\nsearch job.test\n"),

@@ -15,7 +15,10 @@ import { isLoopback } from "./name-files.ts";
 
 const RECORDS = "/run/drover-networks";
 const CHECK_INTERVAL_MS = 5_000;
-/** The plugin portmap runs iptables a dozen times for each port, while other allocations wait. */
+/**
+ * The maximum number of mapped ports. The portmap plugin runs iptables a dozen times for each port, and other
+ * allocations wait in the meantime.
+ */
 const PORTS_MAX = 128;
 
 interface NetworksOptions {
@@ -101,7 +104,10 @@ export class Networks {
     });
   }
 
-  /** Creates a network. One that already works is kept, because tasks may use it although the agent has lost its state. */
+  /**
+   * Creates the network of an allocation. A working network is kept, because tasks may still use it even if the agent
+   * has lost its state.
+   */
   create(plan: NetworkPlan, signal: AbortSignal): Promise<Result<AllocNetworkStatus>> {
     return this.#work.run(plan.allocId, async () => {
       const found = Attachment.find(plan.folder);
@@ -174,7 +180,10 @@ export class Networks {
   }
 }
 
-/** A port on loopback is never opened to other machines, so that the tasks of a `-dev` agent stay private. */
+/**
+ * Maps a port for TCP and UDP. A port on loopback is never opened to other machines, so that the tasks of a `-dev`
+ * agent stay private.
+ */
 function mappingsOf({ hostIp, hostPort, to }: TaskPort, { mapsAllAddresses }: NetworkConfig): PortMapping[] {
   const address = mapsAllAddresses && !isLoopback(hostIp) ? "" : hostIp;
   return ["tcp", "udp"].map((protocol) => ({ hostPort, containerPort: to, protocol, hostIP: address }));

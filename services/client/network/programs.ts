@@ -10,7 +10,7 @@ const COMPLAINT_LENGTH = 500;
 /** The exit status of a command that SIGKILL has ended. */
 const KILLED = 137;
 
-/** The PATH of a service often lacks the folders of ip and iptables. */
+/** PATH with the system folders appended, because the PATH of a service often lacks the folders of ip and iptables. */
 const searchPath = [process.env["PATH"], "/usr/sbin:/sbin:/usr/bin:/bin"].filter(Boolean).join(":");
 
 export function findProgram(name: string, path = searchPath): string | undefined {
@@ -39,9 +39,9 @@ interface Input {
 const runs = new Queues();
 
 /**
- * Runs a program while it holds a lock on `folder`, and returns its output. A program continues when its agent is killed. The
- * lock makes the next agent wait for it, so that the program cannot create anything after that agent has cleaned up. For the
- * same reason, the time limit is not a timer of the agent.
+ * Runs a program while holding a lock on `folder`, and returns its output. The program keeps running if the agent is
+ * killed. The lock makes the next agent wait for it, so that it cannot create anything after that agent has cleaned up.
+ * The time limit must outlive the agent too, so timeout(1) enforces it.
  */
 export function runLocked(folder: string, command: readonly string[], input: Input = {}): Promise<Result<string>> {
   return runs.run(command[0] ?? "", () => execute(folder, command, input));
@@ -80,7 +80,7 @@ export function parseObject(text: string): JsonObject | undefined {
   }
 }
 
-/** Returns the objects in a JSON list. Any other value has none. */
+/** Returns the objects in a JSON array, or an empty list if the value is not an array. */
 export function objectsIn(list: unknown): JsonObject[] {
   return Array.isArray(list)
     ? list.filter((each): each is JsonObject => typeof each === "object" && each !== null)

@@ -20,7 +20,7 @@ export interface AllocationsOptions {
   readonly report: (report: AllocReport) => void;
   readonly forget: (allocId: string) => void;
   readonly keepLogs: (allocId: string) => Promise<void>;
-  /** Called once it is known for every task of an earlier agent whether it has ended. */
+  /** Called once the state of every task that was taken over from an earlier agent is known. */
   readonly recovered: () => void;
 }
 
@@ -32,7 +32,9 @@ export class Allocations {
   readonly #options: AllocationsOptions;
   readonly #logger: Logger;
   readonly #runners = new Map<string, AllocRunner>();
-  /** New allocations that wait until the one that they replace, or that was evicted for them, has released what they need. */
+  /**
+   * New allocations that wait for a replaced or evicted allocation to release its resources, by that allocation's id.
+   */
   readonly #waiting = new Map<string, AllocRunner[]>();
   /** The finished allocations with the time when they ended. The one that ended first is first. */
   readonly #ended = new Map<string, number>();
@@ -130,8 +132,8 @@ export class Allocations {
   }
 
   /**
-   * Applies a batch after those before it. Each allocation is written to disk, which takes long if its job is large, so the
-   * agent does other things in between. Otherwise, the node would miss its heartbeats.
+   * Applies a batch after all earlier ones. Writing an allocation to disk is slow if its job is large, so the work
+   * yields to the event loop regularly. Otherwise, the node would miss its heartbeats.
    */
   apply(batch: AllocationBatch): Promise<void> {
     this.#applied = this.#applied.then(() => this.#apply(batch));
@@ -366,9 +368,9 @@ function groupIn({ job, taskGroup }: Allocation): TaskGroup | undefined {
 }
 
 /**
- * Returns a text that changes only if the servers want something different from the node. They also send an allocation
- * when only their own notes have changed, or when this node itself has reported something. The end of an allocation counts
- * as a change, so that it is stored once the servers know it.
+ * Returns a key that changes only if the servers want something different from the node. They also resend an allocation
+ * when only their own bookkeeping has changed, or when this node has reported something. The end of an allocation
+ * counts as a change, so that it is stored once the servers know about it.
  */
 function desiredStateKey({ job, deploymentStatus, clientStatus, ...rest }: Allocation): string {
   const notes = { clientDescription: "", taskStates: null, networkStatus: null };

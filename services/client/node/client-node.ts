@@ -63,11 +63,11 @@ export interface LeaveOptions {
   readonly stopTasks: boolean;
   /** An upper limit for the kill timeouts of tasks, in milliseconds. */
   readonly killTimeoutCapMs: number;
-  /** The time that leaving may take. Tasks that still run one second before its end get SIGKILL. */
+  /** The time limit for leaving. Tasks that still run one second before it expires get SIGKILL. */
   readonly deadlineMs: number;
   /** Whether to remove the state and the directories of allocations. */
   readonly removeFiles: boolean;
-  /** The command that ends tasks that keep running. It is written to the log. */
+  /** The command that the log suggests for stopping the tasks that keep running. */
   readonly stopCommand?: string | undefined;
   /** When this signal aborts, tasks that still run get SIGKILL at once. */
   readonly hurry?: AbortSignal | undefined;
@@ -75,7 +75,7 @@ export interface LeaveOptions {
 
 const WAIT_STEP_MS = 20;
 const STICKY = 0o1000;
-/** The largest number of running tasks that the log message names. */
+/** The maximum number of running tasks that the log message names. */
 const NAMED_MAX = 5;
 /** The time that the servers have to accept the last reports. */
 const FLUSH_MS = 2_000;

@@ -13,7 +13,7 @@ import { HostSampler } from "./host-stats.ts";
 import type { TaskCommands } from "./task-commands.ts";
 import { UsageSampler } from "./usage.ts";
 
-/** The use of the processor is measured over this time. */
+/** The interval over which CPU usage is measured. */
 const MEASURE_MS = 200;
 
 export interface CommandsOptions {

@@ -5,9 +5,11 @@ import type { AllocRunner } from "#client/alloc";
 import { readOrSetAside, writeChecked } from "#client/state";
 
 const VERSIONS = { current: 1, oldest: 1 };
-/** The longest time between two checks, because timers do not run while the machine sleeps. */
+/**
+ * The maximum time between two checks. One long timer would fire late, because timers pause while the machine sleeps.
+ */
 const CHECK_MAX_MS = 5_000;
-/** A node needs this time to notice that no server answers. */
+/** The lower bound for `stop_on_client_after`. A node needs this long to notice that no server answers. */
 const LIMIT_MIN_MS = 2_000;
 
 interface Stored {
@@ -20,11 +22,11 @@ export interface ServerContactOptions {
   readonly timers: Timers;
   readonly logger: Logger;
   /**
-   * The time since the machine started. Nobody can set this clock, it goes on while the machine sleeps, and the next agent reads
-   * the same one.
+   * Returns the time since the machine booted. This clock cannot be set, keeps running while the machine sleeps, and is
+   * the same for the next agent.
    */
   readonly uptimeMs: () => number;
-  /** An id that changes when the machine starts again. */
+  /** An id that changes with every boot. */
   readonly boot: string;
 }
 

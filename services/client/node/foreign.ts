@@ -2,9 +2,9 @@ import { statSync } from "node:fs";
 import { err, type Result } from "#core/base";
 
 /**
- * Refuses a folder that other users can write to, because they could make the agent start programs and end processes.
- * `safeMode` is a mode bit that makes such a folder safe: with the sticky bit, nobody can replace the files of the
- * agent.
+ * Refuses a folder that other users can write to, because they could make the agent start programs and end processes. A
+ * folder with the mode bit `safeMode` is accepted anyway. Pass the sticky bit, which keeps others from replacing the
+ * agent's files.
  */
 export function refuseForeign(folder: string, safeMode = 0): Result<never> | undefined {
   const { uid, mode } = statSync(folder);

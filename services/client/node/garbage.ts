@@ -36,7 +36,7 @@ export class GarbageCollector {
     this.#timer?.cancel();
   }
 
-  /** Removes finished allocations as far as necessary, and returns how many it removed. */
+  /** Removes finished allocations until no limit is exceeded, and returns how many it removed. */
   async collect(): Promise<number> {
     let removed = 0;
     for (;;) {

@@ -2,7 +2,7 @@ import { readFileSync, statfsSync } from "node:fs";
 import { type CpuInfo, cpus, freemem, totalmem, uptime } from "node:os";
 import type { HostCpuStats, DiskStats, HostMemoryStats, HostStats } from "#core/model";
 
-/** Measures what the machine uses now. Processor times are shares of the time since the last call. */
+/** Measures the current resource usage of the machine. CPU times are percentages of the time since the last call. */
 export class HostSampler {
   readonly #allocDirectory: string;
   readonly #coreMhz: number;

@@ -25,7 +25,7 @@ export interface LeftoverOptions extends StopOptions {
 const SIGTERM = 15;
 const SIGKILL = 9;
 const END_STEP_MS = 20;
-/** The time that tasks have to end by themselves. */
+/** The time that tasks have to exit after SIGTERM. */
 const TERMINATE_MS = 5_000;
 const KILL_MS = 5_000;
 
@@ -59,7 +59,7 @@ export async function stopTasks(options: StopOptions): Promise<Result<number>> {
   const { stateDirectory, timers } = options;
   if (!existsSync(stateDirectory))
     return err("not_found", `${stateDirectory} does not exist`, { hint: "name the data directory of the agent" });
-  // The supervisor refuses other users, and what they write here could not be read by the next agent.
+  // Another user must not do this: the supervisor would refuse them, and the next agent could not read their files.
   const refused = refuseForeign(stateDirectory);
   if (refused) return refused;
   const lock = lockDirectory(stateDirectory);

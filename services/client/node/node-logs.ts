@@ -8,7 +8,7 @@ import type { AllocRunner } from "#client/alloc";
 import { AllocFiles, KeptLogs, type LogStream, readLogPage, type StreamFrame, type StreamRequest } from "#client/files";
 import type { ClientConfig } from "./config.ts";
 
-/** The pages of one request share this size. */
+/** The maximum total size of the pages in the answer to one request. */
 const PAGES_BYTES_MAX = 1024 * 1024;
 const PAGE_BYTES_MAX = 64 * 1024;
 
@@ -19,7 +19,7 @@ export interface NodeLogsOptions {
   readonly logger: Logger;
 }
 
-/** The logs on a node: those of its allocations, and those that it has kept of collected ones. */
+/** Serves the logs of a node's allocations, including the logs that were kept after garbage collection. */
 export class NodeLogs {
   readonly #options: NodeLogsOptions;
   readonly #kept: KeptLogs;
@@ -91,7 +91,10 @@ export class NodeLogs {
     return this.#kept.removeExpired();
   }
 
-  /** The kept logs come first, because the original files may be half removed while the runner still exists. */
+  /**
+   * Finds the logs of an allocation. Kept logs take precedence, because the original files may be half removed while
+   * the runner still exists.
+   */
   #find(allocId: string): ReturnType<KeptLogs["find"]> {
     const [kept, runner] = [this.#kept.find(allocId), this.#options.runnerOf(allocId)];
     if (kept || !runner) return kept;

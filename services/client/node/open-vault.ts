@@ -1,7 +1,7 @@
 import { ok, type Result } from "#core/base";
 import type { NodeVault, VaultClusterConfig, VaultPorts } from "#client/vault";
 
-/** A node without Vault does not load the module. */
+/** Opens the node's Vault clusters. A node that has none does not load the Vault module. */
 export async function openVault(
   stateDirectory: string,
   { vaultClusters = [], ...ports }: VaultPorts & { readonly vaultClusters?: readonly VaultClusterConfig[] },

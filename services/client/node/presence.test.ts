@@ -60,7 +60,7 @@ test("a node registers, reports that it is ready, and then sends heartbeats well
   expect(beats.length).toBeGreaterThanOrEqual(3);
 });
 
-test("a node sends heartbeats more often if it has to act soon without a server", async () => {
+test("a node sends heartbeats more often if an allocation has a short stop_on_client_after", async () => {
   limitMs = 3_000;
   presence.start();
   await time.pass(30_000);

@@ -66,8 +66,8 @@ export class Presence {
   }
 
   /**
-   * Call this when a server has answered another request. A node that waits before its next attempt then tries again at
-   * once.
+   * Call this when a server has answered another request. If the node is waiting to retry its registration, it retries
+   * at once.
    */
   reached(): void {
     if (!this.#isRegistered) this.#soon(0);
@@ -128,7 +128,7 @@ export class Presence {
     this.#options.onReached();
   }
 
-  /** Whether this process or the machine was suspended for longer than the servers wait. */
+  /** Whether the lease has expired, which happens if this process or the machine was suspended for too long. */
   #hasLapsed(): boolean {
     const { clock } = this.#options;
     return clock.monotonicMs() > this.#leaseEnd.monotonicMs || clock.nowMs() > this.#leaseEnd.wallMs;

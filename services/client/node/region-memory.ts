@@ -49,7 +49,7 @@ export class RegionMemory {
     return this.#forgotten.has(allocId);
   }
 
-  /** Evaluates the answer to a registration. */
+  /** Records whether the servers knew this node when it registered. */
   met({ known }: Lease): void {
     if (known === false) this.#isStrange = true;
   }

@@ -84,7 +84,7 @@ test("a refused batch is sent again, without reports that are outdated by then",
   expect(batches.at(-1)?.toSorted()).toEqual(["a complete", "b running"]);
 });
 
-test("a report that the servers never accept does not hold up the others", async () => {
+test("a report that the servers never accept does not block the others", async () => {
   const accepted: string[] = [];
   const link = {
     updateAllocations: (updates: readonly AllocationUpdate[]) => {

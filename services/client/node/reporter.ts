@@ -167,7 +167,7 @@ function mayBeTakenLater(code: FailureCode): boolean {
   return retryClass(code) !== "never" || code === "not_found";
 }
 
-/** Returns a text that differs if the servers would store something different. */
+/** Returns a string that changes whenever the servers would store something different. */
 function digestOf(update: AllocationUpdate): string {
   return JSON.stringify({ ...update, modifyTimeMs: 0 });
 }

@@ -15,7 +15,9 @@ import type { AllocFiles, StreamRequest } from "#client/files";
 import type { ClientNode } from "./client-node.ts";
 
 const FRAME_BYTES = 64 * 1024;
-/** The metadata is part of every registration of the node, so it must stay small. */
+/**
+ * The maximum size of the dynamic metadata. It must stay small, because it is part of every registration of the node.
+ */
 const DYNAMIC_META_BYTES_MAX = 64 * 1024;
 
 type Answer = Result<NodeAnswer>;
@@ -86,7 +88,10 @@ async function answerFile(
   return frames.ok ? ok({ frames: frames.value }) : frames;
 }
 
-/** A plugin may take longer than a server waits for an answer to begin, so it runs while the answer is read. */
+/**
+ * Applies a volume and yields the result. The work happens while the answer is read, because a plugin may take longer
+ * than a server waits for an answer to begin.
+ */
 async function* volumeFrames({ volumes }: ClientNode, volume: HostVolume): AsyncGenerator<AnswerFrame> {
   const applied = orThrow(await volumes.apply(volume));
   yield* framesOf([Buffer.from(encodeJson(HostVolume, applied))]);

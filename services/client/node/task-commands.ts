@@ -5,7 +5,7 @@ import { type AnswerFrame, commandChannels, type CommandInput, type CommandReque
 import type { AllocRunner } from "#client/alloc";
 import type { ExecSession } from "#client/driver/contract";
 
-/** The number of commands that users may run on one node at the same time. */
+/** The maximum number of commands that users may run on one node at the same time. */
 const COMMANDS_MAX = 64;
 /** The interval at which a command checks that its task still runs. */
 const TASK_CHECK_MS = 1000;

@@ -22,7 +22,10 @@ export class NodeTokens {
     this.#clock = clock;
   }
 
-  /** Requests are sent one at a time, because heartbeats share their stream and must not wait behind them. */
+  /**
+   * Asks the servers to sign an identity. Requests are sent one at a time, because heartbeats use the same stream and
+   * must not queue behind them.
+   */
   sign(workload: WorkloadName | null, signal: AbortSignal): Promise<Result<string>> {
     return this.#queues.run("", () => this.#link.signIdentity({ credentials: this.#credentials, workload }, signal));
   }

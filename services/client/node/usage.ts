@@ -7,7 +7,7 @@ interface Sample {
   readonly usage: TaskUsage;
 }
 
-/** Measures the resources that allocations use. Processor times are shares of the time since the last call. */
+/** Measures the resources that allocations use. CPU times are percentages of the time since the last call. */
 export class UsageSampler {
   readonly #last = new Map<string, Sample>();
   readonly #coreMhz: number;

@@ -4,8 +4,8 @@ import { closeSync, existsSync, readdirSync, readFileSync } from "node:fs";
 const CLOSE_ON_EXEC = 0o2000000;
 
 /**
- * Closes the files that this process has inherited, except for its standard streams. Node closes its own files whenever
- * it starts a program. Inherited ones come from whoever started the agent, and tasks would inherit them too.
+ * Closes the files that this process has inherited, except for its standard streams. Node opens its own files with
+ * close-on-exec, but those from the parent process would be passed on to tasks.
  */
 export function closeInherited(): void {
   for (const descriptor of inheritedDescriptors()) closeSync(descriptor);

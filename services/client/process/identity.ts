@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { platform } from "node:os";
 import { processStat } from "./stat.ts";
 
-/** Identifies a process uniquely. A pid can be assigned again, but `start` is then different, also after a reboot. */
+/** Identifies a process uniquely. A pid can be reused, but `start` then differs, even across reboots. */
 export interface ProcessIdentity {
   readonly pid: number;
   readonly start: string;

@@ -1,6 +1,6 @@
 /**
  * Identifies processes, sends signals, looks up users, and runs commands on pipes or terminals. A process is identified
- * by its pid and its start time, because a pid can be assigned again.
+ * by its pid and its start time, because a pid can be reused.
  */
 export { hasCapability } from "./capabilities.ts";
 export { closeInherited } from "./descriptors.ts";

@@ -33,13 +33,16 @@ export interface ProcessSession {
 
 type Streams = Omit<ProcessSession, "pid" | "exited">;
 
-/** The first terminal that the leader of a session opens becomes the controlling terminal, which delivers Ctrl-C. */
+/**
+ * A script that runs a command on the terminal `$0`. The first terminal that a session leader opens becomes its
+ * controlling terminal, which delivers Ctrl-C.
+ */
 const ON_TERMINAL = 'exec "$@" <>"$0" >&0 2>&0';
 
 /**
- * Waits for the end of its input, and then kills the session `$0` and the one that the file `$1` names.
- * The input also ends when the agent is killed. An
- * interactive shell puts each job into a process group of its own, so the members are looked up in /proc (see proc(5)).
+ * A script that waits for the end of its input, and then kills the session `$0` and the one that the file `$1` names.
+ * The input also ends when the agent is killed. An interactive shell puts each job into a process group of its own, so
+ * the members of a session are looked up in /proc (see proc(5)).
  */
 const GUARD = `second=
 read -r _
@@ -107,7 +110,7 @@ async function onPipes(request: SessionCommand): Promise<Started> {
   };
 }
 
-/** Node discards the output of a process that has ended unless something already reads it. */
+/** Starts reading at once, because Node discards the output of an exited process unless something already reads it. */
 function buffered(output: Readable): Readable {
   return pipeline(output, new PassThrough(), () => undefined);
 }

@@ -12,7 +12,7 @@ export interface TerminalSize {
 const TIOCSWINSZ = 0x5414;
 /** The pause before input is offered again to a terminal whose buffer is full. */
 const WRITE_RETRY_MS = 10;
-/** This is more than the kernel buffers for a terminal. */
+/** The buffer size for the last output of a program. It is more than the kernel buffers for a terminal. */
 const REST_BYTES = 256 * 1024;
 /** Ctrl-D, which is how the end of the input is expressed on a terminal. */
 const END_OF_INPUT = Buffer.from([4]);
@@ -59,7 +59,10 @@ class Terminal {
   });
   readonly #calls: TerminalCalls;
   readonly #master: number;
-  /** The program's side stays open here too. When nobody has it open, Node stops reading and loses the last output. */
+  /**
+   * The program's side of the terminal, held open here too. Once nobody has it open, Node stops reading and loses the
+   * last output.
+   */
   readonly #slave: number;
   /** This stream owns the master descriptor. */
   readonly #reader: ReadStream;
@@ -96,7 +99,10 @@ class Terminal {
     return Buffer.concat([buffered, rest.subarray(0, length)]);
   }
 
-  /** Node's own streams write to a terminal synchronously, so a program that does not read would block the agent. */
+  /**
+   * Writes input without blocking. Node's own streams write to a terminal synchronously, so a program that does not
+   * read would block the agent.
+   */
   #write(bytes: Buffer, done: () => void): void {
     if (this.#reader.destroyed) return done();
     const rest = bytes.subarray(bytesOrZero(() => writeSync(this.#master, bytes)));
@@ -105,7 +111,7 @@ class Terminal {
   }
 }
 
-/** A descriptor that does not block reports a full or an empty buffer as an error. */
+/** Returns 0 if `transfer` throws, because a non-blocking descriptor reports a full or an empty buffer as an error. */
 function bytesOrZero(transfer: () => number): number {
   try {
     return transfer();

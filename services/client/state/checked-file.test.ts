@@ -37,7 +37,7 @@ test("files of newer and of too old versions are refused", () => {
   }
 });
 
-test("every changed byte and every missing end is detected", () => {
+test("every changed byte and every truncation is detected", () => {
   writeChecked(path, 3, { count: 12345, text: "some text" });
   const whole = readFileSync(path);
   for (let at = 0; at < whole.length - 1; at++) {

@@ -1,7 +1,7 @@
 import { constants, endianness, platform } from "node:os";
 import { shellStarter, type StartShell } from "./shells.ts";
 
-/** System calls of Linux that move bytes and that Node does not offer. A negative result is a negated error number. */
+/** Linux system calls that the supervisor needs and Node does not offer. A negative result is a negated errno. */
 export interface Kernel {
   /**
    * Moves the content of a pipe into a file at `offset`, with splice(2). It never waits, and returns 0 if the pipe is
@@ -31,7 +31,7 @@ export interface Kernel {
   readonly startShell: StartShell;
 }
 
-/** The largest number of readable descriptors that one wait reports. */
+/** The maximum number of readable descriptors that one wait reports. */
 const TOKENS_MAX = 64;
 
 const SPLICE_F_NONBLOCK = 2;
@@ -44,7 +44,7 @@ const EPOLLIN = 1;
 const EVENT_BYTES = process.arch === "x64" || process.arch === "ia32" ? 12 : 16;
 const TOKEN_OFFSET = EVENT_BYTES - 8;
 
-/** The size of a set of cores, with one bit for each of 8192. */
+/** The size of a CPU set, with one bit for each of 8192 cores. */
 const CORE_SET_BYTES = 1024;
 
 /**

@@ -50,13 +50,15 @@ interface Conversation {
 
 const lostRun: RunExit = { code: -1, signal: 0, unknownCause: "the supervisor's record of the run is gone" };
 
-/** The time for an answer. It begins again while the supervisor answers other requests, because it may be busy. */
+/**
+ * The timeout for an answer. It restarts as long as the supervisor sends other messages, because it may just be busy.
+ */
 const ANSWER_MS = 15_000;
 const ANSWER_TRIES = 20;
 const GREETING_MS = 5_000;
 const CONNECT_EVERY_MS = 20;
 const RECONNECT_MS = 1_000;
-/** The number of attempts. Together with the pauses between them, they take ten seconds. */
+/** The maximum number of connection attempts. With the pauses between them, they take ten seconds. */
 const CONNECT_TRIES = 500;
 const PENDING_MAX = 20_000;
 
@@ -296,8 +298,8 @@ export class SupervisorLink {
   }
 
   /**
-   * Connects to a running supervisor if its protocol is suitable. If it belongs to another release and has no runs, it
-   * is asked to end.
+   * Connects to a running supervisor if its protocol version is supported. If it belongs to another release and has no
+   * runs, it is asked to end.
    */
   async #reach(): Promise<Conversation | undefined> {
     const socket = isPrivate(dirname(this.#places.socket)) ? await open(this.#places.socket) : undefined;

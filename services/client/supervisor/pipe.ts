@@ -7,7 +7,10 @@ import type { OutputRules } from "./protocol.ts";
 import type { Readiness } from "./readiness.ts";
 
 const CHUNK_BYTES = 64 * 1024;
-/** This is far more than a pipe holds. A process that still writes must not keep the supervisor from killing it. */
+/**
+ * The maximum number of chunks to drain before a pipe is closed. It is far more than a pipe holds, and keeps a process
+ * that still writes from blocking the supervisor.
+ */
 const LAST_CHUNKS_MAX = 256;
 
 /** The functions with which the kernel moves output. */
@@ -20,7 +23,7 @@ type OnLost = (bytes: number, cause: string) => void;
 
 /**
  * Moves one output stream of a task from a named pipe to a rotated log. This class also holds the pipe open for reading
- * and writing, so that the pipe does not end when no process of the task has it open for a moment. With a `mover`, the
+ * and writing, so that the reader sees no end of file if the task briefly has no writer open. With a `mover`, the
  * kernel moves the bytes directly. Without one, or if the kernel cannot write to the log, the bytes are copied through
  * this process, and those that it has read but not yet written are lost if it is killed.
  */

@@ -38,8 +38,8 @@ export function supervisorPlaces(directory: string): SupervisorPlaces {
 }
 
 /**
- * Returns a folder with a short path for the socket. A link in `directory` remembers it. Its name is random, because any
- * user could create a folder with a known name first, and no task would start any more.
+ * Returns a folder with a short path for the socket. A link in `directory` remembers it. Its name is random, because
+ * any user could create a folder with a predictable name first and so keep all tasks from starting.
  */
 function farDirectory(directory: string): string {
   const link = join(directory, "socket-folder");
@@ -104,7 +104,10 @@ export function findTool(name: string, path = process.env["PATH"] ?? "/usr/bin:/
     .find((file) => existsSync(file));
 }
 
-/** Reads a whole number from a file. Returns undefined until the text is `complete`, by default with the end of a line. */
+/**
+ * Reads an integer from a file. Returns undefined unless the content matches `complete`, which by default needs a final
+ * newline.
+ */
 export function readNumber(path: string, complete = /^\d+\n$/): number | undefined {
   // Callers poll for these files, and an error with its stack costs much more than this check.
   if (!existsSync(path)) return undefined;

@@ -23,7 +23,7 @@ test("messages arrive complete and in order, no matter how the bytes are divided
   );
 });
 
-test("a frame that is too long or is not JSON ends the conversation", () => {
+test("a frame that is too long or is not JSON is refused", () => {
   const long = Buffer.alloc(4);
   long.writeUInt32BE(FRAME_BYTES_MAX + 1);
   expect(new FrameReader().push(long)).toMatchObject({ ok: false, failure: { code: "too_large" } });

@@ -71,7 +71,7 @@ export type Request =
   | { readonly op: "list" }
   /** The end of the run has been recorded elsewhere, so the supervisor may forget the run. */
   | { readonly op: "release"; readonly runId: string }
-  /** End if there are no runs. */
+  /** Asks the supervisor to exit if it has no runs. */
   | { readonly op: "leave" };
 
 export type RequestFrame = Request & { readonly id: number };
@@ -100,7 +100,7 @@ export function encodeFrame(message: RequestFrame | Answer | Event): Buffer {
   return frame;
 }
 
-/** Divides a stream of bytes into messages. A frame that is too long or is not JSON ends the conversation. */
+/** Divides a stream of bytes into messages. A frame that is too long or is not JSON is a failure. */
 export class FrameReader {
   #parts: Buffer = Buffer.alloc(0);
 

@@ -1,7 +1,7 @@
 import type { Kernel } from "./kernel.ts";
 import { systemError } from "./system-error.ts";
 
-/** The longest time to wait at once. A thread that is still waiting delays the end of the process. */
+/** The maximum duration of one wait. A thread that is still waiting delays the exit of the process. */
 const WAIT_MS = 1000;
 /**
  * The pause after a turn with little output. It lets the output of tasks that write single lines accumulate, so that

@@ -36,7 +36,7 @@ interface RunRecord {
   readonly sentSignals: readonly number[];
   readonly cgroup?: string | undefined;
   readonly bundle?: string | undefined;
-  /** This is noted before the control group is removed, because the next supervisor could not find it out. */
+  /** Recorded before the control group is removed, because the next supervisor could not detect it afterwards. */
   readonly oomKilled?: boolean;
 }
 
@@ -111,7 +111,7 @@ export class Run {
     if (read.value === undefined) return err("not_found", `no record of run ${runId}`);
     const run = new Run(places, read.value.body as RunRecord, watcher, mover);
     if (readNumber(places.shell) === undefined) {
-      // The last supervisor died before it started the shell. Whoever requested the run will request it again.
+      // The last supervisor died before it started the shell. The agent will request it again.
       run.forget();
       return err("cancelled", `run ${runId} was never started`);
     }
@@ -196,7 +196,7 @@ export class Run {
     return reported.ok && request.container ? this.#awaitContainer(request.container.bundle) : reported;
   }
 
-  /** Starts the shell, on the wanted processor cores only. Where the system does not offer this, it may use all cores. */
+  /** Starts the shell, pinned to the requested cores. If the system cannot pin it, it may use all cores. */
   #spawn(request: RunRequest, tools: RunTools): Result<Promise<number>> {
     const { cwd, env, cores = [] } = request;
     const args = this.#shellArguments(request, tools);
@@ -349,7 +349,10 @@ function isPipe(path: string): boolean {
   return lstatSync(path, { throwIfNoEntry: false })?.isFIFO() === true;
 }
 
-/** Creates the control group of a plain process, and returns the file through which it enters. runc does both itself. */
+/**
+ * Creates the control group of a plain process, and returns the file that the process writes to in order to join it.
+ * For a container, runc does both.
+ */
 function cgroupMembersFile({ cgroup, container }: RunRequest): string {
   if (cgroup === undefined || container) return "/dev/null";
   const { folder, membersFile } = trackingCgroup(cgroup);

@@ -1,7 +1,7 @@
-/** The steps that runc names before it comes to the cause of an error. */
+/** The prefixes that runc puts before the cause of an error. */
 const PREAMBLE = /^(?:(?:runc run failed|unable to start container process|error during container init): )+/;
 
-/** Errors of runc with their explanations, in which `$1` stands for the first group. The first match counts. */
+/** Errors of runc with their explanations, in which `$1` stands for the first group. The first match is used. */
 const EXPLANATIONS: readonly (readonly [RegExp, string])[] = [
   [
     /bad destination <(.*)>/,

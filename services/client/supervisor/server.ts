@@ -27,15 +27,15 @@ const STARTS_MAX = 16;
 const CONNECTIONS_MAX = 16;
 /**
  * The interval at which runs are checked. Usually their end is noticed at once, because the folder is watched. The
- * checks are for the case that the watch fails or a shell was killed.
+ * checks are the fallback for a failed watch or a killed shell.
  */
 const CHECK_EVERY_MS = 500;
 const CHECKS_MAX = 50;
-/** A supervisor without runs and without an agent ends after this time. */
+/** A supervisor exits after it has had no runs and no agent for this long. */
 const IDLE_MS = 10_000;
 /**
- * If an agent reads so slowly that more than this is waiting, it is disconnected. When it connects again, it asks for
- * the list of runs.
+ * The maximum backlog of a connection. An agent that reads too slowly is disconnected, and asks for the list of runs
+ * when it reconnects.
  */
 const UNREAD_BYTES_MAX = 16 * 1024 * 1024;
 const RUN_ID = /^[A-Za-z0-9_-]{1,64}$/;
@@ -228,6 +228,7 @@ export class Supervisor implements RunWatcher {
     return starting;
   }
 
+  /** Runs `start` once fewer than `STARTS_MAX` starts are underway. */
   async #inTurn<T>(start: () => Promise<T>): Promise<T> {
     if (this.#startsUnderway < STARTS_MAX) this.#startsUnderway++;
     else await new Promise<void>((resolve) => this.#waitingStarts.push(resolve));

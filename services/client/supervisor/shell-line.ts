@@ -6,7 +6,7 @@ export interface ShellTools {
 /** The time in seconds for which the shell keeps the pipes open if nobody reads them. */
 const LINGER_SECONDS = 60;
 
-/** The command of the inner shell. It enters its control group, writes down its pid, and then becomes the task. */
+/** The command of the inner shell. It joins its control group, records its pid, and then execs the task. */
 const INNER = 'echo 0 >"$1"; shift; echo $$ >"$0" || exit 125; exec "$@" 1>&3 2>&4 3>&- 4>&-';
 
 /**

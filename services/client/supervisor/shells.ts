@@ -27,7 +27,7 @@ const POSIX_SPAWN_SETSIGDEF = 0x04;
 const POSIX_SPAWN_SETSIGMASK = 0x08;
 const POSIX_SPAWN_SETSID = 0x80;
 const WNOHANG = 1;
-/** Shells that end within this time are collected together. */
+/** Shells that exit within this time are reaped together. */
 const COLLECT_AFTER_MS = 20;
 
 export const forkShell: StartShell = async ({ args, cwd, env, ended }) => {
@@ -37,7 +37,10 @@ export const forkShell: StartShell = async ({ args, cwd, env, ended }) => {
   return child.pid as number;
 };
 
-/** Returns the fastest way to start shells that a C library of Linux offers. glibc before 2.29 lacks one of the functions. */
+/**
+ * Returns a starter that uses posix_spawn(3), or `forkShell` if the C library lacks a function, as glibc before 2.29
+ * does.
+ */
 export function shellStarter(libc: Library): StartShell {
   try {
     const [start, watch] = [bindSpawn(libc), bindWait(libc)];
@@ -75,7 +78,10 @@ function bindSpawn(libc: Library): (shell: Shell) => number {
   };
 }
 
-/** Tasks must not inherit the signals that Node ignores or blocks. */
+/**
+ * Returns spawn attributes that start a new session and reset all signals, so that tasks do not inherit those that Node
+ * ignores or blocks.
+ */
 function attributesOf(libc: Library): Buffer {
   const attributes = Buffer.alloc(STRUCTURE_SIZE);
   const flags = POSIX_SPAWN_SETSID | POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETSIGMASK;
@@ -86,7 +92,10 @@ function attributesOf(libc: Library): Buffer {
   return attributes;
 }
 
-/** Each shell is asked for by its pid, because a wait for any child would also collect those that Node has started. */
+/**
+ * Returns a function that watches for the exit of a shell. It waits for each pid separately, because waiting for any
+ * child would also reap those that Node has started.
+ */
 function bindWait(libc: Library): (pid: number, ended: Shell["ended"]) => void {
   const waitpid = libc.func("int waitpid(int, void *, int)");
   const running = new Map<number, Shell["ended"]>();

@@ -8,7 +8,10 @@ import type { TaskPlaces } from "./directory.ts";
 
 export const API_SOCKET = "api.sock";
 const CONNECTIONS_PER_TASK_MAX = 32;
-/** Node silently cuts off longer paths. On Linux, the paths of pinned folders are always short enough. */
+/**
+ * The maximum length of a socket path; Node silently truncates longer ones. On Linux, the paths of pinned folders
+ * always fit.
+ */
 const SOCKET_PATH_BYTES_MAX = 103;
 
 /**
@@ -39,7 +42,7 @@ export async function openApiSocket(places: TaskPlaces, serve: (socket: Socket) 
   return reason;
 }
 
-/** Returns false if `listen` does. */
+/** Creates the socket with `listen` and moves it into `secrets`. Returns false if `listen` returns false. */
 function placeSocket(places: TaskPlaces, listen: (path: string) => boolean): Result<boolean> {
   const root = dirname(places.root);
   const pinnedRoot = pinInside(root, ".");

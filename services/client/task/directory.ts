@@ -150,8 +150,8 @@ export function handOnData(from: AllocPlaces, to: AllocPlaces, tasks: readonly s
 }
 
 /**
- * Opens the data that `handOnData` has moved. Root in a container may have left setuid programs or devices in it, with which a
- * user of the node could become root.
+ * Makes the data that `handOnData` has moved accessible again. It first removes setuid bits and device files, which
+ * root in a container may have left and which would let a user of the node become root.
  */
 export async function admitData({ root }: AllocPlaces): Promise<Result<void>> {
   try {

@@ -9,8 +9,8 @@ const ENTRIES_AT_ONCE = 200;
 const SETUID_AND_SETGID = 0o6000;
 
 /**
- * Removes the devices in a folder, and the bits setuid and setgid of its files. It works only on Linux, where it reaches each
- * entry through the open folder and so follows no link.
+ * Removes the device files in a tree, and clears the setuid and setgid bits of its files. It works only on Linux, where
+ * it reaches each entry through the open folder and so never follows a link.
  */
 export async function disarmTree(path: PathLike, depth = 0): Promise<void> {
   if (depth > DEPTH_MAX) throw new Error(`it has more than ${DEPTH_MAX} levels of folders`);

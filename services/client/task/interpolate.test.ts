@@ -11,7 +11,7 @@ test("spaces around a name are ignored", () => {
   expect(interpolate('${ A }${ env[ "A" ] }${env[ A]}', { node: {}, env: { A: "a" } })).toBe("aaa");
 });
 
-test("the texts of a task share one limit for the values that are inserted", () => {
+test("the strings of a task share one limit for the values that are inserted", () => {
   const env = { A: "a".repeat(128 * 1024) };
   expect(interpolate("${A}${A}", { node: {}, env })).toHaveLength(256 * 1024);
   expect(() => interpolateDeep(["${A}", "${A}", "${A}"], { node: {}, env })).toThrow("insert more than");

@@ -9,12 +9,18 @@ export interface Scope {
   readonly secrets?: ReadonlyMap<string, Readonly<Record<string, string>>> | undefined;
 }
 
-/** Spaces are trimmed separately, because a pattern that skipped them would take minutes for a few thousand spaces. */
+/**
+ * Matches `${…}`. Spaces are trimmed separately, because a pattern that skipped them would take minutes for a few
+ * thousand spaces.
+ */
 const REFERENCE = /\$\{([^{}]*)\}/g;
 const ENV_INDEX = /^env\[([^\]]*)\]$/;
 const QUOTED = /^["']?([^"']*)["']?$/;
 
-/** A small job could otherwise fill the agent's memory by referring to a long value many times. */
+/**
+ * The maximum total length of the values inserted for one scope. Without it, a small job could fill the agent's memory
+ * by referring to a long value many times.
+ */
 const INSERTED_LENGTH_MAX = 256 * 1024;
 const TOO_LONG = `references such as \${NAME} insert more than ${INSERTED_LENGTH_MAX} characters; pass long values in files`;
 const insertedLengths = new WeakMap<Scope, number>();
@@ -43,7 +49,10 @@ function resolve(name: string, scope: Scope): string | undefined {
   return secretItem(name, scope) ?? ownMember(scope.env, name);
 }
 
-/** Throws if a task with secrets lacks the block or the item, because the task would otherwise use the reference itself as its password. */
+/**
+ * Resolves `secret.BLOCK.ITEM`. Throws if a task with secrets lacks the block or the item, because the task would
+ * otherwise use the reference itself as its password.
+ */
 function secretItem(name: string, { secrets }: Scope): string | undefined {
   const [, block = "", key = ""] = /^secret\.(\w+)\.(.+)$/.exec(name) ?? [];
   if (secrets === undefined || block === "") return undefined;
@@ -57,7 +66,7 @@ function secretItem(name: string, { secrets }: Scope): string | undefined {
   );
 }
 
-/** Replaces the references in all texts inside a value, including the keys of maps. */
+/** Replaces the references in all strings inside a value, including the keys of maps. */
 export function interpolateDeep(value: unknown, scope: Scope): unknown {
   if (typeof value === "string") return interpolate(value, scope);
   if (Array.isArray(value)) return value.map((item) => interpolateDeep(item, scope));

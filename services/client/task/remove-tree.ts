@@ -4,7 +4,8 @@ import { platform } from "node:os";
 import { PATH_ONLY } from "#client/confined";
 
 /**
- * The depth of the deepest tree that can be removed. The limit also ends the removal if a task goes on writing there.
+ * The maximum number of passes, each of which removes one level of the tree. It also ends the removal if a task keeps
+ * writing there.
  */
 const PASSES_MAX = 1000;
 const FOLDER_FLAGS = constants.O_RDONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW;
@@ -41,7 +42,7 @@ async function removeLevel(top: string, pass: number): Promise<void> {
   }
 }
 
-/** A name that is not UTF-8 would not be found again if it became a string. */
+/** Joins a path as bytes, because a name that is not valid UTF-8 would not survive conversion to a string. */
 export function pathIn(folder: string, name: Buffer): Buffer {
   return Buffer.concat([Buffer.from(`${folder}/`), name]);
 }

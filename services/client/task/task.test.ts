@@ -166,7 +166,7 @@ describe("interpolation", () => {
     expect(interpolate("${A}", { node: {}, env: { A: "${B}", B: "no" } })).toBe("${B}");
   });
 
-  test("texts are interpolated at any depth, and other values stay the same", () => {
+  test("strings are interpolated at any depth, and other values stay the same", () => {
     expect(
       interpolateDeep(
         { args: ["-p", "${NOMAD_PORT_http}"], "${meta.rack}": [{ deep: "${attr.a}" }], n: 3, no: null },

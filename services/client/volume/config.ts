@@ -13,7 +13,10 @@ export interface VolumesConfig {
   readonly isCollectedWithNode: boolean;
 }
 
-/** The agent does not create a missing path, because that would hide a disk that is not mounted. */
+/**
+ * Checks that the path of a host volume is absolute and exists. The agent does not create a missing path, because that
+ * would hide a disk that is not mounted.
+ */
 export function checkHostPath(name: string, path: string): Result<void> {
   const subject = `the path ${JSON.stringify(path)} of host volume ${JSON.stringify(name)}`;
   if (!isAbsolute(path)) return err("invalid", `${subject} is not absolute`, { hint: "begin the path with /" });

@@ -28,7 +28,7 @@ export class VolumeHolders {
     return ok(undefined);
   }
 
-  /** Frees the volumes of allocations whose state was lost, because nobody else would. */
+  /** Releases the volumes of all other allocations. Their state was lost, so nothing else would release them. */
   keepOnly(allocIds: readonly string[]): void {
     const known = new Set(allocIds);
     for (const allocId of this.#uses.keys()) if (!known.has(allocId)) this.release(allocId);

@@ -30,7 +30,7 @@ export class NodeVolumes {
   #onChange: (() => void) | undefined;
   #timer: TimerHandle | undefined;
 
-  /** Creates a node without dynamic volumes and external plugins. `open` also looks for those on the disk. */
+  /** Starts with no dynamic volumes and no external plugins. Use `open` to load them from the disk. */
   constructor(options: NodeVolumesOptions) {
     this.#options = options;
     this.holders = new VolumeHolders(options.stateDirectory);
@@ -171,7 +171,7 @@ export class NodeVolumes {
     return provided.ok ? existing({ ...volume, ...provided.value }) : provided;
   }
 
-  /** The data of a registered volume stays, because somebody else has created it. */
+  /** Deletes the storage of a volume. A volume without a plugin was only registered, so its data stays. */
   async #destroy(volume: HostVolume): Promise<Result<unknown>> {
     if (volume.pluginId === "") return ok(undefined);
     const plugin = this.#plugins.find(volume.pluginId);
@@ -215,8 +215,8 @@ export class NodeVolumes {
 }
 
 /**
- * A volume that is only a folder needs no restoring. If its folder is missing, an empty one must not take its place
- * unnoticed.
+ * Whether a volume is just a folder. Such a volume is never restored, because an empty folder must not silently replace
+ * a missing one.
  */
 function isPlainPath({ pluginId }: HostVolume): boolean {
   return pluginId === "" || pluginId === BUILT_IN;

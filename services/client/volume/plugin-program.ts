@@ -7,7 +7,10 @@ import { identify, sendToGroup } from "#client/process";
 
 const OUTPUT_LENGTH_MAX = 64 * 1024;
 const REASON_LENGTH_MAX = 500;
-/** A plugin may start a daemon, such as a FUSE server, that keeps its pipes open. Its output is read for this long. */
+/**
+ * The time for which output is still read after a plugin has exited. A plugin may start a daemon, such as a FUSE
+ * server, that keeps its pipes open.
+ */
 const DRAIN_MS = 500;
 
 export interface PluginCall {

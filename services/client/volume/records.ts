@@ -30,7 +30,7 @@ export class VolumeRecords {
     return ok(undefined);
   }
 
-  /** The order is the same after a restart, so that the servers do not take it for a change of the node. */
+  /** All volumes, sorted by name, so that the servers do not mistake another order after a restart for a change. */
   get all(): HostVolume[] {
     return [...this.#byName.values()].sort((one, other) => (one.name < other.name ? -1 : 1));
   }
@@ -39,7 +39,10 @@ export class VolumeRecords {
     return this.#byName.get(name);
   }
 
-  /** Waits for the disk, because volumes must survive a power failure, unlike the tasks that other state files describe. */
+  /**
+   * Writes a record and syncs it. Unlike the tasks that other state files describe, volumes must survive a power
+   * failure.
+   */
   async put(volume: HostVolume): Promise<Result<void>> {
     mkdirSync(this.#folder, { recursive: true, mode: 0o700 });
     const written = writeChecked(this.#pathOf(volume), VERSIONS.current, volume);

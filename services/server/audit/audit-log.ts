@@ -2,13 +2,13 @@ import { type AuditEvent, type AuditFilter, DenialBudget, isFilteredOut } from "
 import { type Clock, err, failureOf, type Logger, ok, type Result, type TimerHandle, type Timers } from "#core/base";
 import { ChainFiles, type FileOptions } from "./chain-files.ts";
 
-/** Within ten minutes, this many denials of one address without a valid token get a line in the audit log. */
+/** The maximum number of logged denials per ten minutes for one address without a valid token. */
 const ADDRESS_DENIALS_MAX = 300;
-/** Within ten minutes, this many denials of all callers without a valid token get a line in the audit log. */
+/** The maximum number of logged denials per ten minutes for all callers without a valid token. */
 const ANONYMOUS_DENIALS_MAX = 1000;
-/** Within ten minutes, this many denials of one token get a line in the audit log. */
+/** The maximum number of logged denials per ten minutes for one token. */
 const TOKEN_DENIALS_MAX = 1000;
-/** Within ten minutes, this many denials of all tokens get a line in the audit log. */
+/** The maximum number of logged denials per ten minutes for all tokens together. */
 const KNOWN_DENIALS_MAX = 10_000;
 
 const SYNC_MS = 1000;
@@ -26,6 +26,7 @@ interface AuditPorts {
   readonly logger: Logger;
 }
 
+/** Writes audit events to hash-chained files, applying the configured filters and the budgets for denials. */
 export class AuditLog {
   readonly #options: AuditOptions;
   readonly #ports: AuditPorts;
@@ -56,7 +57,10 @@ export class AuditLog {
     }
   }
 
-  /** Records that an action begins, and returns the sequence number of the line if there is one. After a failure, the action must not run. */
+  /**
+   * Records that an action begins, and returns the sequence number of the line if there is one. If this fails, the
+   * action must not run.
+   */
   announce(event: AuditEvent, isBudgeted: boolean): Result<number | undefined> {
     if (!this.#options.isEnforced || isFilteredOut(event, this.#options.filters)) return ok(undefined);
     // While writes fail, a caller must not get past the refusal by using up its budget.
@@ -67,7 +71,10 @@ export class AuditLog {
     });
   }
 
-  /** Events that anybody can cause are budgeted, because a flood of them would rotate the others away. */
+  /**
+   * Records an event. Events that anybody can cause must be budgeted, because a flood of them would rotate the others
+   * out of the log.
+   */
   record(event: AuditEvent, isBudgeted: boolean): void {
     if (isFilteredOut(event, this.#options.filters)) return;
     if (!isBudgeted || this.#isWithinBudget(event)) this.#write(event);

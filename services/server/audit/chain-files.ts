@@ -19,7 +19,7 @@ import { basename, dirname, join } from "node:path";
 import { CHAIN_START, chainLine, type ChainLink, linkOf, rotatedFiles, rotatedName } from "#core/audit";
 import type { Clock } from "#core/base";
 
-/** The last record of a file is searched in this many bytes, which is far more than a line can have. */
+/** The number of bytes at the end of a file that are searched for its last record. No line is nearly this long. */
 const TAIL_BYTES = 1024 * 1024;
 
 /** A limit of 0 means that there is none. */
@@ -40,7 +40,10 @@ export class ChainFiles {
   readonly #clock: Clock;
   readonly #unsynced = new Set<string>();
   #last = CHAIN_START;
-  /** The clock of the file system may lag, so the time of the file counts only until the first write. */
+  /**
+   * The time of the last write. The file's own timestamp is used only before the first write, because the clock of the
+   * file system may lag.
+   */
   #lastWriteMs: number | undefined;
 
   constructor(options: FileOptions, clock: Clock) {
@@ -108,7 +111,7 @@ export class ChainFiles {
     if (keptFiles > 0) this.#prune(this.#rotated().slice(0, -keptFiles));
   }
 
-  /** The log announces the removal, so that verification can tell it from a removal by somebody else. */
+  /** Removes old files. The removal is logged first, so that verification can tell it from tampering. */
   #prune(files: readonly { readonly path: string }[]): void {
     const newest = files.at(-1);
     if (newest === undefined) return;
@@ -125,7 +128,7 @@ export class ChainFiles {
   }
 }
 
-/** A full disk may take a part of a line, which would spoil the next one. */
+/** Appends a line completely or not at all. On a full disk, a partial line would corrupt the next one. */
 function appendWhole(file: number, line: string): void {
   const { size } = fstatSync(file);
   try {

@@ -1,6 +1,8 @@
 import { CallerQuota } from "#core/api";
 
-/** Limits for the long lists that are being made or sent, in characters: of one caller, and of all callers together. */
+/**
+ * The maximum characters in the long lists that are being built or sent, for one caller and for all callers together.
+ */
 const CALLER_LENGTH_MAX = 256 * 1024 * 1024;
 const TOTAL_LENGTH_MAX = 512 * 1024 * 1024;
 
@@ -8,7 +10,10 @@ export function listLengthQuota(): CallerQuota {
   return new CallerQuota(CALLER_LENGTH_MAX, TOTAL_LENGTH_MAX);
 }
 
-/** The part of the shared memory for lists that one answer uses. It is given back when the answer was sent or given up. */
+/**
+ * The part of the shared memory for lists that one answer uses. It is released when the answer has been sent or
+ * abandoned.
+ */
 export class AnswerMemory {
   readonly #quota: CallerQuota;
   readonly #caller: string;
@@ -20,7 +25,7 @@ export class AnswerMemory {
     this.#caller = caller;
   }
 
-  /** Returns false if there is no room for so many more characters, or if the caller has hung up. */
+  /** Returns false if there is no room for this many more characters, or if the caller has hung up. */
   take(length: number): boolean {
     if (this.#isClosed || !this.#quota.take(this.#caller, length)) return false;
     this.#length += length;

@@ -13,11 +13,14 @@ import {
 import { type AnswerFrame, COMMAND_INPUTS_MAX, commandChannels, type CommandInput, type NodeAnswer } from "#core/rpc";
 import { parseJson } from "#core/wire";
 
-/** Pings also reveal a caller that has disappeared while its messages are not being read. */
+/** The interval between pings. They also reveal a caller that has disappeared while its messages are not being read. */
 const PING_MS = 3000;
 /** A caller that sends nothing during this many pings, not even a pong, counts as gone. */
 const SILENT_PINGS_MAX = 20;
-/** Callers send the size of their terminal at once. A command that starts before it arrives would see a wrong size. */
+/**
+ * The maximum wait for the size of the terminal, which callers send at once. A command that starts earlier would see a
+ * wrong size.
+ */
 const SIZE_WAIT_MS = 1000;
 const DEFAULT_SIZE = { rows: 24, columns: 80 };
 const SIDE_MAX = 0xffff;
@@ -145,7 +148,10 @@ export class CommandSocket {
   }
 }
 
-/** The reason of a close frame is too short for most errors, so a message that other clients ignore comes first. */
+/**
+ * Closes a WebSocket with an error. The reason of a close frame is too short for most errors, so the full error is
+ * first sent in a message, which other clients ignore.
+ */
 export function closeWithFailure(socket: WebSocket, { code, message, hint }: Failure): void {
   const reason = Buffer.alloc(REASON_BYTES_MAX);
   socket.send(JSON.stringify({ error: { message, hint } }));

@@ -8,7 +8,7 @@ import type { ApiRequest } from "./request.ts";
 
 /** Names the node of the agent that the caller has asked, which some endpoints use by default. It is empty without one. */
 export const AGENT_NODE_HEADER = "x-drover-agent-node";
-/** The number of times that a read is sent to a leader. */
+/** The maximum number of times that a read is sent to a leader. */
 const READ_ATTEMPTS_MAX = 3;
 
 const OUTCOME_UNKNOWN = err("no_leader", "the leader did not answer; the request may or may not take effect", {
@@ -31,7 +31,10 @@ export function needsLeader({ endpoint, options }: ApiRequest): boolean {
   return kind === "write" || kind === "websocket" || !options.allowStale;
 }
 
-/** Lets the leader answer a request. Resolves with "here" if that is this server, or as soon as its answer is being copied. */
+/**
+ * Forwards a request to the leader. Resolves with "here" if this server is the leader, and otherwise as soon as the
+ * leader's answer begins.
+ */
 export async function bringToLeader(
   request: ApiRequest,
   exchange: Exchange,

@@ -3,7 +3,7 @@ import type { AnswerMemory } from "./answer-memory.ts";
 
 /** The time for which a list is encoded before other requests get their turn. */
 const SLICE_MS = 10;
-/** The longest list in one answer. */
+/** The maximum length of a list in one answer, in characters. */
 const LENGTH_MAX = 256 * 1024 * 1024;
 
 /** The items of a list, each of them as JSON. */
@@ -16,7 +16,7 @@ export interface EncodedList {
 export interface ListOptions<R> {
   readonly encode: (row: R) => string;
   readonly yieldQueue: YieldQueue;
-  /** Holds the encoded items until the answer was sent. */
+  /** Holds the encoded items until the answer has been sent. */
   readonly memory: AnswerMemory;
   /** Says whether a row belongs to the list. By default all do. */
   readonly isShown?: (row: R) => Result<boolean>;

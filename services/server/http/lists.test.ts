@@ -207,7 +207,7 @@ test("a filter may use fields that the list does not show", async () => {
   expect(answer.status).toBe(400);
 });
 
-test("the statuses of jobs have pages although all jobs changed at once", async () => {
+test("the statuses of jobs are paginated even if all jobs changed at once", async () => {
   const names = ["a.1", "b", "c", "d"];
   const put = (job: Job): void => {
     store.begin(store.lastIndex + 1);
@@ -256,7 +256,7 @@ test("an empty list can be indented", async () => {
   expect(await answer.text()).toBe("[]\n");
 });
 
-test("the instances of a service have pages, also if an allocation offers several", async () => {
+test("the instances of a service are paginated, even if an allocation offers several", async () => {
   const slots = store.allocations.ofJob("default", "other").slice(0, 4);
   const ports = [80, 81].map((port) => ({
     key: `group-web-shop-${port}`,

@@ -41,7 +41,7 @@ export function fromToken<T>(rows: readonly T[], tokenOf: (row: T) => string, { 
   return ordered.filter((row) => compareTokens(tokenOf(row), nextToken) * (reverse ? -1 : 1) >= 0);
 }
 
-/** Compares tokens by the index at their beginning, or as texts if they have none. */
+/** Compares tokens by the index at their beginning, or as strings if they have none. */
 function compareTokens(left: string, right: string): number {
   const [a, b] = [/^(\d+)\./.exec(left), /^(\d+)\./.exec(right)];
   const difference = a && b ? Number(a[1]) - Number(b[1]) : 0;
@@ -90,7 +90,7 @@ export function byCreation<T extends Created>(rows: readonly T[]): T[] {
   return rows.toSorted((left, right) => left.createIndex - right.createIndex || (left.id < right.id ? -1 : 1));
 }
 
-/** Refuses texts that are not the beginning of a UUID, with the same error texts as Nomad. */
+/** Refuses a string that is not the beginning of a UUID, with the same error messages as Nomad. */
 export function checkIdPrefix(prefix: string, what = ""): Result<string> {
   const lookup = what === "" ? "" : `${what} lookup failed: `;
   const digits = prefix.replaceAll("-", "");

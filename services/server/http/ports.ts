@@ -83,7 +83,7 @@ export interface HttpPorts {
   readonly aclEnabled: boolean;
   readonly allowsDebugging: boolean;
   readonly clock: Clock;
-  /** Is undefined if the configuration turns the event stream off. */
+  /** Undefined if the configuration turns the event stream off. */
   readonly events: EventBroker | undefined;
   readonly search: NonNullable<NonNullable<AgentSettings["server"]>["search"]>;
   readonly namespaceIndexes: NamespaceIndexes;

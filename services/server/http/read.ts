@@ -136,8 +136,8 @@ function tokenHeader(nextToken: string | undefined): Headers {
 }
 
 /**
- * Returns a text whose characters are the bytes of `text` in UTF-8. Node writes each character of a header as one byte,
- * and refuses those that do not fit. Tokens contain the ids of jobs, which may be in any language.
+ * Returns a string whose characters are the bytes of `text` in UTF-8. Node writes each character of a header as one
+ * byte, and refuses those that do not fit. Tokens contain the ids of jobs, which may be in any language.
  */
 function headerBytes(text: string): string {
   return Buffer.from(text, "utf8").toString("latin1");

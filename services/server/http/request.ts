@@ -30,7 +30,7 @@ export interface ApiRequest {
   readonly caller: Caller;
   /** Says whether the answer may reveal anything of a namespace. It is absent if nothing has to be hidden. */
   readonly sees?: (namespace: string) => boolean;
-  /** The id and the secret of the node that asks for its tasks, separated by a colon. */
+  /** The id and the secret of a node that makes the request for its tasks, separated by a colon. */
   readonly nodeCredentials: string | undefined;
   /** A handler may add to what the audit log says about its action. It must add no secret. */
   readonly auditDetails?: Record<string, string>;

@@ -21,10 +21,10 @@ export interface RespondOptions {
 
 /** Longer lists are sent in parts of about this length. */
 const PART_LENGTH = 64 * 1024;
-/** Lists repeat themselves, so the fastest compression already makes them small. */
+/** The gzip level for long lists. They are repetitive, so the fastest level already makes them small. */
 const LONG_LIST_LEVEL = 1;
 
-/** Runs in another thread, because it takes about 1 s for 50 MB. */
+/** Compresses in another thread, because 50 MB take about 1 s. */
 const compressed = promisify<Buffer, Buffer>(gzip);
 
 export async function respond(reply: Reply, options: RespondOptions): Promise<Outgoing> {
@@ -44,7 +44,10 @@ export async function respond(reply: Reply, options: RespondOptions): Promise<Ou
   };
 }
 
-/** Sends a short list as one text. A list may also have 100 MB, which takes too long to join or convert at once. */
+/**
+ * Sends a short list as one string, and a long one in parts, because joining or converting 100 MB at once takes too
+ * long.
+ */
 function respondList(
   items: readonly string[],
   headers: Readonly<Record<string, string>>,

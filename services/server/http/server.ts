@@ -52,7 +52,9 @@ interface Target {
   readonly url: SplitUrl;
 }
 
-/** The target is a field, because a `WeakMap` with an entry for every request slows the garbage collector down. */
+/**
+ * A request that carries its target. A `WeakMap` with an entry for every request would slow down the garbage collector.
+ */
 class RoutedMessage extends IncomingMessage {
   target: Target | undefined;
 }
@@ -268,7 +270,10 @@ export class HttpServer {
     return controller.signal;
   }
 
-  /** Signals are expensive to create, so frequent requests that leave no listener on theirs share one per connection. */
+  /**
+   * Returns one signal per connection. Signals are expensive to create, so frequent requests that add no listeners
+   * share one.
+   */
   #sharedSignalOf(raw: IncomingMessage): AbortSignal {
     const signal = this.#sharedSignals.get(raw.socket) ?? this.#signalOf(raw, raw.socket);
     this.#sharedSignals.set(raw.socket, signal);
@@ -305,7 +310,7 @@ export class HttpServer {
   }
 }
 
-/** Refuses a caller that should not keep its connection either. */
+/** Refuses a request and closes its connection. */
 function unwelcome(reason: Failure): Reply {
   const refusal = failed(reason);
   return { ...refusal, headers: { ...refusal.headers, Connection: "close" } };

@@ -1,7 +1,9 @@
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Duplex } from "node:stream";
 
-/** Exempts single requests from the time limit that Node sets for all. Their handlers must limit pauses themselves. */
+/**
+ * Exempts individual requests from the time limit that Node sets for all. Their handlers must limit pauses themselves.
+ */
 export class SlowUploads {
   readonly #responses = new WeakMap<Duplex, ServerResponse>();
 
@@ -14,7 +16,7 @@ export class SlowUploads {
     });
   }
 
-  /** The exemption ends with the answer, so a caller without permission gains nothing from it. */
+  /** Exempts a request until its response begins, so a caller that is refused gains nothing from it. */
   allow({ socket }: IncomingMessage, response: ServerResponse): void {
     this.#responses.set(socket, response);
   }

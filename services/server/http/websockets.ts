@@ -3,7 +3,7 @@ import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import type { Upgrade } from "./reply.ts";
 
-/** This leaves room for 64 KiB of input in Base64. */
+/** The maximum size of a message. It leaves room for 64 KiB of input in Base64. */
 const MESSAGE_BYTES_MAX = 128 * 1024;
 /** The time that a caller has to read a refusal. */
 const LINGER_MS = 5000;

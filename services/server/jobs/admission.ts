@@ -77,14 +77,20 @@ function unsupported(job: JobDraft, { hasDriver }: KnownNames): string[] {
     .map((missing) => `${missing.field}: ${explainMissing(missing)}`);
 }
 
-/** This is not an error, because only the nodes talk to Vault. */
+/**
+ * Warns if a job uses Vault and the servers have no vault block. This is not an error, because only the nodes talk to
+ * Vault.
+ */
 function vaultWarnings(job: Job, { vaultClusters = [] }: KnownClusters): string[] {
   const usesVault = job.taskGroups?.some(({ tasks }) => tasks?.some(({ vault }) => vault?.cluster === "default"));
   if (!usesVault || vaultClusters.includes("default")) return [];
   return ["The job uses Vault, but the servers have no vault block. It runs only on nodes that have one"];
 }
 
-/** The errors about unknown clusters have Nomad's wording, which does not say what a user of Drover must do. */
+/**
+ * Returns a hint for a job that uses an unknown cluster. The error itself has Nomad's wording, which does not say what
+ * a user of Drover must do.
+ */
 function clusterHint(job: Job, known: KnownClusters): string | undefined {
   const used = (job.taskGroups ?? []).map(usedClusters);
   for (const system of ["consul", "vault"] as const) {

@@ -4,11 +4,11 @@ import { startWorker } from "#server/log";
 
 const START_MS = 10_000;
 /**
- * The time for which an answer may still arrive after the deadline. It helps when this thread was too busy to receive
- * the answer in time.
+ * The time for which an answer may still arrive after the deadline. The main thread may have been too busy to receive
+ * it in time.
  */
 const GRACE_MS = 25;
-/** The thread ends after it has been idle for this long, which frees its memory. */
+/** The thread is terminated after it has been idle for this long, which frees its memory. */
 const IDLE_MS = 30_000;
 
 /** The time and memory that one request may take, and the number of requests that may wait. */
@@ -23,7 +23,7 @@ export interface ThreadLimits {
 export interface ThreadWork<Answer> {
   /** The built module that the thread runs. It posts "ready", and then an answer to each request. */
   readonly entry: string;
-  /** The rest of the error text "32 …" for too many waiting requests, such as "job files are waiting to be parsed". */
+  /** The error message for a full queue, without the leading count, such as "job files are waiting to be parsed". */
   readonly waiting: string;
   /** The error text for a thread that fails. */
   readonly broken: string;
@@ -127,7 +127,7 @@ export class BoundedThread<Request, Answer> {
     this.#end(outcome);
   }
 
-  /** Answers the current request and gives up its thread. */
+  /** Answers the current request and terminates its thread. */
   #end(outcome: Result<Answer>): void {
     this.#drop();
     this.#finish(outcome);

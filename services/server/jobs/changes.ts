@@ -1,4 +1,4 @@
-/** Describes to admission policies what a request would make of a stored job. */
+/** Builds the job that a request would produce, so that admission policies can check it. */
 import type { JobChange } from "#core/admission";
 import { dispatchedFields, withCount, withPreserved } from "#core/fsm";
 import type { Job } from "#core/model";
@@ -18,7 +18,7 @@ export function scalingChange(previous: Job | undefined, { group, count }: Scali
   return { operation: "scale", job: withCount(previous, group, count), previous };
 }
 
-/** The id of the child is not chosen yet, so the rules see the id of its parent. */
+/** Describes a dispatch. The id of the child is not chosen yet, so the rules see the id of its parent. */
 export function dispatchChange(previous: Job | undefined, request: Dispatch): JobChange | undefined {
   if (previous === undefined) return undefined;
   return {

@@ -12,7 +12,7 @@ function version(number: number, keys: number): Job {
   });
 }
 
-test("large versions are compared without holding up the server", async () => {
+test("large versions are compared without blocking the server", async () => {
   const comparer = new JobComparer(realTimers);
   const [first, second, third] = [version(0, 20_000), version(1, 20_000), version(2, 20_000)];
   const pairs = [

@@ -26,7 +26,7 @@ const work: ThreadWork<Result<string>> = {
     ),
 };
 
-/** Compares versions of jobs. Large ones are compared in a separate thread, so that the server can go on. */
+/** Compares versions of jobs. Large ones are compared in a separate thread, so that the server stays responsive. */
 export class JobComparer {
   readonly #thread: BoundedThread<CompareRequest, Result<string>>;
 

@@ -22,7 +22,7 @@ export interface DeploymentUpdated {
   readonly revertedJobVersion: number | null;
 }
 
-/** Lets people act on deployments. */
+/** Carries out the manual actions on deployments, such as promoting or pausing one. */
 export class Deployments {
   readonly #ports: DeploymentsPorts;
 

@@ -6,7 +6,7 @@ const nodes = Array.from({ length: 100 }, (_, at) => sampleNode(at + 1, { status
 const book = regionBook(nodes, [sampleJob()]);
 const question: ExplainRequest = { namespace: "default", jobId: "web", group: "", nodeId: "" };
 
-/** Every look at this clock takes a second, so that each step gets a turn of its own. */
+/** Each reading of this clock advances it by a second, so that each step gets a turn of its own. */
 function slowClock(): { nowMs: () => number; monotonicMs: () => number } {
   let timeMs = 0;
   return { nowMs: () => book.nowMs(), monotonicMs: () => (timeMs += 1000) };

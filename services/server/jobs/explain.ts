@@ -4,7 +4,7 @@ import type { Store } from "#core/store";
 import { explainJob, type ExplainScope } from "#core/why";
 import { inTurns } from "#server/worker";
 
-/** A caller's question why a job does not run. The group and the node may be empty. */
+/** A request to explain why a job does not run. The group and the node may be empty. */
 export interface ExplainRequest {
   readonly namespace: string;
   readonly jobId: string;

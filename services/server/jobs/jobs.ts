@@ -111,6 +111,7 @@ export interface Planned {
   readonly diff: string;
 }
 
+/** The operations on jobs that the API offers, from parsing and planning to registering and stopping. */
 export class Jobs {
   readonly #ports: JobsPorts;
 
@@ -138,7 +139,7 @@ export class Jobs {
     return job ? ok({ job, warnings }) : err("invalid", errorText, { hint });
   }
 
-  /** The result contains the job only if it is valid. */
+  /** Checks a job, in a separate thread if it is large. The result contains the job only if it is valid. */
   async #check(
     sent: unknown,
     context: AdmissionContext,
@@ -156,8 +157,8 @@ export class Jobs {
   }
 
   /**
-   * Replaces what a request says about the origin of a job. Only a launch creates a child. Otherwise, any job could pose as the
-   * child of another, and keep that one from being launched.
+   * Replaces the parent and dispatch fields of a sent job with the stored ones. Only a launch may create a child.
+   * Otherwise, any job could pose as the child of another, and keep that one from being launched.
    */
   #withOrigin(job: Job): Job {
     const known = this.#ports.store().job(job.namespace, job.id);
@@ -237,7 +238,7 @@ export class Jobs {
     return diffs.ok ? ok({ plan, diff: diffs.value.slice(1, -1) }) : diffs;
   }
 
-  /** Explains why a job does not run completely. The caller says how its turns of the event loop are shared. */
+  /** Explains why a job does not run completely. It calls `nextTurn` to yield to other work. */
   explain(
     question: ExplainRequest,
     nextTurn: () => Promise<void>,
@@ -330,7 +331,7 @@ export class Jobs {
     const { job } = registration;
     const refusal =
       this.#refusePriority(registration.evalPriority) ??
-      // A reverted version was checked against the rules that the namespace had at its time.
+      // A reverted version must be checked again, because the rules of the namespace may have changed since.
       refuseForbidden(this.#ports.store().namespaces.get(job.namespace), job) ??
       refuseKindChange(this.#ports.store().job(job.namespace, job.id), job);
     if (refusal) return refusal;
@@ -450,7 +451,10 @@ function driversOf(store: Store): ReadonlySet<string> {
   return names;
 }
 
-/** This is not part of `validateJob`, because Nomad's validation accepts such a job and only its registration fails. */
+/**
+ * Refuses `scaling` in a system job. This is not part of `validateJob`, because Nomad's validation accepts such a job
+ * and only its registration fails.
+ */
 function refuseSystemScaling({ type, taskGroups }: Job): Result<never> | undefined {
   if (type !== "system" || !taskGroups?.some((group) => group.scaling !== null)) return undefined;
   return err("bad_request", "Task groups with job type system do not support scaling blocks");

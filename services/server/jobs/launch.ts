@@ -13,7 +13,7 @@ export interface Launched {
 export interface Dispatch extends Pick<JobDispatch, "namespace" | "jobId" | "payload" | "meta"> {
   readonly priority: number;
   readonly idempotencyToken: string;
-  /** A text that becomes a part of the id of the new job. */
+  /** A string that becomes part of the id of the new job. */
   readonly idPrefix: string;
 }
 

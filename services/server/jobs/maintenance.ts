@@ -3,7 +3,7 @@ import { checkPaused, type SummarizedJob } from "#core/fsm";
 import { newEvaluation } from "#core/model";
 import type { StatePorts } from "./launch.ts";
 
-/** The number of rows that one log entry may change. */
+/** The maximum number of rows that one log entry may change. */
 const ROWS_MAX = 250;
 
 /** Lets operators correct the state of the region. */
@@ -14,7 +14,7 @@ export class Maintenance {
     this.#ports = ports;
   }
 
-  /** Lets the scheduler stop an allocation and place another instead. */
+  /** Lets the scheduler stop an allocation and place a replacement. */
   async stopAllocation(
     id: string,
     options: { readonly noShutdownDelay: boolean; readonly reschedule: boolean },

@@ -41,7 +41,10 @@ function networkModesOf({ networks, tasks }: TaskGroup): string[] {
   return modes.length === 0 || tasks?.some(mayLeaveGroupNetwork) ? [...modes, "host"] : modes;
 }
 
-/** The node interpolates `network_mode`, and it may name another container, so any value may lead to the host's network. */
+/**
+ * Whether a container may use another network than its group's. The node interpolates `network_mode`, and it may name
+ * another container, so any value may lead to the host's network.
+ */
 function mayLeaveGroupNetwork({ driver, config }: Task): boolean {
   const mode = config?.["network_mode"];
   return CONTAINER_DRIVERS.has(driver) && Boolean(mode) && mode !== "none";

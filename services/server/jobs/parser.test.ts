@@ -93,7 +93,7 @@ describe("the text of a job", () => {
     expect(await answerOf(parser, fine)).toBe("the server is stopping");
   });
 
-  test("ends within the limits no matter how hostile it is, and the next one is parsed", async () => {
+  test("is answered within the limits no matter how hostile it is, and the next one is parsed", async () => {
     const parser = parserWith();
     for (const [name, text] of Object.entries(hostileTexts)) {
       expect(await answerOf(parser, fine), name).toBe("job fine");

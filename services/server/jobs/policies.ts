@@ -14,7 +14,7 @@ import type { StatePorts } from "./launch.ts";
 import { namespaceNamed } from "./namespaces.ts";
 import type { PolicyEvaluator } from "./policy-evaluator.ts";
 
-/** This many changes of jobs may wait for admission policies in one namespace. */
+/** The maximum number of job changes that wait for admission policies in one namespace. */
 const NAMESPACE_WAITING_MAX = 128;
 
 /** The caller who wants to change a job. */

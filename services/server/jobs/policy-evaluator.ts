@@ -5,9 +5,9 @@ import { encodedJob } from "#core/rpc";
 import { BoundedThread, type ThreadLimits, type ThreadWork } from "./bounded-thread.ts";
 import type { EncodedChange, PolicyAnswer, PolicyRequest } from "./policy-messages.ts";
 
-/** The admission policies of one level may take this long for one job. */
+/** The time limit for evaluating the admission policies of one level for one job. */
 const EVALUATION_MS_MAX = 5000;
-/** This many namespaces may wait for the evaluation of their admission policies. */
+/** The maximum number of namespaces that wait for the evaluation of their admission policies. */
 const WAITING_MAX = 256;
 
 const limits: ThreadLimits = { timeMs: EVALUATION_MS_MAX, oldHeapMib: 224, youngHeapMib: 32, waiting: WAITING_MAX };
@@ -34,7 +34,10 @@ export class PolicyEvaluator {
     return this.#ask({ kind: "check", policy });
   }
 
-  /** Each level has its own limits, so that a costly advisory policy cannot make a mandatory one fail. */
+  /**
+   * Returns the violations of the policies. Each enforcement level is evaluated under its own limits, so that a costly
+   * advisory policy cannot make a mandatory one fail.
+   */
   async evaluate(
     policies: readonly AdmissionPolicy[],
     { operation, job, previous }: JobChange,

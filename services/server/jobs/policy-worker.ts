@@ -7,7 +7,7 @@ import { type AdmissionPolicy, Job } from "#core/model";
 import { decodeBinary } from "#core/wire";
 import type { EncodedChange, PolicyAnswer, PolicyRequest } from "./policy-messages.ts";
 
-/** This many compiled admission policies are kept. */
+/** The maximum number of compiled admission policies in the cache. */
 const COMPILED_MAX = 200;
 const compiled = new Map<string, readonly AdmissionRule[]>();
 

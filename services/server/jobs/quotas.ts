@@ -9,7 +9,7 @@ import type { StatePorts } from "./launch.ts";
 const NAME = /^[a-zA-Z0-9-]{1,128}$/;
 const DEVICE_NAME = /^[^/]{1,64}(\/[^/]{1,64}){0,2}$/;
 const DESCRIPTION_MAX = 256;
-/** This bounds the regions of a quota, the node pools of a region, and the devices of either. */
+/** The maximum number of regions in a quota, of node pools in a region, and of devices in either. */
 const ENTRIES_MAX = 32;
 
 /** Creates, changes and deletes quotas. */

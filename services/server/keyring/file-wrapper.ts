@@ -61,7 +61,9 @@ export class FileWrapper implements KeyWrapper {
     return stored.ok ? ok(id) : stored;
   }
 
-  /** Makes the file of a key durable. Calls take turns, because several servers may send the same key at once. */
+  /**
+   * Makes the file of a key durable. Calls run one at a time, because several servers may send the same key at once.
+   */
   #store(findOrWrite: () => Promise<Uint8Array>): Promise<Result<Uint8Array>> {
     const stored = this.#lastStore
       .then(async () => {

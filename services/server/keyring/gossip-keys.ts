@@ -17,7 +17,7 @@ export class GossipKeys {
     this.#keys = keys;
   }
 
-  /** The file takes precedence over the configured key, which may have been replaced since. */
+  /** Loads the keys. The file takes precedence over the configured key, which may have been replaced since. */
   static open(path: string, configured: string | undefined): Result<GossipKeys> {
     const isStored = existsSync(path);
     try {

@@ -104,7 +104,7 @@ export class Identities {
     return introductionFault(claims, node, this.#options.region, this.#ports.clock.nowMs());
   }
 
-  /** The row of the node keeps the key from being removed. */
+  /** Signs the identity of a node, and records the key in the node's row, which keeps the key from being removed. */
   async #signNode(node: Node, key: RootKey): Promise<Result<string>> {
     const { store, propose } = this.#ports;
     const token = await this.#signWith(key, nodeToken(store(), node, this.#options.region));
@@ -124,8 +124,8 @@ export class Identities {
   }
 
   /**
-   * A token that never expires is signed with the key of its allocation, so that each allocation keeps only one key alive.
-   * If that key cannot be read, the active one takes its place.
+   * Signs a token that never expires. It uses the key that was active when the allocation was created, so that each
+   * allocation keeps only one key alive. If that key cannot be read, it uses the active one.
    */
   async #signLasting(claims: Claims, createIndex: number, active: RootKey): Promise<Result<string>> {
     const { store, keys } = this.#ports;

@@ -24,7 +24,7 @@ export class KeyMaterial {
     return known ? ok(known) : this.unwrap(key);
   }
 
-  /** Asks the wrapper even if the key is in memory, which shows whether the next agent could read it. */
+  /** Unwraps a key even if it is in memory, which verifies that it could still be read after a restart. */
   unwrap(key: RootKey): Promise<Result<Uint8Array>> {
     // Callers share one request, so that thousands of tasks do not flood a key service after a restart.
     const pending = this.#pending.get(key.keyId) ?? this.#unwrap(key).finally(() => this.#pending.delete(key.keyId));

@@ -17,7 +17,10 @@ export interface KeyPeers {
   answer(service: string, handle: (request: unknown) => Promise<Result<string>>): void;
 }
 
-/** Keeps the files with the wrapping keys on every server. They travel outside the log, which holds what they protect. */
+/**
+ * Replicates the files with the wrapping keys to every server. They are sent outside the log, because the log contains
+ * the root keys that they protect.
+ */
 export class SharedWrapper implements KeyWrapper {
   readonly provider: string;
   readonly #wrapper: KeyWrapper;
@@ -28,7 +31,7 @@ export class SharedWrapper implements KeyWrapper {
   #wanted: ReadonlySet<string> = new Set();
   #retry: TimerHandle | undefined;
 
-  /** Only keys that `wrapper` keeps in `files` are shared. Every server asks a key service by itself. */
+  /** Only keys that `wrapper` keeps in `files` are shared. With a key service, each server calls the service itself. */
   constructor(wrapper: KeyWrapper, files: FileWrapper, peers: KeyPeers, timers: Timers) {
     this.provider = wrapper.provider;
     this.#wrapper = wrapper;
@@ -64,7 +67,10 @@ export class SharedWrapper implements KeyWrapper {
     return this.#files.unwrap(wrapped, context);
   }
 
-  /** Fetches the wrapping keys that these root keys need, while other servers still have them. It replaces earlier calls. */
+  /**
+   * Fetches the wrapping keys that these root keys need, while other servers still have them. Each call supersedes the
+   * previous one.
+   */
   keep(keys: readonly RootKey[]): void {
     const own = keys.filter(({ dataKey }) => this.#files.isCurrent(dataKey));
     this.#wanted = new Set(own.map(({ dataKey }) => dataKey.wrappingKeyId));

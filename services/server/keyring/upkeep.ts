@@ -102,7 +102,7 @@ export class Upkeep {
     }
     if (this.#hasData(keyId)) return ok(undefined);
     const written = await this.#ports.propose({ name: "rootKeyRekeyed", payload: { keyId } });
-    // Only writes that began before the rotation can still bring the old key, so the repetition ends.
+    // Only writes that began before the rotation can still use the old key, so this recursion ends.
     return written.ok && this.#hasData(keyId) ? this.#rekey(keyId) : written;
   }
 
@@ -110,7 +110,7 @@ export class Upkeep {
     return this.users.some((user) => user.usesKey(keyId));
   }
 
-  /** A lasting problem is logged once, and not in every round. */
+  /** Logs the failures that are new since the last round, so that a lasting problem is logged only once. */
   #report(failures: readonly Failure[]): void {
     const hints = new Map(failures.map(({ message, hint }) => [message, hint]));
     for (const [message, hint] of hints)

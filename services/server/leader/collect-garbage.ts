@@ -6,9 +6,12 @@ import type { Store } from "#core/store";
 
 /** The time for which the search works in one turn of the event loop. */
 const SLICE_MS = 5;
-/** The largest number of rows that one log entry removes, because an entry is applied without a pause. */
+/** The maximum number of rows that one log entry removes, because an entry is applied without yielding. */
 const IDS_PER_ENTRY = 250;
-/** Job ids vary in length, so these entries are limited by size. A character has at most three bytes. */
+/**
+ * The maximum characters of the jobs that one log entry removes. Job ids vary in length, so a count would not limit the
+ * size. A character has at most three bytes.
+ */
 const JOB_CHARACTERS_PER_ENTRY = 100_000;
 /** The size of the other fields of a job in an entry. */
 const JOB_CHARACTERS = 100;
@@ -20,7 +23,7 @@ export interface GarbagePorts {
   readonly timers: Timers;
 }
 
-/** Finds rows that are over and old enough, and removes them with log entries of limited size. */
+/** Finds rows that are finished and old enough, and removes them with log entries of limited size. */
 export async function collectGarbage(ports: GarbagePorts, rules: GarbageRules): Promise<Result<unknown>> {
   for (const payload of entriesOf(await search(ports, rules))) {
     const written = await ports.propose({ name: "reap", payload });

@@ -4,8 +4,8 @@ import { Evaluation } from "#core/model";
 import { encodeBinary } from "#core/wire";
 
 /**
- * The most bytes of evaluations in one log entry. Users choose the ids of jobs and the texts of constraints, which
- * evaluations repeat. An entry that is too large is refused, together with the evaluations of other jobs in it.
+ * The maximum size of the evaluations in one log entry. Users choose the ids of jobs and the texts of constraints,
+ * which evaluations repeat. An entry that is too large is refused, together with the evaluations of other jobs in it.
  */
 const EVALUATION_BYTES_MAX = 384 * 1024;
 /** The delay of evaluations that are written before the change that they follow from. */
@@ -17,8 +17,9 @@ export function evaluationParts(evaluations: readonly Evaluation[]): (readonly E
 }
 
 /**
- * Writes a change together with the evaluations that follow from it. Those that do not fit into the same log entry are written
- * before it and wait for a moment, so that a crash in between cannot lose them.
+ * Writes a change together with the evaluations that follow from it. Evaluations that do not fit into the same log
+ * entry are written first, so that a crash in between cannot lose them. They get a short delay, so that they run after
+ * the change.
  */
 export async function proposeWith<T>(
   propose: (command: Command) => Promise<Result<T>>,

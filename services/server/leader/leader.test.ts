@@ -262,7 +262,7 @@ describe("a leader writes only entries that the log accepts", () => {
   });
 });
 
-test("a periodic job is launched at its times, also after the clock was wrong by years", async () => {
+test("a periodic job is launched at its times, even after the clock was wrong by years", async () => {
   const server = await region(0);
   const YEAR_MS = 365 * 24 * 3_600_000;
   server.clock.adjust(11 * YEAR_MS);

@@ -39,7 +39,7 @@ import { evaluationParts, proposeWith } from "./evaluation-writes.ts";
 import { nodeEvaluations } from "./node-evaluations.ts";
 
 const TICK_MS = 250;
-/** If a tick is later than this, the process was suspended or overloaded, and could not hear its nodes. */
+/** If a tick is later than this, the process was suspended or overloaded, and could not receive heartbeats. */
 const PAUSE_MS = 1000;
 /** The pause before the leader tries again to mark a node as down, if that could not be written. */
 const LOSE_AGAIN_MS = 5000;
@@ -73,7 +73,7 @@ export interface LeaderPorts {
   readonly logger: Logger;
 }
 
-/** Rules for a forced collection, which removes everything that is over, no matter how young it is. */
+/** Rules for a forced collection, which removes everything that is finished, regardless of its age. */
 const FORCED: GarbageRules = {
   evaluationAgeMs: 0,
   batchEvaluationAgeMs: 0,
@@ -82,6 +82,7 @@ const FORCED: GarbageRules = {
   deploymentAgeMs: 0,
 };
 
+/** Runs the duties of the leader while this server leads, and does nothing otherwise. */
 export class Leader {
   readonly #ports: LeaderPorts;
   readonly #options: LeaderOptions;
@@ -130,7 +131,7 @@ export class Leader {
     this.#duties?.broker.nack(evaluation.id, token, this.#ports.clock.monotonicMs());
   }
 
-  /** Records a sign of life from a node. Returns the time in milliseconds that it has until the next one. */
+  /** Records a heartbeat from a node. Returns the time in milliseconds that it has until the next one. */
   heard(nodeId: string): number {
     return this.#duties?.heard(nodeId) ?? this.#options.heartbeatMinTtlMs;
   }
@@ -321,7 +322,10 @@ class Duties {
     this.#timer = this.#ports.timers.after(isDone ? TICK_MS : 0, () => this.#tick());
   }
 
-  /** Returns false if more nodes may be overdue. After a change of leader, all silent nodes have the same deadline. */
+  /**
+   * Handles overdue nodes for one slice of time, and returns false if more may be left. After a change of leader, all
+   * silent nodes have the same deadline.
+   */
   #loseSilent(nowMs: number): boolean {
     do {
       const [nodeId] = this.#heartbeats.expire(nowMs, 1);
@@ -350,7 +354,7 @@ class Duties {
     this.#ports.logger.log("warn", "periodic jobs could not be launched yet", { reason: written.failure.message });
   }
 
-  /** Gives all nodes more time, because they may have reported while this process could not listen. */
+  /** Gives all nodes more time, because they may have sent heartbeats while this process was suspended. */
   #excusePause(lateMs: number): void {
     this.#ports.logger.log("warn", "this server was suspended, so its nodes get more time to report", {
       pauseMs: Math.round(lateMs),

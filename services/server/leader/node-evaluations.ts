@@ -3,8 +3,8 @@ import { type Evaluation, newEvaluation } from "#core/model";
 import type { Store } from "#core/store";
 
 /**
- * Says what has happened to a node. When it only comes back, most of its allocations simply continue, and their jobs need no
- * evaluation.
+ * The kind of change to a node. When it has only come back, most of its allocations simply continue, and their jobs
+ * need no evaluation.
  */
 export type NodeChange = "changed" | "returned";
 

@@ -2,8 +2,8 @@ import { err, isUuid, ok, type Result } from "#core/base";
 import { type Node, nodeEligibilities } from "#core/model";
 
 /**
- * These texts become part of evaluations. With a longer one, the evaluation of any job could exceed what a log entry holds,
- * and the job would never be scheduled.
+ * The maximum length of a node's name, datacenter, class and pool. These become part of evaluations. With a longer one,
+ * the evaluation of any job could exceed the size of a log entry, and the job would never be scheduled.
  */
 const NAME_LENGTH_MAX = 512;
 const names = [

@@ -23,7 +23,7 @@ export interface NodeChanged {
   readonly evalIds: readonly string[];
 }
 
-/** Lets people change what the region does with a node. */
+/** Carries out the changes that operators make to nodes: eligibility, evaluation, purging and draining. */
 export class NodeChanges {
   readonly #ports: NodeChangesPorts;
 
@@ -87,7 +87,10 @@ export class NodeChanges {
     return node ? ok(node) : err("invalid", "node not found", { hint: "`drover node status` lists all nodes" });
   }
 
-  /** A node that becomes eligible may run system jobs that it has missed. Their rollouts must not wait for an ineligible one. */
+  /**
+   * Returns the evaluations for a change of eligibility. A node that becomes eligible may run system jobs that it has
+   * missed. If it becomes ineligible, running rollouts of system jobs must stop waiting for it.
+   */
   #evaluationsFor(nodeId: string, eligibility: NodeEligibility): Evaluation[] {
     const store = this.#ports.store();
     const isRollingOut = ({ type, namespace, jobId }: Evaluation): boolean =>

@@ -17,7 +17,10 @@ export class DiskRelay {
     this.#ports = ports;
   }
 
-  /** Throws a `FailureError`. With `not_found` there is no data, and with `conflict` there is none yet. */
+  /**
+   * Streams the data, or lists the allocations whose data is released. Throws a `FailureError`: `not_found` means that
+   * there is no data, and `conflict` that there is none yet.
+   */
   async *answer(request: DiskRequest, signal: AbortSignal): AsyncGenerator<AnswerFrame> {
     orThrow(await this.#ports.identify(request.nodeId, request.secretId));
     if (request.replacementId === "") return yield* this.#released(request.heldIds ?? []);

@@ -10,7 +10,7 @@ import { Pushes, type PushesPorts } from "./pushes.ts";
 import { Reports, type ReportsPorts } from "./reports.ts";
 
 export interface NodesPorts extends ReportsPorts, PushesPorts {
-  /** Records a sign of life from a node. Returns the time in milliseconds that it has until the next one. */
+  /** Records a heartbeat from a node. Returns the time in milliseconds that it has until the next one. */
   readonly heard: (nodeId: string) => number;
   /** Creates evaluations for all jobs that have allocations on the node. */
   readonly nodeEvaluations: (nodeId: string, change?: NodeChange) => Evaluation[];

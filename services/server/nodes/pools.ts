@@ -12,7 +12,7 @@ export interface NodePoolsPorts {
   readonly region: string;
 }
 
-/** Lets people create, change and delete node pools. */
+/** Creates, changes and deletes node pools. */
 export class NodePools {
   readonly #ports: NodePoolsPorts;
 

@@ -8,8 +8,9 @@ type Push = (batch: PushedChanges) => void;
 /** The time that one turn of the event loop may spend on sending changes to nodes. */
 const SLICE_MS = 2;
 /**
- * While the scheduler has a backlog, a node is likely to get more allocations soon, and each message costs several times
- * as much as an allocation in it. The changes therefore wait for a time that grows with the number of waiting nodes.
+ * Changes are batched while at least this many evaluations wait. With such a backlog, a node is likely to get more
+ * allocations soon, and a message costs several times as much as an allocation in it. The changes therefore wait for a
+ * time that grows with the number of waiting nodes.
  */
 const BACKLOG_EVALUATIONS = 32;
 const GATHER_PER_NODE_MS = 1;

@@ -62,7 +62,7 @@ test("a node may report more than fits into one log entry", async () => {
   expect(new Set(written).size).toBe(1000);
 });
 
-test("an allocation with too many details does not hold up the others", async () => {
+test("an allocation with too many details does not block the others", async () => {
   const { reports, written, clock } = start();
   const answer = reports.add("a", [...reportsOf(1, 200_000), { ...reportsOf(1, 10)[0]!, id: "other" }]);
   await clock.pass(50);

@@ -18,8 +18,8 @@ import { proposeWith } from "#server/leader";
 /** Reports that arrive within this time are written to the log together. */
 const GATHER_MS = 50;
 /**
- * The largest number of rows that one log entry changes, because an entry is encoded and applied without a pause. These are the
- * reported allocations and their services.
+ * The maximum number of rows (reported allocations and their services) that one log entry changes, because an entry is
+ * encoded and applied without yielding.
  */
 const ROWS_PER_ENTRY = 250;
 /** Reports beyond this size go to the next log entry. The rest of an entry is for evaluations. */
@@ -108,8 +108,8 @@ export class Reports {
   }
 
   /**
-   * Writes reports together with the evaluations that follow from them. If the evaluations came later, they would be lost if
-   * the server ended in between.
+   * Writes reports together with the evaluations that follow from them. If the evaluations came later, they would be
+   * lost if the server crashed in between.
    */
   #write(nodes: readonly NodeReport[]): Promise<Result<void>> {
     const evaluations = evaluationsAfter(this.#ports.store(), nodes, this.#ports);
@@ -166,7 +166,7 @@ function triggerOf(
   return isLate || hasEnded(clientStatus) ? "reconnect" : undefined;
 }
 
-/** A restored snapshot may want a service to run that was stopped after the snapshot had been saved. */
+/** Whether a restored snapshot wants this service to run. It may have been stopped after the snapshot was saved. */
 function isWantedByRestore({ allocations, restoration }: Store, slot: number): boolean {
   if (allocations.columns.createIndex.get(slot) >= restoration.index) return false;
   const { type } = allocations.jobAt(slot);
@@ -178,8 +178,8 @@ function jobOfReport(store: Store, nodeId: string, allocId: string): Job | undef
   const { allocations, nodes } = store;
   const slot = allocations.slotOf(allocId);
   if (slot === undefined || hasEnded(allocations.clientAt(slot))) return undefined;
-  // The state machine ignores reports about the allocations of other nodes. With such reports, a node could otherwise cause one
-  // evaluation after the other.
+  // The state machine ignores reports about the allocations of other nodes. With such reports, a node could otherwise
+  // cause any number of evaluations.
   if (nodes.idAt(allocations.columns.node.get(slot)) !== nodeId) return undefined;
   const { namespace, id } = allocations.jobAt(slot);
   const current = store.job(namespace, id);

@@ -71,7 +71,7 @@ export class AuthMethods implements KeyUser {
   }
 }
 
-/** Everybody may list the hash, so it covers the secrets only in their encrypted form. */
+/** Hashes a method. Everybody may list the hash, so it covers the secrets only in their encrypted form. */
 function hashOf(method: StoredAuthMethod): Uint8Array {
   const { name, type, tokenLocality, tokenNameFormat, maxTokenTtl, config, encrypted } = method;
   return contentHash(name, type, tokenLocality, tokenNameFormat, maxTokenTtl, method.default, config, encrypted);

@@ -20,7 +20,10 @@ export async function clientAuth(method: StoredAuthMethod, ports: SignInPorts): 
   };
 }
 
-/** The body is preferred, because providers disagree about how the Basic header is escaped. */
+/**
+ * Sends the client secret in the body if the provider accepts that, because providers disagree about how the Basic
+ * header is escaped.
+ */
 function withSecret(secret: string): openid.ClientAuth {
   if (secret === "") return openid.None();
   return (server, ...request) => {

@@ -34,7 +34,10 @@ export async function checkKeyMaterial(config: AuthMethodConfig): Promise<Result
   return ok(config);
 }
 
-/** Files are read for each sign-in, so that they can be replaced without an update of the method. */
+/**
+ * Loads the key that signs client assertions. Files are read for each sign-in, so that they can be replaced without an
+ * update of the method.
+ */
 export async function loadAssertionKey(source: ClientAssertionKey): Promise<AssertionKey> {
   const key = createPrivateKey(source.pemKey.reveal("authenticate") || (await readPem(source.pemKeyFile)));
   if (key.asymmetricKeyType !== "rsa" || (key.asymmetricKeyDetails?.modulusLength ?? 0) < 2048)
@@ -58,7 +61,9 @@ function parseCertificate(pem: string): X509Certificate {
   return new X509Certificate(publicPem(pem));
 }
 
-/** Node would accept a private key here, which would then be stored and shown in clear text. */
+/**
+ * Throws if the PEM contains a private key. Node would accept it, and it would then be stored and shown in clear text.
+ */
 function publicPem(pem: string): string {
   if (pem.includes("PRIVATE KEY")) throw new Error("a public field contains a private key");
   return pem;

@@ -19,8 +19,8 @@ interface FetchOptions {
 export type ProviderFetch = (url: string, options: FetchOptions) => Promise<Response>;
 
 /**
- * Returns the transport for the provider at `configured`. Node's own fetch cannot trust a private CA or limit an answer.
- * A provider names further addresses itself, so each of them is checked, and redirects are not followed.
+ * Returns the transport for the provider at `configured`. Node's own fetch cannot trust a private CA or limit the size
+ * of an answer. A provider names further addresses itself, so each of them is checked, and redirects are not followed.
  */
 export function providerFetch(configured: URL, caPems: readonly string[]): ProviderFetch {
   return async (address, options) => {

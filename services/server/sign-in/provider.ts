@@ -15,7 +15,9 @@ import { claimsFault, signingAlgorithms, type UserClaims } from "#core/sign-in";
 import { type ProviderFetch, providerFetch } from "./provider-fetch.ts";
 
 const DISCOVERY_CACHE_MS = 600_000;
-/** Callers without a token cannot make the server ask a provider for its keys or metadata more often than this. */
+/**
+ * The minimum time between two requests for a provider's keys or metadata, which callers without a token can trigger.
+ */
 const REFETCH_MS = 5000;
 const CANDIDATE_KEYS_MAX = 32;
 
@@ -25,7 +27,7 @@ interface Remote {
   readonly metadata?: openid.ServerMetadata;
 }
 
-/** The identity provider of one version of an auth method, with its cached keys. Its methods throw what goes wrong. */
+/** The identity provider of one version of an auth method, with its cached keys. Its methods throw on failure. */
 export class Provider {
   readonly #config: AuthMethodConfig;
   readonly #clock: Clock;
@@ -93,7 +95,7 @@ export class Provider {
     };
   }
 
-  /** Several keys fit a token that has no key id. */
+  /** Returns the keys that may have signed a token. There can be several if it has no key id. */
   async #candidates({ keys }: Remote, token: string): Promise<CryptoKey[]> {
     const header = decodeProtectedHeader(token);
     try {
@@ -123,7 +125,7 @@ function unusable(error: unknown): FailureError {
   );
 }
 
-/** openid-client wraps errors in ones with vague messages. */
+/** Unwraps an error of openid-client, whose own messages are vague. */
 export function rootCause(error: unknown): unknown {
   return error instanceof openid.ClientError && error.cause instanceof Error ? error.cause : error;
 }

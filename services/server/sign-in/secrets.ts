@@ -2,7 +2,7 @@ import { err, ok, type Result, Secret, utf8Decode, utf8Encode } from "#core/base
 import type { AuthMethod, AuthMethodConfig, StoredAuthMethod } from "#core/model";
 import type { Cipher } from "#server/keyring";
 
-/** The state and the API have this text in the place of a secret. */
+/** The state and the API show this string in place of a secret. */
 const PLACEHOLDER = "redacted";
 
 /** A method whose configuration contains its secrets in clear text. */

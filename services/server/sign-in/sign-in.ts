@@ -18,12 +18,13 @@ import type { Protocols } from "./protocols.ts";
 const REQUESTS_AT_ONCE = 256;
 const ADDRESS_REQUESTS_AT_ONCE = 64;
 const ADDRESS_REQUESTS_PER_MINUTE_MAX = 600;
-/** A single user must not be able to fill the table of tokens. */
+/** The maximum number of tokens that one user gets per hour, so that nobody can fill the table of tokens. */
 const SUBJECT_TOKENS_PER_HOUR_MAX = 1000;
 /** Nomad's API has this text for an OIDC request to a JWT method. */
 const NO_OIDC_CLIENT =
   "failed to generate OIDC provider: NewConfig: invalid provider config: Config.Validate: client ID is empty: invalid parameter";
 
+/** Exchanges JWTs and OIDC sign-ins for ACL tokens, with rate limits for each address and user. */
 export class SignIn {
   readonly methods: AuthMethods;
   readonly #ports: SignInPorts;

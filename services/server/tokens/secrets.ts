@@ -7,8 +7,8 @@ import { firstBatch } from "./batch.ts";
 import type { TokenPorts } from "./ports.ts";
 
 /**
- * Secrets are random UUIDs, so they need neither a salt nor a slow hash. Because only hashes are compared, the duration
- * of a lookup does not tell how much of a guess was right.
+ * Hashes the secret of a token. Secrets are random UUIDs, so they need neither a salt nor a slow hash. Because only
+ * hashes are compared, the duration of a lookup does not reveal how much of a guess was right.
  */
 export function hashSecret(secret: string): string {
   return createHash("sha256").update(secret).digest("base64");

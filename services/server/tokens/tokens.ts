@@ -20,6 +20,7 @@ import { decryptSecret, encryptSecret, hashSecret, reencryptSecrets } from "./se
 
 const ONE_TIME_TTL_MS = 600_000;
 
+/** Creates, updates and deletes ACL tokens and one-time tokens. */
 export class Tokens implements KeyUser {
   readonly collector: Collector;
   readonly policies: Policies;
@@ -89,7 +90,10 @@ export class Tokens implements KeyUser {
     });
   }
 
-  /** A token whose root key is lost still works and must stay manageable, so it is shown with an empty secret. */
+  /**
+   * Returns a token with its secret. A token whose root key is lost still works and must stay manageable, so it is
+   * shown with an empty secret.
+   */
   async show(token: StoredAclToken): Promise<AclToken> {
     const secret = await decryptSecret(this.#ports.cipher, token);
     return shownToken(token, secret.ok ? secret.value : "", this.#ports.store());
@@ -105,7 +109,7 @@ export class Tokens implements KeyUser {
     return ok({ oneTimeSecretId: new Secret(secret), accessorId, expiresAtMs, createIndex: index, modifyIndex: index });
   }
 
-  /** The log decides which of several simultaneous exchanges gets the token. */
+  /** Exchanges a one-time token for its ACL token. Among simultaneous exchanges, the first one in the log wins. */
   async exchange(oneTimeSecret: string): Promise<Result<{ readonly token: AclToken; readonly index: number }>> {
     const { store, propose, clock, cipher } = this.#ports;
     const secretHash = hashSecret(oneTimeSecret);

@@ -7,7 +7,9 @@ import type { VariablePorts } from "./ports.ts";
 const REENCRYPTED_AT_ONCE = 128;
 const REENCRYPTED_BYTES = 256 * 1024;
 
-/** The cipher authenticates this text, so items that were copied to another path cannot be decrypted there. */
+/**
+ * Returns the associated data for the cipher, so that items that were copied to another path cannot be decrypted there.
+ */
 function contextOf({ namespace, path }: Variable | StoredVariable): string {
   return `variable ${path}@${namespace}`;
 }
@@ -23,7 +25,7 @@ export async function decryptVariable(cipher: Cipher, stored: StoredVariable): P
   if (clear.ok)
     return ok({ ...shownVariable(stored), items: JSON.parse(utf8Decode(clear.value)) as Variable["items"] });
   const { code, message, hint } = clear.failure;
-  // With status 404, templates would take the variable for deleted.
+  // With status 404, templates would assume that the variable was deleted.
   return err(code === "not_found" ? "corrupt" : code, `${contextOf(stored)} cannot be decrypted: ${message}`, { hint });
 }
 

@@ -8,7 +8,7 @@ const RETRY_MS = 1_000;
 
 interface Countdown {
   timer: TimerHandle;
-  /** The end has been proposed, so a renewal comes too late although the state does not show that yet. */
+  /** True once the end has been proposed. A renewal is then too late, although the state does not show that yet. */
   isOver: boolean;
 }
 
@@ -70,7 +70,10 @@ export class LockTimers {
     this.#countdowns.set(key, countdown);
   }
 
-  /** The check index makes this entry fail if a write of the holder, which also renews the lock, precedes it in the log. */
+  /**
+   * Expires a lock, or releases it after its delay. The check index makes this fail if a write of the holder, which
+   * also renews the lock, precedes it in the log.
+   */
   async #end(variable: StoredVariable, lock: StoredLock, countdown: Countdown): Promise<void> {
     const { namespace, path, modifyIndex: checkIndex } = variable;
     countdown.isOver = true;

@@ -65,7 +65,7 @@ class Server {
     return orThrow(await this.variables.decrypt(this.stored(path))).items;
   }
 
-  /** Returns the id of the lock, or the empty text if it is not free. */
+  /** Returns the id of the lock, or an empty string if it is not free. */
   async acquire(): Promise<string> {
     const { kind, variable } = orThrow(
       await this.variables.acquire(sent({ items: null, lock: { id: "", ttl: "60s", lockDelay: 20e9 } })),

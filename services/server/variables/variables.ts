@@ -11,6 +11,7 @@ export interface VariableWrite extends VariableDecision {
   readonly index: number;
 }
 
+/** Reads and writes variables and their locks. Items are encrypted before they enter the log. */
 export class Variables implements KeyUser {
   readonly locks: LockTimers;
   readonly #ports: VariablePorts;

@@ -30,7 +30,10 @@ export function admitVolume(store: Store, sent: HostVolume, origin: Origin): Res
   return err("invalid", `validating volume ${JSON.stringify(volume.name)} against state failed: ${fault}`);
 }
 
-/** Only a registration may choose the path, because that gives jobs access to any file of the node. */
+/**
+ * Merges the sent fields with the stored volume or the defaults. Only a registration may choose the path, because that
+ * gives jobs access to any file of the node.
+ */
 function completed(sent: HostVolume, known: HostVolume | undefined, origin: Origin): HostVolume {
   const before = known ?? empty(HostVolume, { state: "pending", requestedCapabilities: DEFAULT_CAPABILITIES });
   return {

@@ -49,8 +49,8 @@ interface Made extends Written {
 }
 
 /**
- * Manages the dynamic host volumes. The intent to create or delete one is in the log before its node hears of it. If either
- * side fails in between, the leader asks the node again, so that no data is left of which the region knows nothing.
+ * Manages the dynamic host volumes. The intent to create or delete one is in the log before its node is asked. If
+ * either side fails in between, the leader asks the node again, so that no untracked data is left behind.
  */
 export class HostVolumes {
   readonly #ports: HostVolumesPorts;
@@ -169,7 +169,10 @@ export class HostVolumes {
     return written.ok ? ok({ volume, index: written.value.index }) : written;
   }
 
-  /** A system job skips the nodes that lack its volumes, so it has no blocked evaluation that a new volume could wake. */
+  /**
+   * Creates evaluations for the system jobs that use a volume. A system job skips the nodes that lack its volumes, so
+   * it has no blocked evaluation that a new volume could wake.
+   */
   #systemEvaluations({ namespace, name, nodeId }: HostVolume): Evaluation[] {
     const { store, clock, random } = this.#ports;
     return store()

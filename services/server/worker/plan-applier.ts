@@ -90,8 +90,8 @@ export class PlanApplier {
   }
 
   /**
-   * Writes the entries one after the other. If a placement comes too late, the finished evaluation is therefore not
-   * written. Returns the number of placements that came too late.
+   * Writes the entries one after the other, and returns the number of placements that were refused when they were
+   * applied. The last entry carries the finished evaluations, unless an earlier one had such a refusal.
    */
   async #write(
     plan: PlanInFlight,

@@ -27,7 +27,7 @@ export interface WorkerPorts {
   readonly nack: (delivery: Delivery) => void;
   readonly inFlight: () => UsageChanges;
   readonly submit: (plan: SubmittedPlan) => Promise<Result<PlanOutcome>>;
-  /** All workers of a server share these. */
+  /** All workers of a server share this lock. */
   readonly schedulingLock: SchedulingLock;
   /** Resolves in the next turn of the event loop, so that other work can be done in between. */
   readonly nextTurn: () => Promise<void>;
@@ -83,7 +83,7 @@ export class Worker {
     // A decision contains slots, which must stay valid until the last entry of the plan is encoded.
     const held = this.#ports.store().hold();
     try {
-      // A node may gain room after the scheduler has looked at it, so the index is read before.
+      // The index is read before scheduling, because a node may gain room after the scheduler has looked at it.
       const snapshotIndex = this.#ports.store().lastIndex;
       await this.#ports.nextTurn();
       const { decision, verdict } = await inTurns(this.#plan(evaluation), this.#ports);
@@ -116,8 +116,8 @@ export class Worker {
   }
 
   /**
-   * Returns the completed evaluation. If some allocations found no room, also returns a blocked evaluation that waits
-   * for it. If some are replaced later, also returns the evaluations that will do that.
+   * Returns the completed evaluation, a blocked evaluation if some allocations found no room, and follow-up evaluations
+   * for allocations that are replaced later.
    */
   #finished(evaluation: Evaluation, decision: Decision, snapshotIndex: number): Evaluation[] {
     const { random, clock } = this.#ports;

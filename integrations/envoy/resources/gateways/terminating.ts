@@ -20,8 +20,8 @@ const NOWHERE = "nowhere";
 const CONNECT_MS = 5_000;
 
 /**
- * Returns all resources of a terminating gateway. It acts as each service's sidecar would: it shows the service's own
- * certificate and enforces the service's intentions.
+ * Returns all resources of a terminating gateway. It acts as each service's sidecar would: it presents the service's
+ * own certificate and enforces the service's intentions.
  */
 export function terminatingResources(snapshot: TerminatingSnapshot): Resource[] {
   const nowhere: ClusterJson = {

@@ -88,10 +88,10 @@ export interface Driver {
   release(runId: string): Promise<void>;
   /** Waits for releases that are under way, because no later agent will finish them. */
   settle?(): Promise<void>;
-  /** Ends and forgets every run that is not in `claimed`. The previous agent may have died before it could do that. */
+  /** Kills and forgets every run that is not in `claimed`. The previous agent may have died before it could do that. */
   forgetOthers(claimed: ReadonlySet<string>): Promise<void>;
   usage(runId: string): Promise<Result<TaskUsage>>;
-  /** Runs a command inside a task, until it ends or `signal` aborts. A driver without this cannot run commands. */
+  /** Runs a command inside a task, until it exits or `signal` aborts. A driver without this cannot run commands. */
   exec?(runId: string, request: ExecRequest, signal: AbortSignal): Promise<Result<ExecSession>>;
   /** The address for `address_mode = "driver"`, once the run has been started or recovered. */
   address?(runId: string): TaskAddress | undefined;

@@ -26,7 +26,7 @@ export interface TaskPort {
 /** The network namespace that the tasks of a group share. */
 export interface GroupNetwork {
   readonly namespacePath: string;
-  /** It is empty if the job sets none. */
+  /** The host name is empty if the job sets none. */
   readonly hostname: string;
   /** The file of the node that the task sees as /etc/hosts. */
   readonly hostsFile: string | undefined;
@@ -68,7 +68,7 @@ export interface LaunchRequest {
   };
   readonly mounts: readonly TaskMount[];
   readonly ports: readonly TaskPort[];
-  /** It is undefined if the group uses the network of the node. */
+  /** The group's own network, or undefined if the group uses the network of the node. */
   readonly network: GroupNetwork | undefined;
   /** The task's /etc/resolv.conf, if the group uses the network of the node and has a `dns` block. */
   readonly resolvFile: string | undefined;

@@ -16,7 +16,7 @@ const MANIFEST = "manifest.json";
 const MANIFEST_BYTES_MAX = 1024 * 1024;
 const ENTRIES_MAX = 10_000;
 const NAME_LENGTH_MAX = 512;
-/** The compressions that the daemons accept, by the first two bytes of a file. */
+/** The compression formats that the daemons accept, by the first two bytes of a file. */
 const COMPRESSIONS = new Map([
   ["1f8b", "gz"],
   ["425a", "bz2"],

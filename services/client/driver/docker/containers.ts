@@ -27,7 +27,7 @@ import { finishStart, isUnanswered, isUnstarted, startOnce } from "./start.ts";
 const TIDY_EVERY_MS = 2_000;
 const NAME_RETRY_MS = 200;
 const PAUSE_ATTEMPTS = 5;
-/** Trying again cannot help if the program or the user does not exist, or the group's pause container has ended. */
+/** Matches start errors that a retry cannot fix: a missing program or user, or a pause container that has exited. */
 const FINAL =
   /executable file .*not found|unable to find user|exec: .*(?:no such file|permission denied)|cannot join network/i;
 
@@ -84,7 +84,8 @@ export class Containers {
     if (record === undefined) return err("not_found", "the task has no container");
     const seen = await this.#findStarted(record);
     if (!seen.ok) {
-      // The node must not wait for a stopped daemon if it can see for itself what has become of the task.
+      // Do not wait for a stopped daemon if the task's fate is known: the machine has rebooted, or its process still
+      // runs.
       const isKnown = record.boot !== bootId() || (record.process !== undefined && isSame(record.process));
       if (!isKnown) return seen;
       void this.#watch(runId, record, watcher, undefined);
@@ -99,7 +100,10 @@ export class Containers {
     return ok({ pid: state.Pid });
   }
 
-  /** The daemon may still be carrying out the last agent's start. A new container would then run the task twice. */
+  /**
+   * Inspects a container, after completing a start that the previous agent may have requested. The daemon may still be
+   * carrying out that start, and a new container would then run the task twice.
+   */
   async #findStarted({ containerId, boot, process }: RunRecord): Promise<Result<Docker.ContainerInspectInfo>> {
     const seen = await this.#daemon.inspect(containerId);
     if (!seen.ok || process !== undefined || boot !== bootId() || !isUnstarted(seen.value)) return seen;
@@ -207,7 +211,10 @@ export class Containers {
     return ok({ pid: seen.value.State.Pid });
   }
 
-  /** A container with the same name belongs to an earlier run of the same task, or to a start that was interrupted. */
+  /**
+   * Creates a container. An existing one with the same name is removed, because it is left over from an earlier run of
+   * the same task or from an interrupted start.
+   */
   async #create(
     name: string,
     body: Docker.ContainerCreateOptions,
@@ -247,7 +254,7 @@ export class Containers {
     return removed ?? ok(undefined);
   }
 
-  /** A container that may still exist is dangling from now on, and is removed as soon as the daemon answers. */
+  /** Forgets a run or network. If its container may still exist, it is now dangling and the next sweep starts early. */
   #forget(kind: "run" | "network", holder: string, isRemoved: boolean): void {
     this.#records.remove(kind, holder);
     this.#holders.delete(holder);

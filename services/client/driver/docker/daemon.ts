@@ -4,7 +4,7 @@ import { err, type FailureCode, ok, type Result, type Timers } from "#core/base"
 import { sleep } from "#client/waiting";
 import { connectionTo, type Endpoint } from "./endpoint.ts";
 
-/** A daemon under load can need minutes to create a container from a large image. */
+/** The time limit for a request. A busy daemon can need minutes to create a container from a large image. */
 const ANSWER_MS = 300_000;
 const PING_EVERY_MS = 1_000;
 const PINGS_MAX = 300;
@@ -28,7 +28,10 @@ export class Daemon {
     this.#timers = timers;
   }
 
-  /** `what` continues "failed to …". Fails with `unavailable` if the daemon does not answer. */
+  /**
+   * Sends a request. `what` completes the error message "failed to …". Fails with `unavailable` if the daemon does not
+   * answer.
+   */
   call<T>(what: string, request: (api: Docker, abortSignal: AbortSignal) => Promise<T>): Promise<Result<T>> {
     return new Promise((resolve) => {
       const abort = new AbortController();
@@ -47,7 +50,10 @@ export class Daemon {
     return this.call("inspect the container", (api, abortSignal) => api.getContainer(id).inspect({ abortSignal }));
   }
 
-  /** By default, dockerode would repeat the whole body in the URL, where the secrets of a task could be logged. */
+  /**
+   * Creates a container. Query and body are passed separately, because dockerode would otherwise repeat the whole body
+   * in the URL, where the secrets of a task could be logged.
+   */
   async create(name: string, body: Docker.ContainerCreateOptions): Promise<Result<string>> {
     const parts = { _query: { name }, _body: body };
     const created = await this.call("create the container", (api, abortSignal) =>
@@ -72,7 +78,7 @@ export class Daemon {
     return this.call(`send ${signal}`, (api, abortSignal) => api.getContainer(id).kill({ signal, abortSignal }));
   }
 
-  /** Removes a container and its anonymous volumes, even if it runs. It may be gone already. */
+  /** Removes a container and its anonymous volumes, even if it is running. A missing container is not an error. */
   async remove(id: string): Promise<Result<void>> {
     const removed = await this.call("remove the container", (api) =>
       api.getContainer(id).remove({ force: true, v: true }),
@@ -93,8 +99,8 @@ export class Daemon {
   }
 
   /**
-   * Waits until the daemon answers again after a connection has broken, and returns false if it stays away. The first pause
-   * gives a request that is still under way the time to take effect.
+   * Waits until the daemon answers again after a connection has broken, and returns false if it stays down. The first
+   * pause gives a request that is still in flight time to take effect.
    */
   async comesBack(signal: AbortSignal): Promise<boolean> {
     for (let pings = 0; pings < PINGS_MAX; pings++) {

@@ -34,7 +34,10 @@ export async function removeDangling(
   return listed.ok;
 }
 
-/** Stops the tasks, or removes all containers, of a driver whose agent is not running. Returns how many tasks ran. */
+/**
+ * Stops the tasks, or removes all containers, of a driver whose agent is not running. Returns the number of tasks that
+ * were running.
+ */
 export async function endLeftovers(
   stateDirectory: string,
   how: "stop" | "remove",

@@ -65,7 +65,7 @@ function containerDriver(setup: Setup): Driver {
   };
 }
 
-/** Stops or removes the containers of an agent that is not running. Returns the number of tasks that still ran. */
+/** Stops or removes the containers of an agent that is not running. Returns the number of tasks that were running. */
 export async function endContainers(
   driversDirectory: string,
   how: "stop" | "remove",

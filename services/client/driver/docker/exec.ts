@@ -27,7 +27,7 @@ export async function execIn(
   if (!started.ok) return started;
   const { exec, socket } = started.value;
   const streams = { stdin: new PassThrough(), stdout: new PassThrough(), stderr: new PassThrough() };
-  // Errors are ignored: dockerode takes Podman's successful response for one, and the command may have ended.
+  // Errors are ignored: dockerode mistakes Podman's successful response for an error, and the command may have exited.
   const resize = (rows: number, columns: number) =>
     daemon.call("resize the terminal", () => exec.resize({ h: rows, w: columns }));
   const exited = copyOutput(addAbortSignal(signal, socket), streams, terminal !== undefined, signal)
@@ -47,7 +47,7 @@ async function begin(container: Docker.Container, { command, env, terminal }: Ex
   const attached = { AttachStdin: true, AttachStdout: true, AttachStderr: true };
   const exec = await container.exec({ Cmd: [...command], Env: environmentList(env ?? {}), ...attached, ...mode });
   const socket = await exec.start({ hijack: true, stdin: true, ...mode });
-  // Input that arrives after the end of the command fails, which must not end the agent.
+  // Writing input after the command has exited fails, which must not crash the agent.
   socket.on("error", () => undefined);
   return { exec, socket };
 }
@@ -85,7 +85,10 @@ async function awaitExit(daemon: Daemon, exec: Docker.Exec, containerId: string,
   }
 }
 
-/** The API cannot end a command. Its pid may be one of another machine, so the process must be in the container's cgroup. */
+/**
+ * Kills a command directly, because the API cannot. The pid may refer to another machine, so the process is killed only
+ * if it is in the container's cgroup.
+ */
 function killInside(containerId: string, pid: number): void {
   const target = identify(pid);
   if (target === undefined || !cgroupsOf(pid).includes(containerId)) return;

@@ -58,7 +58,10 @@ export class Images {
     for (const pull of this.#pulls.values()) pull.cancel();
   }
 
-  /** An image is removed by its id and without force, so the daemon refuses if anybody's container still uses it. */
+  /**
+   * Removes the fetched images that have been unused for long enough. Each is removed by its id and without force, so
+   * the daemon refuses if anybody's container still uses it.
+   */
   async collect(): Promise<void> {
     const { gc } = this.#setup.options;
     for (const [id, image] of gc.image ? this.#fetched : []) {

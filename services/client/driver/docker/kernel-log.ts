@@ -5,7 +5,7 @@ const READ_MS = 10_000;
 
 /**
  * Whether the kernel has logged that it killed a process of a container for lack of memory. Podman 4.3 does not report that,
- * and removes the control group with its counters as soon as the container ends.
+ * and removes the control group with its counters as soon as the container exits.
  */
 export function hasLoggedOomKill(containerId: string): Promise<boolean> {
   const report = new RegExp(`oom-kill:.*,task_memcg=[^,]*${containerId}`);

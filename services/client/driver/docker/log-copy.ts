@@ -10,10 +10,12 @@ export interface MarkKeeper {
 }
 
 /**
- * Appends one reading of a container's log to the task's log, without the bytes that are there already.
+ * Appends the output from one request for a container's log to the task's log, skipping the bytes that are already
+ * there.
  *
  * A mark is saved before the first byte of each second is written. Everything in the task's log after the mark therefore
- * belongs to that second, and the size of the log says how much of it to skip. This holds wherever an agent was killed.
+ * belongs to that second, and the size of the log says how much of it to skip. This holds no matter when an agent was
+ * killed.
  */
 export class LogCopy {
   readonly #log: RotatingLog;

@@ -25,7 +25,10 @@ export function publishedPorts({ request, config }: Launch): Result<TaskPort[]> 
   return ok(ports);
 }
 
-/** In the network of a group, the group's `network` block decides about ports, names and DNS. */
+/**
+ * Returns the network settings of a container. If it joins its group's network, the group's `network` block determines
+ * ports, names and DNS.
+ */
 export function networkOf(launch: Launch, ports: readonly TaskPort[]): Docker.ContainerCreateOptions {
   const { name, request, config } = launch;
   if (joinsGroup(launch))

@@ -28,8 +28,8 @@ export function policyViolationOf({ name, options, config }: PolicyInput): strin
 }
 
 /**
- * Returns the logging type that a task selects or configures, or "" if it accepts the node's. The daemon logs as root, with the
- * node's credentials, and to any socket that the options name.
+ * Returns the logging type that a task selects or configures, or "" if it accepts the node's. The choice is restricted
+ * because the daemon logs as root, with the node's credentials, and to any socket that the options name.
  */
 function chosenLogging({ options, config: { logging } }: Omit<PolicyInput, "name">): string {
   return logging.type || (Object.keys(logging.config).length > 0 ? options.logging.type : "");

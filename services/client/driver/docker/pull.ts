@@ -6,9 +6,11 @@ import { type Daemon, daemonFailure } from "./daemon.ts";
 import type { ImageReference } from "./reference.ts";
 import type { Setup } from "./setup.ts";
 
-/** The time between reports doubles, because a task keeps only its last few events. */
+/**
+ * The delay of the first progress report. It doubles after each report, because a task keeps only its last few events.
+ */
 const FIRST_REPORT_MS = 5_000;
-/** Trying again cannot help after these answers of a registry. */
+/** Matches registry errors that a retry cannot fix. */
 const FINAL = /manifest unknown|not found|repository does not exist|invalid reference/i;
 
 export interface ProgressLine {
@@ -28,7 +30,8 @@ export interface PullWaiter {
 
 /** Reads the answer to a pull or a load, and throws the error that it may contain. */
 export async function readProgress(input: NodeJS.ReadableStream, onLine?: (line: ProgressLine) => void): Promise<void> {
-  // The reader passes on the errors of its input even after the loop has ended, and without a listener they would end the agent.
+  // The reader passes on the errors of its input even after the loop has ended, and without a listener they would crash
+  // the agent.
   const lines = createInterface({ input }).on("error", () => undefined);
   for await (const text of lines) {
     const line = JSON.parse(text || "{}") as ProgressLine;

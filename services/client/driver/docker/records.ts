@@ -34,11 +34,11 @@ interface Kinds {
   readonly network: true;
   /** The reference by which this node has fetched an image. */
   readonly image: string;
-  /** The daemon of a node, for commands that end its containers while no agent runs. */
+  /** The daemon of a node, for commands that stop its containers while no agent runs. */
   readonly node: Endpoint;
 }
 
-/** The state of a driver, in one file `KIND.ID` for each thing. */
+/** The state of a driver, in one file `KIND.ID` per record. */
 export class Records {
   readonly #directory: string;
 

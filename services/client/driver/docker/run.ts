@@ -45,7 +45,7 @@ export class ContainerRun {
     return ip === undefined ? undefined : { ip, ports };
   }
 
-  /** Resolves after the end of the container has been reported. `seen` is missing while the daemon does not answer. */
+  /** Resolves after the container's exit has been reported. `seen` is undefined if the daemon did not answer. */
   async watch(seen: Inspected | undefined): Promise<void> {
     if (seen?.State.Running)
       this.#save({ process: identify(seen.State.Pid), ip: ipOf(seen, this.#record.prefersIpv6) });
@@ -65,7 +65,7 @@ export class ContainerRun {
 
   async signal(signal: string): Promise<Result<void>> {
     if (signalNumber(signal) === undefined) return err("invalid", `failed to parse signal: unknown signal "${signal}"`);
-    // The runner sends SIGKILL only once, so it must reach the container even if the daemon is away now.
+    // The runner sends SIGKILL only once, so it must reach the container even if the daemon is down now.
     this.#owesKill ||= signal === "SIGKILL";
     const sent = await this.#parts.daemon.kill(this.#record.containerId, signal);
     if (sent.ok) return ok(undefined);
@@ -109,7 +109,10 @@ export class ContainerRun {
     return undefined;
   }
 
-  /** A daemon may end a followed log before its last bytes, so the log is read once more after the container has ended. */
+  /**
+   * Copies a stream to the task's log. The daemon may close a followed log before its last bytes, so the log is read
+   * once more after the container has exited.
+   */
   async #keepCopying(stream: Stream): Promise<void> {
     const { daemon, watcher } = this.#parts;
     const { signal } = this.#following;

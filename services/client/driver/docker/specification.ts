@@ -74,7 +74,10 @@ function ownLabels({ name, context }: Setup, holder: string, allocId: string): R
   };
 }
 
-/** Both drivers of a node may speak to the same Podman, and neither may remove the containers of the other. */
+/**
+ * Returns the value of the owner label. It includes the driver's name, because both drivers of a node may talk to the
+ * same Podman, and neither may remove the containers of the other.
+ */
 export function ownerOf({ name, context }: Pick<Setup, "name" | "context">): string {
   return `${context.nodeId}-${name}`;
 }
@@ -153,8 +156,8 @@ function ulimitsOf(limits: Readonly<Record<string, string>>): Result<Docker.Ulim
 }
 
 /**
- * The daemon's log holds the output while no agent runs, so by default it may grow as large as the task's own. Docker's
- * format `local` is not used, because version 20.10 drops the line break after a long line in it.
+ * Configures the daemon's log. It holds the output while no agent runs, so by default it may grow as large as the
+ * task's own. Docker's format `local` is not used, because version 20.10 drops the line break after a long line in it.
  */
 function loggingOf({ name, request: { logs }, config: { logging }, options }: Launch): Docker.HostConfig["LogConfig"] {
   const type = logging.type || options.logging.type;

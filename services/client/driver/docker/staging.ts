@@ -9,8 +9,9 @@ const MOUNTS_MAX = 64;
 const run = promisify(execFile);
 
 /**
- * Gives files in an allocation's shared folder paths that no task can change, by mounting them in the driver's folder.
- * Otherwise a task could replace one by a symbolic link before the daemon mounts it, and reach any file of the node.
+ * Bind-mounts files from an allocation's shared folder into the driver's folder, where no task can change their paths.
+ * Otherwise a task could replace such a file with a symbolic link before the daemon mounts it, and reach any file of
+ * the node.
  */
 export class Staging {
   readonly #folder: string;
@@ -42,7 +43,10 @@ export class Staging {
     }
   }
 
-  /** Nothing is removed recursively, because a mount that has stayed would lead into the data of the allocation. */
+  /**
+   * Unmounts and removes the staged paths. Nothing is removed recursively, because a mount that could not be undone
+   * would lead into the data of the allocation.
+   */
   async clear(): Promise<void> {
     for (const name of await readdir(this.#folder).catch(() => [])) {
       const path = join(this.#folder, name);

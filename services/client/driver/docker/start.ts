@@ -20,7 +20,10 @@ export async function startOnce(daemon: Daemon, id: string, signal: AbortSignal)
   return isUnanswered(started) ? finishStart(daemon, id, signal) : started;
 }
 
-/** Completes a start whose answer was lost. It looks first, because the daemon would run an ended container again. */
+/**
+ * Completes a start whose answer was lost. It inspects the container first, because starting an exited container would
+ * run it again.
+ */
 export async function finishStart(daemon: Daemon, id: string, signal: AbortSignal): Promise<Seen> {
   for (let attempt = 0; attempt < INTERRUPTIONS_MAX && (await daemon.comesBack(signal)); attempt++) {
     const seen = await daemon.inspect(id);

@@ -29,14 +29,18 @@ export interface Program extends RequestedPrivileges {
   readonly devices?: readonly string[];
 }
 
-/** A bundle contains the environment of its task, which may hold secrets. /run is in memory, and empty after a reboot. */
+/**
+ * The folder for runc's bundles. A bundle contains its task's environment, which may hold secrets, so it goes under
+ * /run, which is in memory and empty after a reboot.
+ */
 const BUNDLES = "/run/drover/containers";
 
+/** The base class of the drivers that run a program with runc. Subclasses detect their tools and choose the program. */
 export abstract class IsolatingDriver<Options extends IsolationOptions = IsolationOptions> extends SupervisedDriver {
   protected readonly options: Options;
   /**
-   * Whether the driver is of use without isolation. It then works only where raw_exec is enabled, which gives jobs the
-   * same access.
+   * Whether the driver can also run tasks without isolation. It does so only where raw_exec is enabled, which gives
+   * jobs the same access.
    */
   protected abstract readonly worksUnisolated: boolean;
   #runtime: Result<string>;

@@ -32,7 +32,10 @@ export function chrootMounts(chrootEnv: Readonly<Record<string, string>>, needed
   return [...mounts, ...missing.map((path) => bindMount(path))].filter(({ hostPath }) => existsSync(hostPath));
 }
 
-/** The first process of a container is the node's shell, which needs its libraries. ldd fails for a static shell. */
+/**
+ * Lists the shared libraries of the node's shell, which is the first process of every container. For a static shell,
+ * ldd fails and the list is empty.
+ */
 export function shellLibraries(): readonly string[] {
   try {
     return execFileSync("ldd", ["/bin/sh"], { encoding: "utf8", stdio: "pipe" }).match(/\/\S+/g) ?? [];
@@ -85,7 +88,10 @@ function networkFiles({ network, resolvFile }: LaunchRequest): TaskMount[] {
   return Object.entries(files).flatMap(([taskPath, hostPath]) => (hostPath ? [bindMount(hostPath, taskPath)] : []));
 }
 
-/** Tasks share the user nobody, so they could read each other's secrets if the data directory were below /usr or /etc. */
+/**
+ * Returns the paths at which a task would see the folder of all allocations, if that is below a mount such as /usr or
+ * /etc. They must be hidden, because tasks share the user nobody and could read each other's secrets.
+ */
 function otherAllocations(request: LaunchRequest, ofNode: readonly TaskMount[]): string[] {
   const all = realpathSync(dirname(dirname(request.taskDirectory)));
   return ofNode.flatMap(({ hostPath, taskPath }) => {
@@ -94,7 +100,10 @@ function otherAllocations(request: LaunchRequest, ofNode: readonly TaskMount[]):
   });
 }
 
-/** An artifact or an earlier run may have left a link that would make runc mount something in another place. */
+/**
+ * Says whether the path to a mount point contains a symbolic link. An artifact or an earlier run may have left one,
+ * which would make runc mount something in another place.
+ */
 function isLinked(files: FileSystem, mountPoint: string, trusted: readonly TaskMount[]): boolean {
   const parent = mountOf(files, dirname(mountPoint));
   if (trusted.includes(parent)) return false;
@@ -107,7 +116,10 @@ function mountOf({ root, mounts }: FileSystem, path: string): TaskMount {
   return mounts.findLast(({ taskPath }) => isWithin(taskPath, path)) ?? bindMount(root, "/", false);
 }
 
-/** Creates a missing folder if it lies in a writable mount. Whoever enters the folder reports a failure. */
+/**
+ * Creates a missing folder if it lies in a writable mount. A failure is ignored here, because it is reported when the
+ * folder is entered.
+ */
 export function makeInside(files: FileSystem, folder: string, owner?: Owner): void {
   const { hostPath, taskPath, isReadOnly } = mountOf(files, dirname(folder));
   if (isReadOnly || isReserved(folder)) return;

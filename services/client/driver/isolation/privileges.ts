@@ -46,7 +46,9 @@ export function grantPrivileges(policy: Policy, userName: string, requested: Req
   return shared.ok ? ok({ user: user.value, groups, capabilities: capabilities.value, shared: shared.value }) : shared;
 }
 
-/** Users are compared by number, because a job could otherwise write `0` for root. */
+/**
+ * Checks the user against `user.denylist`. Users are compared by uid, because a job could otherwise write `0` for root.
+ */
 function refuseUser({ driver, clientOptions }: Policy, user: User): string | undefined {
   if (!namesIn(clientOptions["user.checked_drivers"] ?? driver).includes(driver)) return undefined;
   const denied = namesIn(clientOptions["user.denylist"] ?? clientOptions["user.blacklist"] ?? "root");

@@ -32,8 +32,8 @@ const CLONE_NEWUSER = 0x1000_0000;
 const action = "SCMP_ACT_ERRNO";
 
 /**
- * In a new user namespace, a task would have all capabilities. A filter cannot see the flags of clone3(2), so it
- * reports that call as not implemented, and C libraries use clone(2) instead.
+ * Rules that forbid new user namespaces, in which a task would have all capabilities. A filter cannot see the flags of
+ * clone3(2), so it reports that call as not implemented, and C libraries use clone(2) instead.
  */
 const NO_USER_NAMESPACES = [
   {

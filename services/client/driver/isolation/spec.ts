@@ -118,9 +118,9 @@ function processOf({ words, cwd, env, privileges: { user, groups, capabilities }
 }
 
 /**
- * Returns a command that enters a folder and runs `words` there. runc must never resolve a path that a job has chosen: before
- * version 1.1.12, it has folders of the node open, which /proc/self/fd leads to (CVE-2024-21626). They are closed by the time
- * this shell runs.
+ * Returns a command that enters a folder and runs `words` there. runc must never resolve a path that a job has chosen:
+ * before version 1.1.12, it leaks descriptors of the node's folders, which are reachable through /proc/self/fd
+ * (CVE-2024-21626). They are closed by the time this shell runs.
  */
 export function inFolder(folder: string, words: readonly string[]): string[] {
   return [INIT_PATH, "-c", 'cd -P -- "$1" && shift && exec "$@"', "drover", folder, ...words];
@@ -159,7 +159,10 @@ function bindOf({ hostPath, taskPath, isReadOnly, propagation }: TaskMount): obj
   return { destination: taskPath, type: "bind", source: hostPath, options };
 }
 
-/** Before Linux 5.12, the mounts below a read-only mount would stay writable, so they are left out there. */
+/**
+ * Returns the options of a read-only bind mount. Before Linux 5.12, its submounts would stay writable, so on those
+ * kernels the mount is not recursive.
+ */
 function readOnlyOptions(): string[] {
   const [major = 0, minor = 0] = release().split(/\D/).map(Number);
   return major > 5 || (major === 5 && minor >= 12) ? ["rbind", "ro", "rro"] : ["bind", "ro"];

@@ -18,7 +18,10 @@ const GUEST_AGENT = [
   ["-device", "virtio-serial"],
   ["-device", "virtserialport,chardev=qga0,name=org.qemu.guest_agent.0"],
 ].flat();
-/** By default, the emulator keeps up to 1 GiB of translated code, which the task's memory limit does not allow for. */
+/**
+ * Limits the cache of translated code to 48 MiB. By default, the emulator keeps up to 1 GiB, which the task's memory
+ * limit does not allow for.
+ */
 const EMULATION = ["-accel", "tcg,tb-size=48"];
 /** The task's memory must also hold QEMU itself, and page tables that grow with the guest. */
 const OVERHEAD_MB = 128;

@@ -64,7 +64,7 @@ class QemuDriver extends IsolatingDriver<QemuOptions> {
     return ok({
       command: command.value,
       args: args.value,
-      // QEMU replaces /tmp by /var/tmp, which the task does not have. It needs the folder for -snapshot.
+      // QEMU needs a temporary folder for -snapshot. Given /tmp, it would use /var/tmp, which the task does not have.
       env: { TMPDIR: request.env["NOMAD_TASK_DIR"] ?? "." },
       readable: [command.value, join(command.value, "../../share/qemu")],
       writable: image.value.folders,
@@ -72,7 +72,10 @@ class QemuDriver extends IsolatingDriver<QemuOptions> {
     });
   }
 
-  /** QEMU answers these signals by cutting the power, so a machine with `graceful_shutdown` is asked to shut down instead. */
+  /**
+   * Sends a signal to QEMU. SIGINT, SIGTERM, SIGHUP and SIGQUIT would cut the guest's power, so a machine with
+   * `graceful_shutdown` is asked to shut down instead.
+   */
   override async signal(runId: string, signal: string): Promise<Result<void>> {
     const run = this.runOf(runId);
     if (run && /^(SIG)?(INT|TERM|HUP|QUIT)$/i.test(signal) && (await pressPowerButton(run.pid))) return ok(undefined);
@@ -109,7 +112,10 @@ function canOpen(device: string): boolean {
   }
 }
 
-/** Some virtual machines offer KVM without support from the processor, and ordinary guests hang there. */
+/**
+ * Says whether the processor supports virtualization. Some virtual machines offer KVM without that, and ordinary guests
+ * hang there.
+ */
 function hasVirtualization(): boolean {
   return machine() !== "x86_64" || /\b(vmx|svm)\b/.test(readFileSync("/proc/cpuinfo", "utf8"));
 }

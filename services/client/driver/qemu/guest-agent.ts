@@ -6,7 +6,9 @@ import { GUEST_AGENT_SOCKET } from "./arguments.ts";
 
 const ANSWER_MS = 30_000;
 const ANSWER_LENGTH_MAX = 256 * 1024;
-/** QEMU serves one connection at a time, so an unused one is closed for the sake of other programs. */
+/**
+ * An idle connection is closed after this time, because QEMU serves only one at a time and other programs may need it.
+ */
 const IDLE_MS = 1_000;
 const POLL_MS_MIN = 5;
 const POLL_MS_MAX = 100;
@@ -33,7 +35,10 @@ export interface GuestScript {
 export class GuestAgent {
   readonly #pid: number;
   readonly #waiting = new Map<string, (answer: Answer) => void>();
-  /** Only the first request has been sent, because a request can get lost if another one follows before its answer. */
+  /**
+   * The queue of requests. Only the first one has been sent, because a request can get lost if another one follows
+   * before its answer.
+   */
   #requests: string[] = [];
   #socket: Socket | undefined;
 
@@ -41,7 +46,7 @@ export class GuestAgent {
     this.#pid = qemuPid;
   }
 
-  /** Waits for the end of a script. Rejects if the guest agent fails or `signal` aborts. */
+  /** Runs a script and waits until it exits. Rejects if the guest agent fails or `signal` aborts. */
   async run(
     { words, input, hasOutput = false }: GuestScript,
     signal: AbortSignal,
@@ -88,7 +93,7 @@ export class GuestAgent {
     if (next !== undefined) this.#socket?.write(next);
   }
 
-  /** The socket is pinned, because the task could replace it by a link to any socket of the node. */
+  /** The socket is pinned, because the task could replace it with a link to any socket of the node. */
   #connect(): Socket {
     const pinned = pinInside(`/proc/${this.#pid}/cwd/`, GUEST_AGENT_SOCKET);
     if (!pinned.ok) throw new Error("it has no socket for a guest agent; set guest_agent = true in the task's config");
@@ -103,7 +108,10 @@ export class GuestAgent {
     return socket;
   }
 
-  /** Late answers to an earlier connection are skipped, but a guest cannot keep the node busy with endless ones. */
+  /**
+   * Delivers the guest agent's answers. Late answers to an earlier connection are skipped, up to a limit, so that a
+   * guest cannot keep the node busy forever.
+   */
   async #listen(socket: Socket): Promise<void> {
     let [unfinished, skippedLength] = ["", 0];
     for await (const chunk of socket.setEncoding("latin1")) {

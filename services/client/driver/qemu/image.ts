@@ -34,7 +34,10 @@ function contains(folder: string, path: string): boolean {
   return isWithin(folder, path) && existsSync(path) && isWithin(realpathSync(folder), realpathSync(path));
 }
 
-/** An artifact belongs to the agent, but the machine must write to its disk. Returns false if there is no such file. */
+/**
+ * Makes the task's user the owner of an image: an artifact belongs to the agent, but the machine must write to its
+ * disk. Returns false if there is no such file.
+ */
 function giveToTask(folder: string, path: string, { taskDirectory }: LaunchRequest): boolean {
   const pinned = pinInside(folder, path, { followsLinks: true });
   if (!pinned.ok) return false;

@@ -9,7 +9,7 @@ const DONE = /system_powerdown[^]*\(qemu\)/;
 
 /**
  * Presses the power button of the machine that the process `pid` runs. Returns false if the machine has no monitor. The
- * socket is pinned, because the task could replace it by a link to any socket of the node.
+ * socket is pinned, because the task could replace it with a link to any socket of the node.
  */
 export async function pressPowerButton(pid: number): Promise<boolean> {
   const pinned = pinInside(`/proc/${pid}/cwd/`, MONITOR_SOCKET);
@@ -25,7 +25,7 @@ export async function pressPowerButton(pid: number): Promise<boolean> {
     }
     return false;
   } catch (error) {
-    // A busy QEMU will still find the command. If it does not, the task's kill_timeout ends it.
+    // A busy QEMU will still read the command later. If it does not, it is killed after the task's kill_timeout.
     return (error as Error).name === "AbortError";
   }
 }

@@ -1,6 +1,7 @@
 /**
- * Runs a command in a virtual machine. QEMU's guest agent returns output only when a program has ended. The command is therefore
- * connected to named pipes in the guest, and a short script moves each chunk. In all scripts, `$0` is the folder of the pipes.
+ * Runs a command in a virtual machine. QEMU's guest agent returns output only when a program has exited. The command is
+ * therefore connected to named pipes in the guest, and a short script moves each chunk. In all scripts, `$0` is the
+ * folder of the pipes.
  */
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";
@@ -18,8 +19,9 @@ const PREPARE =
 const KILL = "read pid <$0/pid && rm $0/pid && kill -9 -$pid";
 const CLEAN_UP = `${KILL}; read guard <$0/guard; rm -r $0; kill -9 -$guard`;
 /**
- * `sleep` holds the input open between two chunks. The guard keeps unread output after the command has ended, and cleans up if
- * the node stops renewing the lease, for example because its agent was killed.
+ * Starts the command and two background helpers. The holder (`sleep`) keeps the input open between two chunks. The
+ * guard keeps unread output after the command has exited. It also cleans up if the node stops recreating the file
+ * `lease`, for example because its agent was killed.
  */
 const COMMAND = `echo $$ >$0/pid
 exec 4<>$0/out 5<>$0/err 6<$0/out 7<$0/err
@@ -28,7 +30,7 @@ exec 3<>$0/in <$0/in
 (sleep 2147483647 4>&- 5>&- & echo $! >$0/holder)
 echo >$0/ready
 exec env "$@" >&4 2>&5 3>&- 4>&- 5>&- 6>&- 7>&-`;
-/** Both scripts briefly open their pipe in both directions, so that they do not wait for a command that has ended. */
+/** Both scripts briefly open their pipe in both directions, so that they do not wait for a command that has exited. */
 const READ = "exec 3<>$0/$1 <$0/$1 3>&-; exec dd bs=65536 count=1";
 const WRITE = "exec 3<>$0/in >$0/in 3>&-; exec cat";
 const END_INPUT = "kill $(cat $0/holder)";
@@ -112,7 +114,9 @@ class GuestCommand {
     }
   }
 
-  /** A window that is being dragged has many sizes, of which only the latest is sent. */
+  /**
+   * Resizes the terminal. Dragging a window produces many sizes in quick succession, so only the latest one is sent.
+   */
   async #resize(rows: number, columns: number): Promise<void> {
     const isResizing = this.#wantedSize !== undefined;
     this.#wantedSize = [String(rows), String(columns)];
@@ -124,7 +128,10 @@ class GuestCommand {
     this.#wantedSize = undefined;
   }
 
-  /** Ends the whole command if the guest agent fails, because a part of its input or output may be lost. */
+  /**
+   * Runs a script. If the guest agent fails, this aborts the whole command, because a part of its input or output may
+   * be lost.
+   */
   #attempt(script: string, args: readonly string[] = [], more: Partial<GuestScript> = {}) {
     return this.#run(script, args, more).catch(() => void this.cleanUp());
   }

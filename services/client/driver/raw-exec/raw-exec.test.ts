@@ -5,7 +5,7 @@ import { withoutDenied } from "./env.ts";
 const parseConfig = (config: Record<string, unknown>) => readSettings("raw_exec", rawExecTask, config);
 
 describe("config", () => {
-  test("arguments may be texts, numbers or booleans", () => {
+  test("arguments may be strings, numbers or booleans", () => {
     expect(parseConfig({ command: "run", args: ["-p", 80, true], work_dir: "/tmp", oom_score_adj: 500 })).toEqual({
       ok: true,
       value: { command: "run", args: ["-p", "80", "true"], work_dir: "/tmp", oom_score_adj: 500, denied_envvars: [] },

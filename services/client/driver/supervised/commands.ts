@@ -26,9 +26,10 @@ export function runBesideTask(
 }
 
 /**
- * The programs that change the user run as root, so they must not see variables of the job, such as LD_PRELOAD. The
- * variables pass through them under harmless names, and `words` restores them afterwards. They are not passed as
- * arguments, which every user can read. As for the task itself, only names that a shell accepts arrive.
+ * Hides a task's environment from the programs that change the user. These run as root, so they must not see variables
+ * of the job, such as LD_PRELOAD. The variables pass through them under harmless names, and `words` restores them
+ * afterwards. They are not passed as arguments, which every user can read. As with the task itself, variables whose
+ * names a shell does not accept are dropped.
  */
 function wrapEnv(env: ExecContext["env"]): { readonly env: ExecContext["env"]; readonly words: readonly string[] } {
   const variables = Object.entries(env).filter(([name]) => /^[A-Za-z_]\w*$/.test(name));

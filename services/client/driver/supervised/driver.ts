@@ -109,7 +109,10 @@ export abstract class SupervisedDriver implements Driver {
     return this.#runs.get(runId);
   }
 
-  /** The name ends in a digest of the state directory, so that two agents on one machine never share a group. */
+  /**
+   * Returns the control group of a run. Its name ends in a digest of the state directory, so that two agents on one
+   * machine never share a group.
+   */
   protected cgroupOf(runId: string): string {
     const agent = createHash("sha256").update(this.context.stateDirectory).digest("hex").slice(0, 8);
     return join("/", this.context.isolation.cgroupParent, `${runId}-${agent}`);

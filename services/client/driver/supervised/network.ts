@@ -2,7 +2,10 @@ import { err, ok, type Result } from "#core/base";
 import { findTool } from "#client/supervisor";
 import type { LaunchRequest } from "#client/driver/contract";
 
-/** The values are arguments of this script and never part of it, because they come from the job. */
+/**
+ * A script that applies the host name, /etc/hosts and /etc/resolv.conf, and then runs the command. The values come from
+ * the job, so they are passed as arguments and never inserted into the script.
+ */
 const APPLY_NAMES = `set -e
 [ -z "$1" ] || echo "$1" >/proc/sys/kernel/hostname
 [ -z "$2" ] || "$0" -n --bind "$2" /etc/hosts

@@ -6,9 +6,9 @@ import { parseJson } from "#core/wire";
 import { hashSecret } from "#server/tokens";
 import type { ApiRequest } from "../request.ts";
 
-/** A text in the audit log is cut off after this many characters. */
+/** A string in the audit log is truncated after this many characters. */
 const TEXT_LENGTH_MAX = 256;
-/** A line of the audit log names this many roles of the caller. */
+/** The maximum number of the caller's roles in a line of the audit log. */
 const ROLES_MAX = 32;
 /** The audit log takes names and ids from bodies of up to this many characters. */
 const BODY_LENGTH_MAX = 64 * 1024;
@@ -52,7 +52,7 @@ export function auditEvent(request: ApiRequest, { details, ...outcome }: AuditOu
   };
 }
 
-/** People confuse the secret of a token with its accessor, and then send it in a path. */
+/** Masks token secrets and JWTs. People confuse the secret of a token with its accessor, and then send it in a path. */
 function withoutSecrets(text: string, { tokens }: Store): string {
   return text
     .slice(0, TEXT_LENGTH_MAX + UUID_LENGTH)
@@ -62,7 +62,10 @@ function withoutSecrets(text: string, { tokens }: Store): string {
     .replaceAll(/\p{Cc}/gu, " ");
 }
 
-/** The arguments of a command often contain passwords, so only its program is recorded. */
+/**
+ * Picks the query parameters to record. For a command, only the program is recorded, because arguments often contain
+ * passwords.
+ */
 export function queryDetails({ query }: ApiRequest): Details {
   const given = QUERY_NAMES.filter((name) => query(name) !== undefined).map(
     (name) => [name, query(name) ?? ""] as const,

@@ -53,7 +53,10 @@ function runAction(request: ApiRequest, ports: HttpPorts, audit: AuditLog): Answ
   });
 }
 
-/** A stranger must not be able to pose as the receiver of a token, so other fields are left out. */
+/**
+ * Picks only the auth method from the body. With other fields, an anonymous caller could forge a line that says a token
+ * was issued to them.
+ */
 function loginDetails({ body }: ApiRequest): Details {
   const { AuthMethodName } = namesIn(body);
   return AuthMethodName === undefined ? {} : { AuthMethodName };
@@ -64,7 +67,7 @@ function requestDetails(request: ApiRequest): Details {
   return { ...queryDetails(request), ...(!isPayload && namesIn(request.body)) };
 }
 
-/** The text of an error is left out, because it may quote the body. */
+/** Describes the outcome of a request. The error message is left out, because it may quote the body. */
 function outcomeOf(answer: Answer, details: Details): AuditOutcome {
   const status = statusOf(answer);
   if (status < 400)

@@ -10,14 +10,14 @@ import { hashSecret } from "#server/tokens";
 import type { HttpPorts } from "../ports.ts";
 import type { ApiRequest } from "../request.ts";
 
-/** The number of identities whose signatures need not be verified again. */
+/** The maximum size of the cache of identities whose signatures have been verified. */
 const VERIFIED_MAX = 4096;
 
 export const EXPIRED: Failure = permissionDenied(
   "the token has expired; get a new one, for example with `drover login`",
 );
 
-/** Handlers do not get this part of a request, so they cannot leak a token. */
+/** The token of a request and where it came from. Handlers do not get this, so they cannot leak a token. */
 export interface Credentials {
   readonly token: string;
   /** Requests from the socket of a task need a token even while access control is off. */
@@ -47,7 +47,7 @@ export class Authenticator {
     if (nodeCredentials === undefined) return ok(this.#callers.anonymous(store));
     const [nodeId = "", secret = ""] = nodeCredentials.split(":");
     const node = store.nodes.get(nodeId);
-    // Comparing hashes takes a time that says nothing about the secret.
+    // Hashes are compared, so that the time of the comparison reveals nothing about the secret.
     if (!node || hashSecret(node.secretId.reveal("authenticate")) !== hashSecret(secret))
       return refuse("node secret ID does not match");
     return query("for_task") === undefined ? ok(this.#callers.ofNode(store, node)) : this.#ofTaskOn(store, node, query);
@@ -81,7 +81,10 @@ export class Authenticator {
     return claims;
   }
 
-  /** A node renders the templates of its tasks with their permissions. This saves a signed identity for each task. */
+  /**
+   * Returns the caller for a node that acts for one of its tasks, as it does to render templates. This avoids signing
+   * an identity for each task.
+   */
   #ofTaskOn(store: Store, node: Node, query: ApiRequest["query"]): Result<Caller> {
     const { allocations, nodes } = store;
     const [namespace, jobId, groupName, task = ""] = ["namespace", "for_job", "for_group", "for_task"].map(query);

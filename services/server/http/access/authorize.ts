@@ -13,7 +13,10 @@ import type { Store } from "#core/store";
 import { ALL_NAMESPACES, type ApiRequest } from "../request.ts";
 import { missingText, namespaceInBody, ownerOf, poolOf, runsOnHost } from "./targets.ts";
 
-/** Other names are denied, because a policy's glob would match even `*` or a name with the store's key separator. */
+/**
+ * The form of a valid namespace name. Others are denied, because a policy's glob would match even `*` or a name that
+ * contains the store's key separator.
+ */
 const NAMESPACE_NAME = /^[a-zA-Z0-9-]{1,128}$/;
 
 const REGISTRATION_DISABLED = failure(
@@ -103,7 +106,10 @@ function inOneNamespace(anyOf: Alternatives, request: ApiRequest): Verdict {
   return verdict(confined, isAllowedIn(namespace, anyOf, request), () => needIn(anyOf, request));
 }
 
-/** An object that the caller may not read gets exactly the answer of one that does not exist. */
+/**
+ * Checks access to an object that is named by its id. An object that the caller may not read gets exactly the same
+ * answer as one that does not exist.
+ */
 function onOwnedObject(kind: OwnedKind, anyOf: Alternatives, request: ApiRequest, store: Store): Verdict {
   const owner = ownerOf(kind, request, store);
   if (owner !== undefined && isAllowedIn(owner, [...anyOf, "read-job"], request))
@@ -116,7 +122,7 @@ function onOwnedObject(kind: OwnedKind, anyOf: Alternatives, request: ApiRequest
   return { request, refusal, isMissing: owner === undefined };
 }
 
-/** The handler reports topics that cannot be parsed. */
+/** Checks the topics of an event stream. Topics that cannot be parsed pass, because the handler reports them. */
 function onTopics(request: ApiRequest): Verdict {
   const { queryAll, namespace, caller } = request;
   const topics = parseTopics(queryAll("topic"));
@@ -150,7 +156,10 @@ function movedTo(namespace: string, request: ApiRequest): ApiRequest {
   return { ...request, namespace, namedNamespace: namespace };
 }
 
-/** Neighbouring rows of a list mostly have the same namespace, so the last answer is kept. */
+/**
+ * Limits a request to the namespaces that `isVisible` accepts. The last result is cached, because neighbouring rows of
+ * a list mostly have the same namespace.
+ */
 function showing(request: ApiRequest, isVisible: (namespace: string) => boolean): ApiRequest {
   if (request.caller.permissions.isManagement) return request;
   let last = { namespace: "", isVisible: false };

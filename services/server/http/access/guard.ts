@@ -81,7 +81,8 @@ export class Guard {
   /** Runs a blocking query. If the permissions change meanwhile, its answer is dropped and made again without waiting. */
   async #wait(request: ApiRequest, check: () => Verdict): Promise<Reply | Upgrade> {
     const isOutdated = (now: Verdict): boolean => unlessChanged(request, now).refusal !== undefined;
-    // Thousands of nodes wait all the time, and checking one reads its allocations. They end their own queries with their tasks.
+    // Thousands of nodes wait all the time, and checking one reads its allocations, so they are checked only after a
+    // policy change. A node cancels a query itself when its task ends.
     const isDue = request.nodeCredentials === undefined ? () => true : policyChanges(this.#ports);
     const ended = new AbortController();
     const signal = AbortSignal.any([request.signal, ended.signal]);
@@ -127,7 +128,10 @@ export class Guard {
     serve(socket);
   }
 
-  /** A caller could ignore the close frame and keep its command, so the connection is cut as well. */
+  /**
+   * Closes a WebSocket, and cuts the connection soon after. A caller could otherwise ignore the close frame and keep
+   * its command.
+   */
   #close(socket: WebSocket, reason: Failure): void {
     closeWithFailure(socket, reason);
     this.#ports.timers.after(CLOSE_MS, () => socket.terminate());
@@ -143,7 +147,10 @@ export class Guard {
     this.#repeat(isOpen, recheck, end);
   }
 
-  /** One timer covers every way to lose a permission: deletion, expiry, changed policies, and the end of a task. */
+  /**
+   * Calls `recheck` regularly while the request is open. Polling covers every way to lose a permission: deletion,
+   * expiry, changed policies, and the end of a task.
+   */
   #repeat(isOpen: () => boolean, recheck: () => unknown, fail: (reason: Failure) => void): void {
     this.#ports.timers.after(RECHECK_MS, () => {
       if (!isOpen()) return;
@@ -166,7 +173,10 @@ export class Guard {
   }
 }
 
-/** An answer is filtered with the permissions that the caller had when it began, so it must end when they change. */
+/**
+ * Turns a verdict into a refusal if the caller's permissions have changed, because an open answer is still filtered
+ * with the old ones.
+ */
 function unlessChanged({ caller }: ApiRequest, now: Verdict): Verdict {
   if (now.refusal || now.request.caller.permissions.version === caller.permissions.version) return now;
   return { ...now, refusal: permissionDenied("the permissions of the token have changed; send the request again") };
@@ -182,7 +192,7 @@ function policyChanges({ state }: HttpPorts): () => boolean {
   };
 }
 
-/** Some endpoints of Nomad's API have a form of their own for a refusal. */
+/** Returns the reply for a refusal. A few endpoints of Nomad's API use a special form. */
 function refusalReply({ endpoint }: ApiRequest, refusal: Failure, ports: HttpPorts): Reply {
   if (endpoint === "acl.token.self" && refusal === EXPIRED)
     return failed({ ...refusal, code: "invalid", message: "ACL token expired" });

@@ -3,7 +3,7 @@ import { failureOf } from "#core/base";
 import { parseJson } from "#core/wire";
 import type { HttpPorts } from "../ports.ts";
 
-/** Anybody can open a WebSocket that promises a token, so the token must arrive soon. */
+/** The time limit for the message with the token. It is short, because the WebSocket is unauthenticated until then. */
 const HANDSHAKE_MS = 10_000;
 
 /** Calls `accept` with the token in the first message. Listeners that `accept` adds get that message too. */

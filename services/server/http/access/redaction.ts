@@ -2,7 +2,10 @@
 import type { Caller } from "#core/acl";
 import type { GroupExplanation, Job, JobPlanResponse, StoredVariable } from "#core/model";
 
-/** The counts of obstacles remain, because the evaluations of the job contain them too. */
+/**
+ * Removes the nodes unless the caller may read nodes. The counts of obstacles remain, because the evaluations of the
+ * job contain them too.
+ */
 export function redactedGroups(
   groups: readonly GroupExplanation[] | null,
   { permissions }: Caller,
@@ -29,7 +32,10 @@ export function redactedVariable(stored: StoredVariable, { permissions }: Caller
   return stored.lock === null || permissions.isManagement ? stored : { ...stored, lock: { ...stored.lock, id: "" } };
 }
 
-/** With a filter on the list of jobs, a caller could otherwise guess the settings of tasks letter by letter. */
+/**
+ * Removes the groups and the payload unless the caller may read the job. Otherwise, a filter on the list of jobs could
+ * reveal the settings of tasks letter by letter.
+ */
 export function redactedJob(job: Job, { permissions }: Caller): Job {
   return permissions.inNamespace(job.namespace, "read-job") ? job : { ...job, taskGroups: null, payload: null };
 }

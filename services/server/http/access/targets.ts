@@ -15,7 +15,10 @@ const Names = struct("RequestNames", {
   volume: ref(4, () => Placed, { nullable: true }),
 });
 
-/** A body that cannot be read names no namespace. Its handler reports the mistake. */
+/**
+ * Returns the namespace of the object in the body. An unreadable body falls back to the request's namespace, and the
+ * handler reports the error.
+ */
 export function namespaceInBody(kind: "job" | "volume" | "variable", request: ApiRequest): string {
   if (kind !== "volume" && request.namedNamespace !== undefined) return request.namedNamespace;
   const body = decodeBody(Names, request.body);

@@ -58,7 +58,7 @@ function tableOf<T>(rows: readonly T[], keyOf: (row: T) => string): RowTable<T> 
   return table;
 }
 
-/** The refusal is the same whether the row exists or not. */
+/** Returns the row if the caller may read it. The refusal is the same whether the row exists or not. */
 function ifOwn<T extends { readonly name: string }>(
   row: T | undefined,
   caller: Caller,

@@ -68,7 +68,10 @@ const logs: Handler = async (request, ports) => {
   return streamed(answer.value, plain.value ? "text/plain" : "application/json", plain.value);
 };
 
-/** Tasks write these bytes, so a browser must never take them for a page of this agent. */
+/**
+ * Streams the content of a file. Tasks write these bytes, so `nosniff` keeps a browser from treating them as a page of
+ * this agent.
+ */
 function streamed(answer: NodeAnswer, contentType: string, isPlain: boolean): Reply {
   return {
     kind: "stream",

@@ -17,7 +17,7 @@ const NO_CLIENT = text("this agent runs no client", 501);
 interface Choice {
   /** A node that the body names. */
   readonly nodeId?: string;
-  /** The endpoints of Nomad's API differ in their status for an unknown node. */
+  /** The failure code for an unknown node, which differs between the endpoints of Nomad's API. */
   readonly unknown?: FailureCode;
 }
 
@@ -87,7 +87,7 @@ const updateServers: Handler = (request, { clients }) => {
   return text("this agent runs a server, and its client always uses that one", 400);
 };
 
-/** These requests exist only to be checked, which has happened before their handler runs. */
+/** Answers the endpoints that only test a permission. The guard has checked it before this handler runs. */
 const allowed: Handler = () => ({ kind: "empty", status: 204 });
 
 export const clientHandlers = {

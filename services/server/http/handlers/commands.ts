@@ -19,7 +19,10 @@ const action: SocketHandler = (request, ports) => {
   return run(allocId, commandOfAction(allocId, request, ports), request, ports);
 };
 
-/** Most errors are reported through the WebSocket, because a browser cannot read the response to a refused upgrade. */
+/**
+ * Runs a command over a WebSocket. Most errors are reported through the socket, because a browser cannot read the
+ * response to a refused upgrade.
+ */
 function run(
   allocId: string,
   command: Result<readonly string[]>,

@@ -44,7 +44,10 @@ const stream: Handler = ({ queryAll, namespace, caller, options, signal }, ports
   };
 };
 
-/** Streams are not limited for each token or identity, because a team can get any number of those. */
+/**
+ * Returns the key under which a caller's streams are limited. It is not the token or identity, because a team can get
+ * any number of those.
+ */
 function ownerOf({ kind, name, policyNames, permissions }: Caller): string | undefined {
   if (permissions.isManagement) return undefined;
   return `${kind} ${kind === "workload" ? name.split(":", 1)[0] : policyNames.join()}`;

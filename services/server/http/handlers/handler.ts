@@ -48,7 +48,10 @@ export interface Listing<R, S> {
   readonly rows: (store: Store, request: ApiRequest) => Result<Iterable<R>>;
   /** Says whether a row belongs to the list. By default all do. */
   readonly isShown?: (row: R, store: Store) => boolean;
-  /** Is needed if the rows belong to namespaces but have no such field. Without it, restricted callers see no rows. */
+  /**
+   * Required if the rows belong to namespaces but have no `namespace` field. Without it, restricted callers see no
+   * rows.
+   */
   readonly namespaceOf?: (row: R, store: Store) => string;
   /** Lets callers filter by the fields of the complete object if the list shows only its short form. */
   readonly filter?: RowFilter<R>;
@@ -98,7 +101,7 @@ export function countList<R, S>(listing: Listing<R, S>, paged: ApiRequest, ports
   return walk(listing, () => "", text, request, ports);
 }
 
-/** Goes through the rows of a page that the request's filter lets pass, and answers with what `finish` makes of them. */
+/** Encodes the rows of one page that pass the request's filter, and answers with the result of `finish`. */
 async function walk<R, S>(
   listing: Listing<R, S>,
   encode: (row: R, store: Store) => string,

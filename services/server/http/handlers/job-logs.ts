@@ -20,7 +20,7 @@ const pages: Handler = ({ body, query, namespace, signal, agentNodeId = "" }, { 
   return relay(clients.ask(nodeId, { logPages: { namespace, logs } }, signal));
 };
 
-/** Only the nodes know which logs they have kept. A node that does not answer is left out. */
+/** Asks the nodes which logs they have kept, because only they know. A node that does not answer is left out. */
 const kept: Handler = async (request, ports) => {
   const { clients, state } = ports;
   const ask = (nodeId: string): Promise<Kept[]> => keptOn(nodeId, request.options.prefix, request, ports);
@@ -60,7 +60,10 @@ export async function keptOn(
   return sees ? all.filter(({ Namespace: owner }) => typeof owner === "string" && sees(owner)) : all;
 }
 
-/** Reads the answer of a node. Only objects are copied, because a copy of a long text would have millions of members. */
+/**
+ * Parses the answer of a node. Only objects are copied, because spreading a long string would create millions of
+ * members.
+ */
 export function keptIn(answer: string, nodeId: string): object[] {
   const list = parseJson(answer);
   if (!list.ok || !Array.isArray(list.value) || list.value.length > LISTED_MAX) return [];

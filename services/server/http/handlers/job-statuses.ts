@@ -47,7 +47,7 @@ function rowsOf(store: Store, request: ApiRequest, { names, withChildren }: JobS
     const from = parts ? `${parts[1]}.${rowKey(parts[2] as string, parts[3] as string)}` : undefined;
     return ok(store.jobs.sequence({ from, isReversed: !reverse }));
   }
-  // A caller may name a job thousands of times, and finding its children takes long.
+  // A caller may name a job thousands of times, and finding its children is slow.
   const named = new Set(names.map(({ id, namespace }) => store.job(namespace, id)).filter((job) => job !== undefined));
   const found = new Set(named);
   for (const job of named) {

@@ -11,7 +11,7 @@ import { failed, json, text, writeHeaders } from "../reply.ts";
 import { decodeBody } from "../request.ts";
 import type { Handler, Handlers } from "./handler.ts";
 
-/** Verifiers that obey this stop trusting a removed key after five minutes. */
+/** Verifiers that honour this header stop trusting a removed key within five minutes. */
 const KEY_SET_CACHING = { "Cache-Control": "max-age=300" };
 const IntroductionBody = struct("ClientIntroductionTokenRequest", {
   ttl: any(1),

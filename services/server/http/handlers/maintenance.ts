@@ -42,7 +42,10 @@ async function idsOf(expression: string, request: ApiRequest, ports: HttpPorts):
   return found.ok ? ok(found.value.items) : found;
 }
 
-/** Every change of an allocation also changes the summary of its job, so there is normally nothing to correct. */
+/**
+ * Repairs wrong job summaries. There are normally none, because every change of an allocation also updates the summary
+ * of its job.
+ */
 const reconcileSummaries: Handler = async (request, ports) => {
   const store = ports.state.store();
   const wrong: { readonly namespace: string; readonly id: string }[] = [];

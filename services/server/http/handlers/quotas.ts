@@ -45,7 +45,10 @@ function visibleQuotas({ quotas }: Store, request: ApiRequest): QuotaAccount[] {
   return all.filter((quota) => isVisible(request, quota));
 }
 
-/** The index of the whole table would show a team when the others are active. */
+/**
+ * Returns the index of the quotas that the caller may see. The index of the whole table would reveal when other teams
+ * are active.
+ */
 function listIndex<T>({ table, indexOf }: View<T>, store: Store, request: ApiRequest, ports: HttpPorts): number {
   if (seesAll(request)) return store.tableIndex(table) || 1;
   return Math.max(visibleNamespacesIndex(store, request, ports), ...visibleQuotas(store, request).map(indexOf));
@@ -68,7 +71,7 @@ function list<T>(view: View<T>): Handler {
     );
 }
 
-/** The quota of another team gets the same refusal as one that does not exist. */
+/** Reads one quota. Another team's quota gets the same refusal as one that does not exist. */
 function read<T extends { readonly modifyIndex: number }>({ table, noun, show }: View<T>): Handler {
   const find = ({ quotas }: Store, request: ApiRequest): Result<T | undefined> => {
     const quota = quotas.named(nameOf(request));

@@ -5,7 +5,7 @@ import { rowKey, type RowTable, type Store, type TableName } from "#core/store";
 import { namespacesIn } from "#server/jobs";
 import { ALL_NAMESPACES } from "../request.ts";
 
-/** A text in which a fuzzy search looks, and the ids that lead to it. */
+/** A string that a fuzzy search examines, and the ids that lead to it. */
 interface Term {
   readonly text: string;
   readonly scope?: readonly string[];
@@ -24,7 +24,7 @@ export interface SearchContext {
   readonly hasUuids?: boolean;
   /** Objects without names are found by the prefix of their id, even by a fuzzy search. */
   readonly hasNames?: boolean;
-  /** Says whether the caller may search in the namespace at all, which may be `*`. */
+  /** Whether the caller may search the namespace at all. The namespace may be `*`. */
   readonly isOpen: (permissions: Permissions, namespace: string) => boolean;
   readonly isVisible?: (permissions: Permissions, candidate: Candidate) => boolean;
   /** Returns at least the objects with the prefix and the namespace. The store may change between two of them. */

@@ -50,7 +50,7 @@ interface Instances {
   readonly watch: WatchKey;
   /** The slots of the allocations that may offer them. */
   readonly slots: (store: Store) => Iterable<number>;
-  /** Leaves out other services. */
+  /** If set, only instances of this service are listed. */
   readonly name?: string;
   readonly index: (store: Store) => number;
   readonly choice?: Choice | undefined;
@@ -110,7 +110,7 @@ function slotsOf(
     .flatMap(({ slots }) => [...slots]);
 }
 
-/** Chooses among the instances that the filter lets pass. */
+/** Chooses among the instances that pass the filter. */
 function chosen(
   rows: Iterable<ServiceRegistration>,
   choice: Choice,

@@ -5,9 +5,9 @@ import { failure, ok, type Timers } from "#core/base";
 import { failed, type Reply } from "../reply.ts";
 import type { Handler, Handlers } from "./handler.ts";
 
-/** The time in which a caller must have downloaded a snapshot. */
+/** The time limit for downloading a snapshot. */
 const DOWNLOAD_MAX_MS = 30 * 60_000;
-/** The time for which the upload of a snapshot may pause. */
+/** The maximum pause in the upload of a snapshot. */
 const UPLOAD_PAUSE_MAX_MS = 60_000;
 const TEMPORARY_STATE = failure("invalid", "failed to open snapshot: open is not supported:", {
   hint: "a development agent removes its keys when it ends, so its snapshots would be unusable; start it with -data-dir",

@@ -5,7 +5,10 @@ import { ok, type Result } from "#core/base";
 import type { Submitter } from "#server/jobs";
 import type { ApiRequest } from "../request.ts";
 
-/** Only some of Nomad's request bodies have the field `PolicyOverride`, so the query may ask for an override too. */
+/**
+ * Describes who submits a job. A policy override may also be requested in the query, because only some of Nomad's
+ * request bodies have the field `PolicyOverride`.
+ */
 export function submitterOf(request: ApiRequest, isOverrideInBody = false): Submitter {
   const { kind, name, roleNames, policyNames, permissions } = request.caller;
   return {

@@ -39,7 +39,7 @@ function lacksVaultIdentity({ taskGroups }: Job): boolean {
     .some(({ vault, identities }) => vault && !identities?.some(({ name }) => name === `vault_${vault.cluster}`));
 }
 
-/** Identities for Vault exist since version 1.7 of the API. */
+/** Whether a node is older than version 1.7 of the API, which introduced identities for Vault. */
 function isOutdated({ attributes }: Node): boolean {
   return /^(?:0|1\.[0-6])\./.test(attributes?.["nomad.version"] ?? "");
 }

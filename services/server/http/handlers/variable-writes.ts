@@ -96,7 +96,10 @@ async function replyTo(written: Result<VariableWrite>, target: Target, ports: Ht
   return json(await readableJson(variable, target, ports), headers);
 }
 
-/** The caller must learn what happened to its write even if it may not read the items, or if their key is lost. */
+/**
+ * Returns the variable with its items, or only its metadata if the caller may not read them or their key is lost. The
+ * caller must learn the outcome of its write either way.
+ */
 async function readableJson(stored: StoredVariable, target: Target, ports: HttpPorts): Promise<string> {
   if (!mayRead(target)) return metadataJson(stored);
   const decrypted = await decryptedJson(stored, ports);

@@ -12,10 +12,10 @@ import type { ApiRequest } from "../request.ts";
 import { filterOn, type Handler, type Handlers, readList, type RowFilter } from "./handler.ts";
 import { decryptedJson, deleteVariable, pathOf, putVariable } from "./variable-writes.ts";
 
-/** With index 0, a caller could not wait for the first variable. */
+/** The index is at least 1, because a blocking query with index 0 would not wait for the first variable. */
 const variablesIndex = (store: Store): number => Math.max(1, store.tableIndex("variables"));
 
-/** Nomad's API refuses a filter on `Path`, so the fields of a variable lie below `VariableMetadata`. */
+/** Nomad's API refuses a filter on `Path`, so the fields of a variable are nested under `VariableMetadata`. */
 const Filtered = struct("FilteredVariable", { variableMetadata: ref(1, () => Variable) });
 
 const shownTo = ({ caller }: ApiRequest, row: StoredVariable): Variable => shownVariable(redactedVariable(row, caller));
