@@ -54,7 +54,10 @@ function groupUsage(table, program, group) {
   return "Usage: " + name + rest + "\n\n" + advice + "\n\nSubcommands:\n" + rows(entries) + "\n";
 }
 
-/** Replaces each word with the nearest one that a command can have in this place. Stops at the first argument. */
+/**
+ * Corrects a mistyped command: each word becomes the most similar one that is valid at its position. Stops at the first
+ * argument.
+ */
 function correct(table, words, nearest) {
   const names = [...Object.keys(table.commands), ...Object.keys(table.groups)].map((name) => name.split(" "));
   const found = [];

@@ -43,8 +43,8 @@ async function checkPorts(ports) {
 }
 
 /**
- * Returns the last events and the output of the tasks of a failed allocation. Without one, returns the last lines of
- * the agent's log.
+ * Returns the last events and the output of the tasks of a failed allocation. If no allocation has failed, returns the
+ * last lines of the agent's log.
  */
 async function explain(port, logFile, failed) {
   const lines = [];
@@ -87,7 +87,7 @@ Ctrl-C stops everything and leaves nothing behind.
 
 /**
  * Stops the agent. After a second signal, the agent kills its tasks instead of waiting for them. If the agent does not
- * end in time, it is killed.
+ * exit in time, it is killed.
  */
 async function leave(agent, folder, force) {
   if (agent.exitCode === null && agent.signalCode === null) {
@@ -95,7 +95,7 @@ async function leave(agent, folder, force) {
     const deadline = Date.now() + LEAVE_MS;
     let hurried = false;
     while (agent.exitCode === null && agent.signalCode === null && Date.now() < deadline) {
-      // The second signal makes the agent kill its tasks. After that, it ends as usual.
+      // The second signal makes the agent kill its tasks. After that, it exits as usual.
       if (force.now && !hurried) hurried = agent.kill("SIGINT");
       await pause(20);
     }

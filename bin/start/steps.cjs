@@ -1,5 +1,5 @@
 "use strict";
-// Prints a line for each step of a start. On a terminal, an animation shows in the meantime that the start is going on.
+// Prints a line for each step of a start. On a terminal, a spinner runs while a step is in progress.
 
 const FRAMES = ["⠋", "⠙", "⠹", "⠸", "⠼", "⠴", "⠦", "⠧", "⠇", "⠏"];
 const FRAME_MS = 100;

@@ -11,7 +11,8 @@ import { systemClock, systemRandom } from "#cli/platform";
 /**
  * Lets the only server of a region continue without entries that it has lost. It copies the damaged log, and then
  * begins a new segment after the last remaining entry, or deletes the log if no entry remains. `after` must be the
- * index of that entry, or 0, so that nobody accepts a larger loss than they know of. Returns the path of the copy.
+ * index of that entry, or 0, so that the operator cannot accept a larger loss than the one that was reported. Returns
+ * the path of the copy.
  */
 export function acceptLoss(logFolder: string, after: number, logger: Logger): Result<string> {
   const root = resolve(logFolder, "../..");

@@ -16,7 +16,7 @@ import { expiryWarning, hasRole, readTlsFiles, type TlsFiles } from "./tls-files
 
 /** The time that a caller has for its TLS handshake. */
 const HANDSHAKE_TIMEOUT_MS = 10_000;
-/** The number of unfinished TLS handshakes that one address may have on one port. */
+/** The maximum number of unfinished TLS handshakes from one address on one port. */
 const HANDSHAKES_MAX = 256;
 const EXPIRY_CHECK_MS = 3_600_000;
 
@@ -48,7 +48,10 @@ export class AgentTls {
     return ok(undefined);
   }
 
-  /** Open connections outlive their certificates, so an expiry would otherwise show only at the next failover. */
+  /**
+   * Logs a warning every hour while a certificate is about to expire or has expired. Open connections outlive their
+   * certificates, so without the warning nobody would notice until the next failover.
+   */
   watchExpiry(logger: Pick<Logger, "log">): void {
     const warning = expiryWarning(this.#files.firstToExpire, this.#clock.nowMs());
     const hint = "new connections fail after that date; replace the files of the tls block, and send the agent SIGHUP";
@@ -86,8 +89,9 @@ export class AgentTls {
   }
 
   /**
-   * Puts a handshake before the connection handlers of a listener. An HTTPS server would not do, because the API also
-   * serves tunnels and tasks, whose connections do not come through its port and have no handshake of their own.
+   * Makes a listener complete a TLS handshake before its connection handlers run. An HTTPS server would not do, because
+   * the API also serves tunnels and tasks, whose connections do not come through its port and have no handshake of
+   * their own.
    */
   #secure(listener: Server, options: TlsOptions, isWelcome: (socket: Socket) => boolean): void {
     const handlers = listener.listeners("connection");

@@ -34,7 +34,7 @@ export async function startAgent(
     httpTls: options.settings.tls?.http ? tls : undefined,
     rpcTls: options.settings.tls?.rpc ? tls : undefined,
   };
-  // A client starts faster without the HTTP API of a server.
+  // The server is imported on demand, so that an agent with only a client starts faster.
   const start = options.serverEnabled ? (await import("./server-agent.ts")).startServerAgent : startClientAgent;
   return start(options, directory.value, machine);
 }

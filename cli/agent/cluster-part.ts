@@ -55,6 +55,7 @@ export async function openCluster(
     receive: (message) => consensus.receive(message),
     disconnected: (id) => consensus.disconnected(id),
   });
+  // Before this server starts, it checks that no other running server has its id.
   const visitor = new Peers({ ...peerPorts, identity: { ...own, id: "" } });
   const { members } = consensus.status().configuration;
   const unique = await checkNoTwin({ ...own, clusterId: clusterId() }, members, visitor);

@@ -23,7 +23,7 @@ export function clusterSettings(settings: AgentSettings): ClusterSettings {
     bootstrapExpect,
     isNonVoter,
     hasAccessControl: settings.acl?.enabled ?? false,
-    // A server that knows where others may be asks them first whether the cluster exists already.
+    // A server with addresses to join first asks those servers whether the cluster already exists.
     foundsAlone: bootstrapExpect === 1 && !joins,
     startJoin,
     retryJoin,
@@ -61,7 +61,10 @@ export function refuseClusterSettings(settings: AgentSettings): Result<never> | 
   return undefined;
 }
 
-/** Returns the address under which others reach a port. A server that listens everywhere picks one of its own. */
+/**
+ * Returns the address under which others reach a port. A server that listens on all interfaces picks one of the
+ * machine's addresses.
+ */
 export function advertised(configured: string | undefined, bound: string, port: number, hasPeers: boolean): string {
   const chosen = splitAddress(configured || bound, port);
   if (!["0.0.0.0", "::", ""].includes(chosen.host)) return joinAddress(chosen.host, chosen.port);

@@ -70,7 +70,7 @@ async function recover(setup: Setup, machine: Machine): Promise<ConsensusPart> {
   const snapshots = new SnapshotFolder(directory.snapshots, machine.clock);
   const { store, snapshot } = restoreNewest(snapshots, logger);
   const disk = new DiskRoom(directory.root, logger);
-  // The log reports to consensus, which can only be created from the entries of the log.
+  // This callback is set later: the log reports to consensus, but consensus is created from the entries of the log.
   let durable: Consensus["durable"] | undefined;
   const opened = await openLog({
     folder: directory.raft,

@@ -41,7 +41,9 @@ export function openConsul(
   return new AgentConsul(`${nodeName}.${region} ${joinAddress(httpAddress, ports.http)}`, clusters, own);
 }
 
-/** A machine without Consul tries only this connection, and never loads the package for Consul. */
+/**
+ * Probes Consul's default port with a plain socket, so that a machine without Consul never loads the Consul package.
+ */
 function isListening(): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect(DEFAULT_PORT, "127.0.0.1").unref();
@@ -109,7 +111,7 @@ function portOf(
   const bound = settings.addresses?.[tag] ?? bindAddress;
   const address = advertised(settings.advertise?.[tag], bound, ports[tag], true);
   const checked = block.checks_use_advertise ? address : joinAddress(isAny(bound) ? "127.0.0.1" : bound, ports[tag]);
-  // Consul has no certificate that this agent would accept, so it can only connect.
+  // If the API demands client certificates, Consul has none to show, so its check can only open a TCP connection.
   const secure = settings.tls?.verify_https_client ? "tcp" : "https";
   const ofHttp = settings.tls?.http ? secure : "http";
   return { tag, advertised: address, checked, protocol: tag === "http" ? ofHttp : "tcp" };

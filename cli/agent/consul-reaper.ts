@@ -5,12 +5,15 @@ import { Queues, sleep } from "#client/waiting";
 import type { Consensus } from "#server/consensus";
 import type { Machine } from "./machine.ts";
 
-/** The time between two searches of the leader for the services of lost nodes. */
+/** The interval at which the leader looks for the services of lost nodes. */
 const REAP_INTERVAL_MS = 3_000;
 
 interface Watched {
   readonly watch: Disposable;
-  /** Whether services of Drover may be left, which can become ghosts without any change in Consul. */
+  /**
+   * Whether the node may still have services of Drover. These can become ghosts (services that should be removed)
+   * without any change in Consul, so every round checks such a node again.
+   */
   isSuspect: boolean;
 }
 

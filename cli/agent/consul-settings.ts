@@ -25,7 +25,10 @@ function identityOf(block: ConsulBlock["task_identity"]): WorkloadIdentity | und
   return block && empty(WorkloadIdentity, { audience: block.aud ?? ["consul.io"], ttlNs: (block.ttl ?? 0) * 1e6 });
 }
 
-/** Expresses a block in the variables of Consul's tools. Only the default cluster inherits those of the agent. */
+/**
+ * Translates a `consul` block into the environment variables that Consul's tools read. Only the default cluster
+ * inherits the agent's own environment.
+ */
 export function consulVariables(name: string, block: ConsulBlock): NodeJS.ProcessEnv {
   const own = Object.entries({
     CONSUL_HTTP_ADDR: block.address,

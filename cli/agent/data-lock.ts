@@ -4,19 +4,17 @@ import { err, ok, type Result } from "#core/base";
 import { identify, isSame, type ProcessIdentity } from "#client/process";
 
 interface Holder extends ProcessIdentity {
-  /**
-   * The inode of the folder. It shows whether the directory is a copy, which the holder of the original does not lock.
-   */
+  /** The inode of the folder. If it differs, the lock was copied along with the directory and does not count. */
   readonly folder: number;
 }
 
 const LOCK_NAME = /^lock\.(\d+)$/;
 
 /**
- * Locks the data directory for this process until it ends. Two agents on one directory would each write their own log,
+ * Locks the data directory for this process until it exits. Two agents on one directory would each write their own log,
  * and the next start would use only one of them.
  *
- * A lock is a symbolic link whose text names the holder, because the system creates a link together with its text
+ * A lock is a symbolic link whose target names the holder, because the system creates a link together with its target
  * atomically. Locks are numbered, and the highest number is the valid one. If the holder is dead, a process creates the
  * lock with the next number instead of replacing the old file. Of several processes that start at the same time, only
  * one can therefore succeed. The highest lock is never removed, because a slower process uses it to notice that its

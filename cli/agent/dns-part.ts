@@ -4,7 +4,7 @@ import { DnsServer } from "#integrations/dns";
 import type { AgentOptions } from "./options.ts";
 import type { Machine } from "./server-part.ts";
 
-/** Returns the instances of a service, or undefined if nobody knows them at the moment. */
+/** Returns the instances of a service, or undefined if they cannot be determined at the moment. */
 export type FindInstances = (
   namespace: string,
   service: string,
@@ -16,8 +16,8 @@ export type DnsPart = Pick<DnsServer, "close">;
 const domain = product.name;
 
 /**
- * Starts to answer DNS if this is configured. With `-dev`, the agent does so without being asked, and therefore also starts if the
- * port is in use.
+ * Starts the DNS server if one is configured. With `-dev`, DNS is on by default; if its default port is in use, the
+ * agent starts without it.
  */
 export async function openDns(
   { dnsPort, httpAddress, isDev, settings }: AgentOptions,

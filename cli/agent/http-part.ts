@@ -13,7 +13,7 @@ import { uiPage } from "./ui-page.ts";
 import { readMetrics } from "./metrics.ts";
 
 const RECONNECT_MS = 5000;
-const LOOK_MS = 50;
+const POLL_MS = 50;
 
 /** Connects the HTTP API to the parts of this agent. */
 export function httpPorts(
@@ -136,8 +136,8 @@ function current(consensus: Consensus, timers: Timers, limitMs: number): Promise
 }
 
 /**
- * The number of blocking queries that one remote address may have open. A quarter of its connections stays free for
- * other requests.
+ * The maximum number of blocking queries that one remote address may have open. A quarter of its connections stays free
+ * for other requests.
  */
 function parkedPerAddress(connections: number): number {
   return connections === 0 ? Number.POSITIVE_INFINITY : Math.ceil(connections * 0.75);
@@ -185,9 +185,9 @@ async function isTrueWithin(
   timers: Timers,
   signal: AbortSignal,
 ): Promise<boolean> {
-  for (let waitedMs = 0; !look(); waitedMs += LOOK_MS) {
+  for (let waitedMs = 0; !look(); waitedMs += POLL_MS) {
     if (waitedMs >= limitMs || signal.aborted) return false;
-    await new Promise<void>((resolve) => void timers.after(LOOK_MS, resolve));
+    await new Promise<void>((resolve) => void timers.after(POLL_MS, resolve));
   }
   return true;
 }

@@ -58,7 +58,10 @@ export function openIdentities(
   return new Identities(ports, { ...identityOptions(settings, region), consul: consulIdentities(settings) });
 }
 
-/** The wait is limited, because a stalled disk must not keep the agent from starting. */
+/**
+ * Waits until the first root key is written. The wait is limited, because a stalled disk must not keep the agent from
+ * starting.
+ */
 export function firstKeyWritten(keyring: Keyring, timers: Timers): Promise<void> {
   return new Promise((resolve) => {
     const timeout = timers.after(FIRST_KEY_WAIT_MS, resolve);

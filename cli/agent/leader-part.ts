@@ -8,7 +8,8 @@ import { schedulerDefaults } from "./scheduler-defaults.ts";
 import type { Machine } from "./machine.ts";
 
 /**
- * The number of scheduling workers. Each waits for the disk most of the time, so several are needed to keep it busy.
+ * The number of scheduling workers. Each waits for the disk most of the time, so it takes several to keep the disk
+ * busy.
  */
 const WORKERS = 4;
 
@@ -57,7 +58,7 @@ export class LeaderPart {
     this.#term?.leader.changed(changes);
   }
 
-  /** Records a sign of life from a node. Returns the time in milliseconds that it has until the next one. */
+  /** Records a sign of life from a node. Returns the time in milliseconds until its next heartbeat is due. */
   heard(nodeId: string): number {
     return this.#term?.leader.heard(nodeId) ?? this.#options.heartbeatMinTtlMs;
   }

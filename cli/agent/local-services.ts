@@ -1,7 +1,7 @@
 import type { ServiceRegistration } from "#core/model";
 import { serviceInstances, type Store } from "#core/store";
 
-/** The number of services that are cached. The oldest entry is evicted first. */
+/** The maximum number of cached services. The oldest entry is evicted first. */
 const SERVICES_MAX = 1_000;
 
 interface Remembered {

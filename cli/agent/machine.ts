@@ -4,9 +4,10 @@ import type { Outages } from "#client/outages";
 import type { AgentConsul } from "#client/consul";
 import type { AgentTls } from "./agent-tls.ts";
 
-/** A process has one event loop, so it needs only one queue. */
+/** The queue for slices of background work. A process has one event loop, so all parts share one queue. */
 export const slices = new SliceQueue(setImmediate);
 
+/** The facilities that all parts of an agent share. */
 export interface Machine {
   readonly clock: Clock;
   readonly timers: Timers;

@@ -68,7 +68,10 @@ export interface AgentOptions {
 
 const DEFAULT_PORTS = { http: 4646, rpc: 4647, serf: 4648 };
 const CONNECTIONS_PER_ADDRESS = 200;
-/** Half of what a server accepts. Thousands of nodes, each with two connections, may share an address behind a NAT. */
+/**
+ * The default limit is half of all connections that a server accepts. Thousands of nodes, each with two connections,
+ * may share an address behind a NAT.
+ */
 const RPC_CONNECTIONS_PER_ADDRESS = 8192;
 const LOOPBACK = "127.0.0.1";
 const PORT_MAX = 65_535;

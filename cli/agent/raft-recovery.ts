@@ -9,7 +9,10 @@ import type { ClusterFile } from "#server/membership";
 import { type DataDirectory, type ServerIdentity, serverIdentity } from "./data-directory.ts";
 import type { Machine } from "./machine.ts";
 
-/** A server without its log has forgotten its votes and acknowledgements, so it must not keep its id. */
+/**
+ * Gives the server a new identity if its Raft log is gone. Such a server has forgotten its votes and acknowledgements,
+ * so it must not keep its id.
+ */
 export function renewIfLogIsGone(
   directory: DataDirectory,
   identity: ServerIdentity,

@@ -6,7 +6,7 @@ import type { ReadApi } from "#client/template";
 
 /** An answer from the servers is cached for this long. */
 const FRESH_MS = 1_000;
-/** The number of services that are cached. The oldest entry is evicted first. */
+/** The maximum number of cached services. The oldest entry is evicted first. */
 const SERVICES_MAX = 1_000;
 const ANSWER_BYTES_MAX = 1024 * 1024;
 const TIMEOUT_MS = 3_000;
@@ -34,7 +34,7 @@ export class RemoteServices {
     this.#clock = clock;
   }
 
-  /** Resolves with undefined if no server has ever said anything about the service. */
+  /** Resolves with undefined if no server has answered a request for this service yet. */
   async instances(namespace: string, service: string): Promise<Instances | undefined> {
     const key = `${namespace}/${service}`;
     const known = this.#known.get(key) ?? this.#remember(key);

@@ -103,7 +103,7 @@ async function startParts(
   consensus.start();
   const joined = await server.membership.start();
   if (!joined.ok) return joined;
-  // A server with peers may have to wait for them for a long time.
+  // Only a single server waits for its election here. One with peers might have to wait for them for a long time.
   if (server.membership.servers().length === 1) await established(server, machine);
   const client = await startClient(options, directory, parts, rpc.value.disks, machine);
   if (!client.ok) return client;
@@ -139,7 +139,7 @@ function instancesForDns({ settings }: AgentOptions, { consensus }: ServerPart):
   let isCurrent = false;
   void consensus.current().then(() => (isCurrent = true));
   return (namespace, service) => {
-    // After a start, the state lacks what was committed last. A later election does not interrupt the answers.
+    // After a start, DNS gives no answers until the state has caught up. Later elections do not interrupt it.
     if (!isCurrent) return undefined;
     const { permissions } = settings.acl?.enabled ? callers.anonymous(consensus.store) : uncheckedCaller;
     const isAllowed =

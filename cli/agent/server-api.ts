@@ -22,7 +22,10 @@ export function connectInProcess(server: { connected(socket: Duplex): void }, re
   return near;
 }
 
-/** A write waits for the reader, because a task that does not read a large answer would otherwise fill the memory. */
+/**
+ * Creates one end of an in-memory connection. A write waits for the reader, because a task that does not read a large
+ * answer would otherwise fill the memory.
+ */
 function socketTo(peer: () => Duplex): Duplex {
   const deliver = (chunk: Buffer | null, done: () => void): void =>
     void setImmediate(() => {

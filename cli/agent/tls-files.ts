@@ -11,7 +11,7 @@ export interface TlsFiles {
   readonly firstToExpire: X509Certificate;
 }
 
-/** A warning begins this long before a certificate expires, but not before the last quarter of its life. */
+/** Warnings begin this long before a certificate expires, but not before the last quarter of its life. */
 const EXPIRY_WARNING_MS = 30 * 24 * 3_600_000;
 
 export function expiryWarning({ subject, validFrom, validTo }: X509Certificate, nowMs: number): string | undefined {
@@ -20,7 +20,10 @@ export function expiryWarning({ subject, validFrom, validTo }: X509Certificate, 
   return `the certificate ${JSON.stringify(subject)} ${nowMs > endMs ? "expired" : "expires"} on ${validTo}`;
 }
 
-/** Wildcards and the common name do not count, so a role is never granted by accident. */
+/**
+ * Checks whether a certificate names this role in this region. Wildcards and the common name do not count, so a role is
+ * never granted by accident.
+ */
 export function hasRole(certificate: X509Certificate, role: "server" | "client", region: string): boolean {
   return [product.name, product.compatibleName].some(
     (domain) =>
@@ -28,7 +31,7 @@ export function hasRole(certificate: X509Certificate, role: "server" | "client",
   );
 }
 
-/** Reads the files of the `tls` block, and refuses them if other agents would. */
+/** Reads the files of the `tls` block, and refuses a certificate that other agents would reject. */
 export function readTlsFiles(
   { settings: { tls = {} }, serverEnabled, region }: AgentOptions,
   nowMs: number,

@@ -5,7 +5,10 @@ import type { VaultClusterConfig } from "#client/vault";
 
 const REREAD_MS = 300_000;
 
-/** The environment of the agent is ignored, so that the token of an operator never serves a task. */
+/**
+ * Creates a client for each enabled `vault` block. The agent's environment is ignored, so that an operator's token is
+ * never used on behalf of a task.
+ */
 export async function vaultClusters({ vault = {}, client }: AgentSettings): Promise<Result<VaultClusterConfig[]>> {
   const clusters: VaultClusterConfig[] = [];
   for (const [name, block] of Object.entries(vault).filter(([, { enabled }]) => enabled)) {

@@ -1,2 +1,2 @@
-/** Examines the snapshots of operators without an agent. */
+/** Examines a snapshot file that an operator has saved. This needs no agent. */
 export { type BackupReport, reportOnBackup } from "./report.ts";

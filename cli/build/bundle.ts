@@ -4,13 +4,13 @@ import { build, type Plugin } from "rolldown";
 const FOLDER = "bundle";
 /**
  * Packages, Node's own modules and the generated messages of Envoy are loaded from their usual places. The exception is
- * `yaml`, because every command that reads HCL would load its 72 files.
+ * `yaml`, which is bundled because every command that reads HCL would otherwise load its 72 files.
  */
 const EXTERNAL = /^(?!yaml$)(?:[^./#]|#envoy\/)/;
 
 /**
- * Merges compiled modules into fewer files, because Node spends most of a start on finding and linking modules. Returns
- * the file that replaces each of `modules`. All paths are relative to `dist`.
+ * Merges compiled modules into fewer files, because Node spends most of its startup time on finding and linking
+ * modules. Returns the file that replaces each of `modules`. All paths are relative to `dist`.
  *
  * File names depend on the content, and earlier files stay, so that a running agent can still load its own version.
  */

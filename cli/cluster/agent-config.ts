@@ -12,7 +12,7 @@ const TASK_PORTS = 1000;
 
 const quote = JSON.stringify;
 
-/** Returns the configuration file of an agent. People may copy it as a start for real machines. */
+/** Returns the configuration file of an agent. People may copy it as a starting point for real machines. */
 export function configOf({ name, role, ports }: AgentPlan, { folder, agents, gossipKey }: ClusterPlan): string {
   const servers = agents.filter((agent) => agent.role === "server");
   const position = agents.findIndex((agent) => agent.name === name) - servers.length;

@@ -5,7 +5,10 @@ import { type CertificateRequest, cryptographyOf, makeCertificate } from "#core/
 import { systemClock, systemRandom } from "#cli/platform";
 import { HOST, privatePath } from "./layout.ts";
 
-/** Writes an authority and a certificate for each role. The authority's key is not stored, so it can sign no others. */
+/**
+ * Writes a CA certificate, and one certificate for each role. The CA's key is not stored, so nobody can sign further
+ * certificates with it.
+ */
 export function writeCertificates(folder: string): void {
   const authority = issue({ commonName: `Drover Cluster CA ${crypto.randomUUID()}`, isAuthority: true });
   writeFileSync(privatePath(folder, "ca.pem"), authority.certPem);

@@ -12,7 +12,7 @@ export class ClusterAgent {
   readonly #failed: (agent: ClusterAgent) => void;
   #child: ChildProcess | undefined;
 
-  /** `failed` is called when the agent ends although `kill` was not called. */
+  /** `failed` is called when the agent exits although `kill` was not called. */
   constructor(plan: AgentPlan, cluster: ClusterPlan, failed: (agent: ClusterAgent) => void) {
     this.plan = plan;
     this.address = `https://${HOST}:${plan.ports.http}`;
@@ -47,7 +47,7 @@ export class ClusterAgent {
     if (child) await new Promise((resolve) => child.once("close", resolve).kill("SIGKILL"));
   }
 
-  /** Resolves when the agent no longer sends or receives anything on these ports, and does so again on all others. */
+  /** Blocks the agent's traffic on these ports and unblocks all others. Resolves when the change is in effect. */
   async block(ports: readonly number[]): Promise<void> {
     const child = this.#child;
     if (!child) return;

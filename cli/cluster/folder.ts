@@ -11,7 +11,8 @@ const WRITABLE_FOR_OTHERS = 0o022;
 export async function createFolder(folder: string): Promise<Result<void>> {
   const found = lstatSync(folder, { throwIfNoEntry: false });
   const hint = "choose another port with -http-port";
-  // The content of a foreign folder could make this process end any process and remove any file.
+  // The content of a folder that another user controls could trick this command into killing any process or removing
+  // any file.
   if (found && (!found.isDirectory() || found.uid !== process.getuid?.() || found.mode & WRITABLE_FOR_OTHERS))
     return err("denied", `${folder} exists, and other users can change it`, { hint });
   if (found && (await isClusterRunning(folder)))

@@ -24,7 +24,7 @@ export function clusterFolder(httpPort: number): string {
   return join(tmpdir(), `drover-cluster-${process.getuid?.() ?? 0}-${httpPort}`);
 }
 
-/** Secrets are in a folder that only the owner may enter. Tasks of other users must be able to pass the folder above. */
+/** Secrets are in a folder that only the owner may enter. Tasks of other users must be able to traverse its parent. */
 export function privatePath(folder: string, name = ""): string {
   return join(folder, "private", name);
 }

@@ -12,14 +12,14 @@ import { type Action, listenForActions } from "./control.ts";
 import { createFolder, removeFolder } from "./folder.ts";
 import { clusterFolder, type ClusterSize, planAgents, privatePath } from "./layout.ts";
 
-/** The time for each step of the start, such as the first election. */
+/** The time limit for each step of the start, such as the first election. */
 const STEP_TIMEOUT_MS = 120_000;
-const LOOK_MS = 200;
+const RETRY_MS = 200;
 const LOG_LINES = 5;
 
 export interface ClusterOptions extends ClusterSize {
   readonly httpPort: number;
-  /** Ends a start that is under way. */
+  /** Aborts a start that is under way. */
   readonly signal: AbortSignal;
   /** Tells the user what has happened to an agent. */
   readonly tell: (sentence: string) => void;
@@ -136,7 +136,7 @@ export class LocalCluster {
         throw new FailureError(
           failure("timeout", `${problem}: ${result.failure.message}`, { hint: "try fewer agents" }),
         );
-      await sleep(LOOK_MS, undefined, { signal: this.#options.signal });
+      await sleep(RETRY_MS, undefined, { signal: this.#options.signal });
     }
   }
 
@@ -166,7 +166,7 @@ export class LocalCluster {
   }
 }
 
-/** The log is quoted because it is about to be removed. */
+/** The failure quotes the end of the agent's log, because the file is about to be removed. */
 function startFailureOf({ plan, logPath }: ClusterAgent): FailureError {
   const lines = readFileSync(logPath, "utf8").trimEnd().split("\n").slice(-LOG_LINES);
   return new FailureError(failure("unavailable", `${plan.name} could not start:\n${lines.join("\n")}`));

@@ -30,7 +30,7 @@ export interface ConnectedConsul {
 /**
  * Connects to the Consul agent that the flags or the environment name, and asks for its version and settings. Processes
  * on one machine share their connections to Consul: with `mayRelay`, this process passes on the requests of the others
- * if no process does so yet. Commands that end soon leave it out and only use an existing relay.
+ * if no process does so yet. Short-lived commands omit `mayRelay`, and use a relay only if one already exists.
  */
 export async function connectConsul(
   flags: AddressFlags,

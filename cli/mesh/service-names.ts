@@ -21,7 +21,7 @@ export async function checkServiceNames(transport: Transport, names: readonly st
   return ok(undefined);
 }
 
-/** Asks whether the nearest of the known names was meant. Returns undefined if none is near. */
+/** Returns a "did you mean" hint with the most similar known name, or undefined if none is similar. */
 export function meantText(name: string, known: readonly string[]): string | undefined {
   const meant = nearest(name, known);
   return meant === undefined ? undefined : `did you mean ${JSON.stringify(meant)}?`;

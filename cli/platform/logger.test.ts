@@ -5,7 +5,7 @@ import { createLogger } from "./logger.ts";
 /** Every write to this file fails as on a full disk; see full(4). */
 const FULL = "/dev/full";
 
-test.runIf(existsSync(FULL)).each([true, false])("a log on a full disk does not end the agent (JSON: %s)", (json) => {
+test.runIf(existsSync(FULL)).each([true, false])("a log on a full disk does not crash the agent (JSON: %s)", (json) => {
   const descriptor = openSync(FULL, "w");
   const logger = createLogger({ level: "info", json, descriptor, nowMs: () => 0 });
   expect(() => {

@@ -4,7 +4,7 @@ import type { LogFields, Logger, LogLevel } from "#core/base";
 
 const levels: readonly LogLevel[] = ["trace", "debug", "info", "warn", "error"];
 
-/** The number of characters that may wait while the disk is full. Further lines are dropped. */
+/** The maximum number of characters that are buffered while the disk is full. Further lines are dropped. */
 const UNWRITTEN_MAX = 1024 * 1024;
 
 export interface LoggerOptions {

@@ -3,7 +3,9 @@ import type { GroupExplanation, JobExplanation, JobWait, NodeExplanation } from 
 import { columns } from "./columns.ts";
 import { ago, timestamp } from "./times.ts";
 
-/** If a group has more nodes, the best ones are shown, and the others are only counted. */
+/**
+ * The maximum number of nodes that are shown for a group. The best ones are chosen, and the others are only counted.
+ */
 const NODES_SHOWN = 5;
 
 /** Explains why a job does not run completely. If the question was about a single node, lists all its obstacles. */

@@ -15,7 +15,10 @@ export function lastFailure(states: TaskStates): TaskFailure | undefined {
   return latest(states, ownFailures) ?? latest(states, (events) => events.filter(isFailure));
 }
 
-/** Finds the event that explains why an allocation does not work. Its tasks may run well while a check does not pass. */
+/**
+ * Finds the event that explains why an allocation does not work. Unlike `lastFailure`, this also covers an allocation
+ * whose tasks run but are unhealthy.
+ */
 export function lastTrouble(states: TaskStates): TaskFailure | undefined {
   const unhealthy = latest(states, (events) => events.filter(({ type }) => type === "Alloc Unhealthy"));
   return latest(states, ownFailures) ?? unhealthy ?? lastFailure(states);

@@ -26,7 +26,10 @@ export function futureReschedules(
   return columns([["Task Group", "Eval ID", "Eval Time"], ...rows]);
 }
 
-/** Tells how often a failed allocation and its predecessors were replaced, if the number is limited, and when it happens next. */
+/**
+ * Returns the rows of `alloc status` for a failed allocation: the reschedule attempts used so far, if they are limited,
+ * and the time of the next one.
+ */
 export function rescheduleState(
   alloc: Allocation,
   followUp: Evaluation | undefined,

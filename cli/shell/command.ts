@@ -18,7 +18,10 @@ export interface Command {
   readonly takesLateOptions?: boolean;
   /** Says that the arguments belong to another program, so that `-h` among them does not ask for this help. */
   readonly passesArgumentsOn?: boolean;
-  /** Says whether the command handles signals itself. Others learn of the first Ctrl-C, and the second ends them. */
+  /**
+   * Says whether the command handles signals itself. If not, the first Ctrl-C aborts `Context.signal`, and the second
+   * exits the process.
+   */
   readonly handlesSignals?: boolean;
   /** Runs the command and returns the exit code. */
   readonly run: (context: Context) => Promise<number>;

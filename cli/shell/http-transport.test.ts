@@ -46,7 +46,7 @@ test("a request that follows a log waits until it is aborted", async () => {
   expect(await followed).toBe("ended");
 });
 
-test("an agent without TLS that is called over https is told apart from one that is away", async () => {
+test("an agent without TLS that is called over https is told apart from one that is down", async () => {
   const plain = createHttpServer();
   plain.listen(0, "127.0.0.1");
   await once(plain, "listening");

@@ -23,7 +23,7 @@ export interface TransportOptions {
 
 export interface RequestExtras {
   readonly headers?: Readonly<Record<string, string>>;
-  /** A body that is too large for the memory. */
+  /** A body that is too large to hold in memory. */
   readonly upload?: Readable;
 }
 
@@ -123,7 +123,7 @@ export class HttpTransport implements ApiTransport {
         },
       );
       call.on("error", failed);
-      call.on("socket", (socket) => waitFor(socket, silenceAllowed(request.path, this.#patience)));
+      call.on("socket", (socket) => limitSilence(socket, silenceAllowed(request.path, this.#patience)));
       call.on("timeout", () => call.destroy(new SilentAgent(call.socket)));
       if (request.upload) request.upload.on("error", (error) => call.destroy(error)).pipe(call);
       else call.end(request.body);
@@ -199,7 +199,7 @@ class SilentAgent extends Error {
 }
 
 /** Limits how long a connection may be silent once it is established. A value of 0 sets no limit. */
-function waitFor(socket: Socket, silenceMs: number): void {
+function limitSilence(socket: Socket, silenceMs: number): void {
   const begin = (): void => {
     socket.setKeepAlive(true, KEEP_ALIVE_MS);
     socket.setTimeout(silenceMs);

@@ -30,7 +30,7 @@ function endAtSecondInterrupt(controller: AbortController): void {
   });
 }
 
-/** Writes synchronously, so that no output is lost when the process ends. If a pipe is full, the function waits. */
+/** Writes synchronously, so that no output is lost when the process exits. If a pipe is full, the function waits. */
 function writeAll(descriptor: number, text: string | Uint8Array): void {
   const bytes = typeof text === "string" ? Buffer.from(text) : text;
   for (let at = 0; at < bytes.length; ) {

@@ -20,7 +20,7 @@ export function pageQuery({ flags }: Context): Readonly<Record<string, string | 
   return { filter: flags.text("filter"), per_page: flags.int("per-page"), next_token: flags.text("page-token") };
 }
 
-/** Says how to get the next page, if there is one. `command` is the command with its arguments. */
+/** Says how to get the next page, if there is one. The options go between `command` and its `argument`. */
 export function nextPageHint(
   { program, flags, io }: Context,
   answer: ApiResponse,

@@ -3,6 +3,7 @@ const SILENCE_MS = 30_000;
 /** An agent answers a blocking query after at most five minutes. If many queries wait, it can take a little longer. */
 const BLOCKING_MS = 360_000;
 
+/** The timeouts for a silent agent: one for ordinary requests, and one for those that may block. */
 export interface Patience {
   readonly silenceMs: number;
   readonly blockingMs: number;

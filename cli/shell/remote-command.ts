@@ -6,7 +6,10 @@ import { type Context, fail, failUsage } from "./context.ts";
 import { Escapes } from "./escapes.ts";
 import type { Flag } from "./flags.ts";
 
-/** While the output is not read, pings are not answered. Heartbeats then show the agent that the caller is still there. */
+/**
+ * The interval of heartbeats. While the socket is paused for slow output, it answers no pings, so only heartbeats show
+ * the agent that the caller is still there.
+ */
 const HEARTBEAT_MS = 10_000;
 const EXIT_INTERRUPTED = 130;
 const FAILED = "failed to exec into task: ";

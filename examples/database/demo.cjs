@@ -4,7 +4,7 @@
 //     node examples/database/demo.cjs [SECONDS]
 //
 // A database user lives for at most SECONDS, by default 30. Consul, PostgreSQL, and OpenBao or Vault must be installed.
-// Ctrl-C ends all processes and deletes their files.
+// Ctrl-C stops all processes and deletes their files.
 const { randomUUID } = require("node:crypto");
 const { chownSync, existsSync, mkdirSync, writeFileSync } = require("node:fs");
 const { join } = require("node:path");
@@ -90,7 +90,7 @@ async function startVault(databasePort) {
   });
 }
 
-/** The agent gets no token for Vault. Its tasks log in with their identities. */
+/** Starts Drover and lets Vault trust it. The agent gets no Vault token. Its tasks log in with their identities. */
 async function startAgent() {
   const ports = await freePorts("http", "rpc", "serf");
   const config = {
@@ -159,7 +159,7 @@ async function main() {
 }
 
 for (const name of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(name, () => programs.interrupt());
-// Writing to a closed terminal must not end the script before it has stopped the programs.
+// Writing to a closed terminal must not crash the script before it has stopped the programs.
 process.stdout.on("error", () => programs.interrupt());
 void main()
   .catch((error) => {

@@ -39,7 +39,7 @@ async function freePorts(...names) {
 
 class Programs {
   folder = mkdtempSync(join(tmpdir(), "drover-database-demo-"));
-  /** The programs get none of the user's variables, because those may lead to a real cluster. */
+  /** The programs get none of the user's variables, because those may point to a real cluster. */
   env = { PATH: searched.join(delimiter), HOME: this.folder };
   #running = new Set();
   #abort = new AbortController();
@@ -58,7 +58,7 @@ class Programs {
     this.#abort.abort("interrupted");
   }
 
-  /** Runs a program to its end. On a terminal it has its own process group, so that Ctrl-C does not reach it. */
+  /** Runs a program until it exits. On a terminal it has its own process group, so that Ctrl-C does not reach it. */
   async run([command, ...args], options = {}) {
     this.signal.throwIfAborted();
     const detached = process.stdin.isTTY === true;
@@ -87,7 +87,10 @@ class Programs {
     }
   }
 
-  /** Ends the latest program first, because the agent needs the servers to revoke its leases and remove its services. */
+  /**
+   * Stops the programs in reverse order, because the agent needs Vault and Consul to revoke its leases and remove its
+   * services.
+   */
   async stop() {
     this.interrupt();
     for (const child of [...this.#running].toReversed()) {

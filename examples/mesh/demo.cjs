@@ -2,7 +2,7 @@
 // Runs a small service mesh with real Consul and Envoy processes: a service `web` that calls two versions of a service
 // `api`. Start it with: node examples/mesh/demo.cjs
 // The programs `consul` and `envoy` must be on the PATH or in the folder where .ci/components installs them. Ctrl-C
-// ends all processes and deletes their files.
+// stops all processes and deletes their files.
 const { spawn, spawnSync } = require("node:child_process");
 const { existsSync, mkdtempSync, rmSync } = require("node:fs");
 const { request } = require("node:http");
@@ -58,13 +58,13 @@ async function until(what, look) {
 let isEnding = false;
 async function end(code, message) {
   if (isEnding) {
-    // A sidecar that gets a second signal ends at once, with its open requests.
+    // A sidecar that gets a second signal exits at once and drops its open requests.
     for (const child of children) child.kill("SIGINT");
     return;
   }
   isEnding = true;
   if (message) process.stderr.write(`${message}\n`);
-  // End the sidecars first, since they still need Consul to deregister.
+  // Stop the sidecars first, since they still need Consul to deregister.
   for (const child of children.toReversed()) {
     if (child.exitCode !== null || child.signalCode !== null) continue;
     const ended = new Promise((resolve) => child.once("exit", resolve));

@@ -39,7 +39,10 @@ async function run(context: Context): Promise<number> {
   return 0;
 }
 
-/** A namespace in the environment does not count, because it would give the policy to tasks by accident. */
+/**
+ * Returns the workloads that get the policy. A namespace in the environment does not count, because it would give the
+ * policy to tasks by accident.
+ */
 function bindingOf({ flags }: Context): object | null {
   if (!flags.text("namespace")) return null;
   return {

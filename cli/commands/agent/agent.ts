@@ -135,7 +135,7 @@ async function runUntilSignal(context: Context, options: AgentOptions): Promise<
       message: `log_level ${JSON.stringify(options.logLevel)} is not one of trace, debug, info, warn, error`,
     });
   const logger = createLogger({ level, json: options.logJson, descriptor: 1, nowMs: () => systemClock.nowMs() });
-  warnOpen(context, options);
+  warnIfExposed(context, options);
   const opened = AgentTls.open(options, systemClock);
   if (!opened.ok) return fail(context, "", opened.failure);
   const tls = opened.value;
@@ -168,7 +168,7 @@ function reload(tls: AgentTls, logger: Logger): void {
   logger.log("error", `the previous certificates stay in use: ${message}`, { hint });
 }
 
-function warnOpen(context: Context, { httpAddress, rpcAddress, serverEnabled, settings }: AgentOptions): void {
+function warnIfExposed(context: Context, { httpAddress, rpcAddress, serverEnabled, settings }: AgentOptions): void {
   const isEnforced = settings.acl?.enabled === true;
   if (isEnforced && serverEnabled && (settings.server?.client_introduction?.enforcement ?? "strict") !== "strict")
     context.io.err(

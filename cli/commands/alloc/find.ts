@@ -4,7 +4,7 @@ import { findJob } from "#cli/commands/job";
 import { allocationTable, canBeginId, searchablePrefix } from "#cli/render";
 import type { Context, Flag } from "#cli/shell";
 
-/** Finds the only allocation whose id begins with the given text. */
+/** Finds the only allocation whose id begins with the given prefix. */
 export async function findAllocation(context: Context, wanted: string): Promise<Result<Allocation>> {
   if (context.program !== product.compatibleName && !canBeginId(wanted)) return notFound(wanted);
   const prefix = searchablePrefix(wanted);
@@ -46,7 +46,7 @@ export function missingArgument({ flags }: Context): string {
   return flags.bool("job") ? "A job ID is required" : "An allocation ID is required";
 }
 
-/** Finds the allocation that the argument of a command means. */
+/** Finds the allocation that the argument of a command refers to. */
 export async function chooseAllocation(context: Context, wanted: string): Promise<Result<Allocation>> {
   if (context.flags.bool("job")) return allocationOfJob(context, wanted);
   return isTooShort(wanted)

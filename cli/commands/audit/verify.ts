@@ -6,7 +6,7 @@ import { failureOf } from "#core/base";
 import { type Command, type Context, fail, failUsage } from "#cli/shell";
 
 const EXIT_BROKEN = 2;
-/** `audit verify` keeps this many characters of a line. No record is that long. */
+/** `audit verify` keeps at most this many characters of a line. No record is that long. */
 const LINE_LENGTH_MAX = 1024 * 1024;
 
 export const command: Command = {
@@ -63,7 +63,7 @@ async function readLog({ io }: Context, path: string, verifier: ChainVerifier): 
   if (listRotated().at(-1) !== rotated.at(-1)) throw new Error("it was rotated during the check; try again");
 }
 
-/** Returns what follows the last line end. */
+/** Passes the complete lines of a file to the verifier, and returns what follows the last newline. */
 async function readLines(file: string, verifier: ChainVerifier): Promise<string> {
   let rest = "";
   let number = 0;

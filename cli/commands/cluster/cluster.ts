@@ -3,9 +3,9 @@ import { LocalCluster } from "#cli/cluster";
 import { type Command, type Context, fail, failUsage } from "#cli/shell";
 import { DEFAULT_PORT } from "./action.ts";
 
-/** The number of servers in a local cluster. */
+/** The maximum number of servers in a local cluster. */
 const SERVERS_MAX = 7;
-/** The number of clients in a local cluster. Each gets a thousand ports for its tasks. */
+/** The maximum number of clients in a local cluster. Each gets a thousand ports for its tasks. */
 const CLIENTS_MAX = 12;
 
 export const command: Command = {

@@ -3,7 +3,7 @@ import { Deployment } from "#core/model";
 import { canBeginId, deploymentTable, searchablePrefix } from "#cli/render";
 import type { Context } from "#cli/shell";
 
-/** Finds the only deployment whose id begins with the given text. */
+/** Finds the only deployment whose id begins with the given prefix. */
 export async function findDeployment(context: Context, wanted: string): Promise<Result<Deployment>> {
   const { api, program } = context;
   const query = { namespace: context.namespace || "*" };

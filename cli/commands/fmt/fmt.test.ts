@@ -89,7 +89,7 @@ test("-diff shows the changes", async () => {
   expect(await fmt(["-diff", "-"], neat)).toBe("[exit 0]");
 });
 
-test("a folder stands for the job files in it, and with -recursive also for those in its visible subfolders", async () => {
+test("the job files in a folder are formatted, and with -recursive also those in its visible subfolders", async () => {
   mkdirSync(at("inner/.git"), { recursive: true });
   for (const name of ["a.nomad", "b.hcl", "c.txt", "inner/d.hcl", "inner/.git/e.hcl"]) writeFileSync(at(name), ugly);
   expect(await fmt(["-check", folder])).toBe("a.nomad\nb.hcl\n[exit 1]");

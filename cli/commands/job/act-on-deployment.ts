@@ -10,7 +10,7 @@ export interface DeploymentAction {
   readonly body?: object;
   /** The prefix of the error message if the action fails. */
   readonly failure: string;
-  /** Completes the message of a success, as in `Deployment "…" paused`. It is undefined if there is none. */
+  /** The last word of the success message, as in `Deployment "…" paused`. Without it, no message is printed. */
   readonly done?: string;
 }
 
@@ -32,7 +32,7 @@ export function promotionBody({ flags }: Context): object {
   return groups.length === 0 ? { All: true } : { Groups: groups };
 }
 
-/** Acts on a deployment, and follows what comes next. */
+/** Acts on a deployment, and follows the resulting evaluation. */
 export async function actOnDeployment(
   context: Context,
   { id, namespace }: Deployment,
@@ -48,8 +48,8 @@ export async function actOnDeployment(
   const { evalId, revertedJobVersion } = answer.value;
   const reverted = revertedJobVersion === null ? "" : `. Auto-reverted to job version ${revertedJobVersion}`;
   if (done !== undefined) io.out(`Deployment ${JSON.stringify(id)} ${done}${reverted}\n`);
-  // If the user has asked for the end of the deployment, its failure is not an error. There is nothing to follow unless
-  // another version starts.
+  // After `deployment fail`, monitoring would report the requested failure as an error. There is nothing to follow
+  // unless the job reverts to another version.
   const isOver = endpoint === "deployment.fail" && revertedJobVersion === null;
   if (evalId === "" || (isOver && context.program !== product.compatibleName)) return 0;
   if (!flags.bool("detach")) return monitorEvaluation(context, evalId, flags.bool("verbose"));

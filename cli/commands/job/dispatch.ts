@@ -73,7 +73,8 @@ async function run(context: Context): Promise<number> {
   const evaluation = evalId === "" ? [] : [["Evaluation ID", idShower(flags.bool("verbose"))(evalId)] as const];
   io.out(`${keyValues([["Dispatched Job ID", dispatchedJobId], ...evaluation])}\n`);
   const code = flags.bool("detach") || evalId === "" ? 0 : await follow(context, answer.value, namespace);
-  // An allocation that has failed or found no room may still be replaced, so only the end of the job decides.
+  // An allocation that has failed or found no room may still be replaced, so with -wait only the outcome of the whole
+  // job decides the exit code.
   return flags.bool("wait") ? awaitEnd(context, dispatchedJobId, namespace) : code;
 }
 
@@ -88,7 +89,10 @@ async function follow(
   return code;
 }
 
-/** Describes the metadata and the payload that a job accepts. The text is empty if the job cannot be dispatched at all. */
+/**
+ * Describes the metadata and the payload that a job accepts. The result is empty if the job cannot be dispatched at
+ * all.
+ */
 async function usageOf({ api }: Context, id: string, namespace: string): Promise<string> {
   const job = await api.read("job.read", Job, { params: { id }, query: { namespace } });
   if (!job.ok || job.value.stop || job.value.parameterizedJob === null) return "";

@@ -11,7 +11,7 @@ interface Kind {
 
 const ANY: Kind = { kind: "job(s)", isWanted: () => true };
 
-/** Finds the only job that has this id, or whose id begins with it. */
+/** Finds the job that has this id, or else the only one whose id begins with it. */
 export async function findJob(
   context: Context,
   wanted: string,

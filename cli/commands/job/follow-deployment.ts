@@ -13,7 +13,7 @@ const REVERT_MS = 15_000;
 
 /**
  * Follows a deployment until it ends, and prints every change. The exit code is 0 if it succeeds. When it is called as
- * `drover`, the command also ends with 0 if the canaries await manual promotion, because a CI pipeline must not wait
+ * `drover`, the command also exits with 0 if the canaries await manual promotion, because a CI pipeline must not wait
  * for that.
  */
 export async function followDeployment(

@@ -3,7 +3,9 @@ import { err, ok } from "#core/base";
 import type { LogPage, WantedLog } from "#core/model";
 import { LogMerge } from "./log-merge.ts";
 
-/** The instances take turns in writing the time, one line in each millisecond. The clock of node N is N hours ahead. */
+/**
+ * The instances take turns writing the current time, one line per millisecond. The clock of node N is N hours ahead.
+ */
 function cluster(instances: number, nodes: number) {
   const world = { nowMs: 0, requests: 0, downNode: "", printed: [] as number[], failed: [] as string[] };
   const pageOf = ({ allocId, from }: WantedLog, aheadMs: number): LogPage => {
@@ -48,7 +50,7 @@ test("1,000 instances are merged in order across pages and clocks, and a quiet r
   expect(world.requests).toBe(20);
 });
 
-test("a node that is away is reported once, does not hold up the others, and catches up", async () => {
+test("an unreachable node is reported once, does not delay the others, and catches up", async () => {
   const { world, merge } = cluster(2, 2);
   for (const downNode of ["", "1", "1", ""]) {
     Object.assign(world, { downNode, nowMs: world.nowMs + 2 });

@@ -51,7 +51,7 @@ interface Reader {
 export class LogMerge {
   readonly #ports: MergePorts;
   #readers = new Map<string, Reader>();
-  /** The time from which each node that has failed is asked again. */
+  /** For each node that has failed, the earliest time at which it is asked again. */
   readonly #failedNodes = new Map<string, number>();
 
   constructor(ports: MergePorts) {
@@ -116,7 +116,7 @@ export class LogMerge {
     const { pages, time: nodeMs } = answer.value;
     // The node read its clock during the request, so a time before or after the request reveals clock skew.
     const skewMs = nodeMs - Math.min(Math.max(nodeMs, sentMs), nowMs());
-    // A line from the future would hold up the rest of its log, so it gets the time of the Unix epoch.
+    // A line dated in the future would block the rest of its log, so it gets time 0 and is printed at once.
     const localTime = (timeMs: number): number => (timeMs > nodeMs ? 0 : timeMs - skewMs);
     for (const [at, reader] of readers.entries()) if (pages?.[at]) this.#take(reader, pages[at], localTime);
   }

@@ -35,7 +35,7 @@ export class LogPrinter {
     const facts = { Time: when, AllocID: log.allocId, Name: log.allocName, Task: log.task, Type: log.type };
     const prefix = (flags.bool("timestamps") ? `${when} ` : "") + this.#prefixOf(log);
     const format = (line: string): string =>
-      flags.bool("json") ? JSON.stringify({ ...facts, Text: line }) : this.#harmless(`${prefix} ${line}`);
+      flags.bool("json") ? JSON.stringify({ ...facts, Text: line }) : this.#sanitised(`${prefix} ${line}`);
     io.out(`${text.replace(/\n$/, "").split("\n").map(format).join("\n")}\n`);
   }
 
@@ -47,8 +47,11 @@ export class LogPrinter {
       : prefix;
   }
 
-  /** On a terminal, a task may colour its own line, but it must not overwrite the prefix or the lines of others. */
-  #harmless(line: string): string {
+  /**
+   * Strips control characters on a terminal. A task may colour its own line, but it must not overwrite the prefix or
+   * the lines of others.
+   */
+  #sanitised(line: string): string {
     if (!this.#context.io.isTerminal) return line;
     return this.#isColoured ? `${line.replace(CONTROL, "$1")}${ESCAPE}[0m` : line.replace(CONTROL, "");
   }

@@ -5,7 +5,7 @@ import type { Context } from "#cli/shell";
 import { findJob } from "./find.ts";
 import type { TaskLog } from "./log-merge.ts";
 
-/** The pause between two lists of allocations, which change all the time during a large rollout. */
+/** The pause between two requests for the allocation list, which changes constantly during a large rollout. */
 const RELIST_MS = 1000;
 
 interface Instance extends Pick<KeptAllocation, "id" | "name" | "nodeId" | "taskGroup" | "tasks"> {
@@ -23,7 +23,7 @@ interface ListedAllocation {
   readonly TaskStates: Readonly<Record<string, { readonly StartedAt: string | null }>> | null;
 }
 
-/** Knows which logs a job has, as far as the options of `job logs` select them. */
+/** Tracks those logs of a job that the options of `job logs` select. */
 export class LogSources {
   readonly job: Pick<Job, "id" | "namespace">;
   readonly #context: Context;
@@ -75,7 +75,7 @@ export class LogSources {
     );
   }
 
-  /** Keeps `logs` up to date until the user interrupts the command, also while the agent is away. */
+  /** Keeps `logs` up to date until the user interrupts the command, even if the agent is unreachable for a while. */
   async watch(): Promise<void> {
     while (!this.#context.signal.aborted) {
       if (!(await this.#list()).ok) this.#index = 0;

@@ -11,7 +11,7 @@ const FOLLOWED_LINES = 10;
 /** The pause between two rounds is as long as a round, within these limits, so that large jobs cause little load. */
 const PAUSE_MS_MIN = 250;
 const PAUSE_MS_MAX = 3000;
-/** At most one node is reported in this time, because all of them fail at once if the agent is away. */
+/** The minimum time between two warnings about nodes. If the agent is unreachable, all nodes fail at once. */
 const WARNING_PAUSE_MS = 5000;
 const EXIT_INCOMPLETE = 2;
 

@@ -56,7 +56,7 @@ test("says how to enable a driver that no node has", async () => {
   expect(written.join("")).toContain('plugin "raw_exec"');
 });
 
-test("does not say that allocations that already ran were created, or that they restart", async () => {
+test("reports an existing allocation as modified rather than created, and ignores its earlier restarts", async () => {
   const event = empty(TaskEvent, { type: "Terminated", exitCode: 1 });
   const taskStates = { main: empty(TaskState, { state: "running", restarts: 1, events: [event] }) };
   const old = {

@@ -19,7 +19,7 @@ const EXIT_FAILED = 1;
 export const EXIT_NOT_PLACED = 2;
 /** A task that has been running unchanged for this time counts as working, because most broken tasks fail sooner. */
 const CALM_MS = 2000;
-/** In this time, a failing task uses up the restarts that a job has by default. */
+/** The maximum wait for allocations to settle. It is long enough for a failing task to use up its default restarts. */
 const SETTLE_MS_MAX = 90_000;
 const NO_NODE_HINT =
   "no ready and eligible node is in a datacenter and the node pool of the job; `drover node status` shows those of each node";
@@ -49,7 +49,7 @@ class Monitor {
   readonly #verbose: boolean;
   readonly #seen = new Map<string, Seen>();
   #status = "pending";
-  /** The index at which the evaluation was created. Allocations with a lower one ran before. */
+  /** The index at which the evaluation was created. Allocations with a lower index existed before it. */
   #createIndex = 0;
   #isTriggered = false;
 

@@ -13,7 +13,7 @@ export function overrideQuery({ flags }: Context): { readonly policy_override?: 
   return flags.bool("policy-override") ? { policy_override: "true" } : {};
 }
 
-/** Adds the file, line and column to each violation of an admission policy that a text mentions. */
+/** Adds the file, line and column to each violation of an admission policy that `text` mentions. */
 export function located(text: string, { placeOf }: ReadJob): string {
   if (placeOf === undefined) return text;
   return withPlaces(text, (part) => {

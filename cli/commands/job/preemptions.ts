@@ -1,10 +1,10 @@
 import type { AllocListStub, PlanAnnotations } from "#core/model";
 import { columns } from "#cli/render";
 
-/** If more allocations would be evicted, only their number is shown for each job. */
+/** The maximum number of evicted allocations that are listed one by one. Beyond it, only a count per job is shown. */
 const LISTED_MAX = 10;
 
-/** Describes the allocations that a job would evict to get room. Returns an empty text if there are none. */
+/** Describes the allocations that a job would evict to get room. Returns an empty string if there are none. */
 export function preemptionsText({ preemptedAllocs, desiredTgUpdates }: PlanAnnotations): string {
   const known = preemptedAllocs ?? [];
   const table = known.length <= LISTED_MAX ? allocationRows(known) : jobRows(known);

@@ -92,14 +92,14 @@ async function register(context: Context, read: ReadJob, checkIndex: number | un
   }
   const code = await monitorEvaluation(context, answer.value.evalId, flags.bool("verbose"));
   await uiHint(context, "View this job", page, "\n");
-  return code === 0 ? explainSilence(context, completed) : code;
+  return code === 0 ? confirmRunning(context, completed) : code;
 }
 
 /**
- * An evaluation also succeeds if it had nothing to do. This function therefore checks whether the job actually runs,
- * and returns the exit code. Scripts that use the compatible name expect success in any case.
+ * Checks whether the job actually runs, and returns the exit code. This is needed because an evaluation also succeeds
+ * if it had nothing to do. Scripts that use the compatible name expect success in any case.
  */
-async function explainSilence(context: Context, job: JobDraft): Promise<number> {
+async function confirmRunning(context: Context, job: JobDraft): Promise<number> {
   if (context.program === product.compatibleName) return 0;
   const [id, namespace] = [job.id ?? "", job.namespace ?? "default"];
   const allocs = await untilAnswered(context, () =>

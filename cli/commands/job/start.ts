@@ -55,8 +55,8 @@ async function run(context: Context): Promise<number> {
 }
 
 /**
- * Describes the same job with its source, but no longer stopped. The server refuses it if the job changes in the
- * meantime.
+ * Builds a request that registers the job again, with its source and without its stop flag. The server refuses the
+ * request if the job changes in the meantime.
  */
 async function registration({ api }: Context, job: Job): Promise<string> {
   const { id, namespace, version, jobModifyIndex } = job;

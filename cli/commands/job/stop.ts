@@ -25,7 +25,7 @@ export const command: Command = {
 
 async function run(context: Context): Promise<number> {
   if (context.args.length === 0) return failUsage(context, "This command takes at least one argument: <job>");
-  // In `job stop web -purge`, the option would be taken for a job, and only after web was stopped without it.
+  // In `job stop web -purge`, `-purge` would be taken for a second job, and web would be stopped but not purged.
   if (context.args.slice(1).some((name) => name.startsWith("-")))
     return failUsage(context, "This command takes only jobs as arguments");
   let worst = 0;

@@ -19,9 +19,9 @@ export function validateOnServer(context: Context, { job }: ReadJob): Promise<Re
 /**
  * Names the blocks and settings of a job that keep it from running. The result is empty if there are none.
  *
- * The server decides, because it may be newer or know a node with the driver. If the program runs under the name
- * `nomad`, nothing is refused here, because scripts rely on that. The server's answer then contains a warning. A caller
- * that has already called `validateOnServer` passes the result as `known`.
+ * The server has the last word on missing features, because it may be newer or know a node with the driver. Under the
+ * name `nomad`, nothing is refused here, because scripts expect such jobs to be accepted; the server's answer contains
+ * a warning instead. A caller that has already called `validateOnServer` passes the result as `known`.
  */
 export async function explainUnsupported(
   context: Context,

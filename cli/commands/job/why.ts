@@ -50,7 +50,7 @@ interface Choice {
   readonly node?: string;
 }
 
-/** Finds out what the arguments after the job mean. A single one may be a group or a node. */
+/** Interprets the arguments that follow the job. A single argument may be a group or a node. */
 async function choose(
   context: Context,
   { id, namespace }: { readonly id: string; readonly namespace: string },

@@ -29,7 +29,7 @@ export async function signInWithBrowser(context: Context, methodName: string): P
   }
 }
 
-/** Returns the redirect URI. */
+/** Starts listening, and returns the redirect URI. */
 async function listen(server: Server, address: string): Promise<Result<string>> {
   try {
     const { hostname, port } = new URL(`http://${address}`);
@@ -43,7 +43,7 @@ async function listen(server: Server, address: string): Promise<Result<string>> 
 }
 
 function openBrowser({ env, io }: Context, address: string): Result<URL> {
-  // The opener would also start local files and other programs.
+  // Only web addresses are allowed, because `open` and `xdg-open` would also launch local files and programs.
   if (!/^https?:\/\//.test(address) || !URL.canParse(address))
     return err("invalid", `the server sent ${JSON.stringify(address)}, which is not a web address`);
   const url = new URL(address);
@@ -55,7 +55,10 @@ function openBrowser({ env, io }: Context, address: string): Result<URL> {
   return ok(url);
 }
 
-/** Requests with another state are ignored, because any web page can send the browser to this port. */
+/**
+ * Waits for the provider's redirect. Requests with a different `state` parameter are ignored, because any web page can
+ * send the browser to this port.
+ */
 function awaitRedirect(server: Server, state: string | null, signal: AbortSignal): Promise<Result<object>> {
   return new Promise((resolve) => {
     const giveUp = (): void => resolve(err("cancelled", "the sign-in was not completed in the browser"));

@@ -43,7 +43,7 @@ export function planOf(flags: Flags, service: string, file: CanaryFile | undefin
   });
 }
 
-/** Reads the options that are durations, in milliseconds by the option's name. */
+/** Reads the options that are durations. Returns a map from the option's name to milliseconds. */
 function durationsOf(flags: Flags): Result<ReadonlyMap<string, number>> {
   const durations = new Map<string, number>();
   for (const name of ["interval", "warm-up", "max-hold", "max-p99"]) {

@@ -11,7 +11,7 @@ export function meshContext({ flags, env }: Context): MeshContext {
 
 /**
  * Runs a proxy until the first signal arrives or its service is deregistered. Then the proxy is deregistered, finishes
- * its open requests and ends. A second signal ends it at once.
+ * its open requests and exits. A second signal kills it at once.
  */
 export async function runUntilSignal(
   context: Context,
@@ -39,7 +39,7 @@ async function leave(context: Context, mesh: MeshContext, proxy: RunningProxy, r
   });
 }
 
-/** Resolves at the first signal. A second signal ends the process immediately, after a call of `kill`. */
+/** Resolves at the first signal. A second signal calls `kill` and exits the process immediately. */
 function firstSignal(kill: () => void): Promise<string> {
   return new Promise((resolve) => {
     let isStopped = false;

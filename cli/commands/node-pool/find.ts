@@ -2,7 +2,7 @@ import { err, ok, type Result } from "#core/base";
 import { NodePool } from "#core/model";
 import type { Context } from "#cli/shell";
 
-/** Finds the only node pool that has this name, or whose name begins with it. */
+/** Finds the node pool that has this name, or else the only one whose name begins with it. */
 export async function findPool({ api, program }: Context, wanted: string): Promise<Result<NodePool>> {
   const found = await api.list("pools.list", NodePool, { query: { prefix: wanted } });
   if (!found.ok) return found;

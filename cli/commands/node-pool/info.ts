@@ -53,7 +53,7 @@ function settingsText({ schedulerConfiguration: settings }: NodePool): string {
   ]);
 }
 
-/** Returns the pool in the form that Nomad's command prints, which writes the duration as a text. */
+/** Returns the pool in the form that Nomad's command prints, which writes the duration as a string. */
 function jsonOf(pool: NodePool): string {
   return JSON.stringify({
     NodeIdentityTTL: formatDuration(pool.nodeIdentityTtlNs),

@@ -4,7 +4,7 @@ import { canBeginId, searchablePrefix } from "#cli/render";
 import type { Context, Flag } from "#cli/shell";
 import { nodeTable } from "./table.ts";
 
-/** Returns the id of the node that runs in the agent that answers, or an empty text if the agent runs none. */
+/** Returns the id of the node that runs in the agent that answers, or an empty string if the agent runs none. */
 export async function ownNodeId(context: Context): Promise<string> {
   const self = await context.api.call("agent.self");
   const stats = self.ok
@@ -14,8 +14,8 @@ export async function ownNodeId(context: Context): Promise<string> {
 }
 
 /**
- * Finds the only node that has this name, or whose id begins with the given text. When invoked as `nomad`,
- * only ids are matched, and `named` is the wording for the error message.
+ * Finds the only node that has this name, or whose id begins with it. When invoked as `nomad`, only ids are matched,
+ * and `named` is the wording for the error message.
  */
 export async function findNodeStub(
   context: Context,

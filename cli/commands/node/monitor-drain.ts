@@ -18,7 +18,10 @@ interface Seen {
   readonly clientStatus: ClientStatus;
 }
 
-/** Follows the drain of a node until it is complete, and prints what happens to each allocation. `begun` tells how it began. */
+/**
+ * Follows the drain of a node until it is complete, and prints what happens to each allocation. `begun` is the line to
+ * print first if this command has just started the drain.
+ */
 export async function monitorDrain(context: Context, nodeId: string, begun?: string): Promise<number> {
   return new DrainMonitor(context, nodeId).run(begun);
 }
@@ -59,7 +62,7 @@ class DrainMonitor {
     }
   }
 
-  /** Prints what is new about an allocation. Those that had ended before the drain began do not matter. */
+  /** Prints what is new about an allocation. Allocations that had ended before the drain began are skipped. */
   #allocation(
     { id, clientStatus, desiredStatus, desiredTransition, modifyTimeMs }: Allocation,
     startedAtMs: number,

@@ -70,7 +70,10 @@ function curlCommand(context: Context, method: string, target: string, hasBody: 
   return `${[...words, quoted(context.address + target)].join(" \\\n  ")}\n`;
 }
 
-/** An environment variable appears by its name, so that the output does not reveal a token. */
+/**
+ * Returns a setting as a word for the shell. An environment variable appears as `$NAME`, so that the output does not
+ * reveal a token.
+ */
 function settingWord({ flags, env }: Context, flag: string, variable: string): string | undefined {
   const given = flags.text(flag);
   const name = product.environmentPrefixes.map((prefix) => prefix + variable).find((each) => env[each]);

@@ -56,7 +56,7 @@ async function run(context: Context): Promise<number> {
   const current = found.value.schedulerConfig;
   const wanted = changed(current, flags);
   if (!wanted.ok) return fail(context, "", wanted.failure);
-  // Settings that somebody else changes in the meantime would be lost, so the present index is always checked.
+  // The write is always a check-and-set, because it would otherwise overwrite concurrent changes.
   const cas = checkIndex ?? current.modifyIndex;
   const body = encodeJson(SchedulerConfiguration, wanted.value);
   const answer = await api.call("operator.scheduler.write", { query: { cas }, body });

@@ -5,7 +5,7 @@ import { err, ok, type Result } from "#core/base";
 
 const FORWARDED = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT"] as const;
 const EXIT_BY_SIGNAL = 128;
-const LOOK_MS = 50;
+const POLL_MS = 50;
 
 /** A command in a process group of its own, so that signals also reach the programs that a shell has started. */
 export class Child {
@@ -29,7 +29,7 @@ export class Child {
   async stop(graceMs: number): Promise<void> {
     const deadlineMs = performance.now() + graceMs;
     this.#signal("SIGTERM");
-    while (this.#signal(0) && performance.now() < deadlineMs) await sleep(LOOK_MS);
+    while (this.#signal(0) && performance.now() < deadlineMs) await sleep(POLL_MS);
     this.#signal("SIGKILL");
   }
 

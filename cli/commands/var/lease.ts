@@ -4,7 +4,7 @@ import { parseDuration } from "#core/values";
 import type { Context } from "#cli/shell";
 import { putVariable } from "./write.ts";
 
-/** With this many attempts, a lock survives a few failed ones. */
+/** A lock is renewed several times per TTL, so that it survives a few failed renewals. */
 const RENEWALS_PER_TTL = 5;
 
 /** Renews a lock, and notices when it is lost. */
@@ -41,7 +41,10 @@ export class Lease {
     else if (["conflict", "not_found"].includes(renewed.failure.code)) this.#lose(renewed.failure);
   }
 
-  /** The TTL is counted from the request, because the server cannot have started to count it earlier. */
+  /**
+   * Moves the deadline after a successful request. The TTL is counted from when the request was sent, because the
+   * server cannot have started its own timer any earlier.
+   */
   #confirm(askedAtMs: number): void {
     this.#confirmedAtMs = Math.max(this.#confirmedAtMs, askedAtMs);
     clearTimeout(this.#deadline);

@@ -77,7 +77,7 @@ function hclOf({ namespace, path, modifyIndex, items }: Variable): string {
   ].join("\n");
 }
 
-/** HCL lacks two escape sequences of JSON, and gives `${` and `%{` a meaning. */
+/** HCL lacks two escape sequences of JSON, and treats `${` and `%{` as the start of a template expression. */
 const HCL_ESCAPES: ReadonlyMap<string, string> = new Map([
   ["\\b", "\\u0008"],
   ["\\f", "\\u000c"],

@@ -53,7 +53,10 @@ export function failWrite(context: Context, prefix: string, reason: Failure): nu
   return fail(context, reason.code === "conflict" ? "" : prefix, reason);
 }
 
-/** The body of a conflict contains the present items, so it must not become the message as other bodies do. */
+/**
+ * Turns an error response into a failure. Unlike other bodies, that of a conflict must not become the message, because
+ * it contains the variable's current items.
+ */
 function accepted(answer: Result<ApiResponse>, cas: number | undefined): Result<ApiResponse> {
   if (!answer.ok || answer.value.status < 400) return answer;
   if (answer.value.status !== 409) return { ok: false, failure: failureOfResponse(answer.value) };

@@ -21,7 +21,7 @@ async function run(context: Context): Promise<number> {
   if (wanted === undefined || args.length > 1) return failUsage(context, "This command takes one argument: <volume>");
   const type = typeOf(context);
   if (!type.ok) return fail(context, "", type.failure);
-  // Without a type, a script for Nomad's command means a CSI volume. It must not destroy a host volume instead.
+  // In Nomad's command, the type defaults to CSI. A script that relies on this must not destroy a host volume.
   if (type.value === "csi" || (type.value === "" && program === product.compatibleName)) {
     const hint = "this version has only host volumes; use -type host";
     return fail(

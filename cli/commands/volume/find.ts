@@ -10,7 +10,7 @@ export const typeFlag: Flag = {
   help: "The type of volume. This version has only host volumes.",
 };
 
-/** Returns the value of `-type`, or the empty text if there is none. */
+/** Returns the value of `-type`, or an empty string if there is none. */
 export function typeOf({ flags }: Context): Result<"" | "host" | "csi"> {
   const type = flags.text("type") ?? "";
   if (type === "" || type === "host" || type === "csi") return ok(type);

@@ -141,7 +141,7 @@ export class CanaryController {
 
   /**
    * Passes an event to the canary and carries out the effects. The new state is stored first, so that the decision is
-   * kept if this process ends.
+   * kept if this process dies.
    */
   async #take(event: CanaryEvent): Promise<Result<void>> {
     const { clock } = this.#options.context;

@@ -7,13 +7,13 @@ const OUTPUT_MAX = 16 * 1024;
 /** The time between SIGTERM and SIGKILL. */
 const GRACE_MS = 1_000;
 /**
- * After the program ends, its remaining output is read for at most this long. A process that it left behind could keep
+ * After the program exits, its remaining output is read for at most this long. A process that it left behind could keep
  * the output open for ever.
  */
 const DRAIN_MS = 100;
 
 /**
- * Runs a program in its own process group. The whole group is killed when the program ends, when the time is up, or
+ * Runs a program in its own process group. The whole group is killed when the program exits, when the time is up, or
  * when the run is cancelled.
  */
 export function probeCommand(source: CommandSource, context: ProbeContext): Promise<CheckOutcome> {

@@ -61,7 +61,7 @@ interface QueryAnswer {
   readonly data?: { readonly resultType?: string; readonly result?: unknown };
 }
 
-/** Returns the values of a scalar or an instant vector, or a text that says what is wrong. */
+/** Returns the values of a scalar or an instant vector, or a message that says what is wrong. */
 function samplesIn(text: string): number[] | string {
   const parsed = parse(text);
   if (parsed?.status !== "success") return shown(parsed?.error ?? "the answer does not come from Prometheus");

@@ -171,7 +171,7 @@ async function stateFor(
 function checkFits({ plan, service, inbox }: CanaryRun, state: CanaryState | null): Result<void> {
   if (!state || state.phase === "ended") return ok(undefined);
   const { from, to } = state.plan;
-  // An abort runs none of the stored checks, so it needs no trust in them.
+  // An abort runs none of the stored checks, so it skips `checkTrust`.
   if (!plan || (plan.from === from && plan.to === to))
     return inbox[0] === "abort" ? ok(undefined) : checkTrust(state.plan, plan);
   return err("conflict", `a canary of ${service} from ${from} to ${to} is under way`, {

@@ -49,7 +49,7 @@ test("each event is a line, and a check shows the figures of both versions", () 
   `);
 });
 
-test("the table stands below the events and is redrawn in place", () => {
+test("the table appears below the events and is redrawn in place", () => {
   const parts: string[] = [];
   const watcher = tableWatcher((part) => parts.push(part));
   show(watcher);

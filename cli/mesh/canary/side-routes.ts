@@ -44,7 +44,7 @@ interface ServiceRouter extends ConfigEntry {
 /** The settings of a router that Drover is about to delete: it has no routes, so it changes nothing. */
 const neutral = { Meta: { owner: OWNER } };
 
-/** The number of attempts to change the router while somebody else keeps changing it. */
+/** The maximum number of attempts to change the router while somebody else keeps changing it. */
 const TRIES_MAX = 5;
 
 /**

@@ -10,11 +10,11 @@ export interface WebhookContext {
 }
 
 /**
- * The number of events that may wait for a webhook. Beyond it the oldest are dropped, so that a webhook that does not
- * answer cannot hold up the rollout.
+ * The maximum number of events that are queued for one webhook. Beyond it the oldest are dropped, so that a webhook
+ * that does not answer cannot make the queue grow without bound.
  */
 const QUEUE_MAX = 100;
-/** The longest time that the process waits at its end for events to be delivered. */
+/** The longest time that the process waits for events to be delivered before it exits. */
 const CLOSE_MS = 10_000;
 
 /** Sends events to the webhooks, each in order, in parallel with the rollout. */
@@ -43,6 +43,7 @@ export class Webhooks {
   }
 }
 
+/** Queues the events for one webhook, and delivers them one at a time. */
 class Lane {
   readonly hook: Webhook;
   readonly #name: string;

@@ -10,7 +10,7 @@ export interface CheckCommand {
   readonly destination: string;
   /** The HTTP request. Without it, the question is whether the connection is allowed. */
   readonly request: { readonly method: string; readonly path: string } | undefined;
-  /** Whether services are accepted that are not in the catalogue. */
+  /** Whether to accept services that are not in the catalogue. */
   readonly force: boolean;
 }
 
@@ -22,8 +22,8 @@ export async function checkCall(command: CheckCommand, context: MeshContext): Pr
   const matched = await matchIntentions(transport, command.destination);
   const { source, request, destination, force } = command;
   const named = force ? ok(undefined) : await checkServiceNames(transport, [source, destination]);
-  const isNewer = matched.ok && needsPermissions(matched.value);
-  const entry = isNewer ? await readEntry(transport, "service-intentions", command.destination) : ok(null);
+  const needsEntry = matched.ok && needsPermissions(matched.value);
+  const entry = needsEntry ? await readEntry(transport, "service-intentions", command.destination) : ok(null);
   transport.close();
   if (!matched.ok) return matched;
   if (!named.ok) return named;

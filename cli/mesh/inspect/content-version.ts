@@ -1,8 +1,8 @@
 import { Encoder, type Resource } from "#integrations/envoy";
 
 /**
- * Returns the version of a resource that Envoy shows in its configuration, or undefined if its content cannot be from
- * Drover.
+ * Computes the version of a resource from the content that Envoy shows for it. Returns undefined if that content cannot
+ * have come from Drover.
  */
 export function contentVersion(kind: Resource["kind"], name: string, config: unknown): string | undefined {
   const { "@type": _type, ...json } = config as Readonly<Record<string, unknown>>;

@@ -30,7 +30,7 @@ export interface EnvoyRunnerOptions {
   readonly timers: Timers;
   readonly nowMs: () => number;
   readonly logger: Logger;
-  /** Called when a different Envoy process runs, or none. */
+  /** Called when an Envoy process is started or adopted. `envoy` is undefined if it could not be started. */
   readonly changed: (envoy: ProcessIdentity | undefined) => void;
 }
 

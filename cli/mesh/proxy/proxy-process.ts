@@ -45,7 +45,7 @@ const CHECK_MS = 1_000;
  */
 const CHECK_AWAY_MS = 200;
 const RETRY_MS = 1_000;
-/** The number of other ports to try if another process binds the chosen port before Envoy does. */
+/** The maximum number of other ports to try if another process binds the chosen port before Envoy does. */
 const MOVES_MAX = 5;
 
 /** An address at which Envoy's admin interface can be reached in addition to its socket. */
@@ -105,7 +105,7 @@ export class ProxyProcess {
       logger: logger.child("ads"),
       timers,
       onlyNode: role.proxyId,
-      changed: () => this.#look(),
+      changed: () => this.#statusChanged(),
     });
     this.#runner = new EnvoyRunner({
       binary: parts.envoyBinary,
@@ -142,7 +142,7 @@ export class ProxyProcess {
     }
     proxy.#watch();
     proxy.#runner.start(left);
-    proxy.#soon(0);
+    proxy.#scheduleCheck(0);
     const { kind, proxyId, service } = role;
     logger.log("info", `${kind === "connect-proxy" ? "sidecar" : kind} started`, {
       proxy: proxyId,
@@ -170,7 +170,7 @@ export class ProxyProcess {
     return gone;
   }
 
-  /** Ends Envoy at once and removes all files, because this process is about to end. */
+  /** Ends Envoy at once and removes all files, because this process is about to exit. */
   kill(): void {
     this.#isLeaving = true;
     this.#runner.kill();
@@ -252,10 +252,10 @@ export class ProxyProcess {
     return !this.#liveness.isSilent && this.#readiness.isReady(kinds?.listener.isHeld, this.#runner.envoy);
   }
 
-  #look(): void {
+  #statusChanged(): void {
     if (this.#isLeaving) return;
     this.#writeRefused();
-    if (this.#isReady()) this.#soon(0);
+    if (this.#isReady()) this.#scheduleCheck(0);
     else if (this.#hasClash()) void this.#move();
   }
 
@@ -311,7 +311,7 @@ export class ProxyProcess {
     if (!this.#isLeaving) this.#watch();
   }
 
-  #soon(delayMs: number): void {
+  #scheduleCheck(delayMs: number): void {
     this.#beat?.cancel();
     this.#beat = this.#parts.timers.after(delayMs, () => void this.#check());
   }
@@ -333,7 +333,7 @@ export class ProxyProcess {
       this.#registered = "";
       void this.#keepRegistered();
     }
-    if (!this.#isLeaving) this.#soon(said.ok ? CHECK_MS : CHECK_AWAY_MS);
+    if (!this.#isLeaving) this.#scheduleCheck(said.ok ? CHECK_MS : CHECK_AWAY_MS);
   }
 
   #record(): void {

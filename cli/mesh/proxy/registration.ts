@@ -3,8 +3,8 @@ import type { ExposedPath } from "#integrations/envoy";
 import { registeredUpstreams, type SidecarOptions } from "./definition.ts";
 
 /**
- * The time within which a proxy must report to its Consul agent. If the agent is away for longer, it treats every
- * proxy as critical until the next report. Half a minute is enough for it to restart on a busy machine.
+ * The time within which a proxy must report to its Consul agent. If the agent is down for longer, it treats every proxy
+ * as critical until the next report. Half a minute is enough for the agent to restart on a busy machine.
  */
 const CHECK_TTL = "30s";
 /** Consul removes a proxy whose own check has been critical for this long. */

@@ -6,7 +6,7 @@ import { bootstrapText, type ProxyCommand, type RunningProxy, runProxy } from ".
 import { meantText } from "../service-names.ts";
 import { SidecarRole } from "./sidecar.ts";
 
-/** The number of instances that an error names. */
+/** The maximum number of instances that an error names. */
 const INSTANCES_SHOWN = 5;
 
 export interface SidecarCommand extends ProxyCommand {

@@ -87,7 +87,8 @@ export function upstreamSettings(serviceDefaults: ConfigEntry | null, option: Up
 }
 
 /**
- * Simplifies names, because configuration entries write `MaxConnections` where registrations write `max_connections`.
+ * Lower-cases keys and removes their underscores, because configuration entries write `MaxConnections` where
+ * registrations write `max_connections`.
  */
 function plainNames(group: unknown): Opaque {
   if (typeof group !== "object" || group === null) return {};

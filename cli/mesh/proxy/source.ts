@@ -47,8 +47,8 @@ export interface SourceOptions {
 }
 
 /**
- * Watches the Consul data from which a sidecar's configuration is built. Observers hear of it when it is complete, and
- * after each change.
+ * Watches the Consul data from which a sidecar's configuration is built. The observer is notified when the data is
+ * complete, and after each change.
  */
 export class ProxySource implements Disposable {
   readonly #service: string;

@@ -122,7 +122,7 @@ export class WatchSet implements Disposable {
     });
   }
 
-  /** Ignores an answer without any roots, and keeps the known ones. */
+  /** Watches the CA roots. An answer without any roots is ignored, so the known ones stay in use. */
   watchRoots(take: (roots: CaRoots) => void): void {
     this.watch("roots", rootsQuery, (text) => {
       const roots = parseRoots(text);

@@ -3,7 +3,7 @@ import type { Transport } from "#integrations/consul";
 import { CanaryRecord } from "../canary/record.ts";
 import { SideRoutes } from "../canary/side-routes.ts";
 
-/** The number of attempts to end a canary whose controller keeps storing new states. */
+/** The maximum number of attempts to end a canary whose controller keeps storing new states. */
 const TRIES_MAX = 5;
 
 /**
@@ -47,14 +47,14 @@ export async function endCanary(transport: Transport, service: string): Promise<
     const ended = await record.write({ ...state.value, phase: "ended", pausedSinceMs: undefined, ending });
     if (!ended.ok && ended.failure.code === "cancelled" && tries < TRIES_MAX) continue;
     if (!ended.ok) return unlessDenied(ended);
-    // The controller finds out that the canary has ended when it obeys a command.
+    // A running controller notices the new state only when it next tries to store its own. A command makes it do so.
     const holder = await record.holder();
     if (holder.ok && holder.value !== undefined) await record.sendCommand("abort");
     return new SideRoutes(transport, state.value.plan, true).set({ testers: false, mirror: false });
   }
 }
 
-/** A token for splits needs no permission for the state of canaries. */
+/** Treats a denial as success, because a token for splits needs no access to the state of canaries. */
 function unlessDenied(refused: Result<unknown> & { readonly ok: false }): Result<void> {
   return refused.failure.code === "denied" ? ok(undefined) : refused;
 }

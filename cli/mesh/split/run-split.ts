@@ -68,9 +68,9 @@ export async function runClear(
   const { service, force } = command;
   const free = await (force ? endCanary : checkNoCanary)(transport, service);
   const cleared = free.ok ? await clearSplit(transport, service, force) : free;
-  // A misspelt service has nothing to clear.
-  const isNamed = cleared.ok && cleared.value.length === 0 && !force;
-  const named = isNamed ? await checkServiceNames(transport, [service]) : ok(undefined);
+  // If there was nothing to clear, the name of the service may be misspelt.
+  const mayBeMisspelt = cleared.ok && cleared.value.length === 0 && !force;
+  const named = mayBeMisspelt ? await checkServiceNames(transport, [service]) : ok(undefined);
   transport.close();
   return named.ok ? cleared : named;
 }
