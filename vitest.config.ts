@@ -1,6 +1,9 @@
 import { defineConfig, type TestProjectInlineConfiguration } from "vitest/config";
 
-/** With these tests, which start processes or take long, the unit tests would need more than a minute. */
+/**
+ * These tests start processes or take long. They are left out of the unit tests, which would otherwise take more than a
+ * minute.
+ */
 const SLOW_TESTS =
   "test/{fuzz/{hostile,job-file},sim/{exit-codes,node-versions,mutants/mutants,raft/seeds,region/region,scheduler/seeds,gossip/gossip-seeds}}.test.ts";
 

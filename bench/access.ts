@@ -7,7 +7,7 @@ import { orThrow } from "#core/base";
 import { AgentProcess, scriptJob } from "#test/support";
 import { cpuSeconds, report } from "./ratio.ts";
 
-/** A longer list would hide the cost of the check. */
+/** The job list is kept short, because the time to send a longer one would hide the cost of the permission check. */
 const JOBS = 10;
 const CONNECTIONS = 8;
 const REQUESTS_PER_CONNECTION = 10;

@@ -10,7 +10,7 @@ import { SnapshotFolder } from "#server/snapshot";
 
 export const ENTRY_BYTES = 256;
 export const CLUSTER_ID = "bench";
-/** The setting `raft_snapshot_threshold` for a region that writes this much. */
+/** A value of `raft_snapshot_threshold` that suits a region with as many writes as these benchmarks make. */
 const SNAPSHOT_THRESHOLD = 65_536;
 
 export type Write = () => Promise<Result<Written>>;

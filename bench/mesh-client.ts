@@ -33,8 +33,8 @@ export type Report =
   | { readonly kind: "changed"; readonly bytes: number };
 
 /**
- * Returns the encoded description of a node without its id. With it, the first request has 61 kB, as from Envoy 1.40.
- * It is encoded only once, because this process is not measured.
+ * Returns the encoded description of a node without its id. It makes the first request 61 kB long, like that of Envoy
+ * 1.40. All proxies share one encoding, because the benchmark measures the control plane, not this process.
  */
 function realNode(): Buffer {
   const extensions = Array.from({ length: EXTENSIONS }, (_, at) => ({
@@ -163,7 +163,7 @@ function headOf(bytes: Buffer): { readonly typeUrl: string; readonly nonce: stri
   return { typeUrl: texts.get(4) ?? "", nonce: texts.get(5) ?? "" };
 }
 
-/** Encodes a protobuf field that has a length. */
+/** Encodes a length-delimited protobuf field. */
 function field(number: number, value: Uint8Array): Buffer {
   const head = [number * 8 + 2];
   let rest = value.length;

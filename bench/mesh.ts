@@ -1,6 +1,6 @@
 /**
- * Measures the control plane of the mesh with many Envoy proxies. This process receives prepared snapshots, and the
- * proxies are simulated in another one.
+ * Measures the control plane of the mesh with many Envoy proxies. The control plane runs in this process and serves
+ * prepared snapshots. The proxies are simulated in a child process.
  */
 import { type ChildProcess, fork } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -88,8 +88,8 @@ async function reconnects(): Promise<boolean> {
     report({ name: "loop delay, 99th percentile (ms)", values: [delay.percentile(99) / 1e6], atMost: 50 }),
   ];
   const memoryKib = ((memoryMib() - before) * 1024) / RECONNECTING;
-  // The server has one of two processors for itself, so its own processor time is about the time that the last proxy
-  // waits.
+  // On a machine with two processors, the server has one to itself, so its processor time is roughly how long the last
+  // proxy waits.
   const ownSeconds = ((user + system) / 1e6).toFixed(1);
   process.stdout.write(
     `processor time of the control plane: ${ownSeconds} s, of all clients: ${(cpuMs / 1000).toFixed(1)} s\n`,

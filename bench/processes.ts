@@ -46,7 +46,7 @@ export async function memory(): Promise<boolean> {
     });
   } finally {
     for (const child of bare) child.kill("SIGKILL");
-    await Promise.all(agents.map(ended));
+    await Promise.all(agents.map(stopAgent));
   }
 }
 
@@ -69,7 +69,7 @@ export async function start(): Promise<boolean> {
       // The first start may still have to build, so it does not count.
       if (count > 0) seconds.push((performance.now() - began) / 1000);
     } finally {
-      await groupEnded(child);
+      await stopGroup(child);
     }
   }
   return report({ name: "npm start, warm, to a running job, in seconds", values: seconds, atMost: 3 });
@@ -93,14 +93,14 @@ function answering(child: ChildProcess): Promise<void> {
 }
 
 /** Sends SIGINT to the whole process group, as Ctrl-C in a terminal does. npm does not pass the signal on. */
-async function groupEnded(child: ChildProcess): Promise<void> {
+async function stopGroup(child: ChildProcess): Promise<void> {
   if (child.exitCode !== null || child.pid === undefined) return;
   const exit = new Promise((resolve) => child.once("exit", resolve));
   process.kill(-child.pid, "SIGINT");
   await exit;
 }
 
-async function ended(child: ChildProcess): Promise<void> {
+async function stopAgent(child: ChildProcess): Promise<void> {
   const exit = new Promise((resolve) => child.once("exit", resolve));
   child.kill("SIGINT");
   await exit;

@@ -1,7 +1,7 @@
 /**
- * Measures how many counting seeds (see docs/simulator.md) `npm run sim` runs per second of processor time, including
- * its start. The goal on an idle machine is at least 100. The ratio to a table scan is printed too, so that results
- * from different machines can be compared.
+ * Measures how many seeds `npm run sim` runs per second of processor time, including its startup. Only "counting" seeds
+ * are included: those with enough events, writes and faults (see docs/simulator.md). The goal on an idle machine is at
+ * least 100. The ratio to a table scan is printed too, so that results from different machines can be compared.
  */
 import { spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";

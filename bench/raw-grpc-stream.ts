@@ -104,7 +104,7 @@ export class RawGrpcStream {
   }
 }
 
-/** Returns the beginning of a connection, and the headers of its only stream. */
+/** Returns the connection preface, followed by the headers of the connection's only stream. */
 function preface(path: string): Buffer {
   const largest = Buffer.alloc(6);
   largest.writeUInt16BE(INITIAL_WINDOW_SIZE);
@@ -127,7 +127,7 @@ function headers(path: string): Buffer {
   return Buffer.concat(all.flatMap(([name, value]) => [Buffer.from([0]), short(name), short(value)]));
 }
 
-/** Encodes a text of fewer than 127 bytes. */
+/** Encodes a string of fewer than 127 bytes. */
 function short(text: string): Buffer {
   return Buffer.concat([Buffer.from([text.length]), Buffer.from(text)]);
 }

@@ -5,7 +5,7 @@ const CHUNK = Buffer.alloc(1024 * 1024, 1);
 
 /**
  * A simple log with which the real one is compared. It has one preallocated file and one writer for all clients. The
- * writer copies everything that waits into one buffer, writes and syncs it, and then answers each client. It has no
+ * writer copies all pending entries into one buffer, writes and syncs it, and then answers each client. It has no
  * format, no checksums and no recovery.
  */
 export class RawLog {

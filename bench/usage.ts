@@ -15,7 +15,7 @@ export function cpuMeter(pids: readonly number[]): () => number[] {
   return () => pids.map((pid, at) => cpuMsOf(pid) - (before[at] as number));
 }
 
-/** Returns the most resident memory that a process has ever had. */
+/** Returns the peak resident memory of a process. */
 export function peakMibOf(pid: number): number {
   return Number(/VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1]) / 1024;
 }

@@ -27,15 +27,17 @@ const JOBS_AT_ONCE = 4;
 const PARTS_OF_RUN = 10;
 
 export interface C2mGoals {
-  /** The processor time for each allocation, at most. */
+  /** The maximum processor time per allocation. */
   readonly cpuMs: number;
-  /** The resident memory for each allocation, at most. */
+  /** The maximum resident memory per allocation. */
   readonly residentKib?: number;
-  /** The speed of the last tenth of the jobs in relation to the first tenth, at least. */
+  /** The minimum speed of the last tenth of the jobs, relative to the first tenth. */
   readonly lastToFirst?: number;
-  /** The event-loop delay that one turn in a thousand may exceed. */
+  /** The maximum event-loop delay at p99.9. */
   readonly loopDelayMs?: number;
-  /** The processor time that one turn in a thousand may exceed. A busy machine hardly changes it. */
+  /**
+   * The maximum processor time of an event-loop turn at p99.9. Other load on the machine hardly affects this figure.
+   */
   readonly turnMs?: number;
 }
 
@@ -131,7 +133,7 @@ interface Tenth {
   readonly cpuSeconds: number;
 }
 
-/** Registers jobs until all of them run. */
+/** Registers `count` jobs, a few at a time, and waits until they run. Returns the time that each tenth of them took. */
 async function runJobs(server: ServerPart, firstNumber: number, count: number): Promise<Tenth[]> {
   const random = new Prng(3 + firstNumber);
   const tenths: Tenth[] = [];

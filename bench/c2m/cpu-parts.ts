@@ -13,10 +13,10 @@ const parts: Readonly<Record<string, readonly string[]>> = {
   snapshot: ["pieces"],
 };
 
-/** The samples themselves count as processor time of the run, so there are no more than the shares need. */
+/** The sampling interval. It is long because sampling itself adds to the measured processor time. */
 const INTERVAL_US = 10_000;
 
-/** Measures how much processor time each part of the work takes, with samples of the stack. */
+/** Measures how much processor time each part of the work takes, by sampling the stack. */
 export class CpuParts {
   readonly #session = new Session();
 

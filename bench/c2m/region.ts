@@ -62,7 +62,7 @@ async function measure(run: Run): Promise<boolean> {
     // Unlike the time, this goal is equally hard at every scale and on a busy machine.
     report({ name: "CPU ms per allocation in all processes", values: [sum(cpuMs) / count], atMost: 1.2 }),
     report({ name: "peak resident GiB of all processes", values: [sum(peaksMib) / 1024], atMost: 6 }),
-    // A real node gives up its stream after this time.
+    // A real node abandons its stream if a call takes longer than this limit.
     report({ name: "seconds for the slowest call of a node", values: [slowestCallMs / 1000], atMost: 10 }),
     report({ name: "streams that nodes have lost", values: [lostStreams], atMost: 0 }),
     report({ name: "elections", values: [(await termOf(servers[0])) - term], atMost: 0 }),

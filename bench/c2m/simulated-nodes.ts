@@ -45,7 +45,7 @@ export class SimulatedNodes {
     await this.#beat(node.id, secretId);
   }
 
-  /** Sends a heartbeat, and plans the next one well before the deadline. */
+  /** Sends a heartbeat, and schedules the next one well before the deadline. */
   async #beat(nodeId: string, secretId: string): Promise<void> {
     const lease = await this.#nodes.heartbeat(nodeId, secretId, "ready");
     if (!lease.ok) throw new FailureError(lease.failure);

@@ -1,6 +1,7 @@
 /**
- * Compares the commits per second of three servers with the writes per second of one plain log, while three of these
- * share the disk. Each server is a process with the real log and the real streams, but its state machine does nothing.
+ * Compares the commits per second of three servers with the writes per second of a plain log. Three plain logs run at
+ * once, so that they share the disk as the servers do. Each server is a process with the real log and the real streams,
+ * but its state machine does nothing.
  */
 import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
@@ -14,7 +15,7 @@ import type { Order } from "./commit-server.ts";
 const PROGRAM = new URL("./commit-server.js", import.meta.url);
 const OUTSTANDING = [64, 512, 4096];
 const PAIRS = 9;
-/** Node compiles the code that runs once for each batch only after thousands of batches. */
+/** The warm-up is long because Node needs thousands of batches before it optimizes code that runs once per batch. */
 const WARM_UP_SLICES = 30;
 
 type Measure = (order: Order) => Promise<number>;

@@ -1,7 +1,7 @@
 import { type RegionServer, ServerRegion } from "#test/support";
 import { withDataFolder } from "../data-folder.ts";
 
-/** All callers of a benchmark have the same address. */
+/** Turns off the connection limits per address, because all callers in a benchmark have the same address. */
 const NO_LIMITS = `limits {
   http_max_conns_per_client = 0
   rpc_max_conns_per_client = 0

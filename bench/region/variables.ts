@@ -18,7 +18,7 @@ const CLIENTS = 1000;
 const VALUE = randomBytes(768).toString("base64");
 const PAIRS = 9;
 const SLICE_MS = 1000;
-/** Node compiles the code of the servers during the first requests. */
+/** The number of writes before the measurement, during which Node compiles the code of the servers. */
 const WARM_UP_WRITES = 20_000;
 /** Followers finish their work in this pause, so that it does not slow the other system down. */
 const PAUSE_MS = 200;
@@ -86,13 +86,13 @@ async function warmUp(pids: readonly number[], open: () => Promise<Writer>): Pro
   const clients: Writer[] = [];
   // A thousand connections at once would overflow the queue of the listening socket.
   while (clients.length < CLIENTS)
-    clients.push(...(await Promise.all(Array.from({ length: 100 }, () => open().then(tried)))));
+    clients.push(...(await Promise.all(Array.from({ length: 100 }, () => open().then(writeOnce)))));
   const system = { pids, clients, confirmed: CLIENTS };
   while (system.confirmed < WARM_UP_WRITES) await slice(system, SLICE_MS);
   return system;
 }
 
-async function tried(write: Writer): Promise<Writer> {
+async function writeOnce(write: Writer): Promise<Writer> {
   await write(randomUUID(), VALUE);
   return write;
 }

@@ -1,12 +1,13 @@
 /**
- * Minimal clients for Drover and etcd. They share two processors with the servers, and Node's own client for HTTP/2 needs
- * much more time than that for HTTP/1.1, which would favor Drover. Each of these sends a request with a single write.
+ * Minimal clients for Drover and etcd. The clients share two processors with the servers, so their cost affects the
+ * result. Node's own clients would favor Drover, because the HTTP/2 client that etcd needs is much slower than the
+ * HTTP/1.1 client. Both clients here send each request with a single write to the socket.
  */
 import { once } from "node:events";
 import { connect } from "node:net";
 import { framed } from "#server/rpc";
 
-/** Resolves when the server has confirmed the write. Only one write may be open at a time. */
+/** Resolves when the server has confirmed the write. Only one write may be in flight at a time. */
 export type Writer = (key: string, value: string) => Promise<void>;
 
 interface Protocol {
@@ -123,7 +124,7 @@ function frame(type: number, flags: number, stream: number, payload: Buffer): Bu
   return bytes;
 }
 
-/** Encodes an ASCII text of less than 16 KiB as a field of Protocol Buffers. */
+/** Encodes an ASCII string of less than 16 KiB as a field of Protocol Buffers. */
 function field(number: number, text: string): string {
   return String.fromCharCode((number << 3) | 2, 0x80 | (text.length & 0x7f), text.length >> 7) + text;
 }

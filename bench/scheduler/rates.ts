@@ -84,7 +84,10 @@ function compareWithScan(kind: string, cases: readonly Case[], atLeast: number):
   return isMet;
 }
 
-/** Every evaluation looks at all nodes once, so the cost of a small job grows faster than that of a large one. */
+/**
+ * Measures how the cost of a placement grows with the number of nodes. Every evaluation looks at all nodes once, so the
+ * cost of a small job grows faster than that of a large one.
+ */
 function growth(books: readonly RegionBook[], count: number, atMost?: number): boolean {
   const cases = books.map((book) => caseOf(book, count, 50));
   const sizes = books.map(({ store }) => Math.log(store.nodes.size));
@@ -103,7 +106,10 @@ function slope(xs: readonly number[], ys: readonly number[]): number {
   return sum(centred.map((x, at) => x * (ys[at] as number))) / sum(centred.map((x) => x * x));
 }
 
-/** The scheduler itself fills the region with 95,000 allocations, in jobs of 1000. */
+/**
+ * Compares the placement rate in a region that is 95 % full with that in an empty one. The scheduler itself fills the
+ * region with 95,000 allocations, in jobs of 1000.
+ */
 function fullAgainstEmpty(): boolean {
   const size = NODE_SIZE / 100;
   const filled = regionOf(1000);

@@ -57,7 +57,7 @@ export class RememberingServers implements ServerLink {
   isAway = false;
   /** The answer to registrations and heartbeats. */
   lease: Lease = { heartbeatTtlMs: 1000 };
-  /** Names the state of these servers. */
+  /** The id of the region's state. It changes when the servers lose their state. */
   regionId: string;
   onUpdate: (update: AllocationUpdate) => void = () => {};
   #allocations = new Map<string, Allocation>();

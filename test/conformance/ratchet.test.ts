@@ -20,7 +20,7 @@ describe.each(kinds)("the recorded $kind cases", ({ kind, folder, ending, run })
   const isPresent = isConformancePresent(folder);
 
   test.skipIf(!isPresent)(
-    "pass exactly as far as the list says",
+    "pass exactly the number of steps that their list records",
     async () => {
       const ledger = readLedger(kind);
       const all = readdirSync(conformanceFolder(folder))

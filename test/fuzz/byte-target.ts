@@ -16,7 +16,10 @@ export interface ByteTarget {
 
 const HANG_MS = 100;
 const ALLOCATION_FACTOR = 4;
-/** Reading anything takes some memory for buffers and short-lived objects, and the engine counts in whole pages. */
+/**
+ * The memory that any input may allocate. Reading takes some for buffers and short-lived objects, and the engine counts
+ * in whole pages.
+ */
 const ALLOCATION_BASE = 1024 * 1024;
 const SHOWN_BYTES = 400;
 

@@ -81,7 +81,7 @@ function misplaced({ range }: Diagnostic, text: string): Verdict {
   return fits ? undefined : `a diagnostic lies outside the text: ${JSON.stringify(range)}`;
 }
 
-/** For longer texts, comparing the syntax trees would overflow the stack. */
+/** The maximum length of a text whose syntax trees are compared. Longer ones would overflow the stack. */
 const COMPARED_MAX = 50_000;
 
 function checkFormat(text: string): Verdict {

@@ -13,7 +13,10 @@ test.each(Object.entries(hostileTexts))("an expensive text is read or refused in
   expect(processorMs() - before).toBeLessThan(4000);
 });
 
-/** Other test files run in other threads of this process, so the time of the whole process would include theirs. */
+/**
+ * Returns the CPU time of this thread if possible. Other test files run in other threads, so the time of the whole
+ * process would include theirs.
+ */
 function processorMs(): number {
   if (existsSync(THREAD_TIME)) return Number(readFileSync(THREAD_TIME, "utf8").split(" ")[0]) / 1e6;
   const { user, system } = process.cpuUsage();

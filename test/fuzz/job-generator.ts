@@ -154,7 +154,7 @@ export class JobGenerator {
     return this.#random.below(5) > 0 ? pick(this.#random, texts) : { expression: `jsonencode( ${this.#call()})` };
   }
 
-  /** The functions take turns, so that even a short run calls all of them. */
+  /** Returns a call of the next function. They are used round-robin, so that even a short run calls all of them. */
   #call(): string {
     const call = calls[this.#callCount++ % calls.length] as string;
     // Two of these calls in dynamic blocks would exceed the limit on the steps of a file.

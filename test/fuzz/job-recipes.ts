@@ -1,8 +1,8 @@
 /** Says which values make a block valid. The generator fills all other members of the schema with random values. */
 
 /**
- * The choices for a member of a block: values for an argument, and numbers of occurrences for a nested block. In a text,
- * `#` stands for a number that is unique in the file.
+ * The choices for a member of a block: values for an argument, and numbers of occurrences for a nested block. In a
+ * string, `#` stands for a number that is unique in the file.
  */
 export type Choices = readonly (string | number | boolean | readonly string[])[];
 

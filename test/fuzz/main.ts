@@ -36,7 +36,7 @@ const byteTargets: Readonly<Record<string, () => ByteTarget>> = {
 
 const SLOW_MS = 1000;
 const SHOWN_MAX = 4000;
-/** Larger files of the corpus are checked, but not used for new inputs, because they would take most of the time. */
+/** The maximum length of a corpus file that is mutated into new inputs. Larger ones would take most of the time. */
 const CHANGED_MAX = 4000;
 /** These files are expensive to read. They are used for new inputs too, but less often. */
 const costly = /deep|doubling|ranges|nested|shared/;
@@ -101,7 +101,10 @@ interface Options {
   readonly seed: number;
 }
 
-/** Reads the command line. Unknown words are refused, so that no run claims to have tested what it did not. */
+/**
+ * Reads the command line. Unknown arguments are refused, so that a typo cannot make a run pass without testing the
+ * intended target.
+ */
 function readOptions(): Options & { readonly name: string } {
   const { values, positionals } = parseArgs({
     options: { count: { type: "string", default: "100000" }, seed: { type: "string", default: "1" } },

@@ -14,7 +14,7 @@ import {
   until,
 } from "#test/support";
 
-// These tests tell one story about a server and a client, so each continues where the one before it has ended.
+// These tests share a server and a client, and each one continues from the state that the previous one left.
 const ISSUER = "https://drover.example.test";
 /** Each run appends its tokens to the file `starts`, and ends when the file `quit` appears. */
 const SCRIPT = `cd $NOMAD_TASK_DIR; trap 'echo >> signals' HUP; echo "$NOMAD_TOKEN$NOMAD_TOKEN_my_db" >> starts
@@ -52,7 +52,7 @@ async function allocationOf(id: string): Promise<AllocRow | undefined> {
   return (await server.call<AllocRow[]>(`/v1/job/${id}/allocations`))[0];
 }
 
-/** Returns the folder of the task. */
+/** Registers a job, waits until it is placed, and returns the folder of its task. */
 async function run(id: string, task: object, more: object = {}): Promise<string> {
   const group = {
     RestartPolicy: { Attempts: 9, Interval: 600e9, Delay: 1e8, Mode: "fail" },
@@ -168,7 +168,7 @@ test("after a rotation, renewed tokens come from the new key and old ones stay v
   await server.call("/v1/job/restarted", undefined, "DELETE");
 });
 
-test("the next agent of the node goes on renewing", async () => {
+test("a restarted client continues to renew tokens", async () => {
   await client.kill();
   const before = read(web, "local/db/token");
   await startClient();

@@ -95,7 +95,7 @@ test.concurrent("dispatched jobs take turns", async () => {
   expect(await statuses()).toEqual(["complete", "complete", "complete"]);
 });
 
-test.concurrent("simultaneous variables stay within their limit, and may shrink above it", async () => {
+test.concurrent("concurrent variable writes respect the quota, and variables may shrink while over it", async () => {
   await limit("vars", { Storage: { VariablesMB: 1 } });
   const write = (path: number, length: number) =>
     put(`/v1/var/${path}?namespace=vars`, { Items: { key: "x".repeat(length) } });
@@ -126,7 +126,7 @@ test.concurrent("volumes are charged when they are created and when they grow", 
   expect(await create("c", 4)).toMatch(/^200/);
 });
 
-test.concurrent("the node pools of a namespace bind jobs of any size, old versions and volumes", async () => {
+test.concurrent("the node pool limits of a namespace apply to jobs of any size, reverts and volumes", async () => {
   const job = (id: string, more: object) => ({
     Job: { ...(scriptJob(id, "true", { count: 0 }) as { Job: object }).Job, Namespace: "pooled", ...more },
   });

@@ -75,7 +75,7 @@ test("the command line uses a socket whose path is longer than the kernel allows
   );
 });
 
-test("the next agent serves the socket again", async () => {
+test("a restarted agent serves the socket again", async () => {
   await region.client.kill();
   restarted = await AgentProcess.start(["-config", "client.hcl", "-data-dir", join(folder, "client")], folder);
   await until("the socket answers", async () => (await asTask("GET /v1/jobs")).includes('"ID":"caller"'));

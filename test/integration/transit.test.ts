@@ -79,7 +79,7 @@ describe.skipIf(!component("bao"))("the wrapping key in Vault", () => {
     expect(await until("the key is read", () => read().catch(() => undefined))).toMatchObject({ Items });
   });
 
-  test("a server without the block names it, and keeps the key", async () => {
+  test("a server without the keyring block names the missing block, and keeps the key", async () => {
     await restart("");
     await expect(read()).rejects.toThrow('it needs the block keyring "transit"');
     await logged("cannot be read");

@@ -24,7 +24,7 @@ export async function buildJar(folder: string): Promise<string> {
   return join(folder, "counter.jar");
 }
 
-/** Returns the fields of a task that runs the jar and ends with the code 7. The task must be able to see `jarPath`. */
+/** Returns the fields of a task that runs the jar and exits with code 7. The task must be able to see `jarPath`. */
 export function jarTask(jarPath: string): { readonly Config: Record<string, unknown> } & Record<string, unknown> {
   const Config = { jar_path: jarPath, jvm_options: ["-Xmx32m", "-Dgreeting=hello"], args: ["7"] };
   return { Driver: "java", Config, Resources: { CPU: 200, MemoryMB: 128 } };

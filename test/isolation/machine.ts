@@ -14,7 +14,10 @@ for round in 1 2 3 4; do
 done
 `;
 
-/** The address is the one that QEMU's user network expects. The power button is the only device that ever has input. */
+/**
+ * The init script of the web server guest. Its IP address is the one that QEMU's user network expects. The script waits
+ * for the power button by reading from the button's input device.
+ */
 const WEB_SERVER = `ip address add 10.0.2.15/24 dev eth0; ip link set eth0 up; ip route add default via 10.0.2.2
 mkdir /www; head -n 1 /dev/vda >/www/index.html
 exec 3</dev/input/$(basename /sys/bus/acpi/devices/LNXPWRBN:00/input/input*/event*)
@@ -27,7 +30,7 @@ dd bs=24 count=1 <&3 >/dev/null 2>&1
 kill $!; echo "shutting down"; sleep 0.2; poweroff -f
 `;
 
-/** Adds programs of this machine with their libraries, and packs the current folder. */
+/** Copies programs of the host, with their libraries, into the current folder, and packs it as an initramfs. */
 const PACK = `set -e
 for program; do cp --parents $program $(ldd $program | grep -o '/[^ ]*') .; done
 find . | busybox cpio -o -H newc >../initramfs`;
@@ -71,7 +74,7 @@ export function machineTask(folder: string): object {
     graceful_shutdown: true,
     guest_agent: true,
     port_map: [{ http: 80 }],
-    // On a busy machine, the kernel's check of the timer fails.
+    // `no_timer_check` is needed because the kernel's timer check fails on a busy machine.
     args: [...boot, "-append", "console=ttyS0 loglevel=1 no_timer_check cryptomgr.notests", "-snapshot"],
   };
   return { Driver: "qemu", Config, Resources: { CPU: 500, MemoryMB: 292 }, KillTimeout: 30_000_000_000 };

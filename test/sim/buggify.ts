@@ -4,8 +4,8 @@ import { type Buggify, crc32c, neverBuggify, Prng, utf8Encode } from "#core/base
 export type SitesFired = Map<string, number>;
 
 /**
- * Decides at which places the code takes a rare path. If this is switched on for a world, half of the places are
- * active, and an active place takes its rare path in a quarter of the cases.
+ * Returns the function that decides when the code takes a rare path. With `isOn`, the seed activates half of the call
+ * sites, and an active site takes its rare path a quarter of the time.
  */
 export function buggifyOf(seed: number, isOn: boolean, fired: SitesFired): Buggify {
   if (!isOn) return neverBuggify;

@@ -40,7 +40,7 @@ export const SECTOR_BYTES = 512;
 
 /**
  * A simulated disk that guarantees no more than a real one. A crash can lose a write unless its file was synced, and a
- * name unless its folder was. Any sectors of the unsynced writes may survive.
+ * directory entry unless its folder was synced. Any subset of the unsynced sectors may survive.
  */
 export class SimulatedDisk implements Disk {
   readonly #names = new Map<string, Inode>();

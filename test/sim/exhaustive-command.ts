@@ -7,7 +7,7 @@ const STATES_MAX = 60_000_000;
 /** A run that leaves a scope incomplete counts as a pass only if it has visited this many states. */
 const STATES_WANTED = 10_000_000;
 const MINUTES = 60;
-/** The part of the time that the narrow scopes share. */
+/** The fraction of the time budget that goes to the narrow scopes. */
 const NARROW_SHARE = 0.4;
 
 /**

@@ -74,7 +74,7 @@ async function main(argv: readonly string[]): Promise<number> {
   return simulate(args);
 }
 
-/** Loads the simulations on demand, because loading all of them takes longer than finding a mutant. */
+/** Loads only the requested simulation, because loading all of them takes longer than a typical mutant run. */
 async function simulate(args: SimArguments): Promise<number> {
   if (args.command === "tour") return tour(args);
   if (args.command === "raft") return (await import("./raft-command.ts")).runRaft(args, output);

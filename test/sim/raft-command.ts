@@ -75,6 +75,7 @@ function printTail(swarm: Swarm, output: SimOutput): void {
   output.write(`${lines.slice(-40).join("\n")}\n`);
 }
 
+/** Runs many seeds on worker threads, sums up the results, and reports the first failure. */
 class Campaign {
   readonly #args: SimArguments;
   readonly #output: SimOutput;

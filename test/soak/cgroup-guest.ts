@@ -27,8 +27,8 @@ cp -RH "$0/package.json" "$0/dist" checkout
 /usr/sbin/mke2fs -q -t ext4 -d checkout checkout.img 512M`;
 
 /**
- * The guest leaves its initramfs, because runc cannot use pivot_root(2) there. When its first process ends, the kernel
- * restarts the machine, which ends QEMU.
+ * The init script of the guest. It switches from the initramfs to the disk, because runc cannot use pivot_root(2) in an
+ * initramfs. When the first process exits, the kernel reboots, which makes QEMU exit.
  */
 const RUN_CHECKS = `mkdir /disk; mount /dev/vda /disk; mount /dev/vdb /disk/opt
 for folder in proc sys dev; do mount -o move /$folder /disk/$folder; done

@@ -28,7 +28,10 @@ import { ATTACKS, hostileArchive } from "./hostile-archives.ts";
 const SECRET = "a secret of the node";
 const RULES = { owner: undefined, filesMax: 100, bytesMax: 1_000_000, subfolder: "" };
 const RACES = 50_000;
-/** The number of times that each attempt is made in a round of 100. Reads are by far the fastest, so they get the most chances. */
+/**
+ * The number of tries for each entry of `attemptsIn` in a round of 100. Reads are by far the fastest, so they get the
+ * most.
+ */
 const SHARES = [45, 45, 2, 4, 4];
 
 /** Creates a folder beside the allocation. Returns a function that throws if the folder was changed. */
@@ -102,8 +105,9 @@ function checkHarmless(folder: string, top: string): void {
 }
 
 /**
- * Exchanges a folder and a file with links to the outside, for which Node lacks the atomic call. After each short pause, the
- * process interrupts the other side at a new point, even if both share one processor.
+ * A program that keeps swapping a folder and a file with links to the outside. It calls renameat2(2) directly, because
+ * Node has no atomic exchange. Its short pauses make it interrupt the code under test at a new point each time, even if
+ * both share one processor.
  */
 const SWAPPER = `
 const exchange = require("koffi").load("libc.so.6").func("int renameat2(int, const char *, int, const char *, int)");
@@ -150,7 +154,7 @@ async function race(root: string, task: string): Promise<void> {
   assert.equal(outcomes.size, attempts.length * 2, "each kind of access must meet both the real file and the link");
 }
 
-/** The ways in which the agent follows the path of a user. Each one returns whether it succeeded. */
+/** Returns the ways in which the agent accesses a user-supplied path. Each one returns whether it succeeded. */
 function attemptsIn(root: string, task: string): readonly ((round: number) => boolean | Promise<boolean>)[] {
   const read = (path: string) => (): boolean => {
     const found = readInside({ base: task, roots: [task] }, path);

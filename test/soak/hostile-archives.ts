@@ -19,7 +19,10 @@ const file = (name: string, more: Partial<Entry> = {}): Entry => ({
 });
 const link = (name: string, target: string): Entry => ({ type: "2", name, target });
 
-/** `out` leads from the destination to a folder with the file `victim`. So do the links `planted` and `planted-file`. */
+/**
+ * Each attack returns archive entries. `out` is a path from the destination to an outside folder that contains the file
+ * `victim`. The existing links `planted` and `planted-file` point to that folder and that file.
+ */
 const attacks: readonly ((out: string) => readonly Entry[])[] = [
   (out) => [file(`${out}/victim`)],
   (out) => [file(`a/../${out}/new`)],
@@ -78,7 +81,7 @@ function compressed(input: Buffer, format: string): Buffer {
   return format === "tar.gz" ? gzipSync(input) : input;
 }
 
-/** Programs that write archives refuse such names, so the headers are written here. Long names use GNU's extension. */
+/** Encodes a tar entry by hand, because archivers refuse hostile names. Long names use the GNU extension. */
 function tarBlocks({
   type,
   name,

@@ -6,7 +6,10 @@ import type { Prng } from "#core/base";
 import { type Instance, ThreeNodes, until, WebJob } from "#test/support";
 import type { Fault } from "./fault.ts";
 
-/** No node counts as down while its agent restarts, so every allocation that is replaced without need is a mistake. */
+/**
+ * With this grace period, no node counts as down while its agent restarts, so any extra replacement of an allocation is
+ * a bug.
+ */
 const GRACE_SECONDS = 300;
 /** Each kill is delayed by a random time up to this long, so that it interrupts different writes. */
 const JITTER_MS = 300;

@@ -30,7 +30,7 @@ class MatrixPass {
   readonly #leaseSeconds: number;
   readonly #all: DatabaseJob[] = [];
   readonly #running = new Set<DatabaseJob>();
-  /** Its two tasks share a long lease, and would restart at any change of their token or their credentials. */
+  /** The two tasks of this job share a long lease, and would restart at any change of their token or credentials. */
   readonly #steady: DatabaseJob;
   readonly #rotating: DatabaseJob;
 
@@ -55,7 +55,7 @@ class MatrixPass {
     await this.#stopAll();
   }
 
-  /** The kill follows the first login closely, because the leases are requested then. */
+  /** Starts the jobs, and kills the agent right after the first login, when the leases are being requested. */
   async #start(): Promise<void> {
     const steady = this.#steady;
     await Promise.all([

@@ -4,10 +4,16 @@ import { existsSync, readdirSync, readFileSync, readlinkSync, rmdirSync, writeFi
 import { basename, join } from "node:path";
 
 const CGROUPS = "/sys/fs/cgroup";
-/** The machine starts with copies of the real mounts. They vanish when other programs remove their folders. */
+/**
+ * The mounts that the simulated machine inherits from the real one. The census ignores them, because they vanish when
+ * other programs remove their folders.
+ */
 const inherited: ReadonlySet<string> = new Set(mountPoints());
 
-/** The number of things of each description. Descriptions contain no ids or numbers, because a reboot changes them. */
+/**
+ * Counts processes, mounts and other resources by description. Descriptions contain no ids or numbers, because a reboot
+ * changes them.
+ */
 export type Census = Readonly<Record<string, number>>;
 
 interface Running {
@@ -73,7 +79,10 @@ export function cgroupParent(folder: string): string {
   return basename(folder);
 }
 
-/** The simulated machine shares its control groups with the real one, so it remembers those of its own containers. */
+/**
+ * Records the control groups of the simulated machine's containers, because that machine shares its cgroup hierarchy
+ * with the real one.
+ */
 export function noteCgroups(folder: string): void {
   const own = readProcess(String(process.pid))[0]?.cgroups ?? [];
   const seen = processes()

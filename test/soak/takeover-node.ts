@@ -32,7 +32,10 @@ export class TakeoverNode {
     return new TakeoverNode(folder, daemons, await AgentProcess.start(["-config", "agent.hcl"], folder, PORTS));
   }
 
-  /** Returns when the server has read its log. The node is still ready there, so this does not wait for the takeover. */
+  /**
+   * Starts the next agent, and resolves when its server has read the log. The log still lists the node as ready, so
+   * this does not wait for the takeover.
+   */
   async startAgent(): Promise<void> {
     this.agent = await AgentProcess.start(["-config", "agent.hcl"], this.#folder, PORTS);
     this.restarts++;
@@ -91,7 +94,7 @@ export class TakeoverNode {
     });
   }
 
-  /** Counts twice until both results agree, so that short-lived helper programs are left out. */
+  /** Repeats the census until two in a row agree, so that short-lived helper programs are left out. */
   steadyCensus(): Promise<Census> {
     return until("the machine is steady", async () => {
       const first = await this.#census();

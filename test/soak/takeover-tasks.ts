@@ -53,7 +53,7 @@ export function compileCounter(volumePath: string): void {
   execFileSync("javac", ["Counter.java"], { cwd: volumePath });
 }
 
-/** The name of this file is on the command line of the task, by which its process can be found. */
+/** Returns the name of a task's control file. The name is on the task's command line, so it identifies the process. */
 export function controlFile({ id }: Counter): string {
   return `${id}.control`;
 }

@@ -14,7 +14,7 @@ import {
 import type { Fault } from "./fault.ts";
 import { buildCommit, lastRelease } from "./released-build.ts";
 
-/** With such a short log, each version has to read the snapshots of the other. */
+/** With such a short log, the old and the new version have to read each other's snapshots. */
 const config = "server {\n raft_snapshot_threshold = 20\n raft_trailing_logs = 5\n}";
 const WRITES_PER_STEP = 20;
 const WRITE_PAUSE_MS = 10;

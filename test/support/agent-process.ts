@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { checkout } from "./checkout.ts";
 import { freeTcpPorts } from "./free-ports.ts";
 
-/** Long runs on an overloaded machine can raise this limit. */
+/** The time limit for an agent to become ready. Long runs on an overloaded machine can raise it. */
 const READY_MS = Number(process.env["DROVER_TEST_READY_MS"] ?? 60_000);
 const LEAVE_MS = 15_000;
 const OUTPUT_MAX = 40_000;
@@ -153,7 +153,7 @@ export async function freePorts(): Promise<AgentPorts> {
   return { http, rpc, serf };
 }
 
-/** Waits until `look` returns a value. */
+/** Polls `look` until it returns something other than undefined or false, and returns that. Throws after `limitMs`. */
 export async function until<T>(
   what: string,
   look: () => Promise<T | undefined | false> | T | undefined | false,

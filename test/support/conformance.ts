@@ -3,14 +3,12 @@ import { join } from "node:path";
 
 const shared = process.env["DROVER_SHARED"] ?? join(import.meta.dirname, "../../../shared");
 
-/**
- * Returns the folder of some recorded answers. If it is missing, tests are skipped, except in CI, where that is an
- * error.
- */
+/** Returns the folder that holds a set of recorded answers. */
 export function conformanceFolder(name: string): string {
   return join(shared, "conformance", name);
 }
 
+/** Whether the recorded answers exist. Tests are skipped without them, except in CI, where this throws. */
 export function isConformancePresent(name: string): boolean {
   const folder = conformanceFolder(name);
   if (existsSync(folder)) return true;

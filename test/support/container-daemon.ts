@@ -93,7 +93,7 @@ export class ContainerDaemon {
     return run(`/usr/bin/${this.kind}`, this.kind === "docker" ? "--host" : "--url", this.endpoint, ...args);
   }
 
-  /** Returns the ids of the containers whose names contain a text, including those that have ended. */
+  /** Returns the ids of the containers whose names contain `name`, including those that have exited. */
   async containers(name = "."): Promise<string[]> {
     return (await this.command("ps", "--all", "--quiet", "--filter", `name=${name}`)).split("\n").filter(Boolean);
   }
@@ -111,7 +111,8 @@ export class ContainerDaemon {
 
   /** Starts the daemon. Without `liveRestore`, dockerd ends the containers that it finds. */
   async resume({ liveRestore } = { liveRestore: true }): Promise<void> {
-    // A killed daemon leaves these files, and would take a zombie with that pid for a running process.
+    // A killed daemon leaves these files behind, and the next one would mistake a zombie with that pid for a running
+    // process.
     for (const file of ["pid", "api.sock", "run/containerd/containerd.pid"]) rmSync(this.#path(file), { force: true });
     const log = openSync(this.#path("log"), "a");
     const args = this.kind === "docker" ? this.#dockerArguments(liveRestore) : this.#podmanArguments();

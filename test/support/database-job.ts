@@ -47,7 +47,7 @@ export class DatabaseJob extends SecretsJob {
     return this.world.vault.list(`sys/leases/lookup/database/creds/${this.id}`);
   }
 
-  /** Waits until the service works with a user that it has got after this call, and returns that user. */
+  /** Waits until the service works with a database user that was issued after this call, and returns that user. */
   async servesWithNewUser(): Promise<string> {
     await this.starts();
     const old = this.userInFile();

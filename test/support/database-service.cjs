@@ -1,5 +1,5 @@
-// Answers each request with the user as which it can log in to PostgreSQL. It reads its credentials again at SIGWINCH,
-// which does no harm if it arrives before the handler exists.
+// Logs in to PostgreSQL for each request, and answers with the name of the user. It reloads its credentials on
+// SIGWINCH, a signal that does no harm if it arrives before the handler is installed.
 const { execFile } = require("node:child_process");
 const { readFileSync, writeFileSync } = require("node:fs");
 const { createServer } = require("node:http");

@@ -40,7 +40,7 @@ export class LoneServer {
     return join(this.folder, data, "server/raft/000000000001.wal");
   }
 
-  /** The offset of a text in the first segment of the log. */
+  /** The offset of a string in the first segment of the log. */
   placeOf(data: string, text: string): number {
     const at = readFileSync(this.segmentOf(data)).indexOf(text);
     assert.notEqual(at, -1, `${text} is not in the log`);
@@ -48,8 +48,8 @@ export class LoneServer {
   }
 
   /**
-   * Accepts the loss that a refused start reported, with the command that it named. Fails unless the start says what is
-   * damaged and `operator raft log -verify` says the same.
+   * Runs the `accept-loss` command that the agent suggested when it refused to start. Fails unless the refusal says
+   * what is damaged and `operator raft log -verify` suggests the same command.
    */
   async acceptLoss(data: string, refused: CommandResult): Promise<void> {
     assert.equal(refused.code, 1, refused.out);

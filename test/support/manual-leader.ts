@@ -100,7 +100,9 @@ export class ManualLeader {
     );
   }
 
-  /** A plan can only be judged if the state has not changed since the worker began to make it. */
+  /**
+   * Submits a plan. It is checked with `soundPlan` only if the state has not changed since the worker began to make it.
+   */
   #submit(plan: Parameters<PlanApplier["submit"]>[0]): ReturnType<PlanApplier["submit"]> {
     const isCurrent = plan.finished[0]?.snapshotIndex === this.store.lastIndex;
     if (isCurrent) soundPlan(this.store, plan.decision);

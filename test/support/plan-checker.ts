@@ -139,7 +139,7 @@ function countFaults(after: Aftermath, job: Job, group: TaskGroup): string[] {
     : [`group ${group.name} asks for ${group.count} allocations and gets ${total}`];
 }
 
-/** An even spread must not put a value two allocations ahead of one that still has room. */
+/** Checks an even spread: no value of the attribute may get two allocations more than a value that still has room. */
 function spreadFaults(after: Aftermath, job: Job, group: TaskGroup): string[] {
   const attribute = evenAttribute(job, group);
   if (attribute === undefined || !hasFreeChoice(after.decision)) return [];
@@ -175,7 +175,7 @@ function evenAttribute(job: Job, group: TaskGroup): string | undefined {
   return hasPlacementRules ? undefined : spread.attribute;
 }
 
-/** Whether no eviction, earlier failure or earlier version has had a say in the choice of nodes. */
+/** Whether the nodes were chosen without the influence of an eviction, an earlier failure or an earlier version. */
 function hasFreeChoice({ placed, failures }: Decision): boolean {
   const isFree = ({ preempted, placement }: PlannedPlacement): boolean => !preempted && !placement?.rescheduleTracker;
   return failures.size === 0 && placed.every(({ job, placements }) => !job && placements.every(isFree));

@@ -20,7 +20,7 @@ const RETRY_SECONDS = 5;
 export interface Fate {
   readonly healthyAfter?: number;
   readonly failsAfter?: number;
-  /** The allocation goes on running, but its deployment counts it as unhealthy. */
+  /** The allocation keeps running, but its deployment counts it as unhealthy. */
   readonly unhealthyAfter?: number;
 }
 

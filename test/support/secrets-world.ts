@@ -9,7 +9,10 @@ import { killStrays } from "./stray.ts";
 import { VaultProcess } from "./vault-process.ts";
 
 const SERVER_CONFIG = 'server { enabled = true, bootstrap_expect = 1, heartbeat_grace = "2m" }\n';
-/** The client lives only for seconds, in which the optimising compiler would cost more than it saves. */
+/**
+ * A wrapper that starts the client without the optimising compiler, which costs more than it saves in a process that
+ * lives for seconds.
+ */
 const WITHOUT_OPTIMISER = ["/bin/sh", "-c", 'exec "$0" --no-opt "$@"'];
 const CLIENT_CONFIG = `
 client {
@@ -89,12 +92,12 @@ export class SecretsWorld {
     return this.#client;
   }
 
-  /** A lease that is short, but long enough for a machine that needs this much time to start an agent. */
+  /** The length of a short lease. It grows with the slowest start of the client so far, to suit a slow machine. */
   get shortLeaseSeconds(): number {
     return Math.min(Math.max(3, Math.ceil(this.#slowestStartMs / 700)), 12);
   }
 
-  /** Frequent polls would slow a busy machine down further. */
+  /** The poll interval. It is longer on a busy machine, which frequent polls would slow down further. */
   get pollMs(): number {
     return this.shortLeaseSeconds * 60;
   }

@@ -18,7 +18,7 @@ export class RegionServer {
   readonly rpcAddress: string;
   readonly gossipAddress: string;
   readonly dataDir: string;
-  /** The texts of the configuration files for the next start. Later ones override earlier ones. */
+  /** The contents of the configuration files for the next start. Later ones override earlier ones. */
   config: readonly string[] = [];
   /** The program for the next start, if it is not the one of this checkout. */
   program: string | undefined;
@@ -72,7 +72,7 @@ export class RegionServer {
     await this.#agent?.stop();
   }
 
-  /** Returns the RPC address of the server that this one takes for the leader. */
+  /** Returns the RPC address of the server that this one considers the leader. */
   knownLeader(): Promise<string | undefined> {
     return this.agent.call<string>("/v1/status/leader").catch(() => undefined);
   }

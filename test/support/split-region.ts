@@ -13,8 +13,8 @@ interface NodeRow {
 
 const RAW_EXEC = 'plugin "raw_exec" {\n  config { enabled = true }\n}\n';
 /**
- * A node that is silent counts as down after about three seconds. After a start of the server it has longer, because clients
- * wait up to 15 seconds before they try again.
+ * With these settings, a silent node counts as down after about three seconds. Nodes get more time after the server
+ * starts, because clients wait up to 15 seconds before they retry.
  */
 const HEARTBEATS = 'heartbeat_grace = "1s"\n  min_heartbeat_ttl = "2s"\n  failover_heartbeat_ttl = "60s"';
 

@@ -113,7 +113,10 @@ export class TemplateRegion {
     rmSync(this.folder, { recursive: true, force: true, maxRetries: 5 });
   }
 
-  /** Only the agent removes the mounts and control groups of isolated tasks. */
+  /**
+   * Stops all jobs and collects their allocations, because only the agent removes the mounts and control groups of
+   * isolated tasks.
+   */
   async #removeAllocations(): Promise<void> {
     const jobs = await this.agent.call<{ ID: string; Namespace: string }[]>("/v1/jobs?namespace=*");
     for (const { ID, Namespace } of jobs)

@@ -55,7 +55,8 @@ export class VaultProcess {
 
   /** Creates the same objects as `drover setup vault`, for the region of this agent. */
   async trust(agentAddress: string, namespace = ""): Promise<void> {
-    // The first request makes the server generate its RSA key, for which a busy machine needs longer than the setup waits.
+    // Fetch the keys first. The first request makes the server generate its RSA key, which on a busy machine takes
+    // longer than the setup waits.
     await (await fetch(`${agentAddress}/.well-known/jwks.json`)).text();
     const { vaultSetup } = await import("#cli/setup");
     const env = { VAULT_ADDR: this.address, VAULT_TOKEN: this.token, VAULT_NAMESPACE: namespace };

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { type AgentProcess, until } from "./agent-process.ts";
 import { type AllocRow, eventLines, scriptJob } from "./script-job.ts";
 
-/** A job with one allocation that is never replaced, whose events and files a test looks at. */
+/** A job with one allocation that is never replaced. Tests use it to watch the events and files of that allocation. */
 export class WatchedJob {
   readonly folder: string;
   readonly #agent: AgentProcess;

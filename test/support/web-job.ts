@@ -23,7 +23,7 @@ interface Version {
   readonly shutdownDelay?: string;
 }
 
-/** A job of small web servers with a health check, which reverts by itself. */
+/** A job of small web servers with a health check and `auto_revert`. */
 export class WebJob {
   readonly id: string;
   readonly #region: ThreeNodes;
@@ -61,7 +61,7 @@ export class WebJob {
     const isServing = async (): Promise<boolean> => {
       const wanted = (await this.#region.instances(this.id)).map(({ ID }) => ID).sort();
       const answers = (await Promise.all((await this.ports()).map(askWeb))).sort();
-      // Reading all processes of the machine is expensive, so it waits until the answers are right.
+      // Listing all processes of the machine is expensive, so this is done only once the answers are right.
       const running = answers.join() === releases.join() ? this.#processes().sort() : undefined;
       seen = JSON.stringify({ wanted, running, answers });
       return running?.length === releases.length && running.join() === wanted.join();

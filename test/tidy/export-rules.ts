@@ -56,7 +56,7 @@ function isOffering({ path }: SourceFile): boolean {
   );
 }
 
-/** Whether a file declares a name and never uses it. A mod.ts does not count. */
+/** Whether a file declares a name and never uses it. This is always false for a mod.ts. */
 function isIdle(file: SourceFile, name: string): boolean {
   if (file.path.endsWith("/mod.ts")) return false;
   const declarations = file.parsed.exports.filter((entry) => entry.name === name).length;

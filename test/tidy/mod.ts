@@ -1,4 +1,4 @@
-/** The rules of this project that no linter knows. `checkTree` checks a set of sources against all of them. */
+/** The rules of this project that no linter enforces. `checkTree` checks a set of sources against all of them. */
 import { parseModule } from "#test/tools";
 import { checkUniqueNames, checkUnusedExports } from "./export-rules.ts";
 import type { Finding, SourceFile } from "./finding.ts";

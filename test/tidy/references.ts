@@ -3,8 +3,8 @@ import type { Finding } from "./finding.ts";
 import type { Prose } from "./prose.ts";
 
 /**
- * Matches the source that must come before the number of a section, as in `paper figure 3 and §5.4`. It is a published
- * work or a document of the repository. docs/raft.md and docs/gossip.md introduce the papers.
+ * Matches the name of a source, which must precede a section number, as in `paper figure 3 and §5.4`. The source is a
+ * published work or a document in the repository. docs/raft.md and docs/gossip.md introduce the papers.
  */
 const publications = /(?:\bRFC \d+|\bpaper|\bthesis|\bSWIM|\bLifeguard|\b(?:19|20)\d\d|\.md)\b[^;]{0,30}$/i;
 
@@ -20,7 +20,7 @@ const markdownLink = /\]\(([^)\s]+)\)/g;
 /** Everything that a reference may lead to: the tracked files, their folders, and the headings of documents. */
 export class Places {
   readonly #paths = new Set<string>();
-  /** The ends of all paths, so that `election.ts` is found as well as `core/raft/election.ts`. */
+  /** The suffixes of all paths, so that `election.ts` is found as well as `core/raft/election.ts`. */
   readonly #ends = new Set<string>();
   readonly #anchors: ReadonlyMap<string, ReadonlySet<string>>;
 
@@ -36,7 +36,8 @@ export class Places {
   }
 
   /**
-   * Accepts a path, the end of one, a built file, and the number of a decision. `*` and names in capitals stand for any name.
+   * Whether a reference exists. It may be a path, a path suffix, a built file, or the number of a decision. `*` and
+   * names in capitals match any name.
    */
   has(reference: string): boolean {
     if (this.#ends.has(reference.replace(/\.js$/, ".ts"))) return true;
@@ -110,7 +111,7 @@ function lostPathsIn(text: string, places: Places): Problem[] {
     .map(([index, path]) => [index, `${path} does not exist`]);
 }
 
-/** Replaces what matches by spaces, so that offsets stay the same. */
+/** Replaces each match with spaces, so that offsets stay the same. */
 function blank(text: string, pattern: RegExp): string {
   return text.replaceAll(pattern, (found) => " ".repeat(found.length));
 }

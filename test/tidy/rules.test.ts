@@ -68,7 +68,7 @@ test("a package in a module that does not own it is reported", () => {
   expect(rulesBroken({ "core/store/mod.ts": 'import "sorted-btree";\n' })).toEqual([]);
 });
 
-test("time, chance and the machine are kept out of core", () => {
+test("clocks, random numbers and I/O are kept out of core", () => {
   for (const use of [
     "Math.random()",
     "Date.now()",

@@ -99,7 +99,9 @@ export function checkModuleState(file: SourceFile): Finding[] {
   });
 }
 
-/** Refuses constants of a module that have a single letter as their name. Such a name says nothing far from its line. */
+/**
+ * Refuses module-level constants with single-letter names. Such a name says nothing when read far from its declaration.
+ */
 export function checkNames(file: SourceFile): Finding[] {
   return file.parsed.body
     .filter(({ type }) => type === "VariableDeclaration")

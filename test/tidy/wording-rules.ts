@@ -8,7 +8,7 @@ const statementEnd = /[.:;](?:\s|$)/;
 const sideClause =
   /\b(?:before|once|where|if|unless|until|while|as far as|so that|since|when|whatever|(?:and|or) (?:what|who|whom|which|why|how))\b[^,]*/g;
 const commonVerb = /^(?:is|are|was|were|has|have|had|does|do|did|may|must|can|cannot|will|would|could|should|might)$/;
-/** After these words a word in -s is a noun in the plural, and not a verb. */
+/** After one of these words, a word that ends in -s is a plural noun and not a verb. */
 const beforeNoun =
   /^(?:an?|the|its|their|th[ei]se|those|no|all|some|any|other|own|of|in|on|by|for|from|with|at|as|between|than|what|who|several|\S+'s?)$/i;
 /** After these words a verb belongs to a clause ("a node that is down") or to the verb before it ("is to have"). */
@@ -16,8 +16,8 @@ const beforeSideVerb = /^(?:to|and|or|that|which|not)$/;
 
 /**
  * Refuses a doc comment that begins with "What", "Of" or the like and is not a sentence: "What a node says." The rule
- * counts words that look like verbs. After "What" and "Who" the first one belongs to the clause, so that a sentence has
- * two.
+ * counts words that look like verbs. After "What" or "Who", the first verb belongs to the opening clause, so a full
+ * sentence needs two.
  */
 export function checkFragments(prose: Prose): Finding[] {
   const word = prose.isDoc ? opening.exec(prose.text)?.[1] : undefined;

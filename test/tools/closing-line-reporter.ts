@@ -37,7 +37,7 @@ export default class ClosingLineReporter implements Reporter {
     const seconds = (module.diagnostic().duration / 1000).toFixed(1);
     const mark = module.state() === "failed" ? "FAILED" : "ok    ";
     process.stdout.write(`${mark} ${module.relativeModuleId} (${tests.length} tests, ${seconds} s)\n`);
-    // A run that CI ends for taking too long never prints its summary.
+    // Print failures at once too, because a run that CI kills for taking too long never prints its summary.
     for (const text of countsOfFile(module).failures) process.stdout.write(`${text}\n`);
   }
 

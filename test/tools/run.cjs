@@ -73,11 +73,14 @@ const commands = {
 
 /** If more files than this fail, something is broken, and repeating them would only take time. */
 const REPEATED_FILES_MAX = 10;
-/** Files are repeated for at most this time, because CI ends the whole run after an hour. */
+/** The time limit for repeating failed files. CI kills the whole run after an hour. */
 const REPEATS_MS = 15 * 60_000;
 const SOAK_MS = 15 * 60_000;
 const BENCH_MS = 5 * 60_000;
-/** Each part is a project of vitest with a filter. The short ones are last, so that all lanes end at about the same time. */
+/**
+ * Each part is a vitest project with a filter. The short ones come last, so that the three parallel lanes finish at
+ * about the same time.
+ */
 const PARTS = [
   ["system"],
   ["processes", "test/integration/", "--shard=1/3"],

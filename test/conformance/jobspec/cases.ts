@@ -20,7 +20,7 @@ export function readIfAny(name: string): string | undefined {
   return existsSync(join(folder, name)) ? read(name) : undefined;
 }
 
-/** Returns the names of all files with an ending, without that ending. */
+/** Returns the names of all files with a suffix, without that suffix. */
 export function namesEnding(ending: string, inside = ""): string[] {
   if (!isPresent) return [];
   return readdirSync(join(folder, inside))

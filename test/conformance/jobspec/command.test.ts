@@ -49,7 +49,7 @@ describe.skipIf(!isPresent)("job run -output", () => {
     expect(names.length).toBe(266);
   });
 
-  test("refuses each job that was refused, and says that the job is the reason", async () => {
+  test("refuses each job that was refused, and blames the job in its error", async () => {
     const names = namesEnding(".err");
     const failures: string[] = [];
     for (const name of names) {

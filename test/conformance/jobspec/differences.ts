@@ -1,4 +1,4 @@
-/** Validation texts that differ from the recorded ones on purpose. `text` is what Drover must say instead. */
+/** Validation messages that differ from the recorded ones on purpose. `text` is what Drover must say instead. */
 export const validationDifferences: Readonly<Record<string, { readonly why: string; readonly text: RegExp }>> = {
   "schedule-enterprise": {
     why: "schedules need no licence here, but this one starts at hour 30",
@@ -29,7 +29,7 @@ export const refusalPlaces: Readonly<Record<string, { readonly why: string; read
   },
 };
 
-/** Refusals that have a place only in Drover. The text holds the severity, file and line to expect. */
+/** Refusals that have a source location only in Drover. The value holds the severity, file and line to expect. */
 export const addedPlaces: Readonly<Record<string, string>> = {
   "err-divide-by-zero": "error err-divide-by-zero.hcl:6",
   "err-undeclared-var-file": "error err-undeclared-var-file.vars.hcl:1",

@@ -31,7 +31,10 @@ const readDifferently: Readonly<Record<string, string>> = {
   "task-env-block-types.hcl": "that grammar has no exponents",
 };
 
-/** Generates a file for both grammars. The other one has no exponents, and needs a line break after a last heredoc. */
+/**
+ * Generates a file that both grammars accept. Tree-sitter's has no exponents, and needs a line break after a final
+ * heredoc.
+ */
 function generated(random: Prng): string {
   const text = new HclGenerator(random).file();
   return `${text.replace(/\b1e3\b/g, "1000").replace(/\b25e-2\b/g, "0.25")}\n`;
@@ -60,14 +63,17 @@ const tokens = [
   "~}",
 ];
 
-/** Removes one character or adds one token. Spaces and line breaks stay, because the other grammar ignores them. */
+/** Removes one character or adds one token. Spaces and line breaks stay, because tree-sitter's grammar ignores them. */
 function broken(text: string, random: Prng): string {
   const at = random.below(text.length);
   if (random.below(2) === 0 && !/\s/.test(text.charAt(at))) return text.slice(0, at) + text.slice(at + 1);
   return text.slice(0, at) + (tokens[random.below(tokens.length)] as string) + text.slice(at);
 }
 
-/** Reasons why only one grammar refuses a broken file, by Drover's first diagnostic. "There" is the other grammar. */
+/**
+ * Reasons why only one grammar refuses a broken file, by Drover's first diagnostic. "There" means tree-sitter's
+ * grammar.
+ */
 const oneRefuses: Readonly<Record<string, string>> = {
   "Argument or block definition required": "line ends do not end anything there",
   "Invalid block or argument": "line ends do not end anything there",

@@ -54,7 +54,7 @@ describe.skipIf(!isPresent)("the recorded plan cases", () => {
   });
 
   test(
-    "pass end to end exactly as far as the list says",
+    "pass exactly the number of checks that plan-steps.json records",
     async () => {
       const ledger = readLedger("plan");
       const names = planCases().filter((name) => only?.includes(name) ?? true);

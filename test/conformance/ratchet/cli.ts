@@ -51,6 +51,7 @@ function shown(value: unknown): string {
 
 type Select = (value: unknown, path: string) => unknown;
 
+/** One replay of a transcript against an agent, with the commands run in bash. */
 class Run {
   readonly #name: string;
   readonly #transcript: Transcript;
@@ -185,7 +186,7 @@ class Run {
   }
 }
 
-/** A transcript marks output that does not end with a line break. */
+/** Returns the mark that a transcript puts after output without a final line break, if both sides have such output. */
 function endMark(expected: string, output: string): string {
   const mark = " [no newline]";
   return expected.endsWith(mark) && !output.endsWith("\n") ? mark : "";

@@ -21,7 +21,10 @@ const kinds: readonly (readonly [start: RegExp, pattern: string])[] = [
 
 const LABELLED = /^(alloc(?!ation)|eval-|node-|depl-|id---|vol--|pol--)\w*?(-*)$/;
 
-/** Compares texts with those of a transcript. Within a transcript, a label always stands for the same id. */
+/**
+ * Compares output with a transcript, in which `<…>` are placeholders. Within a transcript, a label always stands for
+ * the same id.
+ */
 export class Expectation {
   readonly #ids = new Map<string, string>();
 

@@ -43,7 +43,7 @@ export function withoutMissingFeatures(text: string): string {
   );
 }
 
-/** Says whether an answer differs from the recording only by such warnings. */
+/** Says whether an answer differs from the recording only by warnings about missing features. */
 export function isOnlyMissingFeatures(differences: readonly string[], answer: string): boolean {
   return differences.every((difference) => {
     const expected = /^\$\.Warnings: expected (".*"), got "/.exec(difference)?.[1];

@@ -14,7 +14,7 @@ export type TranscriptItem =
 
 export interface Transcript {
   readonly configs: readonly string[];
-  /** Says that no agent is running at the address that the commands use. */
+  /** Whether no agent runs at the address that the commands use. */
   readonly withoutAgent: boolean;
   readonly items: readonly TranscriptItem[];
 }

@@ -33,7 +33,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 }, 60_000);
 
-test("the lines of two instances that take turns are in order, also after the job is collected", async () => {
+test("the lines of two instances that take turns are in order, even after the job is collected", async () => {
   const turn = `until grep -qs "turn $((n - 1))" ../../*/alloc/logs/main.stdout.0 || [ $n = 0 ]; do sleep 0.05; done`;
   const script = `for n in $(seq $NOMAD_ALLOC_INDEX 2 5); do ${turn}; sleep 0.05; echo turn $n; done`;
   await agent.call("/v1/jobs", scriptJob("turns", script, { type: "batch", count: 2 }));

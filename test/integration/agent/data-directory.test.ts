@@ -39,7 +39,7 @@ function copyOfData(data: string): string {
   return data;
 }
 
-/** The jobs that are left after the loss was accepted. */
+/** Accepts the loss, checks that the server takes a new job, and returns the jobs that had survived. */
 async function continueWithout(data: string): Promise<string[]> {
   await server.acceptLoss(data, await server.startInVain(data));
   const agent = await server.start(data);

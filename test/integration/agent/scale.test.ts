@@ -43,7 +43,7 @@ function register(id: string, type: string, count: number): Promise<unknown> {
   return server.call("/v1/jobs", { Job: { ID: id, Name: id, Type: type, Datacenters: ["*"], TaskGroups: [group] } });
 }
 
-/** Asks without a pause until the summary shows this count. Returns all counts that it showed on the way. */
+/** Polls the summary without pausing until it shows this count. Returns all counts that it showed on the way. */
 async function reaches(id: string, state: string, count: number): Promise<ReadonlySet<number>> {
   const seen = new Set<number>();
   while (!seen.has(count)) {

@@ -162,7 +162,9 @@ test("the next agent repeats an interrupted download, and a restart of the task 
   expect(origin.asked(path)).toHaveLength(2);
 });
 
-/** Only these file systems, ext4 and XFS, are known to tell which parts of a file are still in memory. */
+/**
+ * Only these file systems, ext4 and XFS, are known to report which parts of a file have not been written to disk yet.
+ */
 const showsUnwrittenData = [0xef53, 0x58465342].includes(statfsSync(folder).type) && existsSync(FILEFRAG);
 
 test.skipIf(!showsUnwrittenData)("an artifact has reached the disk when its task starts", async () => {

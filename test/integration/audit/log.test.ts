@@ -148,7 +148,7 @@ test("after SIGKILL, every stored write has its line, and an unfinished line is 
   expect(await verify(folder)).toMatchObject({ code: 0 });
 });
 
-test("a flood of strangers is counted, and hides neither a sign-in nor the denial of a token", async () => {
+test("a flood of anonymous requests is counted, and hides neither a sign-in nor the denial of a token", async () => {
   const flood = () => server.send("GET", "/v1/job/flood", undefined, "");
   for (let round = 0; round < 20; round += 1) await Promise.all(Array.from({ length: 20 }, flood));
   const { AccessorID, SecretID } = await server.tokenWith("other", 'node { policy = "read" }');
@@ -167,7 +167,7 @@ test("a flood of strangers is counted, and hides neither a sign-in nor the denia
   expect(text()).not.toContain(OneTimeToken.OneTimeSecretID);
 });
 
-test("verification accepts rotation, and finds changed lines, missing files and a removed end", async () => {
+test("verification accepts rotation, and finds changed lines, missing files and a truncated log", async () => {
   await server.restart();
   for (let round = 0; round < 10; round += 1) await Promise.all(Array.from({ length: 10 }, () => putVariable("more")));
   expect(rotated()).toHaveLength(KEPT_FILES);

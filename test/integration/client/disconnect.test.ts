@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { identify, isSame } from "#client/process";
 import { drover, killStrays, scriptJob, SplitRegion, until } from "#test/support";
 
-/** A real server and two real clients, of which one goes away while its task runs. */
+/** These tests use a real server and two real clients, one of which disconnects while its task runs. */
 const folder = mkdtempSync(join(tmpdir(), "drover-disconnect-"));
 let region: SplitRegion;
 
@@ -27,7 +27,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-test("a task goes on when its node comes back, and its replacement ends", async () => {
+test("a task keeps running when its node comes back, and its replacement ends", async () => {
   const { server, client } = region;
   const Disconnect = { LostAfter: 600e9, Replace: true, Reconcile: "keep_original" };
   const script = `echo $$ >>${folder}/pids; while :; do sleep 1; done`;

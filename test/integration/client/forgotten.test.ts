@@ -60,7 +60,7 @@ async function meet(next: RememberingServers, answer: RememberingServers["lease"
 const isRunning = () => client.allocations.get(ID)?.liveTasks().length === 1;
 const isStopping = () => client.allocations.get(ID)?.isStopping ?? true;
 
-test("a node keeps its tasks if the region has lost its state, also after the next start of the agent", async () => {
+test("a node keeps its tasks if the region has lost its state, even after the next start of the agent", async () => {
   await meet(new RememberingServers("second"), { ...lease, known: false });
   await eventually("the task is taken over", isRunning);
   expect([isStopping(), existsSync(join(config.allocDirectory, ID))]).toEqual([false, true]);
@@ -78,7 +78,7 @@ test("a node keeps its tasks if the region has lost its state, also after the ne
   expect(isStopping()).toBe(false);
 });
 
-test("a node keeps its tasks if the empty list of a region without its state arrives before the answer to the registration", async () => {
+test("a node keeps its tasks if a region that lost its state sends its empty list before it answers the registration", async () => {
   await meet(servers, lease);
   servers.forgetAll("second");
   servers.list();

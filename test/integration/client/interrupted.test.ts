@@ -1,6 +1,4 @@
-/**
- * In these tests, an agent was killed between two writes. Each test first leaves the files as they are at that moment.
- */
+/** These tests simulate an agent that was killed between two writes, by putting its files into that state. */
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";

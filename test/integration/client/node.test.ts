@@ -308,7 +308,7 @@ test("a task whose machine was restarted runs again, even if its policy allows n
   );
 });
 
-/** Leaves the files of the supervisor as a restart of the machine does while a task runs. */
+/** Simulates a reboot while a task runs: kills the processes, and gives the run's record an earlier boot id. */
 function endBoot(taskPid: number): void {
   const places = supervisorPlaces(join(config.stateDirectory, "supervisor"));
   const record = join(places.runs, readdirSync(places.runs).find((name) => name.endsWith(".json")) as string);
@@ -473,7 +473,7 @@ test("an allocation with stop_on_client_after stops when no server answers, and 
   await reached(limitedOne, "lost");
 });
 
-test("the time of stop_on_client_after goes on while no agent runs", async () => {
+test("the timeout of stop_on_client_after keeps running while no agent runs", async () => {
   const allocation = place("service", [shellTask("main", "exec sleep 900")], limited(3));
   await reached(allocation, "running");
   await leaveRunning();

@@ -28,7 +28,7 @@ function openTerminals(): string[] {
 }
 
 describe("a command on pipes", () => {
-  it("keeps both outputs for a reader that comes after its end", async () => {
+  it("keeps both outputs for a reader that starts after it has exited", async () => {
     const session = await start("cat; echo complaint >&2; exit 3");
     session.stdin.end("input");
     expect(await session.exited).toBe(3);

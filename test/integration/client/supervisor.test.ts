@@ -35,7 +35,7 @@ const SUPERVISOR = join(import.meta.dirname, "../../../dist/services/client/supe
 let directory: string;
 let link: SupervisorLink;
 const exits = new Map<string, RunExit>();
-/** How many times faster than in reality the time passes for the link. */
+/** The factor by which the link's timers run faster than real time. */
 let speed = 1;
 
 beforeEach(() => {
@@ -236,7 +236,7 @@ test("a run is started only once, no matter how often it is requested", async ()
   expect(second).toEqual(first);
 });
 
-test("a run whose start was given up does not stay when the supervisor starts it later", async () => {
+test("a run whose start was given up is removed when the supervisor starts it later", async () => {
   await start("first", "exec sleep 100");
   const { pid } = supervisorIdentity() as ProcessIdentity;
   process.kill(pid, "SIGSTOP");
@@ -373,7 +373,7 @@ function isContiguous(text: string): boolean {
   return lines.every((line, index) => line === index + 1);
 }
 
-test("a run that is too large for a frame is refused, and does not hold up other runs", async () => {
+test("a run that is too large for a frame is refused, and does not block other runs", async () => {
   const huge = link.start(request("huge", "\u0001".repeat(1_500_000)), { exited: () => undefined });
   await start("other", "exec sleep 600");
   expect(await huge).toMatchObject({ ok: false, failure: { code: "too_large" } });

@@ -114,7 +114,7 @@ describe.skipIf(!isPresent)("without ACLs", () => {
     expect(log).toEqual(["gone", 'is {"version":"v1"}', 'is {"version":"v2"}', "gone"]);
   });
 
-  test("several watches share one blocking query, hear of a change at once, and ignore other writes", async () => {
+  test("several watches share one blocking query, see a change at once, and ignore other writes", async () => {
     const several = [0, 1, 2].map(() => noting((text) => Buffer.from(parsePairs(text)[0]?.value ?? []).toString()));
     const before = watches.size;
     const asked = several.map(({ observer }) => watches.watch(keyQuery("app/a"), observer));

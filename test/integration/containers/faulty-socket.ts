@@ -6,7 +6,7 @@ import type { ContainerDaemon } from "#test/support";
 
 type Fault = "loses the request" | "loses the answer" | "holds the request";
 
-/** Passes connections on to a daemon, and disturbs the first request that contains a text. */
+/** Proxies connections to a daemon, and injects a fault into the first request that contains the string `text`. */
 export class FaultySocket implements Disposable {
   readonly endpoint: string;
   hasStruck = false;

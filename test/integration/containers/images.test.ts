@@ -114,7 +114,7 @@ describe.skipIf(!isAvailable).concurrent("a registry with a password", () => {
 });
 
 describe.skipIf(!isAvailable).concurrent("without a working registry", () => {
-  test("a pull that hangs reports its progress, and ends by either limit or a stop", async ({ onTestFinished }) => {
+  test("a pull that hangs reports progress, and ends on either timeout or a stop", async ({ onTestFinished }) => {
     const silent = createServer((socket) => socket.on("error", () => undefined).resume()).listen(0, "127.0.0.1");
     onTestFinished(() => void silent.close());
     await once(silent, "listening");

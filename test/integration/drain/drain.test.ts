@@ -45,7 +45,7 @@ function allPlaces(): Promise<string[]> {
   });
 }
 
-/** Callers that send one request after the other to the instances that the servers list as healthy. */
+/** Sends one request after another to the instances that the servers list as healthy, and records the failures. */
 class Load {
   readonly failures: string[] = [];
   answered = 0;
@@ -144,7 +144,7 @@ test("a service with two instances answers every request while its node is drain
   expect(now).not.toContain(from);
 });
 
-test("a drain goes on after its server was killed, and an instance always answers", async () => {
+test("a drain continues after its server was killed, and an instance always answers", async () => {
   const { address } = region.server;
   const [from] = (await places()) as [string];
   const other = (await nodes()).find(({ ID }) => ID !== from) as NodeRow;

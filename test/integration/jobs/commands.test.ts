@@ -129,7 +129,7 @@ test("the command fails if all tasks of the job fail, and the job status shows w
   );
 });
 
-test("running an unchanged job that has failed says how to start it again, and that does", async () => {
+test("running an unchanged job that has failed says how to start it again, and the advice works", async () => {
   const file = join(folder, "flag");
   const restart = 'restart {\n attempts = 0\n mode = "fail"\n }';
   // By default, a replacement would start after five seconds and find the file.
@@ -170,14 +170,14 @@ test("a system job that no node may run is not reported as a success", async () 
   expect([code, out]).toEqual([2, expect.stringContaining('No node may run the job "everywhere"')]);
 });
 
-test("a task that never started is not said to have written anything", async () => {
+test("the error for a task that never started does not point to its logs", async () => {
   writeFileSync(join(folder, "job.hcl"), job({ id: "nowhere" }).replace("/bin/sh", "/no/such/program"));
   const { code, out } = await cli(agent.address, "job", "run", "job.hcl");
   expect([code, out]).toEqual([1, expect.stringContaining('"/no/such/program" could not be found')]);
   expect(out).not.toContain("alloc logs");
 });
 
-test("the error for the name of a job in place of an allocation names the command for jobs", async () => {
+test("a job name given in place of an allocation id causes an error that suggests `job allocs`", async () => {
   const { code, out } = await cli(agent.address, "alloc", "logs", "hello");
   expect([code, out]).toEqual([
     1,
@@ -226,7 +226,7 @@ test("job allocs lists the allocations of a job", async () => {
   expect([code, out]).toEqual([0, expect.stringMatching(new RegExp(`^ID .*\\n${alloc?.ID.slice(0, 8)} .* work `))]);
 });
 
-test("the settings of the schedulers are changed one by one, and only if they have the expected index", async () => {
+test("scheduler settings can be changed one at a time, and an outdated -check-index is refused", async () => {
   const set = (...args: string[]) => cli(agent.address, "operator", "scheduler", "set-config", ...args);
   const get = async () => (await cli(agent.address, "operator", "scheduler", "get-config")).out;
   expect(await get()).toContain("Scheduler Algorithm               = binpack\n");

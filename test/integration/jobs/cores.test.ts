@@ -19,7 +19,7 @@ afterAll(async () => {
 
 const cli = (...args: string[]) => drover(args, folder, agent.address);
 
-/** Writes a job whose task tells on which cores it runs. */
+/** Writes a job whose task prints the cores that it may run on. */
 function writeJob(id: string, resources: string): string {
   const file = join(folder, `${id}.hcl`);
   const script = 'echo "$NOMAD_CPU_CORES"; grep Cpus_allowed_list /proc/self/status; exec sleep 900';

@@ -28,7 +28,10 @@ afterAll(async () => {
 
 const cli = (...args: string[]) => drover(args, folder, agent.address);
 
-/** The node has memory for one of the jobs. Each notes when it begins, and also when it ends, which takes a while. */
+/**
+ * Writes a job that needs most of the node's memory. Its task records its start and its end in the diary, and takes
+ * `endSeconds` to shut down.
+ */
 function writeJob(id: string, priority: number, endSeconds = 1): string {
   const script = `trap 'sleep ${endSeconds}; echo end ${id} >> ${diary}; exit 0' TERM; echo begin ${id} >> ${diary}; while :; do sleep 0.1; done`;
   const file = join(folder, `${id}.hcl`);

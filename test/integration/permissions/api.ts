@@ -18,7 +18,9 @@ export interface Answer {
 export const TOKEN_HEADER = "x-nomad-token";
 export const withToken = (token: string): Credentials => ({ [TOKEN_HEADER]: token });
 
-/** The HTTP API of one agent. `fetch` would need several times as much processor time as the agent does. */
+/**
+ * A client for the HTTP API of one agent. It avoids `fetch`, which would use several times as much CPU as the agent.
+ */
 export class Api {
   readonly #port: number;
   readonly #connections: Agent;
@@ -30,8 +32,8 @@ export class Api {
   }
 
   /**
-   * There are three methods besides those of HTTP. `WS` opens a WebSocket, and `HANDSHAKE` one that gets the token in its first
-   * message. `STREAM` reads only the beginning of an endless answer.
+   * Sends a request. Besides the HTTP methods, it accepts three of its own. `WS` opens a WebSocket. `HANDSHAKE` opens a
+   * WebSocket and sends the token in the first message. `STREAM` reads only the beginning of an endless response.
    */
   async send(call: Call, credentials: Credentials): Promise<Answer> {
     if (call.method === "WS" || call.method === "HANDSHAKE") return answerOf(this.socket(call, credentials));
@@ -77,7 +79,7 @@ async function readBeginning(response: IncomingMessage): Promise<Answer> {
   return { status: 200, text: "" };
 }
 
-/** Translates the end of a WebSocket into a status. Any message from the command counts as a success. */
+/** Translates the close reason of a WebSocket into an HTTP status. Any message from the command counts as a success. */
 function answerOf(socket: WebSocket): Promise<Answer> {
   let text = "";
   return new Promise((resolve, reject) => {

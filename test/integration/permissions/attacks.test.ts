@@ -336,7 +336,7 @@ describe("identities", () => {
   const joins = async (introductionToken: string) =>
     (await callAsNode(region.ports.server.rpc, { register: newNode("spare"), introductionToken })).failure === null;
 
-  test("more than 300 forged ones are refused, even after the genuine ones were accepted", async () => {
+  test("more than 300 forged identities are refused, even after the genuine ones were accepted", async () => {
     const [workload, node, introduction] = [
       await region.workloadIdentity("forged"),
       await region.nodeIdentity(region.silentNode),
@@ -357,7 +357,7 @@ describe("identities", () => {
     for (const token of forgeriesOf(introduction, node, key)) expect(await joins(token), token).toBe(false);
   });
 
-  test("a genuine one is refused if it is meant for others, or has expired", async () => {
+  test("a genuine identity is refused if it is meant for others, or has expired", async () => {
     const expiring = await region.workloadIdentity("brief", "team", { TTL: 1e9 });
     expect(await statusOf(await region.workloadIdentity("vault", "team", { Audience: ["vault.io"] }), SELF)).toBe(403);
     expect(await joins(await region.introduction("other-pool"))).toBe(false);

@@ -59,12 +59,12 @@ export class TokenCallers {
     this.#region = region;
   }
 
-  /** These would be management tokens if the server accepted them. */
+  /** Creates callers with an expired token, a deleted token and an accessor id, all from management tokens. */
   async invalid(): Promise<Caller[]> {
     const create = (more = {}) => this.#region.token([], { Type: "management", ...more });
     const [expired, deleted, kept] = await Promise.all([create({ ExpirationTTL: "200ms" }), create(), create()]);
     const expiryMs = Date.now() + 200;
-    // A server that caches tokens must forget these.
+    // Use both tokens once, so that an agent that caches tokens has them in its cache.
     for (const { SecretID } of [expired, deleted]) await this.#region.client.get("/v1/agent/self", withToken(SecretID));
     await this.#region.manage("DELETE", `/v1/acl/token/${deleted.AccessorID}`);
     await until("the token has expired", () => Date.now() > expiryMs);
@@ -75,7 +75,7 @@ export class TokenCallers {
     ];
   }
 
-  /** These have valid tokens, and nothing in the namespace `team`. */
+  /** Creates callers that have valid tokens, but no permissions in the namespace `team`. */
   async outsiders(): Promise<Caller[]> {
     const elsewhere = ["default", "tea", "team-*"].flatMap((name) => policiesFor(IN_NAMESPACE, name));
     const other = await this.#holder("other namespaces", [], elsewhere);

@@ -12,7 +12,7 @@ const VARIABLES = ["app", "app/db", "other/db"];
 
 type Item = Readonly<Record<"ID" | "Name" | "Path", string> & { Namespace?: string; Target?: Item }>;
 
-/** A list, and the path at which one of its items is read. `NS` stands for a namespace or for `*`. */
+/** Each kind has the path of a list, and the path at which one item is read. `NS` stands for a namespace or for `*`. */
 const kinds: [list: string, single: (item: Item) => string][] = [
   ["jobs?namespace=NS", ({ ID }) => `job/${ID}`],
   ["jobs/statuses?namespace=NS", ({ ID }) => `job/${ID}`],
@@ -106,7 +106,7 @@ afterAll(() => region.stop());
 test(`for ${POLICIES} random policies, lists contain exactly what single reads allow`, {
   timeout: POLICIES * 2000,
 }, async () => {
-  // The token stays the same, so that permissions which were cached for an earlier policy would show.
+  // The token stays the same, so the test fails if permissions from an earlier policy remain in a cache.
   const credentials = withToken((await region.token([], { Policies: ["random"] })).SecretID);
   const paths = [...new Set(everything.flat())];
   const neverPartial = new Set(everything);

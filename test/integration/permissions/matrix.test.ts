@@ -57,7 +57,8 @@ test("before the bootstrap, callers get only what needs no token", async () => {
   const targets = await matrix.createTargets();
   await region.restart(true);
   const callers = [...strangers, caller("future management token", region.managementToken)];
-  // A bootstrap would end this stage, and the others need objects that only a management token can create.
+  // Three rows are left out. A bootstrap would end this stage, and the exchange and the login need objects that only a
+  // management token can create.
   const cells = [...cellsOf("server", callers), ...cellsOf("client", named("no token"))];
   await matrix.tryOn(
     targets,

@@ -11,6 +11,7 @@ type Outcome = "allowed" | "denied" | "disabled" | "something else";
 type Target = Pick<Row, "path" | "body" | "shows">;
 export type Targets = ReadonlyMap<Row, Target>;
 
+/** One request of the matrix: a caller sends one method of a row to one agent. */
 interface Cell {
   readonly agent: Agent;
   readonly row: Row;
@@ -18,7 +19,7 @@ interface Cell {
   readonly caller: Caller;
 }
 
-/** Nodes collect their reports for a shorter time than this. */
+/** The region counts as quiet after this long without a change. Nodes batch their reports for a shorter time. */
 const QUIET_MS = 400;
 const ATTEMPTS_MAX = 5;
 
@@ -34,7 +35,7 @@ export class Matrix {
   readonly #region: Region;
   readonly #lasting: ReadonlyMap<string, string>;
   readonly #tried = new Map<Cell, Outcome>();
-  /** The names of the callers, by what has happened to them. */
+  /** The names of the affected callers, keyed by the description of the unexpected answer. */
   readonly #surprises = new Map<string, Set<string>>();
 
   constructor(region: Region, lasting: ReadonlyMap<string, string>) {
@@ -69,7 +70,9 @@ export class Matrix {
     await Promise.all(Array.from({ length: 8 }, work));
   }
 
-  /** Gives each allowed cell objects of its own. Only the management token repeats a successful PUT as POST, to save time. */
+  /**
+   * Tries the cells that should not be denied, each on new objects. To save time, only the management token tries POST.
+   */
   async tryAllowed(cells: readonly Cell[]): Promise<void> {
     for (const cell of cells) {
       const isRepeated = cell.method === "POST" && !cell.caller.grants.has("is:management");
@@ -78,8 +81,9 @@ export class Matrix {
   }
 
   /**
-   * Tries the denied cells, and returns whether everything has stayed as it was. A late report of a node also changes the
-   * state, so after a change all begins again with new objects. A request that has an effect has it every time.
+   * Tries the denied cells, and returns whether the state stayed the same. A late report from a node also changes the
+   * state, so a change causes a retry with new objects. Retries cannot hide a bug, because a request that has an effect
+   * has it on every attempt.
    */
   async tryDenied(cells: readonly Cell[]): Promise<boolean> {
     const denied = cells.filter((cell) => this.#expected(cell) === "denied");
@@ -104,7 +108,10 @@ export class Matrix {
     });
   }
 
-  /** Returns the index of the log, and what requests can change without the log. Signals and restarts reach it as events. */
+  /**
+   * Returns the applied index of the log, and the state that requests can change without a log entry. Signals and
+   * restarts cause task events, so they advance the index.
+   */
   async #state(): Promise<string> {
     const { client, managementToken } = this.#region;
     const { stats } = await this.#region.get<{ stats: { raft: { applied_index: string } } }>("/v1/agent/self");

@@ -5,7 +5,10 @@ import { type Region, teamJob } from "./region.ts";
 const HOUR_NS = 3600e9;
 const PUBLIC_KEY = generateKeyPairSync("ec", { namedCurve: "P-256" }).publicKey.export({ type: "spki", format: "pem" });
 const SHARED = { AccessMode: "single-node-multi-writer", AttachmentMode: "file-system" };
-/** A rollout or a late report of health would write to the log while the tests check that nothing does. */
+/**
+ * These settings avoid rollouts and late health reports, which would write to the log while the tests check that
+ * nothing does.
+ */
 const NO_ROLLOUT = { Update: { MaxParallel: 0 }, Migrate: { MinHealthyTime: 1e6 } };
 const SLOW_ROLLOUT = { Update: { MaxParallel: 1, HealthyDeadline: HOUR_NS, ProgressDeadline: 2 * HOUR_NS } };
 export const LASTING = "echo output; exec sleep 3600";

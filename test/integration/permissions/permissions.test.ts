@@ -313,17 +313,17 @@ describe.concurrent("an open request", () => {
     await expect(logs.text()).rejects.toThrow("terminated");
   });
 
-  test("for a change ends when its token expires", async () => {
+  test("that waits for a change ends when its token expires", async () => {
     const { secret } = await region.user(WRITE_RED, { ExpirationTTL: "2s" });
     expect((await region.send(secret, "GET /v1/jobs?namespace=red&index=999999")).hint).toContain("expired");
   });
 
-  test("for a change is answered with the permissions that remain", async () => {
+  test("that waits for a change is answered with the permissions that remain", async () => {
     const { secret, policy } = await region.user('namespace "*" { policy = "read" }');
     let text: string | undefined;
     void region.send(secret, "GET /v1/jobs?namespace=*&index=999999").then((answer) => (text = answer.text));
     await region.send(secret, "GET /v1/jobs");
-    // Nothing tells when the query has begun to wait, so the policy is changed until it answers.
+    // The test cannot see when the query begins to wait, so it keeps changing the policy until the query returns.
     let changes = 0;
     await until("the answer", () => region.putPolicy(policy, `${WRITE_RED} # ${changes++}`).then(() => text));
     expect(text).toContain('"red"');

@@ -94,7 +94,7 @@ export class Region {
     rmSync(this.folder, { recursive: true, force: true, maxRetries: 5 });
   }
 
-  /** Makes a link, because the real path may be too long for a socket address. */
+  /** Points `task` at the API socket of an allocation. It uses a link, because the real path may be too long. */
   useSocketOf(allocId: string): void {
     symlinkSync(`client/alloc/${allocId}/main/secrets/api.sock`, join(this.folder, "api.sock"));
   }
@@ -134,7 +134,7 @@ export class Region {
     return Name;
   }
 
-  /** Creates a client token that has one policy for each text of rules. */
+  /** Creates a client token that has one policy for each string in `rules`. */
   async token(rules: readonly string[], more: object = {}): Promise<{ AccessorID: string; SecretID: string }> {
     const Policies = await Promise.all(rules.map((each) => this.policy(each)));
     return this.put("/v1/acl/token", { Type: "client", Policies, ...more });
@@ -161,7 +161,7 @@ export class Region {
     return until(`${allocId} runs`, async () => (await status()) === "running" && allocId);
   }
 
-  /** Places a job on the silent node, and has an identity of its task signed. */
+  /** Places a job on the silent node, and returns a signed identity of its task. */
   async workloadIdentity(jobId: string, namespace = "team", settings: object = {}): Promise<string> {
     const Identities = [{ Name: "api", Audience: ["nomadproject.io"], Env: true, ...settings }];
     const allocId = await this.place(jobId, { task: { Identities } }, namespace);

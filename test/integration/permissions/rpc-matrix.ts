@@ -11,7 +11,7 @@ import { callAsNode, exchange, isAcceptedAsServer } from "./rpc.ts";
 
 /** Presents a secret in a call, and returns whether the call was allowed. */
 type Attempt = (secret: string) => Promise<boolean>;
-/** The compiler asks for a row when a method or a call of the node stream is added. */
+/** This type is derived from the protocol, so a new method or node stream call fails to compile until it has a row. */
 type CallName =
   | Exclude<keyof typeof methods, "nodeStream">
   | { [K in keyof NodeUp]: null extends NodeUp[K] ? K : never }[keyof NodeUp];

@@ -57,7 +57,7 @@ export class SecuredRegion {
     rmSync(this.folder, { recursive: true, force: true, maxRetries: 5 });
   }
 
-  /** `line` is a method and a path. */
+  /** Sends a request with a token. `line` is a method and a path, such as `GET /v1/jobs`. */
   async send(secret: string, line: string, body?: unknown): Promise<Answer> {
     const [method = "", path] = line.split(" ");
     const sent = {

@@ -201,7 +201,8 @@ const volumes = [
   byId("DELETE /v1/volume/host/<newVolume>", "host-volume-delete"),
   byId("DELETE /v1/volume/host/<newVolume>/delete", "host-volume-delete"),
   ...list("GET /v1/volumes/claims", "host-volume-read", '"web"'),
-  // attacks.test.ts tries this with a false namespace, because only the state machine finds that the claim is not there.
+  // This row is not `byId`, because with a false namespace only the state machine finds that the claim is missing.
+  // attacks.test.ts covers that case.
   row("DELETE /v1/volumes/claim/<newClaim>", "host-volume-delete"),
   row("GET /v1/volumes?type=csi", "csi-list-volume csi-read-volume", { answers: /^(200 \[\]|501)/ }),
   notBuilt("GET /v1/volume/csi/disk", "csi-read-volume"),

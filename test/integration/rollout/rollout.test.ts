@@ -31,7 +31,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-/** Runs a job with three instances. Each version has another script. */
+/** Runs a job with three instances that are never rescheduled. A different script makes a new version. */
 function run(id: string, script: string, update: string, ...options: string[]): Promise<CommandResult> {
   return runRescheduled(id, script, update, "attempts = 0\nunlimited = false", ...options);
 }
@@ -208,9 +208,9 @@ test("the status of a job and of a failed instance say when the next attempt is"
   expect(status).toMatch(/Reschedule Attempts += 0\/2\nReschedule Eligibility += (59m\d+s|1h) from now/);
 });
 
-test("the reason is named too if the time runs out before an instance counts as unhealthy", async () => {
-  // For half a minute, a new leader ends no rollout because of its deadline. The tests above usually take longer than
-  // that.
+test("the command also gives the reason if the deadline passes before an instance counts as unhealthy", async () => {
+  // A new leader enforces no progress deadline for 30 seconds, so wait until they are over. The tests above usually
+  // take longer than that.
   await sleep(Math.max(0, startedAtMs + 32_000 - Date.now()));
   expect((await run("late", "trap '' INT; sleep 900 & wait", "")).code).toBe(0);
   const text = readFileSync(join(folder, "late.hcl"), "utf8")

@@ -14,7 +14,7 @@ import {
   until,
 } from "#test/support";
 
-/** Looks up the services of real tasks, while these come and go. */
+/** Looks up the services of real tasks while the tasks start and stop. */
 const folder = mkdtempSync(join(tmpdir(), "drover-services-"));
 const script = join(folder, "server.cjs");
 let region: SplitRegion;

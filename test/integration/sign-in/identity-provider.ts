@@ -9,7 +9,10 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { type ClientMetadata, Provider } from "oidc-provider";
 
-/** A real OpenID provider on HTTPS that demands PKCE. Only its UserInfo endpoint tells that ada is in the group ops. */
+/**
+ * A real OpenID provider on HTTPS that requires PKCE. Only its UserInfo endpoint reports that the user `ada` is in the
+ * group `ops`.
+ */
 export class IdentityProvider {
   readonly key: string;
   readonly certificate: string;

@@ -152,7 +152,7 @@ test.concurrent.each([
   await expect(signedIn).rejects.toThrow(reason);
 });
 
-test.concurrent("a JWT method discovers its keys and issuer, and takes its rules along when it is deleted", async () => {
+test.concurrent("a JWT method discovers its keys and issuer, and deleting it also deletes its rules", async () => {
   const sign = (iss: string) =>
     new SignJWT({ iss, sub: "ada", groups: ["ops"] })
       .setExpirationTime("1h")

@@ -24,6 +24,7 @@ const root = join(import.meta.dirname, "../../..");
 const scratch = mkdtempSync(join(tmpdir(), "drover-start-test-"));
 const OUTPUT_MAX = 100_000;
 
+/** A running start script, which is what `npm start` executes, with its own temporary folder. */
 class Start {
   readonly #child: ChildProcess;
   readonly temporary = mkdtempSync(join(scratch, "tmp-"));
@@ -113,7 +114,7 @@ test("`npm start` runs the hello job and says what to do next, and Ctrl-C remove
   expect(start.output).toMatch(/^ +\d+\.\d s {2}node \S+ is ready$/m);
   expect(start.output).not.toContain("\u001b");
 
-  // The health of the allocations may still change.
+  // Only fields that stay the same are compared, because the health of the allocations may still change.
   const allocations = async (): Promise<object[]> => {
     const answer = await fetch(`http://127.0.0.1:${http}/v1/job/hello/allocations`);
     const rows = (await answer.json()) as { ID: string; JobVersion: number; DesiredStatus: string }[];
@@ -214,7 +215,7 @@ test("a second Ctrl-C does not wait for tasks that refuse to end", async () => {
   expect(start.leftovers()).toEqual([]);
 });
 
-test("the error for a port in use names the process and a way out", async () => {
+test("the error for a port in use names the process and suggests other ports", async () => {
   const { http } = await freePorts();
   const holder = createServer().listen(http, "127.0.0.1");
   const start = new Start(root, ["-http-port", http]);
@@ -245,7 +246,7 @@ test("if the hello job fails, its last events and output are shown, and the log 
   expect(processesNaming(start.temporary)).toEqual([]);
 });
 
-test("two checkouts can run at the same time", async () => {
+test("`npm start` can run twice at the same time", async () => {
   const [one, two] = [await freePorts(), await freePorts()];
   const starts = [one, two].map(
     ({ http, rpc, serf }) => new Start(root, ["-http-port", http, "-rpc-port", rpc, "-serf-port", serf]),

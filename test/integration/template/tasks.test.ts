@@ -183,7 +183,7 @@ async function replay(one: Recorded): Promise<void> {
   await expect.poll(() => job.read("alloc/logs/t.stdout.0"), { timeout: 30_000 }).toBe(one.stdout ?? "");
 }
 
-test("the next agent restarts only the task that was not yet told of a change", async () => {
+test("a restarted agent restarts only the task whose template changed while the agent was down", async () => {
   const time = { EmbeddedTmpl: `{{ timestamp "15:04:05.000" }} ${count("none")}`, DestPath: "local/time" };
   const script = "cat local/out; exec sleep 600";
   const same = await run("same", script, [INPUT, time, { ...COPY, ChangeMode: "noop" }]);

@@ -203,12 +203,12 @@ describe.concurrent("variables", () => {
     );
     await until("the command runs", () => read("held") !== "");
     await server.call("/v1/var/lost?lock-release", await server.call("/v1/var/lost"));
-    // The result arrives only when `sleep` has ended too, because it shares the output.
+    // The result arrives only after `sleep` has exited too, because `sleep` holds the same output pipe open.
     expect(await holder).toMatchObject({ code: 1, out: expect.stringContaining("the command was stopped") });
   });
 });
 
-test("the next agent of a node knows the tokens of a running task, and its secrets although they are not on its disk", async () => {
+test("a restarted client knows the tokens and secrets of a running task without keeping secrets on disk", async () => {
   const word = "kept-only-in-memory";
   await put("takeover", { word, round: "1" });
   const source = '{{ env "WORD" | toUpper }} {{ (nomadVar "takeover").round }} {{ env "NOMAD_TOKEN" }}';

@@ -72,7 +72,7 @@ test.skipIf(!rootComponents("/usr/sbin/runc"))("tasks read a shared volume, and 
   expect(await cli("alloc", "status", rows[0]?.ID ?? "")).toMatch(/^output +true +own\[[01]\] +view$/m);
   expect(await cli("node", "status", "-self", "-verbose")).toMatch(/^shared +true +\//m);
   expect(agent.output).not.toContain("has no effect");
-  // The agent removes the folders of its allocations now, in which the volumes were mounted.
+  // Stopping the agent removes the allocation folders in which the volumes were mounted. The data must survive that.
   await agent.stop();
   expect(names.slice(1).map((name) => readFileSync(at(`${name}/copy`), "utf8"))).toEqual(["hello 0\n", "hello 1\n"]);
 });

@@ -4,7 +4,7 @@ import { empty } from "#core/schema";
 import { PlanFault, RolloutWorld, sampleGroup, sampleJob, sampleTask } from "#test/support";
 
 const PROGRESS_SECONDS = 60;
-/** The grace that a new leader gives to all deployments. */
+/** The grace period in which a new leader enforces no progress deadline. */
 const GRACE_SECONDS = 30;
 const NODES = 4;
 
@@ -200,7 +200,8 @@ class Rollout {
     this.#hasTrouble = true;
     this.#additional += this.#slots().filter((slot) => this.#isNew(slot) && isThere(slot)).length;
     this.#world.loseNode(this.#lostNodes);
-    // The loss of a healthy instance must not hide that another one becomes healthy in the same second.
+    // Record the lower count of healthy instances now. Otherwise, an instance that becomes healthy in the same second
+    // would cancel out the loss, and its progress would go unnoticed.
     this.#checkDeadline();
   }
 

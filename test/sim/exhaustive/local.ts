@@ -41,7 +41,7 @@ export interface Outcome {
 
 const AGE_MS = 2_000;
 const TICK_MS = 150;
-/** Heartbeats only show who is silent, and speed up commits. In this search, all of them are lost. */
+/** The search drops all messages of these types. Heartbeats only detect silent servers and speed up commits. */
 const lost: readonly string[] = ["heartbeat", "heartbeat-response"];
 
 /** A single server that is brought into a state by replaying its events. Its disk syncs at once. */

@@ -15,17 +15,18 @@ const LEADERS = 5;
 const AGED = 6;
 const QUEUE = 7;
 
-/** The positions of the counters, which share one number with a few bits each. */
+/** The bit offsets of the counters, which are packed into one number with four bits each. */
 const TIMEOUTS = 0;
 const PROPOSALS = 4;
 const CRASHES = 8;
 const CUTS = 12;
 const TOUCHED = 16;
-/** The position of the server that is cut off from the others, plus one. 0 means that none is. */
+/** These bits hold the index of the server that is cut off from the others, plus one. 0 means that none is. */
 const CUT_OFF = 20;
 const TICKS = 24;
 const BITS = 15;
 
+/** The state space of a scope. It lists the steps that are possible in a cluster state, and applies them. */
 export class ScopeWorld {
   readonly #scope: Scope;
   readonly #messages: Messages;

@@ -158,7 +158,7 @@ function heal(world: GossipWorld): void {
   world.isBlocked = () => false;
 }
 
-/** Returns the members that left while nothing disturbed them. The others must have heard their goodbye. */
+/** Returns the members that left while nothing disturbed them. Most other members must have heard that they left. */
 function undisturbed(swarm: PoolSwarm, left: ReadonlySet<string>): string[] {
   const others = swarm.actions.filter(({ kind }) => kind !== "leave" && kind !== "more-loss");
   return [...left].filter((name) => {

@@ -30,9 +30,9 @@ export function checkHistory(history: readonly Operation[], stepsMax = STEPS_MAX
 }
 
 /**
- * Checks the operations on one key. An operation with an unknown outcome whose value nobody has read may not have
- * happened, so the first search ignores such operations. Only if that search finds no order, a second one includes
- * them, because one of them may be the reason why a compare-and-set failed.
+ * Checks the operations on one key. If the outcome of a write is unknown and nobody has read its value, it may not have
+ * happened, so the first search ignores it. If that search finds no order, a second search includes such writes,
+ * because one of them may explain why a compare-and-set failed.
  */
 function checkKey(key: string, operations: readonly Operation[], stepsMax: number): Verdict {
   const seen = new Set(operations.flatMap(({ action }) => seenBy(action)));
@@ -78,9 +78,9 @@ function checkStaleReads(key: string, operations: readonly Operation[]): Verdict
 }
 
 /**
- * Searches for an order that explains all operations (Wing and Gong 1993, Lowe 2017). It takes one operation after
- * another, always one that may come next because no operation that is still left had returned before it was called.
- * Each combination of completed operations and current value is tried only once.
+ * Searches for an order that explains all operations (Wing and Gong 1993, Lowe 2017). It picks one operation after
+ * another. An operation may come next only if no remaining operation returned before it was called. Each combination of
+ * completed operations and current value is tried only once.
  */
 class KeySearch {
   readonly #key: string;

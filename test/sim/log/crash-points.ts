@@ -11,7 +11,10 @@ export interface CrashPointResult {
 const identity = { clusterId: "cluster", serverId: "s1", incarnation: 1 };
 const SEGMENT_BYTES = 4 * 1024;
 
-/** The parts of unsynced writes that survive a power failure: nothing, only the names of files, or a random part. */
+/**
+ * Each of these random sources makes other unsynced changes survive a power failure: none, only the changes to file
+ * names, or a random part.
+ */
 const survivals: readonly (() => Random)[] = [
   () => ({ below: () => 0, fraction: () => 0, bytes: (length) => new Uint8Array(length) }),
   () => ({ below: (bound) => bound - 1, fraction: () => 0, bytes: (length) => new Uint8Array(length) }),

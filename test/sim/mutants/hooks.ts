@@ -9,7 +9,7 @@ export function initialize(data: readonly Patch[]): void {
   patches.push(...data);
 }
 
-/** Changes the files that the mutants name. If a text to replace does not occur exactly once, the run fails. */
+/** Changes the files that the mutants name. If a search string does not occur exactly once, the run fails. */
 export const load: LoadHook = async (url, context, nextLoad) => {
   const loaded = await nextLoad(url, context);
   const own = patches.filter(({ file }) => url.endsWith(`/dist/${file}`));

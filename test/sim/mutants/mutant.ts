@@ -1,6 +1,6 @@
 /**
- * A known bug that can be put back into the code by replacing a text in a built file. The text must occur exactly once,
- * so a mutant cannot become ineffective without anybody noticing.
+ * A known bug that can be put back into the code by replacing the string `from` with `to` in a built file. `from` must
+ * occur exactly once, so a mutant cannot become ineffective without anybody noticing.
  */
 export interface Mutant {
   readonly name: string;

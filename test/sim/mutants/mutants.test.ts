@@ -12,7 +12,7 @@ const loader = join(root, "dist/test/sim/mutants/main.js");
 function witnessArguments(witness: Exclude<Mutant["witness"], RegionWitness>): string[] {
   if ("script" in witness) return ["raft", "--script", join(root, "test/sim/scripts", witness.script)];
   if ("gossip" in witness) return ["gossip", "--seed", String(witness.gossip)];
-  // Any change to the scheduler can change a history, so the search goes on if this seed no longer shows the bug.
+  // Any change to the scheduler can change a history, so the search continues if this seed no longer shows the bug.
   if ("history" in witness) return ["scheduler", "--from", String(witness.history), "--seeds", "5000"];
   if ("log" in witness) return ["log"];
   return ["raft", "--profile", witness.profile, "--seed", String(witness.seed)];
@@ -23,11 +23,11 @@ describe("the simulator finds every known bug that is put back", () => {
 
   for (const mutant of mutants) {
     const { witness } = mutant;
-    // The tests of the regions run these in one process.
+    // `region.test.ts` runs the region mutants, all in one process.
     if ("region" in witness) continue;
     it(`${mutant.name} (${mutant.row}): ${mutant.what}`, () => {
       const args = [...witnessArguments(witness), "--json"];
-      // The option `--mutant` would do the same in a second process.
+      // This starts the loader directly, because the option `--mutant` would spawn a second process to do so.
       const options = { encoding: "utf8", env: { ...process.env, DROVER_MUTANT: mutant.name } } as const;
       const { status, stdout, stderr } = spawnSync(process.execPath, ["--import", loader, main, ...args], options);
       expect(stderr + stdout).not.toContain("matches");

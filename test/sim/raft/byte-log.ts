@@ -155,7 +155,7 @@ export class ByteLog implements NodeLog {
 
   /**
    * Damages a part of the log that was durable before the last sync. The last synced batch is never damaged: if a power
-   * failure also took its marker, no log could distinguish the damage from a torn write.
+   * failure also lost its marker, no log could distinguish the damage from a torn write.
    */
   damage(random: Random): boolean {
     const { sequence, offset } = this.#safe;

@@ -42,9 +42,9 @@ function digestAfter(before: number, term: number, proposal: number): number {
 }
 
 /**
- * The history that all servers must share. The first server that applies an index writes it, and all others must agree
- * ("state machine safety", paper figure 3). Each entry has a digest of the history up to it, so that whole histories
- * can be compared quickly.
+ * The history that all servers must share. The first server to apply an index defines its entry, and all others must
+ * agree ("state machine safety", figure 3 of the Raft paper). Each entry has a digest of the history up to it, so that
+ * whole histories can be compared quickly.
  */
 export class Ledger {
   readonly #entries: Committed[] = [];

@@ -9,9 +9,7 @@ export interface DurableView {
   termAt(index: number): number | undefined;
 }
 
-/**
- * Checks the invariants of Raft during a whole run, whatever happens to the servers (paper figure 3 and §5.2 to §5.4).
- */
+/** Checks the invariants of Raft throughout a run (Raft paper, figure 3 and §5.2 to §5.4). */
 export class RaftOracles {
   readonly #ledger: Ledger;
   readonly #leaders = new Map<number, string>();

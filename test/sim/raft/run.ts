@@ -32,15 +32,15 @@ export interface SeedFailure {
 }
 
 /**
- * A seed counts if its world had at least this many events and acknowledged writes, and more changes of leader than
- * this. The election of the first leader is one of these changes.
+ * A seed counts as meaningful if its world had at least `events` events, at least `acknowledged` acknowledged writes,
+ * and more than `leaderChanges` leader changes. The first election counts as a change.
  */
 export const countingSeed = { events: 5_000, acknowledged: 100, leaderChanges: 1 } as const;
 
 const CHECK_STEPS_MAX = 20_000;
 /** One seed in this many also has the history of its clients checked. */
 const HISTORY_EVERY = 25;
-/** The number of times that a slow world gets more time, as long as it makes progress. */
+/** The maximum number of times that a slow world gets more time, as long as it makes progress. */
 const EXTENSIONS_MAX = 8;
 /** The phases without faults add at least this many events. */
 const HEALED_EVENTS = 50;
@@ -196,9 +196,8 @@ function progress(world: RaftWorld, withinMs: number, complaint: string): void {
 }
 
 /**
- * Runs a world until `isDone`. If time is up while the logs of the followers still grow, the world gets more time,
- * because it may have to work through a long queue of proposals. Returns false if it does not
- * finish.
+ * Runs a world until `isDone` returns true. If time is up while the logs of the followers still grow, the world gets
+ * more time, because it may have to work through a long queue of proposals. Returns false if it does not finish.
  */
 function runWhileItMoves(world: RaftWorld, withinMs: number, isDone: () => boolean): boolean {
   for (let left = EXTENSIONS_MAX; ; left--) {

@@ -8,7 +8,10 @@ import type { ChunkTask } from "./worker.ts";
 
 const CHUNK = 200;
 
-/** The built code is faster, because Vitest turns each use of an import into the call of a getter. */
+/**
+ * The seeds run in a worker on the built code. That is faster, because Vitest turns each use of an import into a getter
+ * call.
+ */
 const worker = new Worker(new URL("../../../dist/test/sim/raft/worker.js", import.meta.url), { execArgv: [] });
 
 afterAll(() => worker.terminate());

@@ -67,7 +67,7 @@ export interface Swarm {
   readonly isLeaderAimed: boolean;
   readonly snapshotEvery: number;
   readonly trailingEntries: number;
-  /** The memory for applied entries. If it is small, followers need snapshots that nobody has taken yet. */
+  /** The memory limit for applied entries. If it is small, followers need snapshots that nobody has taken yet. */
   readonly appliedBytesMax: number;
   readonly appendBytesMax: number;
   readonly clockRates: readonly number[];
@@ -92,7 +92,7 @@ const optional: readonly FaultKind[] = [
   "transfer",
 ];
 
-/** The longest duration of the phase with faults, whether or not the seed counts by then. */
+/** The maximum duration of the phase with faults, whether or not the seed counts by then. */
 const HOSTILE_MS_MAX = 45_000;
 
 export function drawSwarm(seed: number, profile: Profile): Swarm {

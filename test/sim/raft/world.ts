@@ -101,7 +101,7 @@ export class RaftWorld {
     this.#happenings.push(this.nowMs + delayMs, run);
   }
 
-  /** Runs the world until `untilMs`, or until `isDone` returns true. `isDone` is called only after several events. */
+  /** Runs the world until `untilMs`, or until `isDone` returns true. `isDone` is checked only every 16 events. */
   run(untilMs: number, isDone?: () => boolean): void {
     for (let count = 0; ; count++) {
       const atMs = this.#happenings.nextMs;

@@ -5,6 +5,7 @@ import type { Region } from "./region.ts";
 import { type Fault, oneOf, type Step } from "./scenario.ts";
 import type { Server } from "./server.ts";
 
+/** The targets, the duration and the random source for one fault. */
 interface Blow {
   readonly region: Region;
   readonly server: Server;

@@ -5,9 +5,12 @@ import type { Condition } from "./scenario.ts";
 import type { World } from "./world.ts";
 
 const EPOCH_MS = Date.UTC(2030, 0, 1);
-/** A stall is longer than the time slices of a server, so it interrupts the work that is going on. */
+/**
+ * The length of a stall, a small jump of the monotonic clock. It exceeds a server's time slice, so it interrupts the
+ * work in progress.
+ */
 const STALL_MS = 4;
-/** A leader must notice a pause of this length. The grace of heartbeats covers shorter ones. */
+/** A leader must notice that it was paused for longer than this. The heartbeat grace period covers shorter pauses. */
 const LONG_PAUSE_MS = 1500;
 
 /** A machine with its own clocks. It runs one agent at a time. */
@@ -108,7 +111,7 @@ export class Agent implements Clock, Timers, Logger {
     return { cancel };
   }
 
-  /** Delivers input from the disk or the network after a time of the world's clock. */
+  /** Delivers input from the disk or the network after `delayMs` on the world's clock. */
   later(delayMs: number, run: () => void): void {
     this.#world.after(delayMs, () => this.deliver(run));
   }
@@ -131,7 +134,8 @@ export class Agent implements Clock, Timers, Logger {
   log(level: LogLevel, message: string, fields?: LogFields): void {
     const details = (): string => (fields ? JSON.stringify(fields) : "");
     this.#world.note(this.host.name, `${level}: ${message}`, details);
-    // Servers catch some exceptions and only log them. Errors about snapshots follow from damaged files.
+    // A logged error fails the run, because servers catch some exceptions and only log them. Errors about snapshots are
+    // expected, because faults damage the files.
     if (level === "error" && !message.includes("snapshot")) throw new Violation("no errors", `${message} ${details()}`);
   }
 

@@ -37,7 +37,10 @@ export class Invariants {
     }
   }
 
-  /** The state alone cannot tell, because an interrupted garbage collection leaves a finished job without its allocations. */
+  /**
+   * Returns whether all instances of a batch job have succeeded. The store alone cannot tell, because an interrupted
+   * garbage collection leaves a finished job without its allocations.
+   */
   hasSucceeded(job: Job): boolean {
     const names = Array.from({ length: onlyGroup(job).count }, (_, index) => `${job.id}[${index}]`);
     return names.every((name) => this.#succeeded.has(name));
@@ -96,7 +99,10 @@ export class Invariants {
     if (isDone && allocations.jobAt(slot).type === "batch") this.#succeeded.set(nameOf(this.#store, slot), index);
   }
 
-  /** A plan may overlap with a change, but it must respect everything that is older than its evaluation. */
+  /**
+   * Checks a new placement. Its plan may have missed a concurrent change, but must respect every change that is older
+   * than its evaluation.
+   */
   #placed(slot: number): void {
     const store = this.#store;
     const knownIndex = store.evaluations.get(store.allocations.evaluationAt(slot))?.createIndex ?? 0;
@@ -109,7 +115,10 @@ export class Invariants {
     this.#checkCount(store.allocations.jobAt(slot));
   }
 
-  /** A replacement may run an old version under the count of a newer one. */
+  /**
+   * Checks that a job does not have too many allocations. The counts of newer versions are allowed too, because a
+   * replacement may run an old version under the count of a newer one.
+   */
   #checkCount({ type, namespace, id, version }: Job): void {
     if (type === "system") return;
     const { allocations } = this.#store;

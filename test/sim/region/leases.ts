@@ -6,7 +6,7 @@ import { Violation } from "../raft/ledger.ts";
 import type { Agent } from "./host.ts";
 import type { Surroundings } from "./surroundings.ts";
 
-/** Stalls separate the server's reading of the clock from the one here. */
+/** The check tolerates this difference, because stalls can move the clock after the server has read it. */
 const TOLERANCE_MS = 50;
 
 /** Checks that a leader marks a node as down only after the time that it has promised to that node. */

@@ -59,7 +59,7 @@ export class Network {
     return to.hasPower && this.route(from, to).blockedUntilMs <= this.world.nowMs;
   }
 
-  /** On a stream, a lost packet shows as the delay of its retransmission. */
+  /** Draws the transit time of a message. On a stream, a lost packet shows up as a retransmission delay. */
   delayMs(from: Host, to: Host): number {
     const { delayMs, cloggedUntilMs } = this.route(from, to);
     const usualMs = (cloggedUntilMs > this.world.nowMs ? 300 : delayMs) * (0.5 + this.#random.fraction());

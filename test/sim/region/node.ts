@@ -19,7 +19,7 @@ interface NodeSurroundings extends Surroundings {
   readonly servers: readonly Server[];
 }
 
-/** A machine that runs tasks. The tasks and the stored allocations outlast its agent. */
+/** A machine that runs tasks. The tasks and the stored allocations outlive its agent. */
 export class NodeMachine {
   readonly region: NodeSurroundings;
   readonly host: Host;

@@ -72,7 +72,7 @@ it("a seed has the same trace when it is repeated, and the same transcript in a 
   expect((await sim("--seed 7")).out).toBe(stdout);
 });
 
-// Any change to a server can change a run, so the search goes on if the pinned seed no longer shows the bug.
+// Any change to a server can change a run, so the search continues if the pinned seed no longer shows the bug.
 for (const { name, row, what, witness } of regionMutants)
   it(`finds the mutant ${name} (${row}): ${what}`, async () => {
     const last = (await results(`--mutant ${name} --from ${witness.region} --seeds 500`)).at(-1) as RegionResult;

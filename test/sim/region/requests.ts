@@ -11,7 +11,9 @@ export type Handler = (leader: ServerProcess) => Promise<Result<unknown>>;
 
 const noAnswer = err("no_leader", "the leader did not answer");
 
-/** Brings requests to the leader through the real routes and relays. A relay carries the number of a handler instead of HTTP. */
+/**
+ * Sends requests to the leader through the real routes and relays. A relay carries a handler's number instead of HTTP.
+ */
 export class Requests {
   readonly #handlers: Handler[] = [];
   readonly #open = new Map<number, ServerProcess>();
@@ -21,7 +23,7 @@ export class Requests {
     return [...this.#open.values()].filter(({ agent }) => agent.isAlive).length;
   }
 
-  /** Never resolves if the server ends first. */
+  /** Sends a request through a server. The promise never resolves if that server exits first. */
   async send(server: ServerProcess, handler: Handler): Promise<Result<unknown>> {
     const id = this.#handlers.push(handler) - 1;
     this.#open.set(id, server);

@@ -9,7 +9,9 @@ import type { Server } from "./server.ts";
 /** Names a check that does not hold yet, and says why. */
 export type Unrest = readonly [oracle: string, reason: string];
 
-/** Lists what keeps a healed region from being at rest. Callers need only the first reason. */
+/**
+ * Yields the reasons why a healed region is not at rest yet. It is lazy, because callers need only the first reason.
+ */
 export function* unrestOf(region: Region): Generator<Unrest, undefined> {
   const { store } = region.history;
   const leader = region.leader?.process;

@@ -10,7 +10,10 @@ import { Users } from "./users.ts";
 import { NoProgress, World } from "./world.ts";
 
 const QUORUM_MS = 30_000;
-/** Gossip tries to reach failed members only twice a minute. */
+/**
+ * The time limit for a healed region to come to rest. It is long, because gossip retries failed members only twice a
+ * minute.
+ */
 const REST_MS = 120_000;
 /** A deadline from one server's clock can be this far away on the clock of another. */
 const CLOCK_SKEW_MS = 180_000;
@@ -24,7 +27,7 @@ export interface RegionResult {
   readonly failure: (Failing & { readonly oracle: string }) | undefined;
 }
 
-/** Only one scenario can run in a process at a time, because unhandled errors count as its failure. */
+/** Runs a scenario. Only one can run in a process at a time, because any unhandled error counts as its failure. */
 export async function runScenario(scenario: Scenario, print?: (line: string) => void): Promise<RegionResult> {
   const world = new World(scenario.seed, print);
   const region = new Region(new Network(world, scenario.conditions.includes("lossy-network")), 1, scenario);
@@ -57,7 +60,10 @@ async function suffer(region: Region, users: Users): Promise<void> {
   world.isHostile = false;
 }
 
-/** Founding a cluster needs all expected servers, so one is kept down only if that has already happened. */
+/**
+ * Ends the faults, and checks that a majority of the servers accepts writes. One server is kept down, but only if the
+ * cluster has been founded, because founding needs all expected servers.
+ */
 async function healQuorum(region: Region, users: Users): Promise<void> {
   const { world, fragile } = region;
   const healedMs = world.nowMs;
@@ -105,7 +111,7 @@ async function waitUntilCalm(world: World, limitMs: number, look: () => Unrest |
   let commonest: Unrest | undefined;
   for (let unrest = look(); unrest; unrest = look()) {
     const [, reason] = unrest;
-    // Periodic jobs keep causing passing reasons, so the failure names the one that was seen most often.
+    // Periodic jobs keep causing short-lived reasons, so the failure names the reason that was seen most often.
     const count = (looks.get(reason) ?? 0) + 1;
     if (!commonest || count > (looks.get(commonest[1]) ?? 0)) commonest = unrest;
     looks.set(reason, count);

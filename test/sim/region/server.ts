@@ -41,7 +41,7 @@ interface ServerSurroundings extends Surroundings {
   readonly requests: { serve(server: ServerProcess, relay: Duplex): void };
 }
 
-/** A machine with a data directory, on which one server process after the other runs. */
+/** A machine with a data directory that outlives the server processes that run on it. */
 export class Server {
   readonly region: ServerSurroundings;
   readonly host: Host;

@@ -17,7 +17,7 @@ const rpcPorts = new WeakMap<Agent, SimulatedPeers>();
 const gossipPorts = new WeakMap<Agent, GossipListener>();
 const notListening = err("unavailable", "the port is closed");
 
-/** The real class is built on HTTP/2 and has private members, so no other class can have its type. */
+/** Casts a simulated stream to `ByteStream`. That class has private members, so no other class can match its type. */
 export function asByteStream(stream: StreamEnd): ByteStream {
   return stream as unknown as ByteStream;
 }

@@ -15,7 +15,7 @@ interface StoredSnapshot extends SnapshotName, SnapshotFile {
   readonly isOwn: boolean;
 }
 
-/** The data directory of a server. It outlasts the server's processes. */
+/** The data directory of a server. It outlives the server's processes. */
 export class Storage {
   readonly serverId: string;
   readonly log: NodeLog;
@@ -139,7 +139,9 @@ export class SnapshotFiles {
     return isIntact(found) ? ok({ ...found, pieces: [found.content.slice()] }) : err("corrupt", `${file} is damaged`);
   }
 
-  /** The server applies further entries between two pieces, and they must not get into the snapshot. */
+  /**
+   * Writes a snapshot with pauses between its pieces. Entries that the server applies meanwhile must stay out of it.
+   */
   async write(position: Position, pieces: Iterable<Uint8Array>): Promise<Result<SnapshotFile>> {
     const written: Uint8Array[] = [];
     for (const piece of pieces) if (written.push(piece) % 4 === 1) await this.#wait(8);

@@ -18,7 +18,7 @@ const TASK = "main";
 const limits = { maxKillTimeoutNs: 30e9, defaultKillSignal: "SIGTERM", localTimeZone: () => "UTC" };
 const rules = { shutdownDelayNs: 0, maxRunDurationNs: 0 };
 
-/** The process of a task. It outlasts the agent, and keeps its exit for the next one. */
+/** The process of a task. It outlives the agent, and keeps its exit status for the next agent. */
 export class TaskProcess {
   readonly run: number;
   exit: Exit | undefined;

@@ -32,7 +32,9 @@ export class World {
     this.#print = print;
   }
 
-  /** Each part has its own random numbers, so that leaving out a fault changes as little of the run as possible. */
+  /**
+   * Returns a separate random source for each name, so that leaving out a fault changes the run as little as possible.
+   */
   randomOf(name: string): Prng {
     return new Prng(withText(this.#seed, name));
   }

@@ -12,7 +12,7 @@ import {
 
 type Kind = Pick<ModelJob, "type">;
 
-/** Draws small nodes and jobs from few values, so that they often compete and often just fit. */
+/** Draws small nodes and jobs from a few values, so that jobs often compete for nodes and often barely fit. */
 export class Dice extends Prng {
   oneIn(chances: number): boolean {
     return this.below(chances) === 0;

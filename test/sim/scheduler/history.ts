@@ -50,7 +50,7 @@ export class History {
     this.#evaluate(this.#addJob());
     for (let left = EVENTS; left > 0; left--) {
       const job = this.#happen() ?? this.#anyJob();
-      // A busy server sees the results of several events at once.
+      // Some evaluations are skipped, because a busy server sees the results of several events at once.
       if (left === 1 || !this.#dice.oneIn(4)) this.#evaluate(job);
     }
   }

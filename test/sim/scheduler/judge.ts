@@ -13,7 +13,10 @@ import {
   type Region,
 } from "./region.ts";
 
-/** The scheduler orders nodes by powers from a table, so it may prefer a node whose score is lower by this much. */
+/**
+ * The scheduler ranks nodes with powers from a lookup table, so it may prefer a node whose exact score is lower by up
+ * to this much.
+ */
 const PRECISION = 1e-3;
 
 export class Disagreement extends Error {}

@@ -1,4 +1,7 @@
-/** Says where an allocation may run, as docs/reference/scheduling.md describes it. `running` are all running allocations. */
+/**
+ * Decides where an allocation may run, as docs/reference/scheduling.md describes it. The parameter `running` always
+ * holds all running allocations.
+ */
 import {
   type Condition,
   CORES,

@@ -65,7 +65,7 @@ function oneOnEachNode(needs: Needs, allocs: readonly ModelAlloc[], nodes: reado
   for (const node of nodes)
     if (isOpen(job, node) && suits(needs, node) && !present.some((alloc) => alloc.node === node))
       needs.missing.push({ nameIndex: 0, node });
-  // A version that can run nowhere waits, and does not take the old one away.
+  // A new version that can run nowhere waits, and the old version keeps running.
   const isStranded =
     needs.missing.length === 0 && present.every((alloc) => alloc.job !== job && !suits(needs, alloc.node));
   for (const alloc of present.filter((each) => each.job !== job)) {

@@ -42,7 +42,10 @@ export class LoopDisk {
     return runProgram(["mount", "-o", "remount,abort", this.#path]);
   }
 
-  /** Mounts a copy, because the mount namespace of another test may keep the aborted file system alive. */
+  /**
+   * Makes the disk writable again. It mounts a copy of the image, because the mount namespace of another test may keep
+   * the aborted file system alive.
+   */
   async makeWritable(): Promise<void> {
     await this.unmount();
     await runProgram(["cp", "--sparse=always", this.#image, `${this.#image}.new`]);

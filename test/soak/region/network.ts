@@ -11,8 +11,8 @@ export interface Cut {
   readonly from: string;
   readonly to: string;
   /**
-   * TCP stalls in both directions if it loses all packets of one. With this flag, the connections that `to` opens keep
-   * working, so that its messages still arrive.
+   * Dropping all packets in one direction stalls TCP in both. With this flag, only the connections that `from` opens
+   * are cut, so the messages of `to` still arrive.
    */
   readonly sparesReplies?: boolean;
 }
@@ -68,7 +68,10 @@ export class Network {
     return holder.pid as number;
   }
 
-  /** The name of the interface contains the subnet, so the kernel refuses a subnet that another trial uses. */
+  /**
+   * Picks a free subnet, and returns the name of its interface. The name contains the subnet number, so the kernel
+   * refuses it if another trial uses that subnet.
+   */
   async #claimSubnet(): Promise<string> {
     for (let attempt = 1; ; attempt++) {
       this.#subnet = randomInt(256);

@@ -6,7 +6,10 @@ import type { Cut } from "./network.ts";
 import { checkFreshReads } from "./process-faults.ts";
 import type { Testbed } from "./testbed.ts";
 
-/** The longer partitions outlast the heartbeat deadline of a node, and make gossip declare a failure. */
+/**
+ * The minimum and maximum length of a partition. The longer ones exceed the heartbeat deadline of a node, and make
+ * gossip declare a failure.
+ */
 const PARTITION_ENDS_MS = [500, 45_000] as const;
 
 const shapes = {
@@ -36,7 +39,10 @@ export async function partitionRandom(testbed: Testbed, round: number): Promise<
   else await isolate(testbed, await testbed.victim(), kind, lengthMs);
 }
 
-/** The other servers must accept a write while the partition lasts, and the isolated one must not deny it. */
+/**
+ * Cuts a server off. The others must accept a write meanwhile, and the isolated server must not report that write as
+ * missing.
+ */
 export async function isolate(testbed: Testbed, server: RegionServer, shape: Shape, lengthMs: number): Promise<void> {
   const others = testbed.except(server);
   testbed.note(shape === "full" ? "full partitions" : "one-way partitions", server, `${shape}, ${lengthMs} ms`);

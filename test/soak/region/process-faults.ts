@@ -10,7 +10,7 @@ const PAUSE_ENDS_MS = [100, 60_000] as const;
 /** The requests for a paused server are sent this long before it continues. */
 const READ_LEAD_MS = 50;
 
-/** Kills one server. Every tenth round kills two at once, and another tenth all three. */
+/** Kills and restarts servers: one in eight rounds out of ten, two in the ninth, and three in the tenth. */
 export async function killRandom(testbed: Testbed, round: number): Promise<void> {
   const { region, random, load } = testbed;
   const victims = someOf(random, region.servers, Math.max(1, (round % 10) - 6));
@@ -22,7 +22,7 @@ export async function killRandom(testbed: Testbed, round: number): Promise<void>
   await load.write();
 }
 
-/** Measures the time from the signal to the answer to a write that was sent after the leader's death. */
+/** Kills the leader, and measures the time until a new write is acknowledged. */
 export async function killLeader(testbed: Testbed): Promise<void> {
   await testbed.recovered();
   const leader = await testbed.region.leader();
@@ -39,7 +39,10 @@ export async function pauseRandom(testbed: Testbed, round: number): Promise<void
   await pause(testbed, await testbed.victim(), PAUSE_ENDS_MS[round] ?? logUniform(testbed.random, ...PAUSE_ENDS_MS));
 }
 
-/** The server finds reads of the newest write in its sockets when it continues, before it can know of a new leader. */
+/**
+ * Pauses a server. Reads of the newest write are sent just before it resumes, so it receives them before it can learn
+ * of a new leader.
+ */
 export async function pause(testbed: Testbed, server: RegionServer, pauseMs: number): Promise<void> {
   const { load, figures } = testbed;
   let newest = await load.write();
@@ -55,7 +58,9 @@ export async function pause(testbed: Testbed, server: RegionServer, pauseMs: num
   await Promise.all([load.write(testbed.except(server)).then((path) => (newest = path)), resume()]);
 }
 
-/** Asks a server for an acknowledged write. It may fail to answer, but must not deny the write. */
+/**
+ * Reads an acknowledged write from a server. The server may fail to answer, but must not report the write as missing.
+ */
 export async function checkFreshReads({ figures }: Testbed, server: RegionServer, path: string): Promise<void> {
   for (const answer of await Promise.all(["", "?consistent"].map((query) => ask(server, `/v1/var/${path}${query}`)))) {
     assert.notEqual(answer.status, 404, `${server.name} gave a stale answer about ${path}`);
@@ -64,7 +69,7 @@ export async function checkFreshReads({ figures }: Testbed, server: RegionServer
   }
 }
 
-/** Unless there is an election, no request to the other three may fail. */
+/** Kills two of five servers. Unless there is an election, no request to the other three may fail. */
 export async function killTwoOfFive(testbed: Testbed, round: number): Promise<void> {
   const { region, random, load } = testbed;
   const victims = someOf(random, region.servers, 2);

@@ -3,7 +3,7 @@ import { request } from "node:http";
 import { type RegionServer, until } from "#test/support";
 
 const TIMEOUT_MS = 10_000;
-/** The failures that docs/failover.md and docs/raft.md announce. Any other failure is a finding. */
+/** The failures that docs/failover.md and docs/raft.md describe as expected. Any other failure fails the trial. */
 const ANNOUNCED =
   /No cluster leader|may or may not take effect|is starting|is shutting down|is full: writes are refused/;
 

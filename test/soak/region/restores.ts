@@ -75,7 +75,10 @@ async function interruptRestore(
   assert.ok(hashes.includes(hash), "an interrupted restore has left neither the old nor the new state");
 }
 
-/** A parameterized job causes no evaluation, which would change the state later. */
+/**
+ * Writes a namespace, a variable and a job. The job is parameterized, so it causes no evaluation that would change the
+ * state later.
+ */
 async function changeState({ region, random }: Testbed): Promise<void> {
   const name = `item-${random.below(30)}`;
   const text = toHex(random.bytes(8 + random.below(20_000)));

@@ -84,8 +84,8 @@ export async function tearTail(testbed: Testbed): Promise<void> {
 }
 
 /**
- * Only two servers get a write. One of them dies, and the other finds the entry damaged. If it voted or led now, it would
- * form a majority with the third server, and the write would be lost.
+ * Replicates a write to only two servers. One of them dies, and the other finds the entry damaged. If the damaged
+ * server voted or led now, it would form a majority with the third server, and the write would be lost.
  */
 export async function damageLastCopy(testbed: Testbed): Promise<void> {
   const { region, network, load } = testbed;

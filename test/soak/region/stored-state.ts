@@ -11,7 +11,9 @@ import { systemClock } from "#cli/platform";
 import { type RegionServer, until } from "#test/support";
 import { readJson } from "./requests.ts";
 
-/** A trial may have damaged the newest snapshot. The older one is then used, as at the start of a server. */
+/**
+ * Discards the messages of `restoreNewest`, which falls back to the older snapshot if a trial has damaged the newest.
+ */
 const silent: Logger = { log: () => undefined, child: () => silent };
 
 export async function raftFigure(server: RegionServer, name: "applied_index" | "term"): Promise<number> {

@@ -88,7 +88,7 @@ export class Testbed {
     );
   }
 
-  /** Chooses the leader in half of the cases. */
+  /** Chooses the target of a fault: the leader half of the time, and otherwise a follower. */
   async victim(): Promise<RegionServer> {
     return this.random.below(2) === 0 ? this.region.leader() : oneOf(this.random, await this.region.followers());
   }

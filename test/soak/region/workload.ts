@@ -11,11 +11,14 @@ const HISTORY_MS = 60_000;
 /** Requests come in bursts on one variable, so that they overlap although the load is light. */
 const BURST_OPERATIONS = 4;
 const BURST_PAUSE_MAX_MS = 2400;
-/** The work of the checker grows exponentially with the number of overlapping operations. */
+/**
+ * The maximum number of open requests to one server. The checker's work grows exponentially with the number of
+ * overlapping operations.
+ */
 const OPEN_PER_SERVER_MAX = 4;
 
 /**
- * Sends requests to random servers, including paused and isolated ones. It checks one history after the other, and also
+ * Sends requests to random servers, including paused and isolated ones. It checks one history after another, and also
  * writes variables that are never overwritten, so that the loss of any of them shows at the end.
  */
 export class Workload {
@@ -33,7 +36,8 @@ export class Workload {
   constructor(region: ServerRegion, trial: Trial) {
     this.#region = region;
     this.#trial = trial;
-    // The number of requests depends on timing, and must not change which faults a seed chooses.
+    // The workload has its own random source. The number of requests depends on timing, and must not change which
+    // faults a seed chooses.
     this.#random = new Prng(trial.random.next());
   }
 

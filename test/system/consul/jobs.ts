@@ -47,7 +47,7 @@ export function scriptCheck(script: string, more: object = {}): object {
   };
 }
 
-/** A task that ends when its test removes the folder, even if no agent is left to stop it. */
+/** Returns a script that exits when its test removes the folder, even if no agent is left to stop it. */
 export function idleScript(folder: string): string {
   return `while [ -d ${folder} ]; do sleep 2; done`;
 }

@@ -140,7 +140,7 @@ describe.skipIf(!component("consul"))("services in a Consul with ACLs and TLS", 
     await stop("stuck");
   });
 
-  test.concurrent("a promoted canary changes its tags without a critical moment", async () => {
+  test.concurrent("a promoted canary changes its tags, and its checks never become critical", async () => {
     // A check that lost its status would need two seconds to pass again.
     const Checks = [
       {
@@ -216,7 +216,7 @@ describe.skipIf(!component("consul"))("services in a Consul with ACLs and TLS", 
     expect(agent.output).not.toContain(token);
   });
 
-  test.concurrent("a revoked token leaves no ghost, and a running service gets a new one", async () => {
+  test.concurrent("a revoked token leaves no stale service, and a running service gets a new token", async () => {
     const Checks = [scriptCheck("true", { CheckRestart: { Limit: 1, Grace: 0 } })];
     await Promise.all([run("ghost", {}), run("steady", { Checks })]);
     await Promise.all([passing(consul, "ghost", 1), passing(consul, "steady", 1)]);
@@ -227,7 +227,7 @@ describe.skipIf(!component("consul"))("services in a Consul with ACLs and TLS", 
     await until("a new login", async () => (await tokensOf(ID)).length === 1);
   });
 
-  test("the next agent keeps running services and removes those that have ended", async () => {
+  test("a restarted agent keeps the services that still run and removes those that have ended", async () => {
     await run("brief", {}, { ReschedulePolicy: { Attempts: 0, Unlimited: false } }, `echo $$ >${folder}/pid`);
     await passing(consul, "brief", 1);
     const [brief, reader] = [await allocOf(agent, "brief"), await allocOf(agent, "reader")];

@@ -107,7 +107,7 @@ withDaemon.for(kinds)(
   },
 );
 
-withDaemon("tasks survive a killed dockerd, and the node says that it is away", async (context) => {
+withDaemon("tasks survive a killed dockerd, and the node reports the driver as unhealthy", async (context) => {
   const node = await startNode("docker", context);
   const [{ ID: id }] = await node.agent.call<[{ ID: string }]>("/v1/nodes");
   const driverIs = (isHealthy: boolean) =>

@@ -113,7 +113,7 @@ suite("files", () => {
     expect(readFileSync("/proc/self/mountinfo", "utf8")).not.toContain(harness.folder);
   });
 
-  test.each(["dev", "proc", "usr", "data"])("a link in the place of /%s is refused", async (name) => {
+  test.each(["dev", "proc", "usr", "data"])("a link in place of /%s is refused", async (name) => {
     const request = harness.request("true", { mounts: [volume("/data/inner")] });
     symlinkSync("local", join(request.taskDirectory, name));
     await expect(harness.start(request)).rejects.toThrow("symbolic link");
@@ -147,7 +147,7 @@ suite("paths that a job chooses", () => {
     );
   });
 
-  test("volumes can lie in /alloc and in each other", async () => {
+  test("volumes can be mounted in /alloc and in each other", async () => {
     const [outer, inner] = [volume("/alloc/data/outer"), volume("/alloc/data/outer/inner", true)];
     expect(await outputOf("cd /alloc/data/outer; touch a inner/a", { mounts: [inner, outer] })).toMatch(
       /^touch: .*inner.*Read-only file system\n$/,

@@ -35,7 +35,7 @@ interface Row {
   readonly args: readonly string[];
   readonly rules: readonly Rule[];
   /**
-   * Shows that a command that keeps running got everything it needs: a health check that passes, or a text in its
+   * Shows that a command that keeps running got everything it needs: a health check that passes, or a string in its
    * output. A command without this field must end by itself.
    */
   readonly goesOn?: { readonly check: string } | { readonly words: string };

@@ -16,9 +16,7 @@ const callersOf: Readonly<Record<Service, readonly string[]>> = {
   api: ["shop-1", "shop-2", "web-1"],
   shop: ["api-1", "api-2", "web-1"],
 };
-/**
- * A rollout with these options decides within seconds: it takes some ninety requests to exclude an error rate of 10 %.
- */
+/** With these options, a rollout decides within seconds: about ninety requests rule out an error rate of 10 %. */
 const plan = ["-from", "v1", "-to", "v2", "-interval", "4s", "-warm-up", "1s", "-max-errors", "10"];
 
 describe.skipIf(!isPresent)("two canaries at once, each with three callers", () => {

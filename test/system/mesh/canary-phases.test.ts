@@ -63,8 +63,8 @@ describe.skipIf(!isPresent)("canaries in every phase", () => {
   async function settled(to: string): Promise<void> {
     const text = `promoted: ${to} has passed every step; service-resolver/settling sends everything to ${to}; service-splitter/settling is removed`;
     const end = await rollouts.settling.end();
-    // A process that takes over an ended rollout prints no event. It ends with code 1 if the lock was released before
-    // its predecessor was killed, since no canary is under way then.
+    // A process that takes over a finished rollout prints no event. It exits with code 1 if its predecessor released
+    // the lock before it was killed, because no canary is under way then.
     if (end.text === "") expect([0, 1]).toContain(end.code);
     else expect(end).toEqual({ code: 0, text });
     await expect(world.consul.call("/config/service-splitter/settling")).rejects.toThrow("404");

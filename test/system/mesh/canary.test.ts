@@ -306,7 +306,7 @@ describe.skipIf(!isPresent)("a canary", () => {
     load = new Load(port, 50);
     const running = world.drover(["mesh", "canary", "api", ...versions, ...patient]);
     await until("it measures", () => running.output.includes("measuring"), 20_000);
-    // Consul accepts any text as a regular expression, but Envoy does not.
+    // Consul accepts any string as a regular expression, but Envoy does not.
     const Match = { HTTP: { PathRegex: "/(orders" } };
     await world.config({ Kind: "service-router", Name: "api", Routes: [{ Match, Destination: { Service: "api" } }] });
     await until("it goes back", () => running.output.includes("withdrawing"), 20_000);

@@ -42,7 +42,7 @@ export class Load {
     return this.#sent;
   }
 
-  /** Sends `count` requests, of which `width` at most are open at the same time. */
+  /** Sends `count` requests, at most `width` of them at the same time. */
   async burst(count: number, width = 16): Promise<void> {
     let left = count;
     const lane = async (): Promise<void> => {

@@ -130,7 +130,7 @@ describe.skipIf(!isPresent)("two versions behind one caller", () => {
       expect([done.err, done.code]).toEqual(["", 0]);
       requests.push(Number(/Confirmed by (\d+) requests/.exec(done.out)?.[1]));
     }
-    // At 400 requests a second, the confirmation takes about half a second.
+    // The quickest confirmation needs fewer than 400 requests, which is less than a second at this rate.
     expect(Math.min(...requests)).toBeLessThan(400);
     await load.stop();
     expect([load.failures, load.sent > 2_000]).toEqual([0, true]);
@@ -238,7 +238,7 @@ describe.skipIf(!isPresent)("two versions behind one caller", () => {
     await Promise.all([world.sidecar("web-1", ["-upstream", `api:${port}`]), world.sidecar("api-1")]);
     expect(world.envoyOf("web-1").pid).toBe(before);
     await until("it says so", () => world.sidecarOf("web-1").output.includes("adopted the running Envoy"));
-    // The tests start every sidecar with another port.
+    // The tests give every new sidecar a different port, so this one differs from the port of the running Envoy.
     expect(world.sidecarOf("web-1").output).toMatch(
       /the running Envoy keeps port \d+; to use port \d+, stop this proxy normally/,
     );
@@ -325,8 +325,8 @@ describe.skipIf(!isPresent)("two versions behind one caller", () => {
     const load = new Load(port, 200);
     const caller = world.sidecarOf("web-1");
     const heardBefore = caller.output.split("Consul answers again").length;
-    // Stop the reporting processes for a while. On a busy machine, too, proxies report only some time after the caller
-    // has seen their expired checks.
+    // Stop the reporting processes for a while, so that the caller sees their expired checks before they report again,
+    // as it would on a busy machine.
     const reporting = ["api-1", "api-2"].map((id) => world.sidecarOf(id).process);
     await world.consul.kill();
     for (const process of reporting) process.kill("SIGSTOP");

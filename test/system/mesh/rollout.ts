@@ -76,7 +76,7 @@ export class Rollout {
     return `${err}${out}`;
   }
 
-  /** Skips from another process, without waiting for the controller to obey. */
+  /** Runs `mesh canary skip` in another process, without waiting for the controller to act on it. */
   skip(): void {
     void this.#world.runAsync("mesh", "canary", "skip", this.#service);
   }

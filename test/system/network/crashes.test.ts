@@ -15,7 +15,10 @@ function makeHoldable(name: string): void {
   writeFileSync(machine.path(`plugins/${name}`), `#!/bin/sh\n${wait}\nexec ${PLUGINS}/${name}\n`, { mode: 0o755 });
 }
 
-/** Kills the agent once in each step. The plugin of the dead agent does its work only when the next agent already runs. */
+/**
+ * Kills the agent once in each step. The plugin that the killed agent started continues only after the next agent has
+ * started.
+ */
 async function killDuring(steps: readonly string[], begin: () => Promise<void>): Promise<void> {
   for (const step of steps) writeFileSync(machine.path(step), "");
   await begin();

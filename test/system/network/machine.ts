@@ -19,7 +19,10 @@ import {
 export const PLUGINS = "/usr/lib/cni";
 export const canRun = rootComponents(`${PLUGINS}/bridge`, "/usr/sbin/iptables", "/bin/busybox");
 
-/** The machine has two networks. A neighbour at 10.1.0.2 and 10.2.0.2 is in both. As with Docker, forwarding is denied. */
+/**
+ * Sets up a machine with two networks, and a neighbour that is in both, at 10.1.0.2 and 10.2.0.2. Forwarding is denied
+ * by default, as on a Docker host.
+ */
 const BOOT = `set -e
 mount -t tmpfs run /run
 [ -e /etc/resolv.conf ] || install -D /dev/null "$(readlink -m /etc/resolv.conf)"
@@ -80,7 +83,7 @@ export class Machine {
     this.agent = await AgentProcess.start(args, this.folder, this.#ports, "node", ["nsenter", ...this.#entry]);
   }
 
-  /** Loses all processes, the state of the kernel and /run, and keeps the disk. */
+  /** Simulates a reboot. All processes, the kernel state and /run are lost, and the disk is kept. */
   async reboot(): Promise<void> {
     await this.#powerOff();
     await this.#boot();
@@ -180,7 +183,8 @@ export class Machine {
       child.once("close", () => socket.destroySoon());
       socket.once("close", () => child.kill());
     };
-    // The first fetch of a process can hang if its connection closes before the request is sent.
+    // Wait for the request before deciding, because the first `fetch` of a process can hang if its connection closes
+    // before the request is sent.
     const accept = (socket: Socket) => socket.on("error", () => {}).once("readable", () => relay(socket));
     return createServer(accept).listen(http, "127.0.0.1");
   }

@@ -10,7 +10,7 @@ import { text } from "node:stream/consumers";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { type AllocRow, checkout, drover, scriptJob, until } from "#test/support";
 
-/** The cluster takes the ports above this one, so it stays clear of those that other tests get. */
+/** The cluster also uses the ports after this one, so it is chosen above the range that other tests use. */
 const port = ["-http-port", String(19_100 + 50 * randomInt(16))];
 const cluster = spawn(process.execPath, [join(checkout, "bin/drover"), "cluster", "-clients", "1", ...port]);
 const exited = once(cluster, "exit");

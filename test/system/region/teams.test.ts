@@ -19,7 +19,10 @@ async function ask(team: string, path: string, body?: object, method = body ? "P
   return { status: answer.status, text: await answer.text(), index: answer.headers.get("x-nomad-index") };
 }
 
-/** The test allows raw_exec instead of the drivers of the guide, so that it needs neither root nor a container daemon. */
+/**
+ * Sets up a team as docs/teams.md describes. It allows raw_exec instead of the guide's drivers, so that the test needs
+ * neither root nor a container daemon.
+ */
 async function followGuide(team: string): Promise<void> {
   const guide = readFileSync(join(checkout, "docs/teams.md"), "utf8")
     .replaceAll("shop", team)

@@ -12,11 +12,14 @@ const logger: Logger = { log: () => undefined, child: () => logger };
 interface Faults {
   /** The number of identities that the servers sign before they go away. */
   signatures: number;
-  /** The number of database credentials that Vault creates and the network loses. */
+  /** The number of database credentials that Vault creates, but whose responses are lost. */
   lostAnswers: number;
 }
 
-/** Draws credentials without an agent, for faults that must strike at an exact moment. `end` acts as the end of the task. */
+/**
+ * Requests credentials without an agent, so that faults can be injected at an exact moment. `end` simulates the end of
+ * the task.
+ */
 export async function drawDespite(
   world: SecretsWorld,
   role: string,

@@ -7,7 +7,7 @@ import { AgentProcess, type AllocRow, eventLines, freePorts, killStrays, scriptJ
 
 type Placed = AllocRow & { readonly NodeID: string; readonly NodeName: string };
 
-/** There are enough files for a transfer to last until the test has interrupted it. */
+/** Fills the ephemeral disk with enough data for a transfer to last until the test interrupts it. */
 const FILL = `cd alloc/data
 mkdir -m 750 private empty many
 head -c 20000000 /dev/urandom >private/large
@@ -20,7 +20,7 @@ find . -type f -exec cksum {} + | sort`;
 
 const folder = mkdtempSync(join(tmpdir(), "drover-migration-"));
 const agents = new Map<string, AgentProcess>();
-/** The node `first` is in the process of the server. */
+/** The server. Its agent also runs the node `first`. */
 let server: AgentProcess;
 let current: Placed;
 let listing: string;
