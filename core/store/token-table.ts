@@ -1,6 +1,7 @@
 import type { OneTimeSecret, StoredAclToken } from "#core/model";
 import type { RowChange } from "./change.ts";
 import { RowTable, rowKey } from "./row-table.ts";
+import { RowsByKey } from "./rows-by-key.ts";
 import { SequencedTable } from "./sequenced-table.ts";
 
 const TIME_DIGITS = 16;
@@ -10,7 +11,7 @@ export class TokenTable {
   readonly rows = new SequencedTable<StoredAclToken>((row) => row.createIndex);
   readonly #bySecretHash = new Map<string, StoredAclToken>();
   readonly #oneTimeSecrets = new Map<string, OneTimeSecret>();
-  readonly #byKey = new Map<string, Set<StoredAclToken>>();
+  readonly #byKey = new RowsByKey<StoredAclToken>();
   readonly #byExpiration = new RowTable<StoredAclToken>();
   readonly #note: (change: RowChange) => void;
 
@@ -38,9 +39,8 @@ export class TokenTable {
     }
   }
 
-  /** Returns the tokens that are encrypted with this key, in an order that may differ between servers. */
   encryptedWith(keyId: string): Iterable<StoredAclToken> {
-    return this.#byKey.get(keyId) ?? [];
+    return this.#byKey.of(keyId);
   }
 
   usesKey(keyId: string): boolean {
@@ -59,11 +59,10 @@ export class TokenTable {
 
   /** Stores a change that readers cannot see, and therefore wakes none of them. */
   putSilently(token: StoredAclToken): void {
-    const { keyId } = token.encrypted;
     this.#removeFromIndexes(token.accessorId);
     this.rows.set(token.accessorId, token);
     this.#bySecretHash.set(token.secretHash, token);
-    this.#byKey.set(keyId, (this.#byKey.get(keyId) ?? new Set<StoredAclToken>()).add(token));
+    this.#byKey.add(token.encrypted.keyId, token);
     if (token.expirationTimeMs > 0) this.#byExpiration.set(expirationKey(token), token);
     for (const secret of token.oneTimeSecrets ?? []) this.#oneTimeSecrets.set(secret.secretHash, secret);
   }
@@ -79,9 +78,7 @@ export class TokenTable {
     this.#bySecretHash.delete(known.secretHash);
     this.#byExpiration.delete(expirationKey(known));
     for (const { secretHash } of known.oneTimeSecrets ?? []) this.#oneTimeSecrets.delete(secretHash);
-    const ofKey = this.#byKey.get(known.encrypted.keyId);
-    ofKey?.delete(known);
-    if (ofKey?.size === 0) this.#byKey.delete(known.encrypted.keyId);
+    this.#byKey.delete(known.encrypted.keyId, known);
   }
 }
 

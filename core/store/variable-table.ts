@@ -1,6 +1,7 @@
 import type { StoredVariable } from "#core/model";
 import type { RowChange } from "./change.ts";
 import { RowTable, rowKey } from "./row-table.ts";
+import { RowsByKey } from "./rows-by-key.ts";
 import { Sums, variableSizeBytes } from "./storage-sizes.ts";
 
 /** The variables of a region. Their items stay encrypted here. */
@@ -9,7 +10,7 @@ export class VariableTable {
   readonly rows = new RowTable<StoredVariable>();
   /** The keys are namespaces. */
   readonly sizesBytes = new Sums();
-  readonly #byKey = new RowTable<StoredVariable>();
+  readonly #byKey = new RowsByKey<StoredVariable>();
   readonly #locked = new RowTable<StoredVariable>();
   readonly #note: (change: RowChange) => void;
 
@@ -26,12 +27,11 @@ export class VariableTable {
   }
 
   encryptedWith(keyId: string): Iterable<StoredVariable> {
-    return this.#byKey.values(rowKey(keyId, ""));
+    return this.#byKey.of(keyId);
   }
 
   usesKey(keyId: string): boolean {
-    const [first] = this.encryptedWith(keyId);
-    return first !== undefined;
+    return this.#byKey.has(keyId);
   }
 
   put(variable: StoredVariable): void {
@@ -45,7 +45,7 @@ export class VariableTable {
     this.#removeFromIndexes(key);
     this.rows.set(key, variable);
     this.sizesBytes.add(variable.namespace, variableSizeBytes(variable));
-    if (variable.encrypted) this.#byKey.set(rowKey(variable.encrypted.keyId, key), variable);
+    if (variable.encrypted) this.#byKey.add(variable.encrypted.keyId, variable);
     if (variable.lock) this.#locked.set(key, variable);
   }
 
@@ -58,7 +58,7 @@ export class VariableTable {
   #removeFromIndexes(key: string): void {
     const known = this.rows.get(key);
     if (known) this.sizesBytes.add(known.namespace, -variableSizeBytes(known));
-    if (known?.encrypted) this.#byKey.delete(rowKey(known.encrypted.keyId, key));
+    if (known?.encrypted) this.#byKey.delete(known.encrypted.keyId, known);
     if (known?.lock) this.#locked.delete(key);
   }
 }
