@@ -1,6 +1,6 @@
 import { NamespaceIndexes } from "#core/acl";
 import { CallerQuota } from "#core/api";
-import { err, ok, type Result, type Timers } from "#core/base";
+import { err, noLeader, ok, type Result, type Timers } from "#core/base";
 import { EventBroker } from "#core/events";
 import { answerRequest, type ClientNode } from "#client/node";
 import type { Consensus } from "#server/consensus";
@@ -145,7 +145,7 @@ function parkedPerAddress(connections: number): number {
 
 function healthOf(server: ServerPart, client: ClientNode | undefined): ReturnType<HttpPorts["agent"]["health"]> {
   const hasLeader = server.consensus.leadership.leader !== undefined;
-  const part = { ok: hasLeader, message: hasLeader ? "ok" : "No cluster leader" };
+  const part = { ok: hasLeader, message: hasLeader ? "ok" : noLeader.failure.message };
   return client ? { server: part, client: { ok: true, message: "ok" } } : { server: part };
 }
 

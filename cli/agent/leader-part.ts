@@ -1,4 +1,4 @@
-import { err, type Result } from "#core/base";
+import { noLeader, type Result } from "#core/base";
 import type { ChangeSet, Store } from "#core/store";
 import type { Consensus } from "#server/consensus";
 import { defaultGarbageRules, Leader, type LeaderOptions } from "#server/leader";
@@ -13,7 +13,7 @@ import type { Machine } from "./machine.ts";
  */
 const WORKERS = 4;
 
-const notLeading = Promise.resolve(err("no_leader", "No cluster leader"));
+const notLeading = Promise.resolve(noLeader);
 
 interface Term {
   readonly leader: Leader;

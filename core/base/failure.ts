@@ -59,6 +59,9 @@ export function failure(code: FailureCode, message: string, extra?: FailureExtra
   return { code, message, ...extra };
 }
 
+/** Tools for Nomad recognize this text, and repeat their request. */
+export const noLeader = err("no_leader", "No cluster leader");
+
 /** Carries a `Failure` through a rejected promise or out of a deep parser. `failureOf` takes it out again. */
 export class FailureError extends Error {
   override readonly name = "FailureError";

@@ -33,6 +33,7 @@ export {
   retryClass,
   httpStatus,
   err,
+  noLeader,
   ok,
   orThrow,
 } from "./failure.ts";

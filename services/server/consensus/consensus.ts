@@ -6,6 +6,7 @@ import {
   FailureError,
   failureOf,
   type Logger,
+  noLeader,
   type Random,
   type Result,
   type Timers,
@@ -391,7 +392,7 @@ export class Consensus {
   #restore(snapshot: SnapshotDescription): void {
     this.#applying.clear();
     this.#proposals.abandon(uncertainWrite);
-    this.#requests.abandon(err("no_leader", "No cluster leader"));
+    this.#requests.abandon(noLeader);
     const restored = this.#replication.restore(snapshot);
     if (!restored.ok) return this.#ports.stop(restored.failure);
     this.#applied = snapshot;

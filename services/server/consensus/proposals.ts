@@ -1,4 +1,4 @@
-import { err, ok, type Result } from "#core/base";
+import { err, noLeader, ok, type Result } from "#core/base";
 import type { Command, Outcome } from "#core/fsm";
 import type { ReplyEffect, RequestId } from "#core/raft";
 
@@ -77,7 +77,7 @@ export class Proposals {
     if (outcome.type !== "rejected") return uncertainWrite;
     if (outcome.reason === "too-large") return tooLargeWrite;
     if (outcome.reason === "too-many") return tooManyWrites;
-    return err("no_leader", "No cluster leader");
+    return noLeader;
   }
 }
 

@@ -1,9 +1,8 @@
-import { err, ok, type Result } from "#core/base";
+import { err, noLeader, ok, type Result } from "#core/base";
 import type { ReplyEffect, RequestId, RequestOutcome } from "#core/raft";
 
 type Settle = (result: Result<number>) => void;
 
-const noLeader = err("no_leader", "No cluster leader");
 const refusals = new Map<string, Result<never>>([
   ["too-many", err("too_many", "too many reads are waiting for the leader")],
   ["change-pending", err("conflict", "another change of the Raft configuration is under way", { hint: "try again" })],

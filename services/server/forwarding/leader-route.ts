@@ -1,5 +1,5 @@
 import type { Duplex } from "node:stream";
-import { type Clock, err, ok, type Result, type Timers } from "#core/base";
+import { type Clock, err, noLeader, ok, type Result, type Timers } from "#core/base";
 import { RelayBatches } from "./relay-batches.ts";
 import type { RelayKind } from "./relays.ts";
 import { Turns } from "./turns.ts";
@@ -27,8 +27,6 @@ export interface LeaderRoutePorts {
 
 /** A relay to the leader, or "here" if a majority has just confirmed that this server leads. */
 type Destination = Duplex | "here";
-
-const NO_LEADER = "No cluster leader";
 
 /** Finds the leader for a request, and holds the request while there is none. */
 export class LeaderRoute {
@@ -73,7 +71,7 @@ export class LeaderRoute {
   async confirm(): Promise<Result<unknown>> {
     const { isLeading, readIndex } = this.#ports;
     const read = isLeading() ? await readIndex() : undefined;
-    return read && isLeading() ? read : err("no_leader", NO_LEADER);
+    return read && isLeading() ? read : noLeader;
   }
 
   /** After a failure, nothing of the caller has reached any other server. */
@@ -89,7 +87,7 @@ export class LeaderRoute {
     const leader = this.#ports.otherLeader();
     const reason =
       leader === undefined ? "this server reaches no majority of the servers" : `the leader ${leader} does not answer`;
-    return err("no_leader", NO_LEADER, {
+    return err("no_leader", noLeader.failure.message, {
       hint: `${reason}, so the request had no effect; see \`drover server members\`, or ask another server`,
     });
   }

@@ -1,4 +1,4 @@
-import { err, ok, type Result } from "#core/base";
+import { noLeader, ok, type Result } from "#core/base";
 import { isReachable } from "#core/gossip";
 import {
   Autopilot,
@@ -48,7 +48,7 @@ export class AutopilotRunner {
 
   health(): Result<ClusterHealth> {
     const { consensus, clock } = this.#ports;
-    if (!consensus.leadership.isEstablished) return err("no_leader", "No cluster leader");
+    if (!consensus.leadership.isEstablished) return noLeader;
     return ok(this.#autopilot.observe(this.#observations(), this.rules, clock.monotonicMs()));
   }
 

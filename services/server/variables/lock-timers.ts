@@ -1,4 +1,4 @@
-import { err, ok, type Result, type TimerHandle } from "#core/base";
+import { err, noLeader, ok, type Result, type TimerHandle } from "#core/base";
 import { type StoredLock, type StoredVariable, VariableChange } from "#core/model";
 import { empty } from "#core/schema";
 import { type ChangeSet, rowKey } from "#core/store";
@@ -40,7 +40,7 @@ export class LockTimers {
   }
 
   renew(namespace: string, path: string, lockId: string): Result<StoredVariable> {
-    if (!this.#isLeader) return err("no_leader", "No cluster leader");
+    if (!this.#isLeader) return noLeader;
     const variable = this.#ports.store().variables.get(namespace, path);
     if (!variable) return err("not_found", "variable not found");
     const { lock } = variable;

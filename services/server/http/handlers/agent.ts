@@ -1,3 +1,4 @@
+import { noLeader } from "#core/base";
 import { jsonText } from "#core/wire";
 import type { HealthPart, HttpPorts } from "../ports.ts";
 import { failed, json, type Reply, text } from "../reply.ts";
@@ -7,7 +8,7 @@ const self: Handler = (_, ports) => json(ports.agent.self());
 const members: Handler = (_, ports) => json(ports.agent.members());
 const leader: Handler = (_, ports) => {
   const address = ports.agent.leaderAddress();
-  return address === undefined ? text("No cluster leader", 500) : json(jsonText(address));
+  return address === undefined ? text(noLeader.failure.message, 500) : json(jsonText(address));
 };
 const peers: Handler = (_, ports) => json(listText(ports.agent.peerAddresses()));
 const regions: Handler = (_, ports) => json(listText([...ports.agent.regions()].sort()));
