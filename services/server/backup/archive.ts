@@ -36,8 +36,12 @@ export interface ArchiveContent {
   readonly sections: SnapshotReader["sections"];
 }
 
-/** Writes a compressed tar file with a description, the state, and checksums that `sha256sum -c` can verify. */
+/**
+ * Writes a compressed tar file with a description, the state, and checksums that `sha256sum -c` can verify. Throws a
+ * failure if the result would be too large for a restore.
+ */
 export async function writeArchive(meta: ArchiveMeta, state: ScratchFile, target: ScratchFile): Promise<void> {
+  checkRestorable(meta.Size);
   const archive = (await import("tar-stream")).pack();
   const description = `${JSON.stringify(meta)}\n`;
   const fill = async (): Promise<void> => {
@@ -50,6 +54,14 @@ export async function writeArchive(meta: ArchiveMeta, state: ScratchFile, target
     fill(),
     pipeline(archive, createGzip({ level: FASTEST_LEVEL }), (pieces: Pieces) => target.append(pieces)),
   ]);
+  checkRestorable(target.bytes);
+}
+
+function checkRestorable(bytes: number): void {
+  if (bytes <= STATE_BYTES_MAX) return;
+  const message = `the snapshot would have ${bytes} bytes, but only ${STATE_BYTES_MAX} can be restored`;
+  const hint = "shrink the state with `drover system gc`, or remove jobs and variables that you no longer need";
+  throw new FailureError(failure("too_large", message, { hint }));
 }
 
 function checksums(description: string, stateSha256: string): string {

@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto";
-import { type Clock, err, failureOf, type Logger, ok, type Result } from "#core/base";
+import { type Clock, err, FailureError, failureOf, type Logger, ok, type Result } from "#core/base";
 import { persistForBackup } from "#core/fsm";
 import type { RootKey } from "#core/model";
 import type { Store } from "#core/store";
@@ -140,6 +140,7 @@ export class Backups {
       await using file = await ScratchFile.create(folder);
       return diskRefusal() ?? (await use(file));
     } catch (error) {
+      if (error instanceof FailureError) return { ok: false, failure: error.failure };
       return err("io", `a temporary copy in ${folder} cannot be completed: ${failureOf(error).message}`, {
         hint: "make sure that this disk has room for twice the size of the state",
       });
