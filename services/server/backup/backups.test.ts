@@ -1,6 +1,10 @@
 import { tmpdir } from "node:os";
 import { expect, test } from "vitest";
+import { type Logger, ok } from "#core/base";
+import type { Consensus } from "#server/consensus";
+import { realClock } from "#test/clients";
 import { ARCHIVE_VERSION, STATE_BYTES_MAX, writeArchive } from "./archive.ts";
+import { Backups } from "./backups.ts";
 import { ScratchFile } from "./scratch-file.ts";
 
 test("a state that is too large for a restore is not saved", async () => {
@@ -10,4 +14,25 @@ test("a state that is too large for a restore is not saved", async () => {
   await expect(writeArchive({ ...meta, Size: STATE_BYTES_MAX + 1 }, state, archive)).rejects.toThrow("can be restored");
   await writeArchive({ ...meta, Size: STATE_BYTES_MAX }, state, archive);
   expect(archive.bytes).toBeGreaterThan(0);
+});
+
+test("a broken upload is not blamed on the disk", async () => {
+  const logger: Logger = { log: () => undefined, child: () => logger };
+  const backups = new Backups({
+    // The restore ends before it needs a log.
+    consensus: { onLeadership: () => undefined, hasOlderServers: false } as unknown as Consensus,
+    region: "global",
+    folder: tmpdir(),
+    unwrap: async () => ok(undefined),
+    diskRefusal: () => undefined,
+    clock: realClock,
+    logger,
+  });
+  function* upload(): Generator<Uint8Array> {
+    yield new Uint8Array(10);
+    throw new Error("aborted");
+  }
+  expect(await backups.restore(upload(), false)).toMatchObject({
+    failure: { code: "bad_request", message: "the upload is incomplete: aborted" },
+  });
 });

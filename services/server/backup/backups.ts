@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto";
-import { type Clock, err, FailureError, failureOf, type Logger, ok, type Result } from "#core/base";
+import { type Clock, err, failure, FailureError, failureOf, type Logger, ok, type Result } from "#core/base";
 import { persistForBackup } from "#core/fsm";
 import type { RootKey } from "#core/model";
 import type { Store } from "#core/store";
@@ -73,7 +73,7 @@ export class Backups {
   /** The upload is stored before it is decoded, because a caller that is still sending may miss a refusal. */
   async #receive(upload: Pieces, state: ScratchFile, isForced: boolean): Promise<Result<ArchiveMeta>> {
     await using archive = await ScratchFile.create(this.#ports.folder);
-    for await (const piece of upload) {
+    for await (const piece of piecesOf(upload)) {
       await archive.append([piece]);
       if (archive.bytes > STATE_BYTES_MAX) return err("too_large", `a snapshot has at most ${STATE_BYTES_MAX} bytes`);
     }
@@ -145,5 +145,15 @@ export class Backups {
         hint: "make sure that this disk has room for twice the size of the state",
       });
     }
+  }
+}
+
+/** Turns the errors of an upload into failures, so that they are not mistaken for errors of the disk. */
+async function* piecesOf(upload: Pieces): AsyncGenerator<Uint8Array> {
+  try {
+    yield* upload;
+  } catch (error) {
+    const hint = "the state is unchanged; check the connection to the server, and try again";
+    throw new FailureError(failure("bad_request", `the upload is incomplete: ${failureOf(error).message}`, { hint }));
   }
 }
