@@ -1,17 +1,44 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { orThrow } from "#core/base";
 import { ClusterFile } from "./cluster-file.ts";
 
-test("a flipped bit in the cluster id is noticed", () => {
+function prepare() {
   const folder = mkdtempSync(join(tmpdir(), "drover-cluster-file-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const path = join(folder, "cluster.json");
-  const open = (): ClusterFile => orThrow(ClusterFile.open(path, () => undefined));
+  const stops: string[] = [];
+  const open = (): ClusterFile => orThrow(ClusterFile.open(path, ({ message }) => stops.push(message)));
+  return { path, stops, open };
+}
+
+test("a flipped bit in the cluster id is noticed", () => {
+  const { path, open } = prepare();
   open().update({ clusterId: "id-0", pledge: undefined });
   expect(open().record).toEqual({ clusterId: "id-0" });
   writeFileSync(path, readFileSync(path, "utf8").replace("id-0", "id-1"));
   expect(open).toThrow("cluster.json: the file does not match its checksum");
+});
+
+test("addresses and types of entries wait in memory while the disk is full", () => {
+  const { path, stops, open } = prepare();
+  const file = open();
+  const facts = { gossipAddresses: ["a:4648"], entryTypes: { a: [1] } };
+  file.update({ clusterId: "id" });
+  symlinkSync("/dev/full", `${path}.tmp`);
+  file.remember(facts);
+  file.update({ clusterId: "id" });
+  expect([file.record, open().record, stops]).toEqual([{ clusterId: "id", ...facts }, { clusterId: "id" }, []]);
+  rmSync(`${path}.tmp`);
+  file.remember(facts);
+  expect(open().record).toEqual({ clusterId: "id", ...facts });
+});
+
+test("a promise that cannot be written stops the server", () => {
+  const { path, stops, open } = prepare();
+  symlinkSync("/dev/full", `${path}.tmp`);
+  expect(() => open().update({ clusterId: "id" })).toThrow("ENOSPC");
+  expect(stops).toHaveLength(1);
 });

@@ -4,6 +4,8 @@ import type { Pledge } from "#core/membership";
 import type { Configuration } from "#core/raft";
 import { replaceFile } from "#server/keyring";
 
+const FULL_DISK_CODES = new Set<string | undefined>(["ENOSPC", "EDQUOT"]);
+
 interface ClusterRecord {
   /** The id is missing as long as this server has never shared its log with another one. */
   readonly clusterId?: string;
@@ -21,10 +23,12 @@ export class ClusterFile {
   readonly #path: string;
   readonly #stop: (reason: Failure) => void;
   #record: ClusterRecord;
+  #written: ClusterRecord;
 
   private constructor(path: string, record: ClusterRecord, stop: (reason: Failure) => void) {
     this.#path = path;
     this.#record = record;
+    this.#written = record;
     this.#stop = stop;
   }
 
@@ -48,15 +52,33 @@ export class ClusterFile {
     const record = { ...this.#record, ...changes };
     if (JSON.stringify(record) === JSON.stringify(this.#record)) return;
     try {
-      replaceFile(this.#path, JSON.stringify({ ...record, checksum: checksumOf(record) }));
+      this.#write(record);
     } catch (error) {
-      const reason = failure("io", `${this.#path}: ${failureOf(error).message}`, {
-        hint: "check the disk of data_dir",
-      });
-      this.#stop(reason);
-      throw new FailureError(reason);
+      this.#fail(error);
     }
     this.#record = record;
+  }
+
+  /** Stores facts that promise nothing. While the disk is full, they stay in memory, and each call tries again. */
+  remember(changes: Pick<ClusterRecord, "gossipAddresses" | "entryTypes">): void {
+    this.#record = { ...this.#record, ...changes };
+    if (JSON.stringify(this.#record) === JSON.stringify(this.#written)) return;
+    try {
+      this.#write(this.#record);
+    } catch (error) {
+      if (!FULL_DISK_CODES.has((error as NodeJS.ErrnoException).code)) this.#fail(error);
+    }
+  }
+
+  #write(record: ClusterRecord): void {
+    replaceFile(this.#path, JSON.stringify({ ...record, checksum: checksumOf(record) }));
+    this.#written = record;
+  }
+
+  #fail(error: unknown): never {
+    const reason = failure("io", `${this.#path}: ${failureOf(error).message}`, { hint: "check the disk of data_dir" });
+    this.#stop(reason);
+    throw new FailureError(reason);
   }
 }
 

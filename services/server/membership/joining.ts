@@ -53,7 +53,7 @@ export class Joining {
   remember(): void {
     if (this.#isStopped || this.#others.length === 0) return;
     const staying = this.#others.filter(({ state }) => state !== "left").slice(0, POLLED_SERVERS_MAX);
-    this.#ports.file.update({ gossipAddresses: staying.map(({ address }) => address).sort() });
+    this.#ports.file.remember({ gossipAddresses: staying.map(({ address }) => address).sort() });
   }
 
   get #others(): Member[] {

@@ -123,7 +123,7 @@ export class Membership {
     this.pool.leave();
     if (!(await this.#waitFor(() => this.#isRemoved(), LEAVE_MS)))
       logger.log("warn", "the leader has not removed this server yet; check `drover operator raft list-peers`");
-    if (!options.rejoinsAfterLeave) file.update({ gossipAddresses: [] });
+    if (!options.rejoinsAfterLeave) file.remember({ gossipAddresses: [] });
   }
 
   close(): void {

@@ -36,7 +36,7 @@ export interface MembershipPorts {
   readonly peers: Peers;
   readonly pool: GossipPool;
   readonly isDiskFull?: () => boolean;
-  readonly file: Pick<ClusterFile, "record" | "update">;
+  readonly file: Pick<ClusterFile, "record" | "update" | "remember">;
   readonly gossipKeys: Pick<GossipKeys, "list" | "change">;
   readonly clock: Clock;
   readonly timers: Timers;

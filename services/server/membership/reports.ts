@@ -96,7 +96,7 @@ export class Reports {
       const types = reported ?? ownMember(file.record.entryTypes ?? {}, id);
       return types ? [[id, types] as const] : [];
     });
-    file.update({ entryTypes: Object.fromEntries(known) });
+    file.remember({ entryTypes: Object.fromEntries(known) });
     return knownEntryTypes.filter((type) => known.every(([, types]) => types.includes(type)));
   }
 }

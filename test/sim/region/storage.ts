@@ -37,6 +37,10 @@ export class Storage {
     this.record = { ...this.record, ...changes };
   }
 
+  remember(changes: ClusterFile["record"]): void {
+    this.update(changes);
+  }
+
   delayMs(): number {
     const { world, random } = this.#host;
     return (this.slowUntilMs > world.nowMs ? 300 : 3) * (0.2 + random.fraction());
