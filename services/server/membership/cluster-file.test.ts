@@ -22,6 +22,26 @@ test("a flipped bit in the cluster id is noticed", () => {
   expect(open).toThrow("cluster.json: the file does not match its checksum");
 });
 
+test("no flipped bit turns the check off", () => {
+  const { path, open } = prepare();
+  open().update({ clusterId: "id-0", entryTypes: { a: [1] } });
+  const intact = readFileSync(path);
+  for (let bit = 0; bit < intact.length * 8; bit++) {
+    writeFileSync(
+      path,
+      intact.map((byte, at) => (at === bit >> 3 ? byte ^ (1 << (bit % 8)) : byte)),
+    );
+    expect(open, `bit ${bit}`).toThrow("cluster.json");
+  }
+});
+
+test("a file from before the checksum can be read", () => {
+  const { path, open } = prepare();
+  const record = { clusterId: "id", founders: { members: [] }, gossipAddresses: ["a:4648"], entryTypes: { a: [1] } };
+  writeFileSync(path, JSON.stringify(record));
+  expect(open().record).toEqual(record);
+});
+
 test("addresses and types of entries wait in memory while the disk is full", () => {
   const { path, stops, open } = prepare();
   const file = open();

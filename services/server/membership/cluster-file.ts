@@ -5,6 +5,8 @@ import type { Configuration } from "#core/raft";
 import { replaceFile } from "#server/keyring";
 
 const FULL_DISK_CODES = new Set<string | undefined>(["ENOSPC", "EDQUOT"]);
+/** The keys of the files that were written before there was a checksum. */
+const KEYS_BEFORE_CHECKSUM = new Set(["clusterId", "founders", "pledge", "gossipAddresses", "entryTypes"]);
 
 interface ClusterRecord {
   /** The id is missing as long as this server has never shared its log with another one. */
@@ -82,10 +84,12 @@ export class ClusterFile {
   }
 }
 
-/** With a changed cluster id, a server would run but ignore all others. Files of earlier versions have no checksum. */
+/** With a changed cluster id, a server would run but ignore all others. */
 function parseRecord(text: string): ClusterRecord {
   const { checksum, ...record } = JSON.parse(text) as ClusterRecord & { readonly checksum?: number };
-  if (checksum === undefined || checksum === checksumOf(record)) return record;
+  if (checksum === checksumOf(record)) return record;
+  // Damage to the word "checksum" leaves an unknown key, so it cannot be mistaken for a file that never had one.
+  if (checksum === undefined && Object.keys(record).every((key) => KEYS_BEFORE_CHECKSUM.has(key))) return record;
   throw new FailureError(failure("corrupt", "the file does not match its checksum"));
 }
 
