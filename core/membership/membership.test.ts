@@ -25,8 +25,8 @@ const rules = {
 };
 
 function report(id: string, changes: Partial<ServerReport> = {}): ServerReport {
-  const log = { lastIndex: 9, lastTerm: 2, mustReach: 0, entryTypes: [1, 2] };
-  const wishes = { bootstrapExpect: 3, isNonVoter: false, isLeaving: false };
+  const log = { lastIndex: 9, lastTerm: 2, mustReach: 0, isDiskFull: false, entryTypes: [1, 2] };
+  const wishes = { bootstrapExpect: 3, isNonVoter: false, hasAccessControl: false, isLeaving: false };
   return { id, name: id, address: id, clusterId: "", attempt: "", ...log, ...wishes, ...changes };
 }
 

@@ -10,11 +10,10 @@ export interface ServerReport {
   readonly attempt: string;
   readonly bootstrapExpect: number;
   readonly isNonVoter: boolean;
-  /** Older versions do not report this. */
-  readonly hasAccessControl?: boolean;
+  readonly hasAccessControl: boolean;
   readonly isLeaving: boolean;
   /** While its disk is full, a leader refuses the writes of users. */
-  readonly isDiskFull?: boolean;
+  readonly isDiskFull: boolean;
   readonly lastIndex: number;
   readonly lastTerm: number;
   /** If this is above 0, the log is damaged, and the server does not vote until it has received this entry. */
@@ -33,7 +32,7 @@ export function refuseServer(
     return "it belongs to another cluster; to add it, empty its data_dir and start it without bootstrap_expect = 1";
   if (entryTypes.some((type) => !report.entryTypes.includes(type)))
     return "it runs an older version than all servers of the region; upgrade it";
-  if (hasAccessControl && report.hasAccessControl === false)
+  if (hasAccessControl && !report.hasAccessControl)
     return "it would give the state to callers without a token; set acl.enabled on it";
   return undefined;
 }
@@ -45,7 +44,7 @@ export function findMistakes(reports: readonly ServerReport[]): string[] {
     const twin = reports.find((other) => other.id === id && other.address > address);
     if (twin)
       return `the servers at ${address} and ${twin.address} have the same id; stop the copy and empty its data_dir`;
-    if (isProtected && hasAccessControl === false)
+    if (isProtected && !hasAccessControl)
       return `server ${name} checks no tokens, but others do; set acl.enabled on all servers`;
     return [];
   });

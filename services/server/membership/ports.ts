@@ -35,7 +35,7 @@ export interface MembershipPorts {
   readonly consensus: Consensus;
   readonly peers: Peers;
   readonly pool: GossipPool;
-  readonly isDiskFull?: () => boolean;
+  readonly isDiskFull: () => boolean;
   readonly file: Pick<ClusterFile, "record" | "update" | "remember">;
   readonly gossipKeys: Pick<GossipKeys, "list" | "change">;
   readonly clock: Clock;

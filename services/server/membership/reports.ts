@@ -31,7 +31,7 @@ export class Reports {
     const { id, name, bootstrapExpect, isNonVoter, hasAccessControl } = this.#ports.options;
     const { lastIndex, lastTerm, mustReach } = this.#ports.consensus.status();
     const { clusterId, attempt, isLeaving } = this;
-    const isDiskFull = this.#ports.isDiskFull?.() ?? false;
+    const isDiskFull = this.#ports.isDiskFull();
     const log = { lastIndex, lastTerm, mustReach, isDiskFull, entryTypes: knownEntryTypes };
     const { address } = this.#ports.peers;
     return { id, name, address, clusterId, attempt, bootstrapExpect, isNonVoter, hasAccessControl, isLeaving, ...log };
