@@ -25,7 +25,14 @@ const rules = {
 };
 
 function report(id: string, changes: Partial<ServerReport> = {}): ServerReport {
-  const log = { lastIndex: 9, lastTerm: 2, mustReach: 0, isDiskFull: false, entryTypes: [1, 2] };
+  const log = {
+    lastIndex: 9,
+    lastTerm: 2,
+    mustReach: 0,
+    isDiskFull: false,
+    entryTypes: [1, 2],
+    entryTypesOfMembers: {},
+  };
   const wishes = { bootstrapExpect: 3, isNonVoter: false, hasAccessControl: false, isLeaving: false };
   return { id, name: id, address: id, clusterId: "", attempt: "", ...log, ...wishes, ...changes };
 }

@@ -20,6 +20,8 @@ export interface ServerReport {
   readonly mustReach: number;
   /** The numbers of the types of log entries that the server can apply. */
   readonly entryTypes: readonly number[];
+  /** The types that the members of its cluster knew when they last answered, by their ids. */
+  readonly entryTypesOfMembers: Readonly<Record<string, readonly number[]>>;
 }
 
 /** Returns the reason why a server may not enter a cluster whose log may contain `entryTypes`. */

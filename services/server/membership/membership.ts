@@ -57,7 +57,9 @@ export class Membership {
     const { options, consensus, logger } = this.#ports;
     if (!options.acceptsPeers) return ok(undefined);
     consensus.allowEntryTypes(this.#reports.commonEntryTypes());
-    consensus.onLeadership(({ leader, isEstablished }) => {
+    consensus.onLeadership(({ leader, isLeader, isEstablished }) => {
+      // A new server may lead before its first round with the list of members.
+      if (isLeader) consensus.allowEntryTypes(this.#reports.commonEntryTypes());
       if (leader && !isEstablished) logger.log("info", "the region has a leader", { address: this.addressOf(leader) });
     });
     this.#founding.beginLog();
@@ -157,6 +159,7 @@ export class Membership {
     const isChanging = await this.#round();
     if (this.#isClosed) return;
     this.#joining.remember();
+    this.#reports.rememberEntryTypes();
     // Servers that try to found a cluster at the same moment must not do so again and again.
     const delayMs = (isChanging ? QUICK_ROUND_MS : ROUND_MS) * (0.5 + this.#ports.random.fraction());
     this.#timer = this.#ports.timers.after(delayMs, () => void this.#repeatRounds());

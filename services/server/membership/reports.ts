@@ -32,7 +32,8 @@ export class Reports {
     const { lastIndex, lastTerm, mustReach } = this.#ports.consensus.status();
     const { clusterId, attempt, isLeaving } = this;
     const isDiskFull = this.#ports.isDiskFull();
-    const log = { lastIndex, lastTerm, mustReach, isDiskFull, entryTypes: knownEntryTypes };
+    const entryTypesOfMembers = this.#entryTypesOfMembers();
+    const log = { lastIndex, lastTerm, mustReach, isDiskFull, entryTypes: knownEntryTypes, entryTypesOfMembers };
     const { address } = this.#ports.peers;
     return { id, name, address, clusterId, attempt, bootstrapExpect, isNonVoter, hasAccessControl, isLeaving, ...log };
   }
@@ -87,18 +88,44 @@ export class Reports {
     this.#silent = silent;
   }
 
-  /** Returns the types of entries that all servers can apply. A server that is down counts with its last answer. */
+  /**
+   * Returns the types of entries that all servers can apply. A server that is down counts with its last answer. One that
+   * has never answered any server restricts nothing, or a new region could not write at all.
+   */
   commonEntryTypes(): number[] {
-    const { file } = this.#ports;
-    const [, ...others] = this.ofCluster;
-    const known = this.servers().flatMap(({ id }) => {
-      const reported = others.find((report) => report.id === id)?.entryTypes;
-      const types = reported ?? ownMember(file.record.entryTypes ?? {}, id);
-      return types ? [[id, types] as const] : [];
-    });
-    file.remember({ entryTypes: Object.fromEntries(known) });
-    return knownEntryTypes.filter((type) => known.every(([, types]) => types.includes(type)));
+    const known = Object.values(this.#entryTypesOfMembers());
+    return knownEntryTypes.filter((type) => known.every((types) => types.includes(type)));
   }
+
+  /** Stores the types that the members know, for the time when they are down. */
+  rememberEntryTypes(): void {
+    if (this.servers().length > 0) this.#ports.file.remember({ entryTypes: this.#entryTypesOfMembers() });
+  }
+
+  #entryTypesOfMembers(): ServerReport["entryTypesOfMembers"] {
+    // A founder or a new member may have given its last answer before it belonged to the cluster.
+    const clusterIds = [this.clusterId, ""];
+    const reports = this.#others.filter(({ clusterId }) => clusterIds.includes(clusterId));
+    const others = this.servers().filter(({ id }) => id !== this.#ports.options.id);
+    return Object.fromEntries(
+      others.flatMap(({ id }) => {
+        const types =
+          reports.find((report) => report.id === id)?.entryTypes ??
+          ownMember(this.#ports.file.record.entryTypes ?? {}, id) ??
+          entryTypesFromOthers(id, reports);
+        return types ? [[id, types] as const] : [];
+      }),
+    );
+  }
+}
+
+/** Returns what other servers remember about one that this server has never heard. The oldest version counts. */
+function entryTypesFromOthers(id: string, reports: readonly ServerReport[]): readonly number[] | undefined {
+  const [first, ...rest] = reports.flatMap(({ entryTypesOfMembers }) => {
+    const types = ownMember(entryTypesOfMembers, id);
+    return types ? [types] : [];
+  });
+  return first?.filter((type) => rest.every((types) => types.includes(type)));
 }
 
 function rpcAddressOf({ tags }: Member): string {
