@@ -120,6 +120,20 @@ describe("memory for applied entries", () => {
     expect(leader.raft.termAt(snapshot.index), "the entries after the snapshot are held").toBeDefined();
   });
 
+  it("is not needed either if the snapshot is lost and written again with other bytes", () => {
+    const leader = new Leader();
+    leader.write(100);
+    const probe = lastAppend(leader.add("b"));
+    const lost = leader.snapshot();
+    const rewritten = { ...lost, hash: "other" };
+    leader.step({ type: "snapshot-saved", snapshot: lost });
+    leader.answer(probe, false, 0);
+    leader.step({ type: "snapshot-saved", snapshot: rewritten });
+    const loaded = { type: "chunk-loaded", to: "b", snapshotId: lost.id, offset: 0, data: new Uint8Array(1) } as const;
+    expect(types(leader.step(loaded))).toContain("load-chunk");
+    expect(leader.step(loaded)).toMatchObject([{ type: "send", message: { snapshot: rewritten } }]);
+  });
+
   it("is kept for a silent follower up to a limit", () => {
     const leader = new Leader();
     const probe = lastAppend(leader.add("b"));

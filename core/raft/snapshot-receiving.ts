@@ -89,6 +89,8 @@ function install(server: Server, snapshot: SnapshotDescription): void {
 /** The service's own snapshot is durable, so the log on disk may drop all but the trailing entries (paper §7). */
 export function handleSnapshotSaved(server: Server, snapshot: SnapshotDescription): void {
   assert(snapshot.index <= server.appliedIndex, "a snapshot contains only applied entries");
+  // A lost file that is written again has the same name, but may have other bytes.
+  if (snapshot.id === server.snapshot?.id) server.snapshot = snapshot;
   if (server.snapshot !== undefined && snapshot.index <= server.snapshot.index) return;
   server.snapshot = snapshot;
   // The entries in memory may begin after the snapshot. The entries in between exist only on disk and must stay there.

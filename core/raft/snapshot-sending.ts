@@ -42,6 +42,8 @@ export function handleChunkLoaded(
 ): void {
   const { transfer } = progress;
   if (transfer === undefined || transfer.snapshot.id !== snapshotId || transfer.offset !== offset) return;
+  const isRewritten = server.snapshot?.id === snapshotId && server.snapshot.hash !== transfer.snapshot.hash;
+  if (isRewritten) return beginSnapshotTransfer(server, progress);
   if (data === undefined) {
     // The file was replaced by a newer snapshot. If that one is not announced yet, the next retry finds it.
     if (server.snapshot?.id !== snapshotId) beginSnapshotTransfer(server, progress);

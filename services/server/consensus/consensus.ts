@@ -384,7 +384,7 @@ export class Consensus {
   #chunkLoaded(event: RaftEvent): void {
     // The follower would otherwise wait for a lost file until the next snapshot is due.
     if (event.type === "chunk-loaded" && !event.data && event.snapshotId === this.#raft.snapshot?.id)
-      this.#snapshots.take();
+      this.#snapshots.replaceLost();
     this.#step(event);
   }
 

@@ -143,3 +143,17 @@ it("a requested snapshot is taken at once, but not twice of the same state", asy
   snapshots.take();
   expect(disk.writes).toHaveLength(1);
 });
+
+it("a lost snapshot is written again although nothing has changed, also after a failure", async () => {
+  const { disk, time, saved, snapshots, entriesUntilNext, end } = open();
+  entriesUntilNext(100);
+  await end(file(KIB));
+  snapshots.replaceLost();
+  await end(full);
+  await time.pass(10_000);
+  await end(file(KIB));
+  snapshots.take();
+  expect(disk.writes).toHaveLength(3);
+  expect(saved.map(({ index }) => index)).toEqual([100, 100]);
+  expect(snapshots.previousIndex).toBe(0);
+});

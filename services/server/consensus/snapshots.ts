@@ -44,6 +44,7 @@ export class Snapshots {
   #writing: Promise<void> | undefined = undefined;
   #retry: TimerHandle | undefined = undefined;
   #failures = 0;
+  #isLatestLost = false;
 
   constructor(ports: SnapshotsPorts, threshold: number, latest: SnapshotDescription | undefined) {
     this.#ports = ports;
@@ -68,12 +69,23 @@ export class Snapshots {
    */
   take(): void {
     const isStopped = this.#abort.signal.aborted;
-    if (isStopped || this.#writing || this.#retry || this.#entries === 0) return;
+    if (isStopped || this.#writing || this.#retry || (this.#entries === 0 && !this.#isLatestLost)) return;
     this.#writing = this.#write().finally(() => (this.#writing = undefined));
+  }
+
+  /** Call this when the file of the latest snapshot is gone or damaged. It is replaced even if nothing has changed. */
+  replaceLost(): void {
+    if (!this.#isLatestLost)
+      this.#ports.logger.log("warn", "the newest snapshot is lost or damaged, so another one is written", {
+        hint: "check the disk of data_dir",
+      });
+    this.#isLatestLost = true;
+    this.take();
   }
 
   /** Call this when a snapshot from the leader has replaced the state. */
   installed(snapshot: SnapshotDescription): void {
+    this.#isLatestLost = false;
     this.#latest = snapshot;
     this.#entries = 0;
     this.#logBytes = 0;
@@ -119,7 +131,8 @@ export class Snapshots {
     if (this.#failures > 0) this.#ports.logger.log("info", "snapshots can be written again", { file: id });
     this.#failures = 0;
     if (head.index < this.#latest.index) return;
-    this.#previousIndex = this.#latest.index;
+    if (!this.#isLatestLost) this.#previousIndex = this.#latest.index;
+    this.#isLatestLost = false;
     this.#latest = { index: head.index, bytes };
     this.#ports.saved({ id, ...head, bytes, hash });
   }
