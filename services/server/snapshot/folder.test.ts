@@ -91,6 +91,14 @@ describe("a folder of snapshots", () => {
     expect(readdirSync(path)).toEqual([]);
   });
 
+  it("does not hand out the last part of a damaged file", async () => {
+    const folder = new SnapshotFolder(path, realClock);
+    await folder.write(position(1), pieces(3, 10), signal);
+    expect(await folder.readChunk(name(1), 40, 22)).toHaveLength(22);
+    writeFileSync(join(path, name(1)), "x", { flag: "r+" });
+    expect(await folder.readChunk(name(1), 40, 22)).toBeUndefined();
+  });
+
   it("detects damaged and missing bytes", async () => {
     const folder = new SnapshotFolder(path, realClock);
     await folder.write(position(1), pieces(3, 10), signal);

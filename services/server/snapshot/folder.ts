@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { closeSync, createReadStream, fstatSync, mkdirSync, openSync, readdirSync, readSync, rmSync } from "node:fs";
-import { type FileHandle, open, rename, rm } from "node:fs/promises";
+import { type FileHandle, open, rename, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { type Clock, err, FailureError, failure, failureOf, ok, type Result } from "#core/base";
 import { readFully, snapshotName, type SnapshotPosition, snapshotPositionOf } from "#core/log";
@@ -44,6 +44,7 @@ export interface SnapshotContent extends SnapshotFile {
 export class SnapshotFolder {
   readonly #folder: string;
   readonly #clock: Clock;
+  readonly #verifying = new Map<string, Promise<boolean>>();
 
   /** Creates the folder if necessary, and removes the remains of interrupted writes. */
   constructor(folder: string, clock: Clock) {
@@ -102,12 +103,18 @@ export class SnapshotFolder {
     }
   }
 
-  /** Reads a part of a snapshot for another server. Returns undefined if the file is gone or too short. */
+  /**
+   * Reads a part of a snapshot for another server. Returns undefined if the file is gone or too short. The last part is
+   * returned only if the whole file is intact, because the receiver would refuse a damaged one and ask for it again.
+   */
   async readChunk(file: string, offset: number, length: number): Promise<Uint8Array | undefined> {
-    const read = await withHandle(join(this.#folder, file), "r", (handle) =>
-      handle.read(new Uint8Array(length), 0, length, offset),
-    ).catch(() => undefined);
-    return read?.bytesRead === length ? read.buffer : undefined;
+    try {
+      const path = join(this.#folder, file);
+      const [data, { size }] = await Promise.all([readPart(path, offset, length), stat(path)]);
+      return offset + length < size || (await this.#isIntact(path, size)) ? data : undefined;
+    } catch {
+      return undefined;
+    }
   }
 
   /**
@@ -127,7 +134,7 @@ export class SnapshotFolder {
         if (end >= snapshot.bytes || end % SYNC_BYTES < data.length) await handle.sync();
       });
       if (end < snapshot.bytes) return ok(undefined);
-      if (!(await this.#hasHash(INCOMING, snapshot)))
+      if ((await verifiedHash(path, snapshot.bytes)) !== snapshot.hash)
         return err("corrupt", `the leader's snapshot ${snapshotName(snapshot)} does not match its checksum`, {
           hint: "check the leader's disk, and let another server lead with `drover operator raft transfer-leadership`",
         });
@@ -137,12 +144,15 @@ export class SnapshotFolder {
     }
   }
 
-  async #hasHash(file: string, { bytes, hash }: Pick<SnapshotFile, "bytes" | "hash">): Promise<boolean> {
-    const digest = createHash("sha256");
-    const length = bytes - HASH_BYTES;
-    for await (const piece of createReadStream(join(this.#folder, file), { end: length - 1 })) digest.update(piece);
-    const stored = await this.readChunk(file, length, HASH_BYTES);
-    return digest.digest("hex") === hash && Buffer.from(stored ?? []).toString("hex") === hash;
+  /** Raft asks again if a large file takes long, so calls at the same time share one pass over it. */
+  #isIntact(path: string, bytes: number): Promise<boolean> {
+    const running = this.#verifying.get(path);
+    if (running) return running;
+    const verifying = verifiedHash(path, bytes)
+      .then((hash) => hash !== undefined)
+      .finally(() => this.#verifying.delete(path));
+    this.#verifying.set(path, verifying);
+    return verifying;
   }
 
   async #publish(temporary: string, file: string): Promise<void> {
@@ -202,6 +212,21 @@ async function withHandle<T>(path: string, flags: string, use: (handle: FileHand
   } finally {
     await handle.close();
   }
+}
+
+async function readPart(path: string, offset: number, length: number): Promise<Uint8Array | undefined> {
+  const read = await withHandle(path, "r", (handle) => handle.read(new Uint8Array(length), 0, length, offset));
+  return read.bytesRead === length ? read.buffer : undefined;
+}
+
+/** Returns the hash at the end of a file, or undefined if the content does not match it. */
+async function verifiedHash(path: string, bytes: number): Promise<string | undefined> {
+  const digest = createHash("sha256");
+  const length = bytes - HASH_BYTES;
+  for await (const piece of createReadStream(path, { end: length - 1 })) digest.update(piece);
+  const hash = digest.digest();
+  const stored = await readPart(path, length, HASH_BYTES);
+  return stored && hash.equals(stored) ? hash.toString("hex") : undefined;
 }
 
 function withFile<T>(path: string, use: (descriptor: number) => T): T {

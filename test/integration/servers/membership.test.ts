@@ -122,6 +122,18 @@ test("a server that lost its log gets a new id and a snapshot of several chunks,
   await holds(server, "first");
 });
 
+test("a leader replaces its damaged snapshot when a follower needs it", async () => {
+  const [leader, server] = [await region.leader(), await follower()];
+  await server.kill();
+  const folder = join(leader.dataDir, "server/snapshots");
+  for (const file of readdirSync(folder).filter((name) => name.endsWith(".snap")))
+    writeFileSync(join(folder, file), "damage", { flag: "r+" });
+  rmSync(join(server.dataDir, "server/raft"), { recursive: true });
+  await server.start();
+  await holds(server, "first");
+  await votersAreRunning();
+});
+
 test("the gossip key is replaced on all servers", async () => {
   const { agent } = await region.leader();
   const key = randomBytes(32).toString("base64");
