@@ -1,7 +1,7 @@
 import { type IncomingMessage, type OutgoingHttpHeaders, request as httpRequest, type ServerResponse } from "node:http";
 import { Duplex, pipeline } from "node:stream";
 import { endpoints, forwardedHeaders } from "#core/api";
-import { err, ok, type Result } from "#core/base";
+import { err, noLeader, ok, type Result } from "#core/base";
 import { PART_BYTES } from "#core/rpc";
 import type { HttpPorts } from "./ports.ts";
 import type { ApiRequest } from "./request.ts";
@@ -13,6 +13,9 @@ const READ_ATTEMPTS_MAX = 3;
 
 const OUTCOME_UNKNOWN = err("no_leader", "the leader did not answer; the request may or may not take effect", {
   hint: "look at the current state before you repeat the request",
+});
+const READ_UNANSWERED = err("no_leader", noLeader.failure.message, {
+  hint: "the leader did not answer; repeat the request, or ask another server",
 });
 
 /** A request as it has arrived, and its response. */
@@ -41,14 +44,15 @@ export async function bringToLeader(
   { route }: HttpPorts,
 ): Promise<Result<"here" | "forwarded">> {
   const { kind } = endpoints[request.endpoint];
-  const attempts = kind === "write" || kind === "websocket" ? 1 : READ_ATTEMPTS_MAX;
+  const hasEffect = kind === "write" || kind === "websocket";
+  const attempts = hasEffect ? 1 : READ_ATTEMPTS_MAX;
   for (let attempt = 0; attempt < attempts; attempt++) {
     const reached = await route.reach("http", request.address, () => !request.signal.aborted);
     if (!reached.ok) return reached;
     if (reached.value === "here") return ok("here");
     if (await forward(request, exchange, socketOn(reached.value))) return ok("forwarded");
   }
-  return OUTCOME_UNKNOWN;
+  return hasEffect ? OUTCOME_UNKNOWN : READ_UNANSWERED;
 }
 
 /** Resolves with false if the connection ends before the answer begins. */
