@@ -30,7 +30,7 @@ function routeTo(first: string | undefined) {
     opening.get(address)?.(ok(relay));
     return relay;
   };
-  return { route, clock, rounds, elect, accept, reached: route.reach("http", "127.0.0.1", () => true) };
+  return { route, clock, rounds, opening, elect, accept, reached: route.reach("http", "127.0.0.1", () => true) };
 }
 
 test("a request that a paused leader has not accepted goes to the next leader", async () => {
@@ -55,6 +55,18 @@ test.each([undefined, "self", "paused"])("a request is held for only five second
   await settled();
   await clock.pass(5000);
   expect(await reached).toMatchObject({ failure: { message: "No cluster leader" } });
+});
+
+test.each([
+  ["leader", true],
+  ["next", false],
+])("a failure says why the leader cannot be reached, unless it has changed (now: %s)", async (leader, isNamed) => {
+  const { clock, opening, elect, reached } = routeTo("leader");
+  opening.get("leader")?.(err("unavailable", "wrong gossip key"));
+  await settled();
+  await elect(leader);
+  await clock.pass(5000);
+  expect(JSON.stringify(await reached).includes("wrong gossip key")).toBe(isNamed);
 });
 
 test("relays to a former leader end after a moment", async () => {

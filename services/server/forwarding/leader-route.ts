@@ -78,15 +78,21 @@ export class LeaderRoute {
   async reach(kind: RelayKind, callerAddress: string, isWanted: () => boolean): Promise<Result<Destination>> {
     const { clock } = this.#ports;
     const endMs = clock.monotonicMs() + HOLD_MAX_MS;
+    let latest: { readonly leader: string | undefined; readonly message: string } | undefined;
     while (isWanted() && clock.monotonicMs() < endMs) {
+      const leader = this.#ports.otherLeader();
       const reached = await this.#attempt(kind, callerAddress, endMs - clock.monotonicMs());
       if (reached === undefined) continue;
       if (reached.ok || reached.failure.code === "too_many") return reached;
+      latest = { leader, message: reached.failure.message };
       await new Promise<void>((resolve) => void this.#atChange(RETRY_MS, resolve));
     }
     const leader = this.#ports.otherLeader();
+    const cause = latest && latest.leader === leader ? ` (${latest.message})` : "";
     const reason =
-      leader === undefined ? "this server reaches no majority of the servers" : `the leader ${leader} does not answer`;
+      leader === undefined
+        ? "this server reaches no majority of the servers"
+        : `the leader ${leader} does not answer${cause}`;
     return err("no_leader", noLeader.failure.message, {
       hint: `${reason}, so the request had no effect; see \`drover server members\`, or ask another server`,
     });
