@@ -7,8 +7,6 @@ import { MovableLink } from "./movable-link.ts";
 import { inProcessLink } from "./server-link.ts";
 import type { Machine, ServerPart } from "./server-part.ts";
 
-const INTRODUCE = "introduce-node";
-
 export interface InnerLink {
   readonly link: ServerLink;
   close(): void;
@@ -56,9 +54,7 @@ export function openInnerLink(
 
 /** Lets other servers vouch for their own clients, so that operators need not create introduction tokens for them. */
 export function answerIntroductions({ peers, identities }: ServerPart): void {
-  peers.answer(INTRODUCE, ({ nodePool, name }: Pick<Node, "nodePool" | "name">) =>
-    identities.introduce(nodePool, name, 0),
-  );
+  peers.answer("introduce-node", ({ nodePool, name }) => identities.introduce(nodePool, name, 0));
 }
 
 async function introductionOf(
@@ -68,5 +64,5 @@ async function introductionOf(
   if (consensus.store.nodes.get(id)?.nodePool === nodePool) return ok("");
   // A new region has no leader until enough servers have started.
   await consensus.current();
-  return peers.call<string>(membership.leaderAddress() ?? peers.address, INTRODUCE, { nodePool, name });
+  return peers.call(membership.leaderAddress() ?? peers.address, "introduce-node", { nodePool, name });
 }

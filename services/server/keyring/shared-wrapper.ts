@@ -10,11 +10,13 @@ const FETCH = "wrapping-key-fetch";
 const ANSWER_TIMEOUT_MS = 5000;
 const RETRY_MS = 2000;
 
+type KeyCall = typeof STORE | typeof FETCH;
+
 /** The other servers of the region. Only servers can call each other in this way. */
 export interface KeyPeers {
   others(): Configuration["members"];
-  call(address: string, service: string, request: string): Promise<Result<unknown>>;
-  answer(service: string, handle: (request: unknown) => Promise<Result<string>>): void;
+  call(address: string, service: KeyCall, request: string): Promise<Result<string>>;
+  answer(service: KeyCall, handle: (request: string) => Promise<Result<string>>): void;
 }
 
 /**
@@ -38,8 +40,8 @@ export class SharedWrapper implements KeyWrapper {
     this.#files = files;
     this.#peers = peers;
     this.#timers = timers;
-    peers.answer(STORE, (key) => files.importKey(String(key)));
-    peers.answer(FETCH, (id) => files.exportKey(String(id)));
+    peers.answer(STORE, (key) => files.importKey(key));
+    peers.answer(FETCH, (id) => files.exportKey(id));
   }
 
   isCurrent(wrapped: WrappedKey): boolean {
@@ -101,7 +103,7 @@ export class SharedWrapper implements KeyWrapper {
 
   async #fetchFrom(address: string, id: string): Promise<Result<unknown>> {
     const sent = await this.#peers.call(address, FETCH, id);
-    return sent.ok ? this.#files.importKey(String(sent.value)) : sent;
+    return sent.ok ? this.#files.importKey(sent.value) : sent;
   }
 
   /** Resolves with true as soon as `count` calls have succeeded, so that a paused server delays nothing. */

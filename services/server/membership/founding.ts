@@ -13,8 +13,8 @@ export class Founding {
   constructor(ports: MembershipPorts, reports: Reports) {
     this.#ports = ports;
     this.#reports = reports;
-    ports.peers.answer("pledge", (pledge: Pledge) => this.#promise(pledge));
-    ports.peers.answer("invite", ({ clusterId }: { clusterId: string }) => this.#acceptInvitation(clusterId));
+    ports.peers.answer("pledge", (pledge) => this.#promise(pledge));
+    ports.peers.answer("invite", ({ clusterId }) => this.#acceptInvitation(clusterId));
   }
 
   /** Writes the first entry of the log if this server is a founder and has not done so yet. */

@@ -39,9 +39,7 @@ export class Membership {
     this.autopilot = new AutopilotRunner(ports, this.#reports);
     this.keys = new RegionKeys(ports, this.#reports);
     ports.peers.answer("servers", () => ok(this.servers()));
-    ports.peers.answer("force-leave", ({ name, prunes }: { name: string; prunes: boolean }) =>
-      ok(ports.pool.forceLeave(name, prunes)),
-    );
+    ports.peers.answer("force-leave", ({ name, prunes }) => ok(ports.pool.forceLeave(name, prunes)));
   }
 
   get clusterId(): string {
@@ -139,9 +137,7 @@ export class Membership {
   /** The leader stops sending to a server that it removes, so this server has to ask. */
   async #isRemoved(): Promise<boolean> {
     const { peers, options } = this.#ports;
-    const answers = await Promise.all(
-      this.#reports.others.map(({ address }) => peers.call<Configuration["members"]>(address, "servers")),
-    );
+    const answers = await Promise.all(this.#reports.others.map(({ address }) => peers.call(address, "servers", {})));
     return answers.some((answer) => answer.ok && answer.value.every(({ id }) => id !== options.id));
   }
 

@@ -5,8 +5,6 @@ import type { Reports } from "./reports.ts";
 
 type KeyRequest = { readonly operation: "list" } | { readonly operation: GossipKeyChange; readonly key: string };
 
-const SERVICE = "gossip-keys";
-
 /**
  * Lists and changes the gossip keys of all servers. Requests and answers are encrypted with the primary key, because
  * the streams between servers are readable without TLS.
@@ -18,7 +16,7 @@ export class RegionKeys {
   constructor(ports: MembershipPorts, reports: Reports) {
     this.#ports = ports;
     this.#reports = reports;
-    ports.peers.answer(SERVICE, (sealed: string) => {
+    ports.peers.answer("gossip-keys", (sealed) => {
       const request = this.#open<KeyRequest>(sealed);
       const keys = request.ok ? this.#apply(request.value) : request;
       return keys.ok ? ok(this.#seal(keys.value)) : keys;
@@ -46,7 +44,7 @@ export class RegionKeys {
   async #onAllServers(request: KeyRequest): Promise<Result<string[][]>> {
     const sealed = this.#seal(request);
     const ask = async (address: string): Promise<Result<string[]>> => {
-      const answer = await this.#ports.peers.call<string>(address, SERVICE, sealed);
+      const answer = await this.#ports.peers.call(address, "gossip-keys", sealed);
       return answer.ok ? this.#open(answer.value) : answer;
     };
     const known = this.#ports.pool.keyRing.isEncrypting ? this.#reports.addresses() : [];

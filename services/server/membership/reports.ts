@@ -3,7 +3,7 @@ import { knownEntryTypes } from "#core/fsm";
 import { isReachable, type Member } from "#core/gossip";
 import type { ServerReport } from "#core/membership";
 import type { Configuration } from "#core/raft";
-import { joinAddress, REPORT_SERVICE } from "#server/peers";
+import { joinAddress } from "#server/peers";
 import type { MembershipPorts } from "./ports.ts";
 
 /** The largest number of servers that one server asks for their reports. */
@@ -19,7 +19,7 @@ export class Reports {
 
   constructor(ports: MembershipPorts) {
     this.#ports = ports;
-    ports.peers.answer(REPORT_SERVICE, () => ok(this.own));
+    ports.peers.answer("report", () => ok(this.own));
   }
 
   get clusterId(): string {
@@ -78,7 +78,7 @@ export class Reports {
     const { peers, logger } = this.#ports;
     const silent = new Set<string>();
     const ask = async (address: string): Promise<ServerReport[]> => {
-      const answer = await peers.call<ServerReport>(address, REPORT_SERVICE);
+      const answer = await peers.call(address, "report", {});
       if (answer.ok) return [answer.value];
       if (!this.#silent.has(address)) logger.log("warn", answer.failure.message);
       silent.add(address);

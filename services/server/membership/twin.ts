@@ -1,7 +1,7 @@
 import { err, ok, orThrow, type Result } from "#core/base";
 import type { ServerReport } from "#core/membership";
 import type { Configuration } from "#core/raft";
-import { type Peers, REPORT_SERVICE } from "#server/peers";
+import type { Peers } from "#server/peers";
 
 type Servers = Configuration["members"];
 type Own = Pick<ServerReport, "id" | "address" | "clusterId">;
@@ -12,10 +12,10 @@ type Own = Pick<ServerReport, "id" | "address" | "clusterId">;
  */
 export async function checkNoTwin(own: Own, servers: Servers, visitor: Peers): Promise<Result<void>> {
   const others = servers.filter(({ address }) => address !== own.address);
-  const asked = others.map(({ address }) => visitor.call<Servers>(address, "servers").then(orThrow));
+  const asked = others.map(({ address }) => visitor.call(address, "servers", {}).then(orThrow));
   const current = await Promise.any(asked).catch((): Servers => []);
   const elsewhere = current.find(({ id, address }) => id === own.id && address !== own.address);
-  const twin = elsewhere && (await visitor.call<ServerReport>(elsewhere.address, REPORT_SERVICE));
+  const twin = elsewhere && (await visitor.call(elsewhere.address, "report", {}));
   if (!twin?.ok || twin.value.id !== own.id || twin.value.clusterId !== own.clusterId) return ok(undefined);
   const { name, address } = twin.value;
   return err(

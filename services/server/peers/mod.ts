@@ -1,4 +1,5 @@
 /** Authenticated streams between the servers of a region, and the transport of Raft's messages over them. */
 export { joinAddress, splitAddress } from "./address.ts";
-export { Peers, REPORT_SERVICE } from "./peers.ts";
+export type { CallAnswer, CallHandler, CallName, CallRequest } from "./calls.ts";
+export { Peers } from "./peers.ts";
 export { RaftTransport } from "./raft-transport.ts";

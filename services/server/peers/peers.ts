@@ -2,6 +2,7 @@ import { connect, type Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { err, failureOf, ok, type Result, type Timers } from "#core/base";
 import type { ByteStream } from "#server/rpc";
+import type { CallAnswer, CallHandler, CallName, CallRequest } from "./calls.ts";
 import { Connections } from "./connections.ts";
 import { answerGreeting, greet, nextMessage, parseMessage, type PeerIdentity } from "./handshake.ts";
 
@@ -9,7 +10,7 @@ import { answerGreeting, greet, nextMessage, parseMessage, type PeerIdentity } f
 const PEER_TIMEOUT_MS = 3000;
 const ADDRESSES_MAX = 1024;
 /** Servers of different clusters may use only this service, so that they can explain why they stay apart. */
-export const REPORT_SERVICE = "report";
+const REPORT_SERVICE: CallName = "report";
 const OTHER_CLUSTER = "the two servers belong to different clusters";
 
 export interface PeersPorts {
@@ -61,10 +62,10 @@ export class Peers {
     return this.#open(address, service, service);
   }
 
-  /** Serves `call`. */
-  answer(service: string, answer: (request: never) => Result<unknown> | Promise<Result<unknown>>): void {
+  /** Registers the handler that answers when another server makes this call. */
+  answer<Name extends CallName>(service: Name, handle: CallHandler<Name>): void {
     const respond = async (stream: ByteStream): Promise<Result<unknown>> =>
-      answer(parseMessage(await this.#inTime(stream, nextMessage(stream))) as never);
+      handle(parseMessage(await this.#inTime(stream, nextMessage(stream))) as CallRequest<Name>);
     this.serve(service, (stream) => {
       void respond(stream)
         .catch((error: unknown) => err("internal", failureOf(error).message))
@@ -73,12 +74,16 @@ export class Peers {
   }
 
   /** Sends one small request as JSON, and returns the answer. */
-  async call<T>(address: string, service: string, request: unknown = {}): Promise<Result<T>> {
+  async call<Name extends CallName>(
+    address: string,
+    service: Name,
+    request: CallRequest<Name>,
+  ): Promise<CallAnswer<Name>> {
     const opened = await this.#open(address, service, "calls");
     if (!opened.ok) return opened;
     const stream = opened.value;
     stream.end(Buffer.from(JSON.stringify(request)));
-    const answer = parseMessage(await this.#inTime(stream, nextMessage(stream))) as Result<T> | undefined;
+    const answer = parseMessage(await this.#inTime(stream, nextMessage(stream))) as CallAnswer<Name> | undefined;
     stream.resume();
     return answer ?? unreachable(address, `it did not answer the request "${service}"`);
   }

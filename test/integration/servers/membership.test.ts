@@ -55,7 +55,7 @@ async function askAs(key: string | undefined, { rpcAddress }: RegionServer): Pro
   const identity = { id: "stranger", address: "127.0.0.1:9", region: "global" };
   const keys = key ? [Buffer.from(key, "base64")] : [];
   const peers = new Peers({ identity, acceptsPeers: true, keys: () => keys, timers: systemTimers });
-  const answer = await peers.call(rpcAddress, "report");
+  const answer = await peers.call(rpcAddress, "report", {});
   peers.close();
   return answer.ok ? "accepted" : answer.failure.message;
 }

@@ -1,7 +1,7 @@
 import type { Duplex } from "node:stream";
 import { err, ok, type Result } from "#core/base";
 import type { GossipPort } from "#server/membership";
-import { Peers } from "#server/peers";
+import { type CallAnswer, type CallHandler, type CallName, type CallRequest, Peers } from "#server/peers";
 import type { ByteStream } from "#server/rpc";
 import type { Agent } from "./host.ts";
 import type { Network, StreamEnd } from "./network.ts";
@@ -28,7 +28,7 @@ export class SimulatedPeers extends Peers {
   readonly #agent: Agent;
   readonly #identity: Identity;
   readonly #services = new Map<string, Parameters<Peers["serve"]>[1]>();
-  readonly #answers = new Map<string, Parameters<Peers["answer"]>[1]>();
+  readonly #answers = new Map<string, (request: never) => Result<unknown> | Promise<Result<unknown>>>();
   readonly #addresses = new Map<string, string>();
 
   constructor(network: Network, agent: Agent, identity: Identity) {
@@ -48,7 +48,7 @@ export class SimulatedPeers extends Peers {
     this.#services.set(service, accept);
   }
 
-  override answer(service: string, answer: Parameters<Peers["answer"]>[1]): void {
+  override answer<Name extends CallName>(service: Name, answer: CallHandler<Name>): void {
     this.#answers.set(service, answer);
   }
 
@@ -61,11 +61,15 @@ export class SimulatedPeers extends Peers {
     }).opened;
   }
 
-  override call<T>(address: string, service: string, request: unknown = {}): Promise<Result<T>> {
+  override call<Name extends CallName>(
+    address: string,
+    service: Name,
+    request: CallRequest<Name>,
+  ): Promise<CallAnswer<Name>> {
     return this.#network.ask(this.#agent, address, PEER_TIMEOUT_MS, (agent) => {
       const other = this.#meet(agent);
       return (other && other.#answers.get(service)?.(request as never)) ?? notListening;
-    }) as Promise<Result<T>>;
+    }) as Promise<CallAnswer<Name>>;
   }
 
   override close(): void {
