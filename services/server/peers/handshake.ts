@@ -19,6 +19,12 @@ interface Hello extends PeerIdentity {
   readonly nonce: string;
 }
 
+/** The first messages of a stream, exactly as they were sent. */
+interface Hellos {
+  readonly caller: Buffer;
+  readonly callee: Buffer;
+}
+
 /** The first key makes proofs, and every key verifies them. Without keys, no proof is required. */
 type Keys = readonly Uint8Array[];
 
@@ -38,10 +44,11 @@ export async function greet(
   if (!received || !hello) return noAnswer;
   // Without this check, an impostor at this address could pass the proof on to a real server.
   if (hello.address !== address) return err("denied", `it advertises the address ${hello.address}`);
-  stream.write(proof(keys[0], "caller", [sent, received]));
+  const hellos = { caller: sent, callee: received };
+  stream.write(proof(keys[0], "caller", hellos));
   const answer = await nextMessage(stream);
   if (!answer) return noAnswer;
-  return isProof(answer, keys, "callee", [sent, received]) ? ok(hello) : wrongKey;
+  return isProof(answer, keys, "callee", hellos) ? ok(hello) : wrongKey;
 }
 
 /** Runs the other side of the handshake. It proves its key only to a caller that has done so first. */
@@ -50,11 +57,11 @@ export async function answerGreeting(stream: Duplex, own: PeerIdentity, keys: Ke
   const hello = parseHello(received);
   if (!received || !hello) return err("bad_request", "the stream does not begin with the greeting of a server");
   if (hello.region !== own.region) return err("denied", "the two servers belong to different regions");
-  const sent = sendHello(stream, own, hello.service);
+  const hellos = { caller: received, callee: sendHello(stream, own, hello.service) };
   const answer = await nextMessage(stream);
   if (!answer) return noAnswer;
-  if (!isProof(answer, keys, "caller", [received, sent])) return wrongKey;
-  stream.write(proof(keys[0], "callee", [received, sent]));
+  if (!isProof(answer, keys, "caller", hellos)) return wrongKey;
+  stream.write(proof(keys[0], "callee", hellos));
   return ok(hello);
 }
 
@@ -71,14 +78,15 @@ function parseHello(bytes: Buffer | undefined): Hello | undefined {
   return fields.every((field) => typeof field === "string") ? hello : undefined;
 }
 
-function proof(key: Uint8Array | undefined, role: string, hellos: readonly Buffer[]): Buffer {
+function proof(key: Uint8Array | undefined, role: keyof Hellos, { caller, callee }: Hellos): Buffer {
   return createHmac("sha256", key ?? "none")
     .update(`drover peer ${role}`)
-    .update(Buffer.concat(hellos))
+    .update(caller)
+    .update(callee)
     .digest();
 }
 
-function isProof(bytes: Buffer, keys: Keys, role: string, hellos: readonly Buffer[]): boolean {
+function isProof(bytes: Buffer, keys: Keys, role: keyof Hellos, hellos: Hellos): boolean {
   const valid = keys.map((key) => proof(key, role, hellos));
   return keys.length === 0 || valid.some((each) => each.length === bytes.length && timingSafeEqual(each, bytes));
 }
