@@ -20,7 +20,7 @@ const [folder, own, ...addresses] = process.argv.slice(2) as [string, string, ..
 mkdirSync(folder);
 const plain = new RawLog(join(folder, "plain"), ENTRY_BYTES, OUTSTANDING_MAX);
 const identity = { id: own, address: own, region: "global" };
-const peers = new Peers({ identity, acceptsPeers: true, keys: () => [], timers });
+const peers = new Peers({ identity, clusterId: () => CLUSTER_ID, acceptsPeers: true, keys: () => [], timers });
 const transport: RaftTransport = new RaftTransport({
   peers,
   timers,

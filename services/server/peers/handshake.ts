@@ -9,12 +9,16 @@ export interface PeerIdentity {
   /** The advertised address of the RPC port. */
   readonly address: string;
   readonly region: string;
-  /** The id is empty until the server belongs to a cluster. Older versions do not send it. */
-  readonly clusterId?: string | undefined;
+}
+
+/** Contains what a server says about itself in a handshake. */
+export interface Introduction extends PeerIdentity {
+  /** The id is empty until the server belongs to a cluster. */
+  readonly clusterId: string;
 }
 
 /** The first message of each side. The proofs cover both, so they are useless for any other stream. */
-interface Hello extends PeerIdentity {
+interface Hello extends Introduction {
   readonly service: string;
   readonly nonce: string;
 }
@@ -34,7 +38,7 @@ const wrongKey = err("denied", "the two servers do not share a gossip key; check
 /** Runs the caller's side of the handshake with the server at `address`. */
 export async function greet(
   stream: Duplex,
-  own: PeerIdentity,
+  own: Introduction,
   { address, service }: Pick<Hello, "address" | "service">,
   keys: Keys,
 ): Promise<Result<Hello>> {
@@ -52,7 +56,7 @@ export async function greet(
 }
 
 /** Runs the other side of the handshake. It proves its key only to a caller that has done so first. */
-export async function answerGreeting(stream: Duplex, own: PeerIdentity, keys: Keys): Promise<Result<Hello>> {
+export async function answerGreeting(stream: Duplex, own: Introduction, keys: Keys): Promise<Result<Hello>> {
   const received = await nextMessage(stream);
   const hello = parseHello(received);
   if (!received || !hello) return err("bad_request", "the stream does not begin with the greeting of a server");
@@ -65,7 +69,7 @@ export async function answerGreeting(stream: Duplex, own: PeerIdentity, keys: Ke
   return ok(hello);
 }
 
-function sendHello(stream: Duplex, { id, address, region, clusterId }: PeerIdentity, service: string): Buffer {
+function sendHello(stream: Duplex, { id, address, region, clusterId }: Introduction, service: string): Buffer {
   const bytes = Buffer.from(JSON.stringify({ id, address, region, clusterId, service, nonce: randomUUID() }));
   stream.write(bytes);
   return bytes;

@@ -4,7 +4,7 @@ import { err, failureOf, ok, type Result, type Timers } from "#core/base";
 import type { ByteStream } from "#server/rpc";
 import type { CallAnswer, CallHandler, CallName, CallRequest } from "./calls.ts";
 import { Connections } from "./connections.ts";
-import { answerGreeting, greet, nextMessage, parseMessage, type PeerIdentity } from "./handshake.ts";
+import { answerGreeting, greet, type Introduction, nextMessage, parseMessage, type PeerIdentity } from "./handshake.ts";
 
 /** The time that another server has for a handshake, and for the answer to a call. */
 const PEER_TIMEOUT_MS = 3000;
@@ -15,7 +15,7 @@ const OTHER_CLUSTER = "the two servers belong to different clusters";
 
 export interface PeersPorts {
   readonly identity: PeerIdentity;
-  readonly clusterId?: () => string;
+  readonly clusterId: () => string;
   /** A server that is configured to be the only one neither accepts nor calls others. */
   readonly acceptsPeers: boolean;
   /** The gossip keys, the primary one first. */
@@ -94,7 +94,7 @@ export class Peers {
     stream.on("error", () => undefined);
     if (!this.#isOpen) return stream.refuse("it does not accept other servers");
     if (tls && !stream.hasServerCertificate) return stream.refuse("the caller's certificate is not that of a server");
-    const caller = await this.#inTime(stream, answerGreeting(stream, this.#identity, this.#keys));
+    const caller = await this.#inTime(stream, answerGreeting(stream, this.#introduction, this.#keys));
     if (!caller.ok) return stream.refuse(caller.failure.message);
     if (this.#isKeptApart(caller.value, caller.value.service)) return stream.refuse(OTHER_CLUSTER);
     this.#remember(caller.value);
@@ -108,12 +108,12 @@ export class Peers {
     this.#connections.close();
   }
 
-  get #identity(): PeerIdentity {
-    return { ...this.#ports.identity, clusterId: this.#ports.clusterId?.() };
+  get #introduction(): Introduction {
+    return { ...this.#ports.identity, clusterId: this.#ports.clusterId() };
   }
 
-  #isKeptApart({ clusterId }: PeerIdentity, service: string): boolean {
-    const own = this.#ports.clusterId?.();
+  #isKeptApart({ clusterId }: Introduction, service: string): boolean {
+    const own = this.#ports.clusterId();
     return service !== REPORT_SERVICE && Boolean(own) && Boolean(clusterId) && clusterId !== own;
   }
 
@@ -125,7 +125,7 @@ export class Peers {
     if (!this.#isOpen) return unreachable(address, "this server does not connect to others");
     try {
       const stream = this.#connections.openStream(address, lane).on("error", () => undefined);
-      const other = await this.#inTime(stream, greet(stream, this.#identity, { address, service }, this.#keys));
+      const other = await this.#inTime(stream, greet(stream, this.#introduction, { address, service }, this.#keys));
       if (other.ok && this.#isKeptApart(other.value, service)) stream.reason = OTHER_CLUSTER;
       else if (other.ok && !stream.destroyed) {
         this.#remember(other.value);
@@ -143,9 +143,9 @@ export class Peers {
     return reading.finally(() => timer.cancel());
   }
 
-  #remember({ id, address, clusterId }: PeerIdentity): void {
+  #remember({ id, address, clusterId }: Introduction): void {
     // A server outside the cluster has the id of a member if its data directory is a copy.
-    if (clusterId !== undefined && clusterId !== this.#ports.clusterId?.()) return;
+    if (clusterId !== this.#ports.clusterId()) return;
     if (this.#addresses.size >= ADDRESSES_MAX) this.#addresses.clear();
     this.#addresses.set(id, address);
   }

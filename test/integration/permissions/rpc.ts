@@ -39,6 +39,7 @@ export async function isAcceptedAsServer(port: number, keys: readonly string[], 
   const identity = { id: "visitor", address: "127.0.0.1:1", region };
   const peers = new Peers({
     identity,
+    clusterId: () => "",
     acceptsPeers: true,
     keys: () => keys.map((key) => Buffer.from(key)),
     timers: realTimers,

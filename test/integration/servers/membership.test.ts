@@ -54,7 +54,13 @@ async function follower(): Promise<RegionServer> {
 async function askAs(key: string | undefined, { rpcAddress }: RegionServer): Promise<string> {
   const identity = { id: "stranger", address: "127.0.0.1:9", region: "global" };
   const keys = key ? [Buffer.from(key, "base64")] : [];
-  const peers = new Peers({ identity, acceptsPeers: true, keys: () => keys, timers: systemTimers });
+  const peers = new Peers({
+    identity,
+    clusterId: () => "",
+    acceptsPeers: true,
+    keys: () => keys,
+    timers: systemTimers,
+  });
   const answer = await peers.call(rpcAddress, "report", {});
   peers.close();
   return answer.ok ? "accepted" : answer.failure.message;

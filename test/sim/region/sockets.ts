@@ -32,7 +32,7 @@ export class SimulatedPeers extends Peers {
   readonly #addresses = new Map<string, string>();
 
   constructor(network: Network, agent: Agent, identity: Identity) {
-    super({ identity, acceptsPeers: true, keys: () => [], timers: agent });
+    super({ identity, clusterId: () => "", acceptsPeers: true, keys: () => [], timers: agent });
     this.#network = network;
     this.#agent = agent;
     this.#identity = identity;
