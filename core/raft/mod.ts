@@ -47,6 +47,7 @@ export type {
   ApplyEffect,
   HardState,
   LoadChunkEffect,
+  RejectReason,
   RequestOutcome,
   PersistEffect,
   RaftEffect,
