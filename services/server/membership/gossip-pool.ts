@@ -1,4 +1,14 @@
-import { type Clock, err, type Logger, ok, type Random, type Result, type TimerHandle, type Timers } from "#core/base";
+import {
+  type Clock,
+  err,
+  type Logger,
+  ok,
+  type Random,
+  type Result,
+  type TimerHandle,
+  type Timers,
+  unreachable,
+} from "#core/base";
 import { Gossip, type GossipEffect, type GossipEvent, type GossipOptions, lanProfile, type Member } from "#core/gossip";
 import { gossipCipher } from "./gossip-cipher.ts";
 import { GossipSockets } from "./gossip-sockets.ts";
@@ -14,7 +24,9 @@ interface PoolPorts {
   readonly logger: Logger;
 }
 
-const newsTexts = new Map([
+type MemberEffect = Extract<GossipEffect, { type: "member" }>;
+
+const newsTexts = new Map<MemberEffect["news"], string>([
   ["join", "a server has joined"],
   ["leave", "a server has left"],
   ["fail", "a server has stopped answering"],
@@ -115,11 +127,30 @@ export class GossipPool {
   }
 
   #carryOut(effect: GossipEffect): void {
-    if (effect.type === "send") this.#sockets.send(effect.to, effect.bytes);
-    else if (effect.type === "stream") void this.#exchange(effect);
-    else if (effect.type === "timer") this.#arm(effect.atMs);
-    else if (effect.type === "member") this.#announce(effect.news, effect.member);
-    else if (effect.type === "conflict") this.#warnConflict(effect);
+    switch (effect.type) {
+      case "send":
+        return this.#sockets.send(effect.to, effect.bytes);
+      case "stream":
+        return void this.#exchange(effect);
+      case "timer":
+        return this.#arm(effect.atMs);
+      case "member":
+        return this.#announce(effect);
+      case "conflict":
+        return this.#warnConflict(effect);
+      // The caller of the step reads these two from its result.
+      case "stream-reply":
+      case "joined":
+        return;
+      // Servers send no events or queries, and one that leaves waits for the leader instead of gossip.
+      case "user-event":
+      case "query":
+      case "query-response":
+      case "left":
+        return;
+      default:
+        return unreachable(effect, "gossip effect");
+    }
   }
 
   #arm(atMs: number): void {
@@ -128,7 +159,7 @@ export class GossipPool {
     this.#timer = timers.after(Math.max(0, atMs - clock.monotonicMs()), () => this.#step({ type: "timer" }));
   }
 
-  #announce(news: string, member: Member): void {
+  #announce({ news, member }: MemberEffect): void {
     const text = newsTexts.get(news);
     if (text) this.#ports.logger.log("info", text, { server: member.name, address: member.address });
     for (const listener of this.#listeners) listener(member);
