@@ -2,7 +2,10 @@ import type { AutopilotConfiguration } from "#core/model";
 import type { MembershipChange } from "#core/raft";
 import type { ServerReport } from "./report.ts";
 
-/** Two voters survive no more failures than two living voters of three, and the third may still come back. */
+/**
+ * A failed voter is removed only if this many remain. With two voters, the region would still need both for a quorum,
+ * and the failed one could no longer help by coming back.
+ */
 const VOTERS_KEPT = 3;
 /** A server is never removed against its will if it has answered the leader within this time. */
 const SILENCE_MS = 2000;

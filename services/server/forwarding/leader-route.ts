@@ -32,7 +32,7 @@ type Destination = Duplex | "here";
 export class LeaderRoute {
   readonly batches: RelayBatches;
   readonly #ports: LeaderRoutePorts;
-  /** A change of leader concerns the streams of all nodes. */
+  /** A change of leader ends the streams of all nodes. That work is spread out so that it does not block the server. */
   readonly #turns: Turns;
   readonly #waiting = new Set<() => void>();
   readonly #termListeners = new Set<() => void>();

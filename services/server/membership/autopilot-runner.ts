@@ -1,4 +1,5 @@
 import { noLeader, ok, type Result } from "#core/base";
+import type { Command } from "#core/fsm";
 import { isReachable } from "#core/gossip";
 import {
   Autopilot,
@@ -15,6 +16,8 @@ import type { Reports } from "./reports.ts";
 
 /** The largest number of empty entries that one round writes for a server with a damaged log. */
 const REPAIR_ENTRIES_MAX = 4096;
+/** An update of no evaluations makes the log longer and changes nothing else. */
+const EMPTY_ENTRY: Command = { name: "evaluationUpdate", payload: { evaluations: [] } };
 
 /** Observes the servers while this one leads, and carries out the decisions of autopilot. */
 export class AutopilotRunner {
@@ -91,8 +94,7 @@ export class AutopilotRunner {
     const mustReach = Math.max(...servers.map(({ report }) => report?.mustReach ?? 0));
     if (mustReach === 0) return;
     const count = Math.min(REPAIR_ENTRIES_MAX, Math.max(1, mustReach - consensus.status().lastIndex));
-    for (let written = 0; written < count; written++)
-      void consensus.propose({ name: "evaluationUpdate", payload: { evaluations: [] } });
+    for (let written = 0; written < count; written++) void consensus.propose(EMPTY_ENTRY);
   }
 
   #newcomers(): ServerReport[] {
