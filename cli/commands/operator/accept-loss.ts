@@ -5,7 +5,7 @@ import { logPlace } from "./log-place.ts";
 
 export const command: Command = {
   path: ["operator", "raft", "accept-loss"],
-  summary: "Continues without entries that a damaged log has lost",
+  summary: "Continue without entries that a damaged log has lost",
   usage: "-after <index> <data directory>",
   help: `Starts the only server of a region again after its log was damaged. The server refuses to start in this case, and names the entries
 that it had confirmed and can no longer read.
