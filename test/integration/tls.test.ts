@@ -3,11 +3,14 @@ import { once } from "node:events";
 import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { connect as connectHttp2, createSecureServer } from "node:http2";
 import { get } from "node:https";
+import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import type { TLSSocket } from "node:tls";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { orThrow } from "#core/base";
 import { methods } from "#core/rpc";
+import { splitAddress } from "#server/peers";
 import { type AgentOptions, AgentTls } from "#cli/agent";
 import { systemClock } from "#cli/platform";
 import { AgentProcess, drover, freePorts, type RegionServer, ServerRegion, until } from "#test/support";
@@ -52,6 +55,28 @@ function callAsPeer(scheme: string, options: object): Promise<string> {
   }).finally(() => session.destroy());
 }
 
+/** Returns the settings of an agent that uses the certificate `name`. */
+function optionsWith(name: string): AgentOptions {
+  const tls = {
+    rpc: true,
+    ca_file: path("drover-agent-ca.pem"),
+    cert_file: path(`${name}.pem`),
+    key_file: path(`${name}-key.pem`),
+  };
+  return { settings: { tls }, region: "global" } as AgentOptions;
+}
+
+/** Creates a certificate whose only role in the region is the compatible name of `role`. */
+async function createCompatible(role: string, otherRegion: string): Promise<{ cert: Buffer; key: Buffer }> {
+  await run(`tls cert create -${role} -region ${otherRegion} -additional-dnsname ${role}.global.nomad`);
+  const name = `${otherRegion}-${role}-drover`;
+  return { cert: readFileSync(path(`${name}.pem`)), key: readFileSync(path(`${name}-key.pem`)) };
+}
+
+function fingerprintOf(name: string): string {
+  return new X509Certificate(readFileSync(path(`${name}.pem`))).fingerprint;
+}
+
 beforeAll(async () => {
   await run("tls ca create");
   await Promise.all(["server", "client", "cli"].map((role) => run(`tls cert create -${role}`)));
@@ -92,6 +117,33 @@ test("RPC accepts only agents, and only servers as peers", async () => {
   expect(await callAsPeer("https", files("server"))).toContain("greeting");
 });
 
+test("RPC accepts the compatible names of servers and clients", async () => {
+  const [server, node] = await Promise.all([createCompatible("server", "old"), createCompatible("client", "old")]);
+  const { ca } = files("cli");
+  expect(await callAsPeer("https", { ca, ...server })).toContain("greeting");
+  expect(await callAsPeer("https", { ca, ...node })).toContain("not that of a server");
+});
+
+test("after a reload, an agent presents its new certificate when it connects to a server", async () => {
+  await Promise.all([createCompatible("client", "first"), createCompatible("client", "second")]);
+  const server = createSecureServer({ ...files("server"), requestCert: true }).listen(0, "127.0.0.1");
+  onTestFinished(() => void server.close());
+  await once(server, "listening");
+  const tls = orThrow(AgentTls.open(optionsWith("first-client-drover"), systemClock)) as AgentTls;
+  const presented = async (): Promise<string> => {
+    const socket = tls.connect("127.0.0.1", (server.address() as AddressInfo).port);
+    const [accepted] = (await once(server, "secureConnection")) as [TLSSocket];
+    const { fingerprint } = accepted.getPeerCertificate();
+    socket.destroy();
+    return fingerprint;
+  };
+  expect(await presented()).toBe(fingerprintOf("first-client-drover"));
+  for (const end of [".pem", "-key.pem"])
+    copyFileSync(path(`second-client-drover${end}`), path(`first-client-drover${end}`));
+  orThrow(tls.reload());
+  expect(await presented()).toBe(fingerprintOf("second-client-drover"));
+});
+
 test.concurrent.each([
   [USER, "ready"],
   ["-no-color", "-ca-cert"],
@@ -102,15 +154,8 @@ test.concurrent.each([
 });
 
 test("an agent warns before and after its certificate expires", () => {
-  const tls = {
-    rpc: true,
-    ca_file: path("drover-agent-ca.pem"),
-    cert_file: path("global-client-drover.pem"),
-    key_file: path("global-client-drover-key.pem"),
-  };
   let nowMs = Date.now();
-  const options = { settings: { tls }, region: "global" } as AgentOptions;
-  const opened = orThrow(AgentTls.open(options, { ...systemClock, nowMs: () => nowMs }));
+  const opened = orThrow(AgentTls.open(optionsWith("global-client-drover"), { ...systemClock, nowMs: () => nowMs }));
   const warnings: string[] = [];
   for (const days of [-31, -29, 1]) {
     nowMs = Date.parse(new X509Certificate(files("client").cert).validTo) + days * 86_400_000;
@@ -121,7 +166,7 @@ test("an agent warns before and after its certificate expires", () => {
 
 test("SIGHUP keeps open requests, and loads only usable certificates", async () => {
   const waiting = ask(leader, "/v1/jobs?index=99999&wait=2s");
-  await run("tls cert create -server -region new -additional-dnsname server.global.nomad");
+  await createCompatible("server", "new");
   copyFileSync(path("new-server-drover.pem"), path("global-server-drover.pem"));
   leader.agent.signal("SIGHUP");
   await until("the refusal", () => leader.agent.output.includes("is not its key"));
@@ -131,6 +176,15 @@ test("SIGHUP keeps open requests, and loads only usable certificates", async () 
   await until("the reload", () => leader.agent.output.includes("reloaded"));
   expect(await ask(leader, "/v1/jobs", { servername: "server.global.nomad" })).toContain("[]");
   expect(await waiting).toContain("[]");
+});
+
+test("after SIGHUP, a new RPC connection gets the new certificate, and the caller accepts its compatible name", async () => {
+  const tls = orThrow(AgentTls.open(optionsWith("global-client-drover"), systemClock)) as AgentTls;
+  const { host, port } = splitAddress(leader.rpcAddress);
+  const socket = tls.connect(host, port) as TLSSocket;
+  onTestFinished(() => void socket.destroy());
+  await once(socket, "secureConnect");
+  expect(socket.getPeerCertificate().fingerprint).toBe(fingerprintOf("new-server-drover"));
 });
 
 test("a client refuses another client that poses as a server", async () => {
