@@ -78,7 +78,7 @@ function sendHello(stream: Duplex, { id, address, region, clusterId }: Introduct
 function parseHello(bytes: Buffer | undefined): Hello | undefined {
   if (!bytes || bytes.length > HELLO_BYTES_MAX) return undefined;
   const hello = parseMessage(bytes) as Hello | undefined;
-  const fields = [hello?.id, hello?.address, hello?.region, hello?.service, hello?.nonce];
+  const fields = [hello?.id, hello?.address, hello?.region, hello?.clusterId, hello?.service, hello?.nonce];
   return fields.every((field) => typeof field === "string") ? hello : undefined;
 }
 

@@ -114,7 +114,7 @@ export class Peers {
 
   #isKeptApart({ clusterId }: Introduction, service: string): boolean {
     const own = this.#ports.clusterId();
-    return service !== REPORT_SERVICE && Boolean(own) && Boolean(clusterId) && clusterId !== own;
+    return service !== REPORT_SERVICE && own !== "" && clusterId !== "" && clusterId !== own;
   }
 
   get #keys(): readonly Uint8Array[] {
