@@ -103,6 +103,7 @@ class Client {
     this.#abort.abort();
     this.#presence.stop();
     this.#reporter.stop();
+    for (const runner of this.#runners.values()) runner.detach();
     this.#link.close();
   }
 

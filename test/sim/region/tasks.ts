@@ -87,6 +87,11 @@ export class Runner {
     if (!this.machine.isDone) this.#carryOut(this.machine.stop(false, this.#agent.nowMs()));
   }
 
+  /** Lets go of the task when the agent shuts down, as the real runner does. */
+  detach(): void {
+    this.#timers.stop();
+  }
+
   get #job(): Job {
     return this.#kept.allocation.job as Job;
   }
