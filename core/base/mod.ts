@@ -3,6 +3,7 @@
  * random numbers, logger), and a few containers. It imports no other module.
  */
 export { assert, unreachable } from "./assert.ts";
+export { backoffMs } from "./backoff.ts";
 export { fromBase64, toBase64 } from "./base64.ts";
 export { utf8Decode, utf8Encode, compareBytes, concatBytes, toHex, fromHex } from "./bytes.ts";
 export { FixedWidthReader, FixedWidthWriter } from "./byte-fields.ts";

@@ -1,4 +1,4 @@
-import { assert, type Failure, failureOf, ok, type Result, type Secret, uuidFrom } from "#core/base";
+import { assert, backoffMs, type Failure, failureOf, ok, type Result, type Secret, uuidFrom } from "#core/base";
 import { consulIdentityName } from "#core/keyring";
 import { sleep } from "#client/waiting";
 import type { ClusterSettings, ConsulApi, ConsulNode, ConsulPorts, IssuedToken } from "./contract.ts";
@@ -140,7 +140,7 @@ export class Logins {
 
   #finished(session: Session, failure: Failure | undefined): void {
     const { clock, random } = this.#ports;
-    const delayMs = Math.min(RETRY_FIRST_MS * 2 ** session.failures, RETRY_MS_MAX) * (1 - random.fraction() / 2);
+    const delayMs = backoffMs({ firstMs: RETRY_FIRST_MS, longestMs: RETRY_MS_MAX }, session.failures, random);
     session.failure = failure;
     session.failures = failure ? session.failures + 1 : 0;
     session.retryAtMs = failure ? clock.monotonicMs() + delayMs : 0;

@@ -1,4 +1,5 @@
 import {
+  backoffMs,
   err,
   type Failure,
   failureOf,
@@ -117,7 +118,7 @@ class Query {
     if (this.listeners.size === 0) return;
     this.problem = read.ok ? undefined : read.failure;
     this.#failures = read.ok ? 0 : this.#failures + 1;
-    const pauseMs = Math.min(usualMs * 2 ** this.#failures, PAUSE_MS_MAX) * (1 - random.fraction() / 2);
+    const pauseMs = backoffMs({ firstMs: usualMs, longestMs: PAUSE_MS_MAX }, this.#failures, random);
     this.#timer = timers.after(Math.ceil(pauseMs), () => void this.#ask());
     if (read.ok) return this.#deliver(read.value);
     if (read.failure.code === "denied") this.#deny(read.failure.message);
