@@ -1,3 +1,4 @@
+import { outagePolicies } from "#core/leases";
 import {
   type Job,
   type LogConfig,
@@ -166,12 +167,13 @@ function taskConstraintFaults(task: Task): Problems {
 function vaultFaults({ vault }: Task): Problems {
   if (vault === null) return [];
   const { changeMode, changeSignal, onOutage, namespace } = vault;
+  const policies = outagePolicies.map(quoted).join(" or ");
   return failed(
     "Vault",
     firstOf(
       [changeMode === "signal" && changeSignal === "", `Signal must be specified when using change mode "signal"`],
       [!["signal", "noop", "restart"].includes(changeMode), `Unknown change mode ${quoted(changeMode)}`],
-      [!["", "keep", "stop"].includes(onOutage), `on_outage must be "keep" or "stop", not ${quoted(onOutage)}`],
+      [!["", ...outagePolicies].includes(onOutage), `on_outage must be ${policies}, not ${quoted(onOutage)}`],
       [/[^!-~]/.test(namespace), `namespace ${quoted(namespace)} may contain only ASCII characters and no spaces`],
     ),
   );

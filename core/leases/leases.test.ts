@@ -30,12 +30,10 @@ test("a database that is down does not end a lease", () => {
 });
 
 test("on_outage applies when the first lease ends", () => {
-  expect([outageVerdict("stop", 10, 9), outageVerdict("stop", 10, 10), outageVerdict("", 10, 10)]).toEqual([
-    "wait",
-    "stop",
-    "keep",
-  ]);
-  expect(leaseCountdown(90_000, 500)).toBe("its first lease ends in 1m30s");
+  expect(outageVerdict("stop", { leaseEndMs: 10, nowMs: 9 })).toBe("wait");
+  expect(outageVerdict("stop", { leaseEndMs: 10, nowMs: 10 })).toBe("stop");
+  expect(outageVerdict("", { leaseEndMs: 10, nowMs: 10 })).toBe("keep");
+  expect(leaseCountdown({ leaseEndMs: 90_000, nowMs: 500 })).toBe("its first lease ends in 1m30s");
 });
 
 test.each([

@@ -6,13 +6,28 @@ import { formatDuration } from "#core/values";
  */
 export const LEASE_END_DETAIL = "vault_lease_end";
 
-/** No task stops while its secrets are valid, because an election in Vault would otherwise stop all such tasks at once. */
-export function outageVerdict(onOutage: string, leaseEndMs: number, nowMs: number): "wait" | "keep" | "stop" {
-  if (nowMs < leaseEndMs) return "wait";
-  return onOutage === "stop" ? "stop" : "keep";
+/** The values of `on_outage`. */
+export const outagePolicies = ["keep", "stop"] as const;
+
+interface Countdown {
+  readonly leaseEndMs: number;
+  readonly nowMs: number;
 }
 
-export function leaseCountdown(leaseEndMs: number, nowMs: number): string {
+/** No task stops while its secrets are valid, because an election in Vault would otherwise stop all such tasks at once. */
+export function outageVerdict(onOutage: string, { leaseEndMs, nowMs }: Countdown): "wait" | "keep" | "stop" {
+  if (nowMs < leaseEndMs) return "wait";
+  // The text is empty if the job names no policy.
+  const policy = outagePolicies.find((known) => known === onOutage) ?? "keep";
+  switch (policy) {
+    case "keep":
+      return "keep";
+    case "stop":
+      return "stop";
+  }
+}
+
+export function leaseCountdown({ leaseEndMs, nowMs }: Countdown): string {
   if (leaseEndMs === Infinity) return "its secrets do not expire";
   const distance = formatDuration(Math.ceil(Math.abs(leaseEndMs - nowMs) / 1000) * 1e9);
   return nowMs < leaseEndMs ? `its first lease ends in ${distance}` : `its first lease ended ${distance} ago`;

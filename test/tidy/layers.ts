@@ -26,7 +26,7 @@ export const coreLayers: Readonly<Record<string, readonly string[]>> = {
   "sign-in": [...nouns, "store", "filter", "tokens"],
   fsm: [...nounsOnWire, "store", "diff", "keyring", "sign-in", "tokens", "variables"],
   hcl: ["base", "values"],
-  jobspec: [...nounsOnWire, "hcl"],
+  jobspec: [...nounsOnWire, "hcl", "leases"],
   audit: ["base"],
   admission: nouns,
   "admission-rules": [...nounsOnWire, "admission", "diff", "drivers", "hcl"],

@@ -126,7 +126,8 @@ function vaultCountdown(alloc: Allocation, task: string, nowMs: number): string[
   const state = alloc.taskStates?.[task];
   const leaseEnd = state?.events?.flatMap(({ details }) => details?.[LEASE_END_DETAIL] ?? []).at(-1);
   if (!leaseEnd || state?.state === "dead") return [];
-  return [`Task ${JSON.stringify(task)} runs without Vault, and ${leaseCountdown(Number(leaseEnd), nowMs)}.`];
+  const countdown = leaseCountdown({ leaseEndMs: Number(leaseEnd), nowMs });
+  return [`Task ${JSON.stringify(task)} runs without Vault, and ${countdown}.`];
 }
 
 function basics(alloc: Allocation, followUp: Evaluation | undefined, verbose: boolean, nowMs: number): string {

@@ -79,11 +79,12 @@ export class TaskSession implements TaskSecrets {
   /** Acts on `on_outage`, and returns the time until the next decision. */
   #applyPolicy(outage: string): number {
     const { task, cluster, manager } = this.#scope;
-    const [endMs, nowMs] = [manager.firstEndMs(task.name), cluster.ports.clock.nowMs()];
-    const verdict = outageVerdict(task.block.onOutage, endMs, nowMs);
-    const countdown = leaseCountdown(endMs, nowMs);
+    const [leaseEndMs, nowMs] = [manager.firstEndMs(task.name), cluster.ports.clock.nowMs()];
+    const verdict = outageVerdict(task.block.onOutage, { leaseEndMs, nowMs });
+    const countdown = leaseCountdown({ leaseEndMs, nowMs });
     if (verdict === "stop") task.stop(`${outage}. The task stops because on_outage is "stop" and ${countdown}`);
-    else task.tell(`${outage}. The task keeps its secrets, and ${countdown}`, { [LEASE_END_DETAIL]: String(endMs) });
-    return verdict === "wait" ? endMs - nowMs + TIMER_MARGIN_MS : Infinity;
+    else
+      task.tell(`${outage}. The task keeps its secrets, and ${countdown}`, { [LEASE_END_DETAIL]: String(leaseEndMs) });
+    return verdict === "wait" ? leaseEndMs - nowMs + TIMER_MARGIN_MS : Infinity;
   }
 }

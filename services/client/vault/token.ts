@@ -95,7 +95,8 @@ export class TaskToken {
     const { task, cluster, signal } = this.#scope;
     // A refused start and an outage have events of their own.
     if (signal.aborted || (this.#grant ? cluster.outage !== undefined : REFUSALS.has(code))) return;
-    if (outageVerdict(task.block.onOutage, this.#grant?.endMs ?? Infinity, cluster.ports.clock.nowMs()) === "stop")
+    const countdown = { leaseEndMs: this.#grant?.endMs ?? Infinity, nowMs: cluster.ports.clock.nowMs() };
+    if (outageVerdict(task.block.onOutage, countdown) === "stop")
       task.stop(`the token has expired, and on_outage is "stop": ${message}`);
     else if (code !== this.#failure?.code) task.tell(`waiting for a token: ${message}`);
   }
