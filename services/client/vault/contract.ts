@@ -73,7 +73,11 @@ export interface VaultTask {
   readonly name: string;
   readonly block: Vault;
   signIdentity(signal: AbortSignal): Promise<Result<string>>;
-  tell(message: string, details?: Readonly<Record<string, string>>): void;
+  tell(message: string): void;
+  /** Adds an event from which `alloc status` counts down to the end of the task's first lease. */
+  tellOfOutage(message: string, leaseEndMs: number): void;
+  /** Adds the event that ends this countdown. */
+  tellOfRecovery(): void;
   /** Whether the events of the task show an outage that has not ended. An earlier agent may have added them. */
   knowsOfOutage(): boolean;
   tokenChanged(): void;

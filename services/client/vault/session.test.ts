@@ -35,6 +35,8 @@ async function openSession(hasClientCertificate: boolean) {
     signIdentity: async () => ok("identity"),
     knowsOfOutage: () => false,
     tell: ignore,
+    tellOfOutage: ignore,
+    tellOfRecovery: ignore,
     tokenChanged: ignore,
     stop: ignore,
   })!;

@@ -1,5 +1,5 @@
 import { failureOf } from "#core/base";
-import { LEASE_END_DETAIL, leaseCountdown, outageVerdict, type SecretRequest } from "#core/leases";
+import { leaseCountdown, outageVerdict, type SecretRequest } from "#core/leases";
 import { Alarm } from "./alarm.ts";
 import type { VaultCluster } from "./cluster.ts";
 import type { SecretObserver, SecretWatch, TaskSecrets, VaultTask } from "./contract.ts";
@@ -69,8 +69,7 @@ export class TaskSession implements TaskSecrets {
     await (task.knowsOfOutage() ? cluster.check() : Promise.resolve());
     while (!this.#alarm.isStopped()) {
       const { outage } = cluster;
-      if (outage === undefined && task.knowsOfOutage())
-        task.tell("the cluster is available again", { [LEASE_END_DETAIL]: "" });
+      if (outage === undefined && task.knowsOfOutage()) task.tellOfRecovery();
       const delayMs = outage !== undefined && this.token.grant ? this.#applyPolicy(outage) : Infinity;
       await this.#alarm.sleep(delayMs, cluster.listeners);
     }
@@ -83,8 +82,7 @@ export class TaskSession implements TaskSecrets {
     const verdict = outageVerdict(task.block.onOutage, { leaseEndMs, nowMs });
     const countdown = leaseCountdown({ leaseEndMs, nowMs });
     if (verdict === "stop") task.stop(`${outage}. The task stops because on_outage is "stop" and ${countdown}`);
-    else
-      task.tell(`${outage}. The task keeps its secrets, and ${countdown}`, { [LEASE_END_DETAIL]: String(leaseEndMs) });
+    else task.tellOfOutage(`${outage}. The task keeps its secrets, and ${countdown}`, leaseEndMs);
     return verdict === "wait" ? leaseEndMs - nowMs + TIMER_MARGIN_MS : Infinity;
   }
 }

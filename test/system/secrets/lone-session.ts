@@ -33,6 +33,8 @@ export async function drawDespite(
     block: empty(Vault, { role: "database" }),
     signIdentity: async () => (faults.signatures-- > 0 ? ok(jwt) : err("no_leader", "the servers are away")),
     tell: () => undefined,
+    tellOfOutage: () => undefined,
+    tellOfRecovery: () => undefined,
     knowsOfOutage: () => false,
     tokenChanged: () => undefined,
     stop: (reason) => assert(false, reason),

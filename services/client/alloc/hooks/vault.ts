@@ -86,12 +86,19 @@ class TaskWithVault implements VaultTask {
     return environment.signIdentity({ allocId: allocation.id, task: this.name, name }, signal);
   }
 
-  tell(message: string, details: Readonly<Record<string, string>> = {}): void {
-    const leaseEnd = details[LEASE_END_DETAIL];
-    // The flag covers the events on both sides, so that a crash cannot leave a countdown that never ends.
-    if (leaseEnd) this.#remember({ knowsOfOutage: true });
-    this.#context.emit({ ...events.hookMessage(`Vault: ${message}`), details });
-    if (leaseEnd === "") this.#remember({ knowsOfOutage: false });
+  tell(message: string): void {
+    this.#emit(message, {});
+  }
+
+  /** The flag is set before this event and cleared after the closing one, so that a crash cannot leave an endless countdown. */
+  tellOfOutage(message: string, leaseEndMs: number): void {
+    this.#remember({ knowsOfOutage: true });
+    this.#emit(message, { [LEASE_END_DETAIL]: String(leaseEndMs) });
+  }
+
+  tellOfRecovery(): void {
+    this.#emit("the cluster is available again", { [LEASE_END_DETAIL]: "" });
+    this.#remember({ knowsOfOutage: false });
   }
 
   knowsOfOutage(): boolean {
@@ -129,6 +136,10 @@ class TaskWithVault implements VaultTask {
   #writeFile(token: Secret): Result<unknown> {
     if (this.block.disableFile) return ok(undefined);
     return writeToken(this.#context, join(this.#context.taskPlaces.secrets, "vault_token"), token.reveal("task"));
+  }
+
+  #emit(message: string, details: Readonly<Record<string, string>>): void {
+    this.#context.emit({ ...events.hookMessage(`Vault: ${message}`), details });
   }
 
   #remember(changes: VaultState): void {
