@@ -8,7 +8,10 @@ import type { Grant } from "./grant.ts";
 import type { LastAnswers } from "./last-answers.ts";
 import type { Reading, SecretReader } from "./reader.ts";
 
-const ABSENT = "absent";
+/** The last thing that the observer has been told. */
+type Told =
+  | { readonly kind: "nothing" | "absence" | "refusal" }
+  | { readonly kind: "secret"; readonly content: string };
 
 export interface FollowerParts {
   readonly cluster: VaultCluster;
@@ -27,7 +30,7 @@ export class SecretFollower implements SecretWatch {
   readonly #alarm: Alarm;
   readonly #refreshes: (() => void)[] = [];
   #grant: Grant | undefined;
-  #content: string | undefined;
+  #told: Told = { kind: "nothing" };
   #next: SecretStatus["next"];
   #problem: string | undefined;
   #failures = 0;
@@ -90,14 +93,20 @@ export class SecretFollower implements SecretWatch {
     const kept = this.#parts.answers.set(this.#key, body, content.length);
     if (!kept.ok) return kept;
     this.#grant = grant;
-    this.#announce(content, body);
+    this.#tellSecret(content, body);
     return ok(reading);
   }
 
-  #announce(content: string, body: VaultBody | undefined): void {
-    if (content === this.#content) return;
-    this.#content = content;
+  #tellSecret(content: string, body: VaultBody): void {
+    if (this.#told.kind === "secret" && this.#told.content === content) return;
+    this.#told = { kind: "secret", content };
     this.#observer.changed(body);
+  }
+
+  #tellAbsence(): void {
+    if (this.#told.kind === "absence") return;
+    this.#told = { kind: "absence" };
+    this.#observer.changed(undefined);
   }
 
   #report(failure: Failure): void {
@@ -105,15 +114,15 @@ export class SecretFollower implements SecretWatch {
     this.#parts.refused.add(this);
     this.#parts.answers.delete(this.#key);
     const isRead = this.#request.kind === "read" || this.#request.kind === "list";
-    if (failure.code === "not_found" && isRead) return this.#announce(ABSENT, undefined);
+    if (failure.code === "not_found" && isRead) return this.#tellAbsence();
     // The observer must hear of the next success, even if the secret is the same as before.
-    this.#content = "";
+    this.#told = { kind: "refusal" };
     this.#observer.failed(failure);
   }
 
   #deliverLastGood(): void {
     const { cluster, reader, answers } = this.#parts;
-    if (this.#content !== undefined || cluster.outage === undefined) return;
+    if (this.#told.kind !== "nothing" || cluster.outage === undefined) return;
     const body = answers.get(this.#key);
     const last = reader.held(this.#key) ?? (body && { body });
     if (last) this.#deliver(last);
