@@ -21,6 +21,8 @@ interface Session {
   isDoubted: boolean;
   /** Whether the login was skipped because Consul had no ACLs. */
   isSkipped?: boolean;
+  /** Whether the token is about to be deleted, so that no other workload may use it. */
+  isLoggingOut?: boolean;
 }
 
 interface LoginPorts extends ConsulPorts {
@@ -36,7 +38,8 @@ export class Logins {
   readonly #ports: LoginPorts;
   readonly #sessions = new Map<string, Session>();
   readonly #listeners = new Set<() => void>();
-  readonly #lenders = new Map<string, Login>();
+  /** For each set of permissions, the login whose token the watches of all such workloads use. */
+  readonly #sharedByRights = new Map<string, Login>();
   readonly #queued = new Map<Session, () => Promise<Result<unknown>>>();
   readonly #busy = new Map<Session, Promise<void>>();
   readonly #closed = new AbortController();
@@ -71,10 +74,10 @@ export class Logins {
    * chosen, because a rollout stops it last.
    */
   sharedToken(own: Login): Secret | undefined {
-    const isEqual = ({ login }: Session): boolean => login?.rights === own.rights;
-    const lender = this.#lenders.get(own.rights) ?? [...this.#sessions.values()].findLast(isEqual)?.login ?? own;
-    this.#lenders.set(own.rights, lender);
-    return lender.secret;
+    const canShare = ({ login, isLoggingOut }: Session): boolean => !isLoggingOut && login?.rights === own.rights;
+    const shared = this.#sharedByRights.get(own.rights) ?? [...this.#sessions.values()].findLast(canShare)?.login;
+    if (shared) this.#sharedByRights.set(own.rights, shared);
+    return (shared ?? own).secret;
   }
 
   /** Calls the listener whenever a token or the availability of Consul may have changed. */
@@ -202,7 +205,8 @@ export class Logins {
     const { login, workload } = session;
     if (login?.secret) {
       // The watches of other tasks must move to another token first.
-      this.#replace(session, { ...login, rights: `ended ${login.id}` });
+      session.isLoggingOut = true;
+      this.#stopSharing(login);
       this.notify();
       const done = await api.logout(login.secret);
       if (!done.ok) return done;
@@ -212,10 +216,13 @@ export class Logins {
   }
 
   #replace(session: Session, login: Login | undefined): void {
-    const old = session.login;
-    if (old && this.#lenders.get(old.rights) === old) this.#lenders.delete(old.rights);
+    if (session.login) this.#stopSharing(session.login);
     session.login = login;
     this.#ports.wake();
+  }
+
+  #stopSharing(login: Login): void {
+    if (this.#sharedByRights.get(login.rights) === login) this.#sharedByRights.delete(login.rights);
   }
 }
 
