@@ -37,6 +37,7 @@ export function judgeCheck(
   return { passingSinceMs, failingSinceMs: isRestartDue ? undefined : sinceMs, isRestartDue };
 }
 
-export function scriptStatus(exitCode: number): string {
-  return ["passing", "warning"][exitCode] ?? "critical";
+export function scriptStatus(exitCode: number): "passing" | "warning" | "critical" {
+  if (exitCode === 0) return "passing";
+  return exitCode === 1 ? "warning" : "critical";
 }

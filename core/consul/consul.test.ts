@@ -71,7 +71,7 @@ test.each([
     name: "c",
     intervalMs: 1,
     timeoutMs: 1,
-    onUpdate: "",
+    onUpdate: "require_healthy",
     script: undefined,
     restart,
     restartsOnWarning,

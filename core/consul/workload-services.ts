@@ -3,6 +3,7 @@ import { type Check, type OfferedFrom, placeOf, restartOf, serviceKey } from "#c
 import {
   consulClusterOf,
   consulServicesOf,
+  onUpdateModes,
   type Service,
   type ServiceCheck,
   type Task,
@@ -25,7 +26,7 @@ const SCRIPT_MARGIN_MS = 31_000;
 
 /** The settings of a check that the client acts on itself. */
 export interface WatchedCheck extends Pick<Check, "id" | "name" | "intervalMs" | "timeoutMs" | "restart"> {
-  readonly onUpdate: string;
+  readonly onUpdate: (typeof onUpdateModes)[number];
   readonly restartsOnWarning: boolean;
   readonly script: { readonly task: string; readonly command: readonly string[] } | undefined;
 }
@@ -136,7 +137,7 @@ function checkOf(
     timeoutMs: check.timeoutNs / 1e6,
     restart: restartOf(check, source.service, source.task?.name),
     restartsOnWarning: check.checkRestart?.ignoreWarnings !== true,
-    onUpdate: check.onUpdate,
+    onUpdate: onUpdateModes.find((mode) => mode === check.onUpdate) ?? "require_healthy",
     script,
   };
   return { registered, watched };

@@ -1,4 +1,5 @@
 import {
+  onUpdateModes,
   type Service,
   type ServiceCheck,
   SERVICES_PER_GROUP_MAX,
@@ -146,7 +147,7 @@ export function serviceFaults(service: Service): Problems {
         `Service address_mode must be "auto" if address is set`,
       ],
       [
-        !["require_healthy", "ignore_warnings", "ignore"].includes(onUpdate),
+        !onUpdateModes.some((mode) => mode === onUpdate),
         `Service on_update must be "require_healthy", "ignore_warnings", or "ignore"; not ${quoted(onUpdate)}`,
       ],
       [!usesConsul && provider !== "nomad", `Service provider must be "consul", or "nomad"; not ${quoted(provider)}`],

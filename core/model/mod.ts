@@ -29,6 +29,7 @@ export {
   type ResourcesDraft,
 } from "./resources.ts";
 export {
+  onUpdateModes,
   CheckRestart,
   Service,
   ServiceCheck,

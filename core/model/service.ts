@@ -15,6 +15,9 @@ import {
 import { ConsulConnect } from "./connect.ts";
 import { WorkloadIdentity } from "./identity.ts";
 
+/** The values of `on_update`, which says how a check counts in a rollout. */
+export const onUpdateModes = ["require_healthy", "ignore_warnings", "ignore"] as const;
+
 const serviceWeightsFields = {
   passing: int(1, { draftZero: true }),
   warning: int(2, { draftZero: true }),

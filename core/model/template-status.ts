@@ -1,16 +1,27 @@
 /** Declares the state of a task's template, as its node knows it. It never contains the values that the template has read. */
-import { instantMs, int, list, ref, struct, text, type DraftFields, type InferFields, type Struct } from "#core/schema";
+import {
+  instantMs,
+  int,
+  list,
+  openWord,
+  ref,
+  struct,
+  text,
+  type DraftFields,
+  type InferFields,
+  type Struct,
+} from "#core/schema";
 
 const templateSourceFields = {
   /** The name that events also use, such as `kv.block(app/name)`. */
   name: text(1),
-  /** The state is `current`, `missing`, or `stale` if the template keeps a value that cannot be read at the moment. */
-  state: text(2),
+  /** A source is `stale` if the template keeps a value that cannot be read at the moment. */
+  state: openWord<"current" | "missing" | "stale">(2),
   version: text(3),
   problem: text(4),
   receiveTimeMs: instantMs(5),
-  /** The next thing that the node does for a secret, such as `renew`. */
-  leaseEvent: text(6),
+  /** The next thing that the node does for a secret. */
+  leaseEvent: openWord<"" | "renew" | "replace" | "read" | "retry">(6),
   leaseEventTimeMs: instantMs(7),
   leaseEndTimeMs: instantMs(8),
 };
@@ -25,8 +36,8 @@ const templateStatusFields = {
   destination: text(2),
   language: text(3),
   changeMode: text(4),
-  /** The state is `current`, `waiting` for a missing value, or `pending` during the quiet period after a change. */
-  state: text(5),
+  /** A template is `waiting` for a missing value, and `pending` during the quiet period after a change. */
+  state: openWord<"current" | "waiting" | "pending">(5),
   /** The number of complete renderings since the agent started. */
   renderings: int(6),
   renderTimeMs: instantMs(7),

@@ -7,7 +7,7 @@ import type { BlockingQuery } from "./blocking-query.ts";
 import { callExisting, callVoid, part, requestOf } from "./call.ts";
 import { featuresOf } from "./features.ts";
 import { withoutUnknownFields } from "./fields.ts";
-import { isValidToken, logIn, type LoginToken, logOut } from "./login.ts";
+import { isValidToken, logIn, type LoginToken, logOut, type ReadMode } from "./login.ts";
 import { type ConsulRequest, NpmTransport, type Transport } from "./transport.ts";
 import { Watches, type WatchesOptions, type WatchObserver } from "./watches.ts";
 
@@ -111,7 +111,7 @@ export class LocalAgent {
     return logIn(this.#with({}), method, identity, meta);
   }
 
-  isValid(token: Secret, mode: string): Promise<Result<boolean>> {
+  isValid(token: Secret, mode: ReadMode): Promise<Result<boolean>> {
     return isValidToken(this.#with({}), token, mode);
   }
 

@@ -7,6 +7,9 @@ const INDIVIDUAL = new Set(
   "AccessorID SecretID Description CreateTime ExpirationTime Hash CreateIndex ModifyIndex".split(" "),
 );
 
+/** Any server may answer a `stale` read. Only the leader answers a `consistent` one. */
+export type ReadMode = "stale" | "consistent";
+
 export interface LoginToken {
   readonly secret: Secret;
   readonly accessorId: string;
@@ -54,7 +57,7 @@ export async function logIn(
   });
 }
 
-export async function isValidToken(transport: Transport, token: Secret, mode: string): Promise<Result<boolean>> {
+export async function isValidToken(transport: Transport, token: Secret, mode: ReadMode): Promise<Result<boolean>> {
   const read = await callVoid(transport, { method: "GET", path: "/acl/token/self", query: { [mode]: "" }, token });
   return read.ok || read.failure.code === "denied" ? ok(read.ok) : read;
 }

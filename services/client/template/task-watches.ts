@@ -1,4 +1,5 @@
 import type { Clock, Failure } from "#core/base";
+import type { TemplateSource } from "#core/model";
 import { type Answer, type Dependency, encodeAnswer } from "#core/template";
 import type { FileWatches } from "./file-watches.ts";
 import { digestOf } from "./history.ts";
@@ -15,7 +16,7 @@ export type OnAnswer = (answer: Answer, details?: AnswerDetails) => void;
 export interface SourceCondition {
   /** The reason why the value cannot be read at the moment. */
   readonly problem?: Failure | undefined;
-  readonly leaseEvent?: string | undefined;
+  readonly leaseEvent?: TemplateSource["leaseEvent"] | undefined;
   readonly leaseEventTimeMs?: number | undefined;
   readonly leaseEndTimeMs?: number | undefined;
 }
