@@ -64,9 +64,34 @@ const limits = {
   vault: { countMax: VAULT_WATCHES_MAX, what: "secrets" },
 };
 
-export function originOf({ kind }: Dependency): keyof typeof limits {
-  if (["secret", "secretList", "certificate"].includes(kind)) return "vault";
-  return ["file", "variable", "variableList", "nomadService", "nomadServices"].includes(kind) ? "own" : "consul";
+type Origin = keyof typeof limits;
+
+const origins: Readonly<Record<Dependency["kind"], Origin>> = {
+  key: "consul",
+  keyList: "consul",
+  service: "consul",
+  services: "consul",
+  nodes: "consul",
+  node: "consul",
+  datacenters: "consul",
+  partitions: "consul",
+  peerings: "consul",
+  caRoots: "consul",
+  caLeaf: "consul",
+  exportedServices: "consul",
+  importedServices: "consul",
+  secret: "vault",
+  secretList: "vault",
+  certificate: "vault",
+  file: "own",
+  variable: "own",
+  variableList: "own",
+  nomadService: "own",
+  nomadServices: "own",
+};
+
+export function originOf({ kind }: Dependency): Origin {
+  return origins[kind];
 }
 
 /** Watches the dependencies of one task's templates, within the limits of a task, and reports the answers that are new. */
