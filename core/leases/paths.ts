@@ -39,6 +39,14 @@ export function splitSecretPath(written: string): Result<SecretPath> {
   return ok({ path: parts.join("/"), query: query.join("?") });
 }
 
+/** Returns the same text for all spellings of a path that differ only in their slashes. */
+export function normalSecretPath(written: string): string {
+  const target = splitSecretPath(written);
+  if (!target.ok) return written;
+  const { path, query } = target.value;
+  return query === "" ? path : `${path}?${query}`;
+}
+
 /** An auth method can have any mount path, and the path of a request can begin with a namespace. */
 export function isLogin({ method, path }: SecretCall): boolean {
   return method === "POST" && /(?:^|\/)auth\/.+\/login$/is.test(path);

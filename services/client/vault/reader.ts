@@ -5,6 +5,7 @@ import {
   isLogin,
   secretTermOf,
   mayLease,
+  normalSecretPath,
   type SecretRequest,
   splitSecretPath,
   type VaultBody,
@@ -46,7 +47,7 @@ export class SecretReader {
   /** The key is a hash, because parameters may be large. */
   keyOf({ kind, path, parameters = {} }: SecretRequest): string {
     const sorted = Object.entries(parameters).sort(([left], [right]) => (left < right ? -1 : 1));
-    const parts = [this.#scope.cluster.config.name, this.#scope.namespace, kind, path, sorted];
+    const parts = [this.#scope.cluster.config.name, this.#scope.namespace, kind, normalSecretPath(path), sorted];
     return createHash("sha256").update(JSON.stringify(parts)).digest("base64url");
   }
 

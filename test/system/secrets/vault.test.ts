@@ -27,6 +27,21 @@ function showing(text: string): object {
   return { Templates: [{ DestPath: "secrets/env", EmbeddedTmpl: `SHOWN=${text}`, Envvars: true, Splay: 0 }] };
 }
 
+/** Returns a task whose templates do not restart it. At each start, it adds the user from its `secret` block to `local/block`. */
+function taskWithSecretBlock(job: DatabaseJob, Path = `database/creds/${job.id}`): object {
+  const script = "echo $BLOCK >>local/block; exec sleep 3600";
+  const Secrets = [{ Name: "db", Provider: "vault", Path }];
+  const task = job.task("main", {}, { ChangeMode: "noop" }, script);
+  return { ...task, Secrets, Env: { BLOCK: "${secret.db.username}" } };
+}
+
+/** Returns the user of the `secret` block at each start, as soon as there have been `count` starts. */
+async function usersOfBlock(job: DatabaseJob, count: number): Promise<string[]> {
+  await job.allocation();
+  const users = (): string[] => job.file("local/block").split("\n").slice(0, -1);
+  return job.until(`it has started ${count} times`, () => users().length >= count && users());
+}
+
 /** Returns undefined for a token that Vault no longer knows. */
 async function lookUp(token = ""): Promise<Record<string, unknown> | undefined> {
   try {
@@ -161,6 +176,14 @@ describe.skipIf(!SecretsWorld.isInstalled())("Vault", () => {
     await job.event(/Missing: vault.read/);
     await world.vault.call("secret/data/default/block", { data: { password: "swordfish" } });
     expect(await job.starts()).toEqual(["swordfish"]);
+    await job.stop();
+  });
+
+  test.concurrent("a secret block and a template share a lease, however they spell its path", async () => {
+    const job = new DatabaseJob(world, "spelled");
+    await job.run([taskWithSecretBlock(job, "/database//creds/spelled/")]);
+    expect(await usersOfBlock(job, 1)).toEqual([job.userInFile()]);
+    await job.isUndisturbed("main");
     await job.stop();
   });
 
