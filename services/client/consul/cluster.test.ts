@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { err, ok, Prng, Secret } from "#core/base";
+import type { Registration } from "#core/consul";
 import { Outages } from "#client/outages";
 import { ManualTime, MemoryLogger } from "#test/clients";
 import { ConsulCluster } from "./cluster.ts";
@@ -48,6 +49,30 @@ test("services that Consul keeps refusing do not keep a later one out", async ()
   cluster.registry.advertise(ids.map((ID) => ({ ...service, ID })));
   await time.pass(10_000);
   expect([...sent]).toEqual(ids);
+});
+
+/** Registers a service, and returns it as Consul would list it. */
+async function registered(): Promise<Registration[]> {
+  const sent: Registration[] = [];
+  const { cluster, time } = start({ register: async (registration) => ok(sent.push(registration)) });
+  const service = { ID: "_drover-web", Name: "web", Address: "", Port: 80, Tags: [], Meta: {}, Checks: [] };
+  cluster.registry.advertise([service]);
+  await time.pass(100);
+  return sent.slice(0, 1);
+}
+
+test("a removal that Consul refuses is repeated after a pause, however many rounds there are", async () => {
+  const listed = (await registered()).map((service) => ({ ...service, Checks: [] }));
+  let attempts = 0;
+  const { cluster, time } = start({
+    services: async () => ok(listed),
+    deregister: async () => err("invalid", `refusal ${++attempts}`),
+  });
+  for (let round = 0; round < 40; round++) {
+    cluster.registry.advertise([]);
+    await time.pass(100);
+  }
+  expect(attempts).toBe(2);
 });
 
 test("a running workload logs in when Consul's ACLs are switched on", async () => {

@@ -16,7 +16,7 @@ import type { Logins } from "./logins.ts";
 
 /** A round ends after this many registrations, so that deregistrations never wait behind a long queue. */
 const REGISTRATIONS_PER_ROUND_MAX = 32;
-/** The time until a registration that Consul has refused is sent again. */
+/** The time until a request that Consul has refused is sent again. */
 const REFUSED_RETRY_MS = 3_000;
 
 /** The services of one allocation. */
@@ -39,6 +39,8 @@ interface Progress {
   access?: Access;
   refusal?: string | undefined;
   retryAtMs?: number;
+  /** Removals have a time of their own, so that a refused registration does not delay them. */
+  retryRemovalAtMs?: number;
   /** The number of the last attempt to register the service, among those of all services. */
   turn?: number;
   isForced?: boolean;
@@ -172,12 +174,14 @@ export class Registry {
   async #removeOthers(api: ConsulApi, wanted: ReadonlyMap<string, Wanted>): Promise<Result<unknown>> {
     for (const [id, { Namespace: namespace }] of this.#listed) {
       if (wanted.has(id) || this.#isHeld(id)) continue;
-      const { access } = this.#progressOf(id);
+      const progress = this.#progressOf(id);
+      const { access, retryRemovalAtMs = 0 } = progress;
+      if (this.#ports.clock.monotonicMs() < retryRemovalAtMs) continue;
       let removed = await api.deregister(id, { namespace });
       if (!removed.ok && removed.failure.code === "denied" && access) removed = await api.deregister(id, access);
       if (removed.ok) this.#listed.delete(id);
       else if (removed.failure.code === "unavailable") return removed;
-      else this.#refused(id, removed.failure);
+      else progress.retryRemovalAtMs = this.#refused(id, removed.failure);
     }
     for (const id of this.#progress.keys()) if (!wanted.has(id) && !this.#listed.has(id)) this.#progress.delete(id);
     return ok(undefined);
@@ -191,7 +195,7 @@ export class Registry {
       const sent = await this.#register(api, service, this.#progressOf(id));
       if (sent.ok && !sent.value) continue;
       this.#progressOf(id).turn = ++this.#lastTurn;
-      if (!sent.ok) this.#refused(id, sent.failure);
+      if (!sent.ok) this.#progressOf(id).retryAtMs = this.#refused(id, sent.failure);
       // One job can provoke such a failure, so only the list in the next round decides whether Consul is unavailable.
       if (!sent.ok && sent.failure.code === "unavailable") return ok(this.#ports.wake());
       if (++count >= REGISTRATIONS_PER_ROUND_MAX) return ok(this.#ports.wake());
@@ -239,11 +243,12 @@ export class Registry {
     return ok(listed && this.#listed.set(id, { ...listed, Checks: checks }));
   }
 
-  #refused(id: string, { message }: Failure): void {
+  /** Notes a refusal, and returns the time for the next attempt. */
+  #refused(id: string, { message }: Failure): number {
     const progress = this.#progressOf(id);
     if (progress.refusal === undefined) this.#ports.logger.log("warn", `cannot update the service ${id}: ${message}`);
     progress.refusal = message;
-    progress.retryAtMs = this.#ports.clock.monotonicMs() + REFUSED_RETRY_MS;
+    return this.#ports.clock.monotonicMs() + REFUSED_RETRY_MS;
   }
 }
 
