@@ -15,6 +15,8 @@ interface Watched {
    * without any change in Consul, so every round checks such a node again.
    */
   isSuspect: boolean;
+  /** The code of the failure that was logged last, unless an attempt has succeeded since. */
+  problem?: string | undefined;
 }
 
 /**
@@ -28,7 +30,6 @@ export class ConsulReaper {
   readonly #lost: LostNodes;
   readonly #watched = new Map<string, Watched>();
   readonly #queues = new Queues();
-  #lastProblem = "";
 
   constructor(cluster: ConsulCluster, consensus: Consensus, machine: Machine) {
     this.#cluster = cluster;
@@ -65,9 +66,11 @@ export class ConsulReaper {
   async #reap(api: ConsulApi, key: string, node: CatalogueNode): Promise<void> {
     const left = await this.#removeGhosts(api, node);
     const watched = this.#watched.get(key);
-    if (watched) watched.isSuspect = !left.ok || left.value;
-    if (left.ok || left.failure.code === this.#lastProblem) return;
-    this.#lastProblem = left.failure.code;
+    if (!watched) return;
+    const { problem } = watched;
+    watched.isSuspect = !left.ok || left.value;
+    watched.problem = left.ok ? undefined : left.failure.code;
+    if (left.ok || left.failure.code === problem) return;
     this.#machine.logger.log("warn", `cannot remove the services of the lost node ${key}: ${left.failure.message}`);
   }
 

@@ -1,0 +1,40 @@
+import { expect, onTestFinished, test } from "vitest";
+import { err, ok } from "#core/base";
+import type { ConsulApi, ConsulCluster } from "#client/consul";
+import type { Consensus } from "#server/consensus";
+import { ManualTime } from "#test/clients";
+import { ConsulReaper } from "./consul-reaper.ts";
+import type { Machine } from "./machine.ts";
+
+/** Runs the reaper of a leader on a manual clock, with a catalog whose answers the test chooses. */
+function start(catalogue: ConsulApi["catalogue"]) {
+  const [time, closed, nodes] = [new ManualTime(), new AbortController(), new Map<string, object>()];
+  const [warnings, watches] = [[] as string[], [] as (() => void)[]];
+  const watchCatalogue: ConsulApi["watchCatalogue"] = (_node, changed) => {
+    watches.push(changed);
+    return { [Symbol.dispose]: () => undefined };
+  };
+  const logger = { log: (_level: string, message: string) => warnings.push(message) };
+  void new ConsulReaper(
+    { settings: { name: "default" }, api: { catalogue, watchCatalogue } } as ConsulCluster,
+    { leadership: { isEstablished: true }, store: { nodes } } as unknown as Consensus,
+    { timers: time, consul: { closed: closed.signal }, logger } as unknown as Machine,
+  ).run();
+  onTestFinished(() => closed.abort());
+  const lose = (id: string) => nodes.set(id, { id, status: "down", attributes: { "unique.consul.name": id } });
+  return { time, warnings, watches, lose };
+}
+
+test("a failure is logged once, and again if it returns after a success", async () => {
+  let isDenied = true;
+  const { time, warnings, watches, lose } = start(async () => (isDenied ? err("denied", "no token") : ok([])));
+  lose("one");
+  await time.pass(15_000);
+  expect(warnings).toHaveLength(1);
+  isDenied = false;
+  await time.pass(3_000);
+  isDenied = true;
+  for (const changed of watches) changed();
+  await time.pass(15_000);
+  expect(warnings).toHaveLength(2);
+});
