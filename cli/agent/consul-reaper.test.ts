@@ -1,6 +1,7 @@
 import { expect, onTestFinished, test } from "vitest";
 import { err, ok } from "#core/base";
 import type { ConsulApi, ConsulCluster } from "#client/consul";
+import { sleep } from "#client/waiting";
 import type { Consensus } from "#server/consensus";
 import { ManualTime } from "#test/clients";
 import { ConsulReaper } from "./consul-reaper.ts";
@@ -37,4 +38,18 @@ test("a failure is logged once, and again if it returns after a success", async 
   for (const changed of watches) changed();
   await time.pass(15_000);
   expect(warnings).toHaveLength(2);
+});
+
+test("lost nodes whose requests time out do not delay another one", async () => {
+  const asked = new Set<string>();
+  const { time, lose } = start(async ({ name }) => {
+    asked.add(name);
+    await sleep(time, 5_000);
+    return err("unavailable", "timeout");
+  });
+  for (let count = 0; count < 8; count++) lose(`far-${count}`);
+  await time.pass(7_000);
+  lose("near");
+  await time.pass(6_000);
+  expect(asked).toContain("near");
 });

@@ -42,12 +42,13 @@ export class ConsulReaper {
     const { timers, consul } = this.#machine;
     while (!consul.closed.aborted) {
       const { api } = this.#cluster;
-      if (api) await this.#round(api);
+      if (api) this.#round(api);
       await sleep(timers, REAP_INTERVAL_MS, consul.closed);
     }
   }
 
-  async #round(api: ConsulApi): Promise<void> {
+  /** No node waits for another, because each one in an unreachable datacenter would add a timeout to the round. */
+  #round(api: ConsulApi): void {
     const { leadership, store } = this.#consensus;
     const nodes = leadership.isEstablished ? this.#lost.update(store) : new Map<string, CatalogueNode>();
     for (const [key, { watch }] of this.#watched) {
@@ -56,10 +57,13 @@ export class ConsulReaper {
       this.#watched.delete(key);
     }
     for (const [key, node] of nodes) {
-      const reap = (): Promise<void> => this.#queues.run(key, () => this.#reap(api, key, node));
+      const reap = (): void => void this.#queues.run(key, () => this.#reap(api, key, node));
       const known = this.#watched.get(key);
-      if (!known) this.#watched.set(key, { watch: api.watchCatalogue(node, () => void reap()), isSuspect: true });
-      else if (known.isSuspect) await reap();
+      if (!known) this.#watched.set(key, { watch: api.watchCatalogue(node, reap), isSuspect: true });
+      if (!known?.isSuspect) continue;
+      // The attempt sets this again when it ends, so that slow attempts do not pile up.
+      known.isSuspect = false;
+      reap();
     }
   }
 

@@ -75,6 +75,18 @@ test("a removal that Consul refuses is repeated after a pause, however many roun
   expect(attempts).toBe(2);
 });
 
+test("a service that is left only in the catalog is removed within 14 seconds", async () => {
+  const ghosts = (await registered()).map((service) => ({ ...service, Checks: [] }));
+  let catalog: typeof ghosts = [];
+  const { time } = start({ catalogue: async () => ok(catalog), removeFromCatalogue: async () => ok((catalog = [])) });
+  for (let round = 0; round < 20; round++) {
+    catalog = ghosts;
+    expect(catalog).toHaveLength(1);
+    await time.pass(14_000);
+    expect(catalog).toEqual([]);
+  }
+});
+
 test("a running workload logs in when Consul's ACLs are switched on", async () => {
   let hasAcls = false;
   const { cluster, time } = start({}, () => hasAcls);
