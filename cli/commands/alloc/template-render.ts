@@ -5,8 +5,8 @@ export const command: Command = {
   path: ["alloc", "template", "render"],
   summary: "Render the templates of an allocation now",
   usage: "[options] <allocation> [task]",
-  help: `Reads files and secrets without a lease again, and renders the templates without waiting for their
-quiet period. If the result of a template changes, its change_mode applies.
+  help: `Rereads files and any secrets that have no lease, and renders the templates without waiting for
+their quiet period. If the result of a template changes, its change_mode applies.
 The exit code is 2 if a template is not up to date afterwards.`,
   usesApi: true,
   flags: jsonAndTemplateFlags,

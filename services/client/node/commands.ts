@@ -120,8 +120,9 @@ export class ClientCommands {
     if (!runner.ok) return runner;
     if (task !== "" && !runner.value.hasTask(task)) return err("not_found", `the allocation has no task "${task}"`);
     const chosen = runner.value.templates.filter(({ name }) => task === "" || name === task);
-    if (rendersFirst) await Promise.all(chosen.flatMap(({ templates }) => templates?.renderNow() ?? []));
-    return ok(chosen.flatMap(({ name, templates }) => templates?.status(name) ?? []));
+    if (!rendersFirst) return ok(chosen.flatMap(({ name, templates }) => templates?.status(name) ?? []));
+    const rendered = await Promise.all(chosen.flatMap(({ name, templates }) => templates?.renderNow(name) ?? []));
+    return ok(rendered.flat());
   }
 
   async usage(allocId: string, task = ""): Promise<Result<AllocResourceUsage>> {

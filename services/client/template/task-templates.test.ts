@@ -8,6 +8,7 @@ import { empty } from "#core/schema";
 import { type Answer, deniedByDefault } from "#core/template";
 import { TaskTemplates, TemplateRenderer } from "#client/template";
 import { eventually, ManualTime } from "#test/clients";
+import type { SourceWatch } from "./task-watches.ts";
 
 const renderer = new TemplateRenderer({ timeMs: 10_000, memoryMib: 256 });
 afterAll(() => renderer.close());
@@ -27,6 +28,8 @@ class Play {
   readonly time = new ManualTime();
   readonly #watchers = new Map<string, (answer: Answer) => void>();
   readonly templates: TaskTemplates;
+  /** These members are added to each new watch. */
+  extras: Pick<SourceWatch, "condition" | "refresh"> = {};
 
   constructor(...blocks: Partial<Template>[]) {
     const tell = (line: string): void => void this.lines.push(line.replaceAll(root, "ROOT"));
@@ -44,7 +47,7 @@ class Play {
         watch: (dependency, onAnswer) => {
           tell(`watch ${dependency.name}`);
           this.#watchers.set(dependency.name, onAnswer);
-          return { stop: () => tell(`unwatch ${dependency.name}`) };
+          return { ...this.extras, stop: () => tell(`unwatch ${dependency.name}`) };
         },
       },
       clock: this.time,
@@ -148,9 +151,45 @@ test("a task keeps its file when a value disappears, and an event names the valu
   play.say("kv.block(a)", value("1"));
   await play.next(1);
   play.say("kv.block(a)", { kind: "absent" });
-  await play.templates.renderNow();
+  await play.templates.renderNow("t");
   await play.time.pass(3000);
   expect([play.lines, written("local/out")]).toEqual([["Missing: kv.block(a)"], "1"]);
+});
+
+/** Starts a template whose source answers a refresh only when the test calls the function that it adds to `reads`. */
+async function playWithSlowSource(): Promise<{ play: Play; reads: (() => void)[] }> {
+  const play = new Play({ embeddedTmpl: '{{ key "a" }}', destPath: "local/out", wait });
+  const reads: (() => void)[] = [];
+  play.extras = { refresh: () => new Promise((answer) => reads.push(answer)) };
+  await play.next(1);
+  play.say("kv.block(a)", value("old"));
+  await play.next(1);
+  return { play, reads };
+}
+
+test("a source is stale if a request to render has stopped waiting for it", async () => {
+  const { play, reads } = await playWithSlowSource();
+  const rendered = play.templates.renderNow("t");
+  await eventually("the read", () => reads.length === 1);
+  await play.time.pass(4000);
+  expect(await rendered).toMatchObject([{ sources: [{ state: "stale" }] }]);
+  reads[0]?.();
+  await play.time.pass(0);
+  expect(play.templates.status("t")).toMatchObject([{ sources: [{ state: "current" }] }]);
+});
+
+test("a request to render does not rely on a read that began before it", async () => {
+  const { play, reads } = await playWithSlowSource();
+  const first = play.templates.renderNow("t");
+  await eventually("the first read", () => reads.length === 1);
+  const later = Promise.all([play.templates.renderNow("t"), play.templates.renderNow("t")]);
+  reads[0]?.();
+  expect(await first).toMatchObject([{ state: "current" }]);
+  await eventually("the second read", () => reads.length === 2);
+  play.say("kv.block(a)", value("new"));
+  reads[1]?.();
+  await later;
+  expect([written("local/out"), reads.length]).toEqual(["new", 2]);
 });
 
 test("a task that starts during the splay is not restarted for the same change", async () => {
@@ -159,7 +198,7 @@ test("a task that starts during the splay is not restarted for the same change",
   play.say("kv.block(a)", value("1"));
   await play.next(1);
   play.say("kv.block(a)", value("2"));
-  await play.templates.renderNow();
+  await play.templates.renderNow("t");
   play.templates.starting();
   await play.time.pass(5000);
   expect([play.lines, written("local/out")]).toEqual([[], "2"]);

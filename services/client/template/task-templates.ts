@@ -90,7 +90,8 @@ export class TaskTemplates {
   readonly #timers = new Set<TimerHandle>();
   readonly #lengths = new Map<string, number>();
   readonly #renderings: Renderings;
-  #request: Promise<void> | undefined;
+  #lastRequest: Promise<unknown> = Promise.resolve();
+  #waitingRequest: Promise<TemplateStatus[]> | undefined;
   #onIdle: (() => void) | undefined;
   #missingTimer: TimerHandle | undefined;
   #burstTimer: TimerHandle | undefined;
@@ -155,13 +156,25 @@ export class TaskTemplates {
     return statusOf(task, [...this.#items.values()], parts, this.#options.secrets ?? []);
   }
 
-  /** Reads secrets without a lease again, and renders without a quiet period. Simultaneous requests share the work. */
-  renderNow(): Promise<void> {
-    return (this.#request ??= this.#renderOnRequest().finally(() => (this.#request = undefined)));
+  /**
+   * Rereads files and any secrets that have no lease, renders without a quiet period, and returns the status. Requests share
+   * only work that has not begun, because an earlier read may have missed what the caller has just written.
+   */
+  renderNow(task: string): Promise<TemplateStatus[]> {
+    if (this.#waitingRequest) return this.#waitingRequest;
+    const render = async (): Promise<TemplateStatus[]> => {
+      this.#waitingRequest = undefined;
+      await this.#renderOnRequest();
+      return this.status(task);
+    };
+    this.#waitingRequest = this.#lastRequest.then(render, render);
+    this.#lastRequest = this.#waitingRequest;
+    return this.#waitingRequest;
   }
 
   async #renderOnRequest(): Promise<void> {
     await this.#briefly(this.#watches.refresh());
+    this.#watches.markOverdue();
     if (this.#hasEnded) return;
     const idle = new Promise<void>((resolve) => (this.#onIdle = resolve));
     this.#set.invalidate();

@@ -1,4 +1,4 @@
-import type { Clock, Failure } from "#core/base";
+import { type Clock, type Failure, failure } from "#core/base";
 import type { TemplateSource } from "#core/model";
 import { type Answer, type Dependency, encodeAnswer } from "#core/template";
 import type { FileWatches } from "./file-watches.ts";
@@ -48,7 +48,13 @@ interface Entry {
   readonly watch: SourceWatch;
   last?: { readonly hash: string; readonly length: number; readonly count: number; readonly timeMs: number };
   version?: string;
+  /** The number of requests to read the value again that are not answered yet. */
+  refreshes: number;
+  /** Whether a request to render has stopped waiting for such an answer. */
+  isOverdue: boolean;
 }
+
+const OVERDUE = failure("unavailable", "the request to read the value again has not been answered yet");
 
 /** The number of services, variables and files that the templates of one task may use. */
 const WATCHES_MAX = 256;
@@ -128,7 +134,7 @@ export class TaskWatches {
       dependency.kind === "file"
         ? this.#files.watch(dependency.path, onAnswer)
         : this.#sources.watch(dependency, onAnswer);
-    const entry = { watch };
+    const entry = { watch, refreshes: 0, isOverdue: false };
     this.#entries.set(dependency.name, entry);
     this.#unanswered.add(entry);
   }
@@ -144,12 +150,19 @@ export class TaskWatches {
   }
 
   async refresh(): Promise<void> {
-    await Promise.allSettled(Array.from(this.#entries.values(), async ({ watch }) => watch.refresh?.()));
+    await Promise.allSettled(Array.from(this.#entries.values(), refreshEntry));
+  }
+
+  /** Describes the values that `refresh` is still waiting for as stale, until they arrive. */
+  markOverdue(): void {
+    for (const entry of this.#entries.values()) entry.isOverdue = entry.refreshes > 0;
   }
 
   describe({ name }: Dependency): SourceCondition & { readonly version: string; readonly receiveTimeMs: number } {
     const entry = this.#entries.get(name);
-    return { ...entry?.watch.condition?.(), version: entry?.version ?? "", receiveTimeMs: entry?.last?.timeMs ?? 0 };
+    const condition = entry?.watch.condition?.();
+    const problem = condition?.problem ?? (entry?.isOverdue ? OVERDUE : undefined);
+    return { ...condition, problem, version: entry?.version ?? "", receiveTimeMs: entry?.last?.timeMs ?? 0 };
   }
 
   stop(): void {
@@ -172,5 +185,14 @@ export class TaskWatches {
     this.#observer.failed(
       `the values that the templates of the task read are together longer than ${VALUES_BYTES_MAX} bytes`,
     );
+  }
+}
+
+async function refreshEntry(entry: Entry): Promise<void> {
+  entry.refreshes++;
+  try {
+    await entry.watch.refresh?.();
+  } finally {
+    if (--entry.refreshes === 0) entry.isOverdue = false;
   }
 }
