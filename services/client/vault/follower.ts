@@ -54,6 +54,8 @@ export class SecretFollower implements SecretWatch {
   }
 
   stop(): void {
+    // Another follower may be using the answer by now, so it must not be released twice.
+    if (this.#alarm.isStopped()) return;
     this.#alarm.stop();
     this.#parts.refused.delete(this);
     this.#parts.answers.release(this.#key);

@@ -27,11 +27,11 @@ function showing(text: string): object {
   return { Templates: [{ DestPath: "secrets/env", EmbeddedTmpl: `SHOWN=${text}`, Envvars: true, Splay: 0 }] };
 }
 
-/** Returns a task whose templates do not restart it. At each start, it adds the user from its `secret` block to `local/block`. */
-function taskWithSecretBlock(job: DatabaseJob, Path = `database/creds/${job.id}`): object {
+/** Returns a task that adds the user from its `secret` block to `local/block` at each start. */
+function taskWithSecretBlock(job: DatabaseJob, template: object = {}, Path = `database/creds/${job.id}`): object {
   const script = "echo $BLOCK >>local/block; exec sleep 3600";
   const Secrets = [{ Name: "db", Provider: "vault", Path }];
-  const task = job.task("main", {}, { ChangeMode: "noop" }, script);
+  const task = job.task("main", {}, template, script);
   return { ...task, Secrets, Env: { BLOCK: "${secret.db.username}" } };
 }
 
@@ -181,9 +181,20 @@ describe.skipIf(!SecretsWorld.isInstalled())("Vault", () => {
 
   test.concurrent("a secret block and a template share a lease, however they spell its path", async () => {
     const job = new DatabaseJob(world, "spelled");
-    await job.run([taskWithSecretBlock(job, "/database//creds/spelled/")]);
+    await job.run([taskWithSecretBlock(job, {}, "/database//creds/spelled/")]);
     expect(await usersOfBlock(job, 1)).toEqual([job.userInFile()]);
     await job.isUndisturbed("main");
+    await job.stop();
+  });
+
+  test.concurrent("a task restarts when the lease of its secret block is replaced", async () => {
+    const job = new DatabaseJob(world, "replaced");
+    const task = taskWithSecretBlock(job, { ChangeMode: "noop" });
+    await job.run([task], world.shortLeaseSeconds, world.shortLeaseSeconds + 1);
+    await job.event(/Restart Signaled: Vault: the lease of secret "db" was replaced/);
+    const [first, second] = await usersOfBlock(job, 2);
+    expect(second).not.toBe(first);
+    await job.until("the block and the file agree", () => job.file("local/block").endsWith(`${job.userInFile()}\n`));
     await job.stop();
   });
 
@@ -196,7 +207,7 @@ describe.skipIf(!SecretsWorld.isInstalled())("Vault", () => {
     await vault.addRole("transit", ["transit/*"]);
     const encrypted = showing('{{(secret "transit/encrypt/key" "plaintext=YQ==").Data.ciphertext}}');
     const writing = await run("writing", { Vault: { Role: "transit" }, ...encrypted });
-    await Promise.all([steady.run(), leaving.run(), keeping.runRotating(shortLeaseSeconds)]);
+    await Promise.all([steady.run([taskWithSecretBlock(steady)]), leaving.run(), keeping.runRotating(shortLeaseSeconds)]);
     await strict.run([strict.task("main", { OnOutage: "stop" })], shortLeaseSeconds);
     for (const job of [steady, keeping, strict, leaving, writing]) await job.starts();
     await world.expectServices(["steady", "keeping", "strict", "leaving"]);

@@ -5,6 +5,7 @@ import { isVariablePath } from "#core/variables";
 import { interpolate } from "#client/task";
 import type { TaskContext, TaskHook } from "./contract.ts";
 import { ABORTED } from "./hook-runner.ts";
+import { LeasedBlocks, type StartedLeases } from "./leased-blocks.ts";
 import { vaultItems } from "./vault-secret.ts";
 
 const SECRETS_MAX = 64;
@@ -14,22 +15,26 @@ const SERVER_PATIENCE_MS = 5_000;
 const lastRead = new WeakMap<AbortSignal, Map<string, Variable>>();
 
 /** Reads the variables and Vault secrets that the `secret` blocks of a task name. The hook does not store their items. */
-export const secrets: TaskHook = {
+export const secrets: TaskHook<StartedLeases> = {
   name: "secrets",
   repeats: "every-start",
   runsAtTakeover: true,
   isNeeded: ({ task }) => (task.secrets ?? []).length > 0,
-  async run(context) {
+  async run(context, memory) {
     const blocks = context.task.secrets ?? [];
     if (blocks.length > SECRETS_MAX)
       return err("too_many", `a task may have at most ${SECRETS_MAX} secret blocks; put more items into each variable`);
     const found = new Map<string, Readonly<Record<string, string>>>();
+    const leases = new LeasedBlocks(context, memory);
+    context.control.keepOpen(leases);
     for (const block of blocks) {
-      const items = await (block.provider === "vault" ? vaultItems(block, context) : variableItems(block, context));
+      const isInVault = block.provider === "vault";
+      const items = await (isInVault ? vaultItems(block, context, leases) : variableItems(block, context));
       if (!items) return ABORTED;
       if (!items.ok) return err(items.failure.code, `secret "${block.name}": ${items.failure.message}`);
       found.set(block.name, items.value);
     }
+    leases.check();
     return ok({ secrets: found });
   },
 };

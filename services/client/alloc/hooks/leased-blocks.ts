@@ -1,0 +1,58 @@
+import { createHash } from "node:crypto";
+import { failureOf } from "#core/base";
+import { events } from "#core/runner";
+import type { HookMemory, TaskContext } from "./contract.ts";
+
+/** The leases with which a run has started. With these, the next agent notices a replacement that the task has missed. */
+export interface StartedLeases {
+  readonly runId: string;
+  /** The hashes of the leases' ids, each after the name of its block. */
+  readonly leases: readonly (readonly [string, string])[];
+}
+
+/** Restarts one run of a task when the lease of a `secret` block is replaced, because its variables cannot change otherwise. */
+export class LeasedBlocks implements Disposable {
+  readonly #context: TaskContext;
+  readonly #memory: HookMemory<StartedLeases>;
+  readonly #first = new Map<string, string>();
+  readonly #newest = new Map<string, string>();
+  #isOver = false;
+
+  constructor(context: TaskContext, memory: HookMemory<StartedLeases>) {
+    this.#context = context;
+    this.#memory = memory;
+  }
+
+  /** Notes the lease that a block has at first, and each one that replaces it. */
+  note(block: string, leaseId: string): void {
+    const hash = createHash("sha256").update(leaseId).digest("base64url");
+    this.#newest.set(block, hash);
+    if (this.#first.has(block)) this.check();
+    else this.#first.set(block, hash);
+  }
+
+  /** Compares the leases as soon as the task runs. */
+  check(): void {
+    if (this.#first.size === 0) return;
+    this.#restartIfReplaced().catch((thrown: unknown) =>
+      this.#context.emit(events.hookFailed(`secrets: ${failureOf(thrown).message}`)),
+    );
+  }
+
+  [Symbol.dispose](): void {
+    this.#isOver = true;
+  }
+
+  async #restartIfReplaced(): Promise<void> {
+    const { control } = this.#context;
+    const runId = await control.running();
+    if (runId === undefined || this.#isOver) return;
+    const stored = this.#memory.state;
+    const started = stored?.runId === runId ? stored : { runId, leases: [...this.#first] };
+    if (started !== stored) this.#memory.save(started);
+    const [block] = started.leases.find(([name, hash]) => (this.#newest.get(name) ?? hash) !== hash) ?? [];
+    if (block === undefined) return;
+    this.#isOver = true;
+    control.restart(`Vault: the lease of secret "${block}" was replaced`);
+  }
+}
