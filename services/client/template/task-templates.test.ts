@@ -56,6 +56,7 @@ class Play {
       observer: {
         ready: (environment) => tell(`ready ${JSON.stringify(Object.fromEntries(environment))}`),
         missing: tell,
+        warn: tell,
         restart: (environment) => tell(`restart ${JSON.stringify(Object.fromEntries(environment))}`),
         signal: (signal) => tell(`signal ${signal}`),
         runScript: ({ command }) => tell(`script ${command}`),
@@ -110,6 +111,19 @@ test("the variables of environment files are passed to the task when it starts a
   play.say("kv.block(a)", value("y"));
   await play.time.pass(50);
   expect(await play.next(1)).toEqual(['restart {"K":"y","L":"2"}']);
+});
+
+test("a task that is not restarted is warned once that its variables hold an old lease", async () => {
+  const play = new Play({ embeddedTmpl: 'K={{ key "a" }}', destPath: "secrets/e", envvars: true, changeMode: "noop" });
+  play.extras = { condition: () => ({ leaseEndTimeMs: 1 }) };
+  await play.next(1);
+  play.say("kv.block(a)", value("first"));
+  expect(await play.next(1)).toEqual(['ready {"K":"first"}']);
+  for (const user of ["second", "third"]) {
+    play.say("kv.block(a)", value(user));
+    await play.templates.renderNow("t");
+  }
+  expect(play.lines).toEqual([expect.stringMatching(/^secrets\/e has changed, .* "noop" the task keeps its old/)]);
 });
 
 test("a change sends a signal or runs a script if the template asks for it", async () => {

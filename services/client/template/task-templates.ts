@@ -1,3 +1,5 @@
+import { relative } from "node:path";
+import { isDeepStrictEqual } from "node:util";
 import { err, ok, type Random, type Result, type TimerHandle, type Timers } from "#core/base";
 import type { Template, TemplateStatus } from "#core/model";
 import {
@@ -28,6 +30,8 @@ export interface TemplateObserver {
   ready(environment: ReadonlyMap<string, string>): void;
   /** The task is still waiting for values. The message lists them, for example `Missing: kv.block(a)`. */
   missing(message: string): void;
+  /** A secret of the task is going to stop working. The task continues. */
+  warn(message: string): void;
   restart(environment: ReadonlyMap<string, string>): void | Promise<void>;
   signal(signal: string): void | Promise<void>;
   runScript(script: ChangeCommand): void | Promise<void>;
@@ -98,6 +102,8 @@ export class TaskTemplates {
   /** Whether a template that lacks a value continues with the file that an earlier agent has written. */
   #keepsFiles = false;
   #starts = 0;
+  /** The number of the last start for which the task was told that its variables are out of date. */
+  #warnedStart: number | undefined;
   #undelivered = 0;
   #wake: TimerHandle | undefined;
   #lastMissing: readonly string[] = [];
@@ -313,9 +319,27 @@ export class TaskTemplates {
   }
 
   #carryOut(effects: readonly SetEffect[]): void {
+    const environments = new Map(this.#environments);
     for (const effect of effects) {
       if (this.#hasEnded) return;
       this.#carryOutOne(effect);
+    }
+    const startsAnew = effects.some(({ kind }) => kind === "ready" || kind === "restart");
+    if (!this.#hasEnded && !startsAnew) this.#warnOfOldVariables(environments);
+  }
+
+  /** The job has chosen not to restart, but its author may not know that only a restart changes the variables of a process. */
+  #warnOfOldVariables(before: ReadonlyMap<string, ReadonlyMap<string, string>>): void {
+    if (this.#warnedStart === this.#starts) return;
+    const hasLease = (dependency: Dependency): boolean => Boolean(this.#watches.describe(dependency).leaseEndTimeMs);
+    for (const [id, old] of before) {
+      const now = this.#environments.get(id);
+      if (now === old || isDeepStrictEqual(now, old) || !this.#set.inspect(id).used.some(hasLease)) continue;
+      const { block, destination } = this.#items.get(id) as Item;
+      const file = relative(this.#options.taskDirectory, destination);
+      const text = `${file} has changed, but with change_mode "${block.changeMode}" the task keeps its old variables`;
+      this.#warnedStart = this.#starts;
+      return this.#options.observer.warn(this.#clean(`${text}. Secrets in them stop working when their lease ends`));
     }
   }
 

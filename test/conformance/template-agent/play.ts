@@ -127,6 +127,7 @@ async function playJob(job: Job, directory: string, renderer: Renderer): Promise
         restart: () => undefined,
         signal: () => undefined,
         runScript: () => undefined,
+        warn: () => undefined,
       },
     });
     if (prepared.ok) prepared.value.start();

@@ -148,6 +148,7 @@ class TemplateSession {
         this.#answer?.(this.forNextStart());
       },
       missing: (message) => this.#context.emit(events.template(message)),
+      warn: (message) => this.#context.emit(events.template(message)),
       restart: () => this.#changes.restart(),
       signal: (signal) => this.#changes.signal(signal),
       runScript: (script) => this.#changes.runScript(script),
