@@ -1,6 +1,6 @@
 /** Decides when the tokens and secrets from Vault are renewed or replaced, and how their paths are requested. */
 export { secretTermOf, rereadDelayMs, type VaultBody } from "./answers.ts";
-export { LEASE_END_DETAIL, leaseCountdown, outagePolicies, outageVerdict } from "./outage.ts";
+export { LEASE_END_DETAIL, leaseCountdown, leaseEnding, outagePolicies, outageVerdict } from "./outage.ts";
 export {
   type EngineMount,
   isLogin,

@@ -27,8 +27,11 @@ export function outageVerdict(onOutage: string, { leaseEndMs, nowMs }: Countdown
   }
 }
 
-export function leaseCountdown({ leaseEndMs, nowMs }: Countdown): string {
-  if (leaseEndMs === Infinity) return "its secrets do not expire";
+export function leaseCountdown(countdown: Countdown): string {
+  return countdown.leaseEndMs === Infinity ? "its secrets do not expire" : `its first lease ${leaseEnding(countdown)}`;
+}
+
+export function leaseEnding({ leaseEndMs, nowMs }: Countdown): string {
   const distance = formatDuration(Math.ceil(Math.abs(leaseEndMs - nowMs) / 1000) * 1e9);
-  return nowMs < leaseEndMs ? `its first lease ends in ${distance}` : `its first lease ended ${distance} ago`;
+  return nowMs < leaseEndMs ? `ends in ${distance}` : `ended ${distance} ago`;
 }

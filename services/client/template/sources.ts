@@ -28,12 +28,12 @@ const NO_VAULT = "the task has no token for Vault; add a vault block to it";
 /** Provides the values of Consul, Vault and the servers to the templates of a task. */
 export function liveSources(queries: SharedQueries, task: TaskAccess, region: string): DependencySources {
   return {
-    watch(dependency, onAnswer) {
+    watch(dependency, onAnswer, onExpiry) {
       const origin = originOf(dependency);
       if (origin === "consul") return watchConsul(task.consul, dependency, onAnswer);
       if (origin === "vault")
         return task.vault
-          ? watchVault(task.vault, dependency as VaultDependency, onAnswer)
+          ? watchVault(task.vault, dependency as VaultDependency, onAnswer, onExpiry)
           : refusedWatch(NO_VAULT, onAnswer);
       const message = refusalOf(dependency, task.allocation.namespace, region);
       if (message !== undefined) return refusedWatch(message, onAnswer);

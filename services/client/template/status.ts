@@ -55,6 +55,11 @@ export function refusalText(set: TemplateSet, watches: TaskWatches): string[] {
   return [];
 }
 
+export function expiryText(set: TemplateSet, dependency: Dependency, reason: string): string {
+  const text = `Cannot replace ${dependency.name}, and ${reason}`;
+  return withoutSecrets(text, secretsIn(text, set, []));
+}
+
 /** Errors quote the paths of requests, in which a secret is URL-encoded. */
 function secretsIn(text: string, { answers }: TemplateSet, others: readonly string[]): string[] {
   const read = [...answers.values()].flatMap((answer) => (answer.kind === "value" ? (answer.secrets ?? []) : []));

@@ -21,7 +21,7 @@ import type { Sandbox } from "./protocol.ts";
 import { type RenderingOptions, Renderings } from "./renderings.ts";
 import { absolutePath } from "./sandbox.ts";
 import type { TemplateSettings } from "./settings.ts";
-import { refusalText, statusOf } from "./status.ts";
+import { expiryText, refusalText, statusOf } from "./status.ts";
 import { type DependencySources, TaskWatches } from "./task-watches.ts";
 
 /** Carries out what the templates require of the task. */
@@ -117,6 +117,7 @@ export class TaskTemplates {
     this.#renderings = new Renderings(options, sandbox);
     this.#watches = new TaskWatches(options.sources, new FileWatches(sandbox, options.timers), options.clock, {
       changed: (dependency, answer, isUrgent) => this.#receive(dependency, answer, isUrgent),
+      expires: (dependency, text) => options.observer.warn(this.#clean(expiryText(this.#set, dependency, text))),
       failed: (reason) => this.#fail(`Template failed: ${reason}`),
     });
     const members = items.map((item) => memberOf(item, options.settings ?? {}));

@@ -13,6 +13,9 @@ export interface AnswerDetails {
 
 export type OnAnswer = (answer: Answer, details?: AnswerDetails) => void;
 
+/** Reports that a value is going to expire without a replacement. The text says when and why, and may contain secrets. */
+export type OnExpiry = (text: string) => void;
+
 export interface SourceCondition {
   /** The reason why the value cannot be read at the moment. */
   readonly problem?: Failure | undefined;
@@ -30,7 +33,7 @@ export interface SourceWatch {
 
 /** Provides values from Consul, Vault and Nomad. A source may repeat an answer, but never answers before `watch` returns. */
 export interface DependencySources {
-  watch(dependency: Dependency, onAnswer: OnAnswer): SourceWatch;
+  watch(dependency: Dependency, onAnswer: OnAnswer, onExpiry: OnExpiry): SourceWatch;
 }
 
 /** A task would wait forever for a value that cannot arrive, so it fails with the reason instead. */
@@ -41,6 +44,7 @@ export function refusedWatch(message: string, onAnswer: OnAnswer): SourceWatch {
 
 interface WatchesObserver {
   changed(dependency: Dependency, answer: Answer, isUrgent: boolean): void;
+  expires(dependency: Dependency, text: string): void;
   failed(reason: string): void;
 }
 
@@ -133,7 +137,7 @@ export class TaskWatches {
     const watch =
       dependency.kind === "file"
         ? this.#files.watch(dependency.path, onAnswer)
-        : this.#sources.watch(dependency, onAnswer);
+        : this.#sources.watch(dependency, onAnswer, (text) => this.#observer.expires(dependency, text));
     const entry = { watch, refreshes: 0, isOverdue: false };
     this.#entries.set(dependency.name, entry);
     this.#unanswered.add(entry);

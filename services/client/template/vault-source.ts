@@ -1,12 +1,17 @@
 import { type Failure, failure } from "#core/base";
 import { type Dependency, vaultAnswer, withoutSecrets } from "#core/template";
 import type { SecretRequest, TaskSecrets } from "#client/vault";
-import type { OnAnswer, SourceCondition, SourceWatch } from "./task-watches.ts";
+import type { OnAnswer, OnExpiry, SourceCondition, SourceWatch } from "./task-watches.ts";
 
 export type VaultDependency = Extract<Dependency, { readonly kind: "secret" | "secretList" | "certificate" }>;
 
 /** While Vault is away or refuses the request, the templates keep the last value. */
-export function watchVault(secrets: TaskSecrets, dependency: VaultDependency, onAnswer: OnAnswer): SourceWatch {
+export function watchVault(
+  secrets: TaskSecrets,
+  dependency: VaultDependency,
+  onAnswer: OnAnswer,
+  onExpiry: OnExpiry,
+): SourceWatch {
   let refusal: Failure | undefined;
   const watch = secrets.watch(requestOf(dependency), {
     changed(body) {
@@ -18,6 +23,7 @@ export function watchVault(secrets: TaskSecrets, dependency: VaultDependency, on
       });
     },
     failed: (reason) => void (refusal = reason),
+    notReplaced: (text) => onExpiry(withoutParameters(text, dependency)),
   });
   const condition = (): SourceCondition => {
     const { next, leaseEndMs, problem } = watch.status();

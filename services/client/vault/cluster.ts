@@ -68,9 +68,9 @@ export class VaultCluster {
   }
 
   /** Waits before the next attempt. During an outage, it waits for the end of the outage. */
-  pause(alarm: Alarm, earlierFailures: number): Promise<void> {
-    const delayMs = this.#outage === undefined ? vaultRetryMs(earlierFailures, this.ports.random) : Infinity;
-    return alarm.sleep(delayMs, this.listeners);
+  pause(alarm: Alarm, earlierFailures: number, longestMs = Infinity): Promise<void> {
+    if (this.#outage !== undefined) return alarm.sleep(Infinity, this.listeners);
+    return alarm.sleep(Math.min(vaultRetryMs(earlierFailures, this.ports.random), longestMs), this.listeners);
   }
 
   check(): Promise<void> {

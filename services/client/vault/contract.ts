@@ -8,6 +8,11 @@ export interface SecretObserver {
   changed(body: VaultBody | undefined): void;
   /** Vault has refused the request. The watch keeps trying. An outage is not reported here. */
   failed(failure: Failure): void;
+  /**
+   * The lease needs a replacement that Vault does not give. This is called after the first failure, and when the lease ends.
+   * The text names the end and the reason, which may quote the request.
+   */
+  notReplaced?(text: string): void;
 }
 
 /** The times are those of the wall clock. */

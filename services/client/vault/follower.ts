@@ -3,10 +3,11 @@ import { refusedRetryMs, rereadDelayMs, type SecretRequest, type VaultBody } fro
 import { encodeValue } from "#core/wire";
 import { Alarm } from "./alarm.ts";
 import type { VaultCluster } from "./cluster.ts";
-import type { SecretObserver, SecretStatus, SecretWatch } from "./contract.ts";
+import type { SecretObserver, SecretStatus, SecretWatch, VaultTask } from "./contract.ts";
 import type { Grant } from "./grant.ts";
 import type { LastAnswers } from "./last-answers.ts";
-import type { Reading, SecretReader } from "./reader.ts";
+import { OverdueLease } from "./overdue-lease.ts";
+import { LOGGING_IN, type Reading, type SecretReader } from "./reader.ts";
 
 /** The last thing that the observer has been told. */
 type Told =
@@ -14,6 +15,7 @@ type Told =
   | { readonly kind: "secret"; readonly content: string };
 
 export interface FollowerParts {
+  readonly task: VaultTask;
   readonly cluster: VaultCluster;
   readonly reader: SecretReader;
   readonly answers: LastAnswers;
@@ -30,6 +32,7 @@ export class SecretFollower implements SecretWatch {
   readonly #alarm: Alarm;
   readonly #refreshes: (() => void)[] = [];
   #grant: Grant | undefined;
+  #overdue: OverdueLease | undefined;
   #told: Told = { kind: "nothing" };
   #next: SecretStatus["next"];
   #problem: string | undefined;
@@ -57,6 +60,7 @@ export class SecretFollower implements SecretWatch {
     // Another follower may be using the answer by now, so it must not be released twice.
     if (this.#alarm.isStopped()) return;
     this.#alarm.stop();
+    this.#overdue?.cancel();
     this.#parts.refused.delete(this);
     this.#parts.answers.release(this.#key);
   }
@@ -80,13 +84,29 @@ export class SecretFollower implements SecretWatch {
   async #read(): Promise<Result<Reading>> {
     const { reader, answers } = this.#parts;
     const last = answers.get(this.#key);
+    // After a restart of the agent, the task has a lease that this follower has not delivered.
+    const leaseEndMs = (this.#grant ?? reader.held(this.#key)?.grant)?.endMs ?? Infinity;
     const read = await reader.read(this.#request, this.#key, last !== undefined && !last.lease_id);
     if (this.#alarm.isStopped()) return read;
     this.#parts.refused.delete(this);
     const result = read.ok ? this.#deliver(read.value) : read;
     this.#problem = result.ok ? undefined : result.failure.message;
     if (!result.ok) this.#report(result.failure);
+    this.#followReplacement(result, leaseEndMs);
     return result;
+  }
+
+  /** An outage has events of its own, and a login that is under way is no failure yet. */
+  #followReplacement(result: Result<Reading>, leaseEndMs: number): void {
+    const { task, cluster } = this.#parts;
+    if (result.ok) {
+      this.#overdue?.cancel();
+      this.#overdue = undefined;
+      return;
+    }
+    if (cluster.outage !== undefined || result === LOGGING_IN || this.#alarm.isStopped()) return;
+    if (leaseEndMs !== Infinity) this.#overdue ??= new OverdueLease(leaseEndMs, task, this.#observer, cluster.ports);
+    this.#overdue?.failed(result.failure.message);
   }
 
   #deliver(reading: Reading): Result<Reading> {

@@ -123,7 +123,7 @@ export class Grant {
   async #renewalFailed(failure: Failure): Promise<void> {
     this.#problem = failure.message;
     if (isLeaseGone(failure) || this.#nowMs >= this.endMs) this.retire();
-    else if (this.#isHeld) await this.#cluster.pause(this.#alarm, this.#failures++);
+    else if (this.#isHeld) await this.#cluster.pause(this.#alarm, this.#failures++, this.endMs - this.#nowMs);
   }
 
   /** An expired grant remains during an outage, because `on_outage` depends on its end. */

@@ -19,7 +19,7 @@ import type { Grant } from "./grant.ts";
 import { logIn, type SessionScope } from "./login.ts";
 import type { TaskToken } from "./token.ts";
 
-const LOGGING_IN = err("unavailable", "the task is logging in to Vault again");
+export const LOGGING_IN: Result<never> = err("unavailable", "the task is logging in to Vault again");
 /** Vault's `cert` auth method ignores the token of a request, and would give the job a token of the machine. */
 const NO_LOGIN = err(
   "invalid",
@@ -63,11 +63,16 @@ export class SecretReader {
     if (held?.grant.isUsable) return ok(held);
     held?.grant.retire();
     const token = this.#token.grant;
-    if (!token) return LOGGING_IN;
+    if (!token) return this.#withoutToken();
     const read = await this.#ask(request, key, token.caller, isUnleased);
     if (read.ok || read.failure.code !== "denied" || this.#scope.task.block.allowTokenExpiration) return read;
     await this.#token.verify();
-    return token.isUsable ? read : LOGGING_IN;
+    return token.isUsable ? read : this.#withoutToken();
+  }
+
+  #withoutToken(): Result<never> {
+    const { failure } = this.#token;
+    return failure ? err("unavailable", `the task cannot log in to Vault: ${failure.message}`) : LOGGING_IN;
   }
 
   async #ask(request: SecretRequest, key: string, caller: VaultCaller, isUnleased: boolean): Promise<Result<Reading>> {

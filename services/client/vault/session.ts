@@ -28,6 +28,7 @@ export class TaskSession implements TaskSecrets {
     this.#alarm = new Alarm(cluster.ports.timers);
     this.token = new TaskToken(this.#scope);
     this.#parts = {
+      task,
       cluster,
       reader: new SecretReader(this.#scope, this.token),
       answers: new LastAnswers(),

@@ -29,6 +29,11 @@ export class TaskToken {
     return this.#grant;
   }
 
+  /** The reason why the last login has failed, if it has. */
+  get failure(): Failure | undefined {
+    return this.#failure;
+  }
+
   async keepLoggedIn(): Promise<void> {
     let failures = 0;
     while (!this.#alarm.isStopped()) {

@@ -198,6 +198,28 @@ describe.skipIf(!SecretsWorld.isInstalled())("Vault", () => {
     await job.stop();
   });
 
+  test.concurrent.each(["keep", "stop"])(
+    "on_outage = %s applies to a lease that Vault does not replace",
+    async (id) => {
+      const job = new DatabaseJob(world, id);
+      await world.vault.addRole(id, [`database/creds/${id}`]);
+      const task = job.task("main", { Role: id, OnOutage: id }, { ChangeMode: "noop" });
+      await job.run([task], world.shortLeaseSeconds, world.shortLeaseSeconds + 1);
+      await job.starts();
+      await world.vault.addRole(id, ["none"]);
+      await job.event(/Cannot replace vault.read\(database\/creds\/\w+\), and its lease ended .*permission denied/);
+      if (id === "stop") {
+        await job.event(/Killing: Vault: a lease has ended without a replacement/);
+        return job.reaches("failed");
+      }
+      const expired = job.userInFile();
+      await world.vault.addRole(id, [`database/creds/${id}`]);
+      await job.until("the file has a new user", () => job.userInFile() !== expired);
+      expect(await job.starts()).toHaveLength(1);
+      await job.stop();
+    },
+  );
+
   test("tasks follow on_outage while Vault is sealed, Consul is wiped and the agent is killed", async () => {
     const { vault, consul, shortLeaseSeconds } = world;
     const named = (id: string) => new DatabaseJob(world, id);
@@ -207,7 +229,11 @@ describe.skipIf(!SecretsWorld.isInstalled())("Vault", () => {
     await vault.addRole("transit", ["transit/*"]);
     const encrypted = showing('{{(secret "transit/encrypt/key" "plaintext=YQ==").Data.ciphertext}}');
     const writing = await run("writing", { Vault: { Role: "transit" }, ...encrypted });
-    await Promise.all([steady.run([taskWithSecretBlock(steady)]), leaving.run(), keeping.runRotating(shortLeaseSeconds)]);
+    await Promise.all([
+      steady.run([taskWithSecretBlock(steady)]),
+      leaving.run(),
+      keeping.runRotating(shortLeaseSeconds),
+    ]);
     await strict.run([strict.task("main", { OnOutage: "stop" })], shortLeaseSeconds);
     for (const job of [steady, keeping, strict, leaving, writing]) await job.starts();
     await world.expectServices(["steady", "keeping", "strict", "leaving"]);

@@ -53,7 +53,11 @@ function firstAnswer(
     };
     const watch = secrets.watch(
       { kind: "read", path: interpolate(path, context.scope()) },
-      { changed, failed: (failure) => finish({ ok: false, failure }) },
+      {
+        changed,
+        failed: (failure) => finish({ ok: false, failure }),
+        notReplaced: (text) => context.emit(events.template(`Cannot replace secret "${name}", and ${text}`)),
+      },
     );
     context.control.keepOpen({ [Symbol.dispose]: () => watch.stop() });
     context.signal.addEventListener("abort", abort);
