@@ -1,7 +1,12 @@
 import { type AgentProcess, type AllocRow, type ConsulProcess, until } from "#test/support";
 
 export interface Instance {
-  readonly Service: { readonly ID: string; readonly Port: number; readonly Tags: readonly string[] };
+  readonly Service: {
+    readonly ID: string;
+    readonly Port: number;
+    readonly Tags: readonly string[];
+    readonly Meta: Readonly<Record<string, string>>;
+  };
   readonly Checks: readonly { readonly Name: string; readonly Status: string; readonly Output: string }[];
 }
 

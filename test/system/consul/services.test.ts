@@ -140,7 +140,7 @@ describe.skipIf(!component("consul"))("services in a Consul with ACLs and TLS", 
     await stop("stuck");
   });
 
-  test.concurrent("a promoted canary changes its tags, and its checks never become critical", async () => {
+  test.concurrent("a promoted canary changes its tags and metadata, and its checks never become critical", async () => {
     // A check that lost its status would need two seconds to pass again.
     const Checks = [
       {
@@ -155,7 +155,7 @@ describe.skipIf(!component("consul"))("services in a Consul with ACLs and TLS", 
     const runVersion = (version: number) =>
       run(
         "shop",
-        { Tags: ["live"], CanaryTags: ["canary"], Checks },
+        { Tags: ["live"], CanaryTags: ["canary"], Meta: { stage: "live" }, CanaryMeta: { stage: "canary" }, Checks },
         { Update: { ...QUICK, Canary: 1 } },
         `: ${version}`,
       );
@@ -168,12 +168,14 @@ describe.skipIf(!component("consul"))("services in a Consul with ACLs and TLS", 
       (alloc) => alloc.ID !== old.ID && alloc.DeploymentStatus?.Healthy === true,
     );
     const isCanary = ({ Service }: { Service: { ID: string } }) => Service.ID.includes(ID);
-    expect((await passing(consul, "shop", 2)).find(isCanary)?.Service.Tags).toEqual(["canary"]);
+    const before = (await passing(consul, "shop", 2)).find(isCanary);
+    expect(before?.Service).toMatchObject({ Tags: ["canary"], Meta: { stage: "canary" } });
     const deployment = await agent.call<{ ID: string }>("/v1/job/shop/deployment");
     await agent.call(`/v1/deployment/promote/${deployment.ID}`, { DeploymentID: deployment.ID, All: true });
     await until("the tags change", async () => {
       const canary = (await instances(consul, "shop")).find(isCanary);
       expect(canary?.Checks.map(({ Status }) => Status)).toEqual(["passing", "passing"]);
+      expect(canary?.Service.Meta["stage"]).toBe(canary?.Service.Tags[0]);
       return canary?.Service.Tags[0] === "live";
     });
     await stop("shop");
