@@ -67,6 +67,9 @@ describe.skipIf(!component("bao") || !component("consul")).concurrent("setup", (
   });
 
   test("a task logs in to Consul", async () => {
+    const missing = await setup("consul", "-check", "-y");
+    expect([missing.code, missing.out]).toEqual([1, expect.stringContaining("auth method nomad-workloads")]);
+    expect(await consul.call("/acl/auth-methods")).toEqual([]);
     expect((await setup("consul", "-y")).out).toContain("Done");
     expect(await setup("consul", "-check")).toMatchObject({ code: 0 });
     const token = await fetch(`${consul.address}/v1/acl/login`, {
