@@ -52,6 +52,25 @@ async function lookUp(token = ""): Promise<Record<string, unknown> | undefined> 
   }
 }
 
+/** Returns the gauge that says whether the client reaches the default cluster. */
+async function upGauge(): Promise<number | undefined> {
+  type Gauge = { Name: string; Value: number; Labels: Record<string, string> };
+  const { Gauges } = await world.client.call<{ Gauges: Gauge[] }>("/v1/metrics");
+  const isMeant = ({ Name, Labels }: Gauge): boolean =>
+    Name === "nomad.dependency.up" && Labels["system"] === "vault" && Labels["cluster"] === "default";
+  return Gauges.find(isMeant)?.Value;
+}
+
+async function expectOutageOnNode(): Promise<void> {
+  const [{ ID }] = await world.server.call<[{ ID: string }]>("/v1/nodes");
+  await until("the node reports the outage", async () =>
+    JSON.stringify(await world.server.call(`/v1/node/${ID}`)).includes("outage.vault.default"),
+  );
+  const { out } = await drover(["node", "status", "-short", ID], world.folder, world.server.address);
+  expect(out).toMatch(/Unavailable Dependencies\n(.+\n)+vault +default .* is sealed/);
+  expect(await upGauge()).toBe(0);
+}
+
 describe.skipIf(!SecretsWorld.isInstalled())("Vault", () => {
   beforeAll(async () => {
     world = await SecretsWorld.start(mkdtempSync(join(tmpdir(), "drover-vault-")));
@@ -256,6 +275,7 @@ describe.skipIf(!SecretsWorld.isInstalled())("Vault", () => {
       world.server.address,
     );
     expect(status.out).toMatch(/Task "main" runs without Vault, and its first lease ends in 2\dm/);
+    await expectOutageOnNode();
     await world.server.call(`/v1/client/allocation/${(await writing.allocation()).ID}/restart`, {});
     const [before, after] = await writing.starts(2);
     expect([before, after]).toEqual([expect.stringMatching(/^vault:v1:/), before]);
@@ -265,6 +285,7 @@ describe.skipIf(!SecretsWorld.isInstalled())("Vault", () => {
     await vault.unseal();
     await Promise.all([keeping.servesWithNewUser(), leaving.isRevoked(), strict.isRevoked(), late.starts()]);
     await steady.event(/available again/);
+    expect(await upGauge()).toBe(1);
     await world.expectServices(["steady", "keeping"]);
     await steady.isUndisturbed("main");
     expect([(await keeping.starts()).length, (await writing.starts()).length]).toEqual([1, 2]);
