@@ -206,6 +206,23 @@ describe.skipIf(!SecretsWorld.isInstalled())("Vault", () => {
     await job.stop();
   });
 
+  test.concurrent("the status of a template shows the next step and the end of each lease", async () => {
+    await world.vault.call("sys/mounts/pki", { type: "pki" });
+    await world.vault.call("pki/root/generate/internal", { common_name: "root", key_type: "ec", ttl: "24h" });
+    await world.vault.call("pki/roles/any", { allow_any_name: true, key_type: "ec", ttl: "10m" });
+    await world.vault.addRole("status", ["pki/issue/any", "database/creds/status"]);
+    const sources = '{{ secret "database/creds/status" }} {{ pkiCert "pki/issue/any" "common_name=web" }}';
+    const job = new DatabaseJob(world, "status");
+    await job.run([job.task("main", { Role: "status" }, { EmbeddedTmpl: sources })], 900);
+    await job.starts();
+    const { ID } = await job.allocation();
+    const { out } = await drover(["alloc", "template", "status", ID], world.folder, world.server.address);
+    expect(out).toMatch(/Next Event +Lease Ends\n/);
+    expect(out).toMatch(/creds\/status\) +current .* renew ([89]|10)m\w* from now +1[345]m\w* from now\n/);
+    expect(out).toMatch(/pki\/issue\/any.* current .* replace [678]m\w* from now +([89]|10)m\w* from now\n/);
+    await job.stop();
+  });
+
   test.concurrent("a task restarts when the lease of its secret block is replaced", async () => {
     const job = new DatabaseJob(world, "replaced");
     const task = taskWithSecretBlock(job, { ChangeMode: "noop" });
