@@ -1,8 +1,8 @@
 import { randomBytes } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import { expect, test } from "vitest";
-import { type AllocRow, rootComponents, WatchedJob } from "#test/support";
+import { expect, onTestFinished, test } from "vitest";
+import { type AllocRow, PostgresProcess, postgresProgram, rootComponents, WatchedJob } from "#test/support";
 import { hasServers, useServers } from "./fixture.ts";
 
 const servers = useServers();
@@ -56,6 +56,29 @@ async function runOwner(): Promise<WatchedJob> {
   const job = await WatchedJob.run(servers.region.agent, data, "owner", "", { group: { Tasks } });
   await job.prints("searched", "alloc/logs/other.stdout.0");
   return job;
+}
+
+/** Runs a task that uses a leased password and one that makes a mistake with it. Returns all passwords that Vault has issued. */
+async function runLeases(): Promise<string[]> {
+  const { region, vault } = servers;
+  const postgres = await PostgresProcess.start();
+  onTestFinished(() => postgres.stop());
+  await postgres.query("CREATE TABLE issued (password text)");
+  await vault.connectDatabase(postgres.url);
+  const creation_statements = "INSERT INTO issued VALUES ('{{password}}')";
+  await vault.call("database/roles/app", { db_name: "postgres", creation_statements });
+  await vault.addRole("database", ["database/creds/app"]);
+  const run = (id: string, pipe: string) => {
+    const EmbeddedTmpl = `P={{ (secret "database/creds/app").Data.password ${pipe} }}`;
+    const Secrets = [{ Name: "db", Provider: "vault", Path: "database/creds/app" }];
+    const task = { Vault: { Role: "database" }, Secrets, Env: { BLOCK: "${secret.db.password}" } };
+    return region.run(id, [{ EmbeddedTmpl, DestPath: "secrets/all", Envvars: true }], task);
+  };
+  const [leased, mistaken] = await Promise.all([run("leased", ""), run("leased-mistake", "| parseInt")]);
+  await Promise.all([leased.prints("up\n"), mistaken.reports("Template failed")]);
+  const passwords = await postgres.query("SELECT password FROM issued");
+  expect(passwords).toContain(leased.read("main/secrets/all").slice("P=".length));
+  return passwords;
 }
 
 function isolatedTask(Name: string, script: string): object {
@@ -117,12 +140,12 @@ function readIfPresent(path: string): string {
   }
 }
 
-test.skipIf(!hasServers || !rootComponents("/usr/sbin/runc"))(
-  "200 secrets reach only the tasks that have asked for them",
+test.skipIf(!hasServers || !postgresProgram("postgres") || !rootComponents("/usr/sbin/runc"))(
+  "200 secrets and leased passwords reach only the tasks that have asked for them",
   async () => {
     const mistakes = [...failing, ...waiting, undefined];
     expect(KEPT + mistakes.length).toBe(secrets.length);
-    const [owner] = await Promise.all([runOwner(), ...mistakes.map(runMistake)]);
+    const [owner, passwords] = await Promise.all([runOwner(), runLeases(), ...mistakes.map(runMistake)]);
     const forms = secrets.flatMap((secret) => [secret, secret.toUpperCase(), btoa(secret)]);
     const anySecret = new RegExp(forms.join("|").replaceAll("+", "\\+"), "g");
     expect(owner.read("main/secrets/all").match(anySecret)).toHaveLength(KEPT);
@@ -131,6 +154,10 @@ test.skipIf(!hasServers || !rootComponents("/usr/sbin/runc"))(
     const places: [string, string][] = [["event stream", events], ...(await apiAnswers()), ...filesAndProcesses()];
     expect(places.filter(([place]) => basename(place).startsWith("agent-"))).not.toEqual([]);
     expect(places.filter(([, text]) => text.match(anySecret)).map(([place]) => place)).toEqual([]);
+    // The agent keeps leases in files that only its own user can read.
+    const unprotected = places.filter(([place]) => !place.includes("/data/client/vault/"));
+    const hasPassword = ([, text]: [string, string]): boolean => passwords.some((password) => text.includes(password));
+    expect(unprotected.filter(hasPassword).map(([place]) => place)).toEqual([]);
     const token = owner.read("main/secrets/vault_token");
     const shown = places.filter(([place]) => !place.includes("/data/client/"));
     expect(shown.filter(([, text]) => text.includes(token)).map(([place]) => place)).toEqual([]);
