@@ -7,9 +7,9 @@ export const setupFlags: readonly Flag[] = [
     name: "jwks-url",
     type: "text",
     value: "url",
-    help: "The address of the region's public keys. Default /.well-known/jwks.json of the agent.",
+    help: "The URL from which Consul or Vault fetches the keys that verify the identities of tasks. The default is the agent's address followed by /.well-known/jwks.json.",
   },
-  { name: "jwks-ca-file", type: "text", value: "path", help: "The CA certificate that verifies -jwks-url." },
+  { name: "jwks-ca-file", type: "text", value: "path", help: "The CA certificate for an HTTPS -jwks-url." },
   { name: "destroy", type: "bool", help: "Removes everything that this command creates." },
   { name: "y", type: "bool", help: "Does not ask for confirmation." },
 ];
