@@ -115,6 +115,10 @@ describe("JSON", () => {
     expect([String(big), same, small, String(long)]).toEqual(["9007199254740993", 1, 0.1, "1.0000000000000000001"]);
   });
 
+  test.each(["]]]]]]", '"]]]]]]', "]]]]]]\\"])("does not let the string %s hide deep nesting", (text) => {
+    expect(parseJson(JSON.stringify([text, [[[[1]]]]]), { depthMax: 3 }).ok).toBe(false);
+  });
+
   test("agrees with JSON.parse on every value that a double can hold", () => {
     fc.assert(
       fc.property(fc.jsonValue(), (value) => {

@@ -28,11 +28,23 @@ function nestsDeeperThan(text: string, depthMax: number): boolean {
   let depth = 0;
   for (let index = 0; index < text.length; index++) {
     const code = text.charCodeAt(index);
-    if (code === 0x5b || code === 0x7b) {
+    if (code === 0x22) index = closingQuote(text, index);
+    else if (code === 0x5b || code === 0x7b) {
       if (++depth > depthMax) return true;
     } else if (code === 0x5d || code === 0x7d) depth--;
   }
   return false;
+}
+
+/** Finds the end of the string that begins at `start`. If the string is not closed, that is the end of the text. */
+function closingQuote(text: string, start: number): number {
+  let index = start + 1;
+  for (; index < text.length; index++) {
+    const code = text.charCodeAt(index);
+    if (code === 0x22) break;
+    if (code === 0x5c) index++;
+  }
+  return index;
 }
 
 /**
