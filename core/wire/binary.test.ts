@@ -119,6 +119,13 @@ describe("JSON", () => {
     expect(parseJson(JSON.stringify([text, [[[[1]]]]]), { depthMax: 3 }).ok).toBe(false);
   });
 
+  test.each(["1e999", "-1.5E+999", "1e-999"])("keeps %s, which is outside the range of a double", (literal) => {
+    for (const text of [literal, `[${literal}]`, `[${literal} ]`, `[${literal},${literal}]`]) {
+      const parsed = parseJson(text);
+      expect(parsed.ok && String([parsed.value].flat()[0])).toBe(literal);
+    }
+  });
+
   test("agrees with JSON.parse on every value that a double can hold", () => {
     fc.assert(
       fc.property(fc.jsonValue(), (value) => {

@@ -6,6 +6,11 @@ export interface JsonLimits {
 }
 
 const LONG_NUMBER = /[\d.]{16}/;
+/**
+ * A short number can only leave the range of a double with an exponent of three digits or more. UUIDs and base64 often
+ * contain the same characters, so the pattern also requires what must follow a number.
+ */
+const LONG_EXPONENT = /[eE][+-]?\d\d\d+(?:[ \t\r\n,\]}]|$)/;
 const DEPTH_MAX = 1000;
 
 /**
@@ -15,7 +20,8 @@ const DEPTH_MAX = 1000;
  * Most documents contain no long number and are not deeply nested. For those, JSON.parse is used because it is faster.
  */
 export function parseJson(text: string, limits: JsonLimits = { depthMax: DEPTH_MAX }): Result<unknown> {
-  if (LONG_NUMBER.test(text) || nestsDeeperThan(text, limits.depthMax)) return parseExactly(text, limits);
+  if (LONG_NUMBER.test(text) || LONG_EXPONENT.test(text) || nestsDeeperThan(text, limits.depthMax))
+    return parseExactly(text, limits);
   try {
     return ok(JSON.parse(text));
   } catch {
@@ -186,7 +192,7 @@ class ExactParser {
 /** Says whether a double is the same number as the literal. Both are compared as digits and exponent. */
 function isSame(literal: string, value: number): boolean {
   if (!Number.isFinite(value)) return false;
-  if (literal.length < 16) return true;
+  if (literal.length < 16 && !LONG_EXPONENT.test(literal)) return true;
   if (Number.isSafeInteger(value) && /^-?\d+$/.test(literal)) return true;
   return normalise(literal) === normalise(String(value));
 }

@@ -63,6 +63,12 @@ describe("a job", () => {
     ]);
   });
 
+  test("keeps a number in its config that is too large for a double", async () => {
+    const job = scriptJob("vast", "true", { task: { Config: { command: "/bin/true", args: ["NUMBER"] } } });
+    expect((await put("/v1/jobs", JSON.stringify(job).replace('"NUMBER"', "1e999"))).status).toBe(200);
+    expect(await (await fetch(`${agent.address}/v1/job/vast`)).text()).toContain('"args":[1e999]');
+  });
+
   test("may have an id in any language, and lists of jobs can still be read page by page", async () => {
     for (const id of ["page-1", "page-世界"])
       expect((await put("/v1/jobs", JSON.stringify(scriptJob(id, "true")))).status).toBe(200);
