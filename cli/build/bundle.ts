@@ -37,6 +37,6 @@ export async function bundle(dist: string, modules: readonly string[]): Promise<
 function originalLocations(dist: string): Plugin {
   const address = "import.meta.url";
   const handler = (code: string, path: string): string =>
-    code.replaceAll(address, `new URL(${JSON.stringify(relative(join(dist, FOLDER), path))}, ${address}).href`);
+    code.replaceAll(address, () => `new URL(${JSON.stringify(relative(join(dist, FOLDER), path))}, ${address}).href`);
   return { name: "original-locations", transform: { filter: { code: address }, handler } };
 }

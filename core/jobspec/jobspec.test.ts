@@ -321,3 +321,13 @@ test("a job file with ten thousand blocks of one kind is read within seconds", (
   );
   expect(performance.now() - startMs).toBeLessThan(10_000);
 });
+
+test("an error names a volume with a dollar sign as it is written", () => {
+  const { job } = parseJobFile('job "x" {\n  group "g" {\n    volume "a$&" {}\n  }\n}\n');
+  expect(validateJob(job!, options).errorText).toContain("volume validation for a$& failed");
+});
+
+test("replace inserts dollar signs as they are", () => {
+  const { job } = parseJobFile('job "x" {\n  name = replace("a-b", "-", "$&")\n}\n');
+  expect(job?.name).toBe("a$&b");
+});

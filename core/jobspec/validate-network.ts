@@ -63,7 +63,7 @@ export function volumeProblems(group: TaskGroup, jobType: string): Problems {
   return Object.entries(group.volumes ?? {}).flatMap(([name, volume]) => {
     const problems = volumeFaults(volume, group, jobType);
     return failed(`Task group volume`, problems).map((text) =>
-      text.replace("volume validation", `volume validation for ${name}`),
+      text.replace("volume validation", () => `volume validation for ${name}`),
     );
   });
 }

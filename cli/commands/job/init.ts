@@ -102,7 +102,7 @@ async function run(context: Context): Promise<number> {
 }
 
 function exampleText(isShort: boolean): string {
-  const text = example.replace("NODE", process.execPath.replaceAll("\\", "\\\\"));
+  const text = example.replace("NODE", () => process.execPath.replaceAll("\\", "\\\\"));
   return isShort ? withoutComments(text) : text;
 }
 

@@ -82,7 +82,7 @@ function replaceText(text: string, from: string, to: string, budget: Budget): Va
       ? `${to}${Array.from(text)
           .map((character) => character + to)
           .join("")}`
-      : text.replaceAll(from, to),
+      : text.replaceAll(from, () => to),
   );
 }
 
