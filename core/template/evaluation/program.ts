@@ -259,7 +259,7 @@ class Loop {
     if (over instanceof GoMap) return this.#overMap(run, frame, over);
     if (over instanceof Int) return this.#overInt(run, frame, over);
     if (over instanceof Channel) return this.#overChannel(run, frame, over);
-    if (over instanceof NilPointer && over.type.endsWith("]")) return 0;
+    if (over instanceof NilPointer && (over.type.startsWith("[]") || over.type.startsWith("map["))) return 0;
     return run.fail(`range can't iterate over ${showForOutput(over)}`);
   }
 

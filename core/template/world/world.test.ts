@@ -33,3 +33,8 @@ test.each([
 ])("%s finds nothing that every JavaScript object inherits", (source, expected) => {
   expect(run(source)).toContain(expected);
 });
+
+test("range loops zero times over a group that byTag or byMeta does not have", () => {
+  for (const group of ["byTag", 'byMeta "a"'])
+    expect(run(`{{ range index (sprig_list | ${group}) "x" }}some{{ else }}none{{ end }}`)).toBe("none");
+});
