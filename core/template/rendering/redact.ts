@@ -51,10 +51,9 @@ function redactDerived(text: string, source: string): string {
 }
 
 function replaceSecret(text: string, secret: string): string {
-  for (const form of new Set([secret, JSON.stringify(secret).slice(1, -1)])) {
-    if (!text.includes(form)) continue;
-    if (form.length >= LENGTH_MIN) return text.replaceAll(form, MARK);
-    return text.split('"' + form + '"').join(`"${MARK}"`);
-  }
-  return text;
+  let cleaned = text;
+  // The escaped form comes first, because it may contain the plain one.
+  for (const form of new Set([JSON.stringify(secret).slice(1, -1), secret]))
+    cleaned = form.length >= LENGTH_MIN ? cleaned.replaceAll(form, MARK) : cleaned.replaceAll(`"${form}"`, `"${MARK}"`);
+  return cleaned;
 }

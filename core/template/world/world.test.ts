@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { parseTemplate } from "../dialects/go.ts";
 import { render } from "../rendering/render.ts";
+import { withoutSecrets } from "../rendering/redact.ts";
 import { host } from "../rendering/testing.ts";
 import { worldOf } from "./world.ts";
 
@@ -37,4 +38,8 @@ test.each([
 test("range loops zero times over a group that byTag or byMeta does not have", () => {
   for (const group of ["byTag", 'byMeta "a"'])
     expect(run(`{{ range index (sprig_list | ${group}) "x" }}some{{ else }}none{{ end }}`)).toBe("none");
+});
+
+test("a secret is removed both as it is and in its escaped form", () => {
+  expect(withoutSecrets('pass"word and pass\\"word', ['pass"word'])).toBe("[redacted] and [redacted]");
 });
