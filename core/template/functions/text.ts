@@ -87,8 +87,8 @@ export function matches(regex: Regex, value: string, session: Session, limit = N
 
 function indent(spaces: number, value: string, session: Session): string {
   if (spaces < 0) return refuse("indent value must be a positive integer");
-  if (spaces * value.length > session.limits.outputMax) return refuse("the indented text is too long");
   const lines = value.split("\n");
+  if (spaces * lines.length > session.limits.outputMax) return refuse("the indented text is too long");
   if (lines.at(-1) === "") lines.pop();
   const pad = " ".repeat(spaces);
   const shown = lines.map((line) => (line === "" ? "" : pad + line)).join("\n");

@@ -43,3 +43,8 @@ test("range loops zero times over a group that byTag or byMeta does not have", (
 test("a secret is removed both as it is and in its escaped form", () => {
   expect(withoutSecrets('pass"word and pass\\"word', ['pass"word'])).toBe("[redacted] and [redacted]");
 });
+
+test("indent counts its spaces once for each line", () => {
+  expect(run('{{ sprig_repeat 100000 "x" | indent 10000 | len }}')).toBe("110000");
+  expect(run('{{ indent 2000000000 "" }}')).toContain("too long");
+});
