@@ -65,18 +65,22 @@ test("a change appears in the plan and in the history, and can be reverted", asy
   expect(job.TaskGroups[0]?.Tasks[0]?.Config).toEqual({ command: "/bin/sleep", args: ["900"] });
 });
 
-test("the pages of an evaluation's allocations contain each of them once", async () => {
+test("the pages of an evaluation's or a node's allocations contain each of them once", async () => {
   const job = scriptJob("paged", "true", { type: "batch", count: 9 });
   const { EvalID } = await agent.call<{ EvalID: string }>("/v1/jobs", job);
   const path = `/v1/evaluation/${EvalID}/allocations`;
   await until("all are placed", async () => (await agent.call<unknown[]>(path)).length === 9);
-  const ids: string[] = [];
-  for (let token: string | null = ""; token !== null; ) {
-    const answer: Response = await fetch(`${agent.address}${path}?per_page=2&next_token=${token}`);
-    ids.push(...((await answer.json()) as { ID: string }[]).map(({ ID }) => ID));
-    token = answer.headers.get("x-nomad-nexttoken");
+  const [node] = await agent.call<{ ID: string }[]>("/v1/nodes");
+  for (const list of [path, `/v1/node/${node?.ID}/allocations`]) {
+    const all = (await agent.call<{ ID: string }[]>(list)).map(({ ID }) => ID);
+    const ids: string[] = [];
+    for (let token: string | null = ""; token !== null && ids.length <= all.length; ) {
+      const answer: Response = await fetch(`${agent.address}${list}?per_page=2&next_token=${token}`);
+      ids.push(...((await answer.json()) as { ID: string }[]).map(({ ID }) => ID));
+      token = answer.headers.get("x-nomad-nexttoken");
+    }
+    expect(ids).toEqual(all);
   }
-  expect([ids.length, new Set(ids).size]).toEqual([9, 9]);
 });
 
 test("the plan for a job that needs too much says why it cannot be placed", () => {

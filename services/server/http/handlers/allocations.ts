@@ -41,8 +41,14 @@ function slotsOf({ allocations }: Store, request: ApiRequest): Result<Iterable<n
   );
 }
 
-function tokenOf({ allocations }: Store, slot: number): string {
+export function tokenOf({ allocations }: Store, slot: number): string {
   return creationToken({ createIndex: allocations.columns.createIndex.get(slot), id: allocations.idAt(slot) });
+}
+
+/** Orders a few allocations by creation, and returns those from `next_token` on. */
+export function slotsFromToken(store: Store, slots: readonly number[], request: ApiRequest): readonly number[] {
+  const ordered = slots.toSorted((left, right) => store.allocations.created.compare(left, right));
+  return fromToken(ordered, (slot) => tokenOf(store, slot), request);
 }
 
 /** Creates whole allocations only if the expression uses a field that the short form does not have. */
@@ -94,12 +100,7 @@ export function allocationList(
       {
         noun: AllocListStub,
         watch: () => [watch(request)],
-        rows: (store) => {
-          const ordered = slots(store, request).toSorted((left, right) =>
-            store.allocations.created.compare(left, right),
-          );
-          return ok(fromToken(ordered, (slot) => tokenOf(store, slot), request));
-        },
+        rows: (store) => ok(slotsFromToken(store, slots(store, request), request)),
         isShown: (slot, store) => store.allocations.isUsedAt(slot),
         namespaceOf: namespaceAt,
         filter,

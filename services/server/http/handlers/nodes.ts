@@ -7,6 +7,7 @@ import { checkId, checkIdPrefix, startById } from "../pages.ts";
 import { answer } from "../read.ts";
 import type { ApiRequest } from "../request.ts";
 import { namespaceAt, nodeStub, withJob } from "../stubs.ts";
+import { slotsFromToken, tokenOf } from "./allocations.ts";
 import { filterOn, type Handler, type Handlers, readList, withFlags } from "./handler.ts";
 
 const idOf = (request: ApiRequest): string => request.params["id"] ?? "";
@@ -82,11 +83,12 @@ const allocations: Handler = (request, ports) =>
       watch: () => [watchKey.allocsOfNode(idOf(request))],
       rows: (store) => {
         const node = findNode(store, request);
-        return node.ok ? ok(store.allocations.ofNode(store.nodes.slotOf(idOf(request)))) : node;
+        if (!node.ok) return node;
+        return ok(slotsFromToken(store, store.allocations.ofNode(store.nodes.slotOf(idOf(request))), request));
       },
       isShown: (slot, store) => store.allocations.isUsedAt(slot),
       namespaceOf: namespaceAt,
-      token: String,
+      token: (slot, store) => tokenOf(store, slot),
       stub: (slot, store) => withJob(store, slot),
       // The index is at least 1, because a blocking query with index 0 would not wait for the first allocation.
       index: (store) => Math.max(1, store.tableIndex("allocs")),
