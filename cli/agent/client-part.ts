@@ -1,6 +1,6 @@
 import { join, resolve } from "node:path";
 import type { Duplex } from "node:stream";
-import { err, type Logger, type Result } from "#core/base";
+import { err, type Logger, type Result, shellWord } from "#core/base";
 import type { AgentSettings } from "#core/config";
 import { TaskApi } from "#client/http";
 import type { ServerLink } from "#client/link";
@@ -59,10 +59,6 @@ export function leaveOptions({ isDev, dataDir, settings }: AgentOptions, hurry: 
     removeFiles: isDev,
     hurry,
   };
-}
-
-function shellWord(text: string): string {
-  return /^[\w./:@%+=-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }
 
 /** Ends the tasks that an agent with these settings has left running. Returns the number of tasks. */

@@ -96,6 +96,15 @@ export class Flags {
     return new Flags(new Map([...defaults, ...this.#values]));
   }
 
+  /** Writes the options as the words of a command line, in the order in which they were given. */
+  words(except: readonly string[]): string[] {
+    return [...this.#values].flatMap(([name, value]) => {
+      if (except.includes(name)) return [];
+      if (typeof value === "boolean") return [value ? `-${name}` : `-${name}=false`];
+      return [value].flat().flatMap((each) => [`-${name}`, String(each)]);
+    });
+  }
+
   has(name: string): boolean {
     return this.#values.has(name);
   }

@@ -1,4 +1,5 @@
 import type { ApiResponse } from "#core/api";
+import { shellWord } from "#core/base";
 import { jsonAndTemplateFlags } from "./answer.ts";
 import type { Context } from "./context.ts";
 import type { Flag } from "./flags.ts";
@@ -29,7 +30,8 @@ export function nextPageHint(
 ): void {
   const next = answer.header("x-nomad-nexttoken");
   if (next === undefined) return;
-  const options = `-per-page ${flags.int("per-page") ?? 0} -page-token ${next}`;
-  const line = `${program} ${command} ${options} ${argument}`.trimEnd();
+  // The access token is left out, because output ends up in logs.
+  const words = [...flags.words(["token", "page-token"]), "-page-token", next, ...(argument === "" ? [] : [argument])];
+  const line = `${program} ${command} ${words.map(shellWord).join(" ")}`;
   io.out(`\nResults have been paginated. To get the next page run:\n\n${line}\n`);
 }

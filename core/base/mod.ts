@@ -48,3 +48,4 @@ export { product } from "./product.ts";
 export { Prng } from "./prng.ts";
 export { Secret } from "./secret.ts";
 export { slicesOf, slicesWithin } from "./slices.ts";
+export { shellWord } from "./shell-word.ts";

@@ -6,6 +6,8 @@ import {
   type Context,
   fail,
   failUsage,
+  nextPageHint,
+  pageQuery,
   showFormatted,
   uiHint,
   wantsFormatted,
@@ -39,11 +41,9 @@ async function run(context: Context): Promise<number> {
   const { args, flags, io, api } = context;
   if (args.length > 0) return failUsage(context, "This command takes no arguments");
   const query = {
-    filter: flags.text("filter"),
+    ...pageQuery(context),
     job: flags.text("job"),
     status: flags.text("status"),
-    per_page: flags.int("per-page"),
-    next_token: flags.text("page-token"),
     reverse: true,
   };
   const answer = await api.call("evaluations.list", { query });
@@ -53,11 +53,7 @@ async function run(context: Context): Promise<number> {
   if (!evaluations.ok) return fail(context, "Error querying evaluations: ", evaluations.failure);
   if (evaluations.value.length === 0) io.out("No evals found\n");
   else io.out(`${table(evaluations.value, flags.bool("verbose"))}\n`);
-  const next = answer.value.header("x-nomad-nexttoken");
-  if (next !== undefined)
-    io.out(
-      `\nResults have been paginated. To get the next page run:\n\n${context.program} eval list -per-page ${flags.int("per-page") ?? 0} -page-token ${next}\n`,
-    );
+  nextPageHint(context, answer.value, "eval list");
   await uiHint(context, "View evaluations", "evaluations");
   return 0;
 }

@@ -7,6 +7,8 @@ import {
   type Context,
   fail,
   failUsage,
+  nextPageHint,
+  pageQuery,
   showFormatted,
   uiHint,
   wantsFormatted,
@@ -62,10 +64,8 @@ export async function runNodeStatus(context: Context): Promise<number> {
 async function list(context: Context): Promise<number> {
   const { flags, io, api } = context;
   const query = {
-    filter: flags.text("filter"),
+    ...pageQuery(context),
     os: flags.bool("os") || undefined,
-    per_page: flags.int("per-page"),
-    next_token: flags.text("page-token"),
   };
   const answer = await api.call("nodes.list", { query });
   if (!answer.ok) return fail(context, "Error querying node status: ", answer.failure);
@@ -81,6 +81,7 @@ async function list(context: Context): Promise<number> {
     return 0;
   }
   io.out(`${await nodeTable(context, nodes.value)}\n`);
+  nextPageHint(context, answer.value, "node status");
   await uiHint(context, "View and manage Nomad clients", "clients");
   return 0;
 }

@@ -83,6 +83,12 @@ test("the pages of an evaluation's or a node's allocations contain each of them 
   }
 });
 
+test("the command for the next page repeats all options except the token", async () => {
+  for (const id of ["pages-1", "pages-2"]) await agent.call("/v1/jobs", scriptJob(id, "true", { type: "batch" }));
+  const { out } = drover("eval list -namespace * -token secret -filter Priority!=1 -verbose -per-page 1");
+  expect(out).toMatch(/ eval list -namespace '\*' -filter 'Priority!=1' -verbose -per-page 1 -page-token \S+\n$/);
+});
+
 test("the plan for a job that needs too much says why it cannot be placed", () => {
   writeJob("huge.hcl", "900", "resources {\n        memory = 64000000\n      }");
   const { code, out } = drover("job plan -diff=false huge.hcl");
