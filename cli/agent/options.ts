@@ -4,6 +4,7 @@ import type { HostNames } from "#core/api";
 import { err, ok, type Result } from "#core/base";
 import { refuseClusterSettings } from "./cluster-settings.ts";
 import { joiningBlock, refuseConsulSettings } from "./consul-settings.ts";
+import { refuseJobLimits } from "./job-limits.ts";
 import { refuseKeyringSettings } from "./keyring-settings.ts";
 import { refuseTlsSettings } from "./tls-settings.ts";
 import { refuseTokenSettings } from "./token-settings.ts";
@@ -185,7 +186,7 @@ function check(options: AgentOptions): Result<AgentOptions> {
       hint: "set server.enabled or client.enabled, or start with -dev",
     });
   }
-  const refusal = serverEnabled ? refuseClusterSettings(settings) : undefined;
+  const refusal = serverEnabled ? (refuseClusterSettings(settings) ?? refuseJobLimits(settings)) : undefined;
   if (refusal) return refusal;
   if (!serverEnabled && options.serverAddresses.length === 0 && !joiningBlock(settings, "client"))
     return err("invalid", "an agent without a server must know a server of its region", {

@@ -17,6 +17,7 @@ import {
 } from "#server/jobs";
 import { NodeChanges, NodePools } from "#server/nodes";
 import type { DiskRoom } from "./disk-room.ts";
+import { jobLimits } from "./job-limits.ts";
 import type { AgentOptions } from "./options.ts";
 
 /** The services that check what users ask for, and write it to the log. */
@@ -70,6 +71,7 @@ export function createUserServices(
       },
       nextTurn: () => new Promise((resolve) => setImmediate(resolve)),
       maxSourceBytes,
+      limits: jobLimits(settings),
     }),
     deployments: new Deployments(common),
     // These changes are allowed on a full disk too, because they may move work away from this machine.

@@ -261,6 +261,9 @@ const actedOn = new Set([
   "server.deployment_gc_threshold",
   "server.eval_gc_threshold",
   "server.batch_eval_gc_threshold",
+  "server.job_default_priority",
+  "server.job_max_count",
+  "server.job_max_priority",
   "server.job_max_source_size",
   "server.job_tracked_versions",
 ]);

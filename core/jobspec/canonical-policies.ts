@@ -11,7 +11,6 @@ export const SECOND_NS = 1_000_000_000;
 export const MINUTE_NS = 60 * SECOND_NS;
 export const HOUR_NS = 60 * MINUTE_NS;
 export const KILL_TIMEOUT_DEFAULT_NS = 5 * SECOND_NS;
-export const PRIORITY_DEFAULT = 50;
 
 /** Takes each field from the first layer that sets it. */
 export function overlay<T extends object>(...layers: readonly (T | null | undefined)[]): T {

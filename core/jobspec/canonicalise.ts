@@ -1,10 +1,11 @@
-import type {
-  JobDraft,
-  MultiregionDraft,
-  PeriodicConfigDraft,
-  ScalingPolicyDraft,
-  SpreadDraft,
-  TaskGroupDraft,
+import {
+  type JobDraft,
+  type MultiregionDraft,
+  type PeriodicConfigDraft,
+  type ScalingPolicyDraft,
+  type SpreadDraft,
+  type TaskGroupDraft,
+  PRIORITY_DEFAULT,
 } from "#core/model";
 import {
   canonicalJobUpdate,
@@ -12,7 +13,6 @@ import {
   defaultMigrate,
   defaultRestart,
   overlay,
-  PRIORITY_DEFAULT,
 } from "./canonical-policies.ts";
 import { canonicalAffinity, each } from "./canonical-parts.ts";
 import { canonicalService } from "./canonical-service.ts";

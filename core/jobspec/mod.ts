@@ -17,6 +17,6 @@ export { parseQuotaFile } from "./quota-spec.ts";
 export { type ParsedJob, parseJobFile, type ParseOptions } from "./parse-job.ts";
 export { listed } from "./problems.ts";
 export { job as jobBlock } from "./schema-job.ts";
-export { JOB_COUNT_MAX, type JobValidation, validateJob, type ValidateOptions } from "./validate.ts";
+export { type JobValidation, validateJob, type ValidateOptions } from "./validate.ts";
 export { warningText } from "./warnings.ts";
 export { csiNotBuilt, parseVolumeFile, volumeSpecFaults } from "./volume-spec.ts";

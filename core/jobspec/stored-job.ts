@@ -14,10 +14,11 @@ import {
   type TaskGroupDraft,
   UpdateStrategy,
   type WorkloadIdentity,
+  PRIORITY_DEFAULT,
 } from "#core/model";
 import { empty, storedForm } from "#core/schema";
 import { emptyToNull } from "./canonical-parts.ts";
-import { KILL_TIMEOUT_DEFAULT_NS, PRIORITY_DEFAULT } from "./canonical-policies.ts";
+import { KILL_TIMEOUT_DEFAULT_NS } from "./canonical-policies.ts";
 import { canonicalise } from "./canonicalise.ts";
 
 export interface StoreOptions {

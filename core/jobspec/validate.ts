@@ -1,4 +1,4 @@
-import type { Job, JobDraft } from "#core/model";
+import { type Job, type JobDraft, JOB_COUNT_MAX, PRIORITY_MAX } from "#core/model";
 import { serverForm } from "./mutate.ts";
 import { nameFaults } from "./names.ts";
 import { listed, type Problems, quoted, when } from "./problems.ts";
@@ -7,9 +7,6 @@ import { storedJob } from "./stored-job.ts";
 import { ambiguousNative, connectGroupProblems, exposeProblems } from "./validate-connect.ts";
 import { jobProblems } from "./validate-job.ts";
 import { jobWarnings, warningText } from "./warnings.ts";
-
-/** The maximum number of allocations that all groups of a job together may ask for. */
-export const JOB_COUNT_MAX = 50_000;
 
 /** Tells the validation about the region. If a function is missing, every name counts as existing. */
 export interface ValidateOptions extends StoreOptions {
@@ -110,7 +107,7 @@ function placeProblems(job: Job, { namespaceExists, nodePoolExists }: ValidateOp
 }
 
 function limitProblems(job: Job, options: ValidateOptions): Problems {
-  const highest = options.jobMaxPriority ?? 100;
+  const highest = options.jobMaxPriority ?? PRIORITY_MAX;
   const total = (job.taskGroups ?? []).reduce((sum, group) => sum + Math.max(0, group.count), 0);
   const canaries = (job.taskGroups ?? []).reduce((sum, { update }) => sum + Math.max(0, update?.canary ?? 0), 0);
   const most = options.jobMaxCount ?? JOB_COUNT_MAX;

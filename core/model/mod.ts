@@ -492,3 +492,4 @@ export * from "./sign-in.ts";
 export { AutopilotConfiguration } from "./autopilot.ts";
 export { type Outage, outagesOf, withOutages } from "./outages.ts";
 export { consulClusterOf, consulServicesOf, usedClusters } from "./used-clusters.ts";
+export { JOB_COUNT_MAX, PRIORITY_DEFAULT, PRIORITY_MAX } from "./job-limits.ts";

@@ -15,7 +15,15 @@ export interface Admission {
 /** The clusters of Consul and Vault that the configuration of the server names. */
 export type KnownClusters = Pick<ValidateOptions, "consulClusters" | "vaultClusters">;
 
+/** The settings `job_max_count`, `job_max_priority` and `job_default_priority` of the server. */
+export interface JobLimits {
+  readonly countMax: number;
+  readonly priorityMax: number;
+  readonly priorityDefault: number;
+}
+
 export interface AdmissionContext extends KnownClusters {
+  readonly limits?: JobLimits;
   readonly region: string;
   /**
    * The namespace from the query or the body. Without one, the namespace of the job itself is used, and then `default`.
@@ -46,9 +54,12 @@ export function check(
   const namespace = context.namespace ?? (draft.value.namespace || "default");
   const rules = known.namespace(namespace);
   const nodePool = draft.value.nodePool || (rules?.nodePoolConfiguration?.default ?? "");
+  const { limits } = context;
+  const priority = draft.value.priority || (limits?.priorityDefault ?? null);
   const checked = validateJob(
-    { ...draft.value, region: context.region, namespace, nodePool },
+    { ...draft.value, region: context.region, namespace, nodePool, priority },
     {
+      ...(limits && { jobMaxCount: limits.countMax, jobMaxPriority: limits.priorityMax }),
       newId: known.newId,
       namespaceExists: (name) => name === "default" || known.namespace(name) !== undefined,
       namespaceProblems: (stored) => forbiddenUses(rules, stored),

@@ -20,7 +20,7 @@ const submitter: Submitter = {
   onVerdict: () => {},
 };
 
-function jobsOf(region: ManualLeader): Jobs {
+function jobsOf(region: ManualLeader, limits = { countMax: 50_000, priorityMax: 100, priorityDefault: 50 }): Jobs {
   const timers = region.clock;
   return new Jobs({
     store: () => region.store,
@@ -37,6 +37,7 @@ function jobsOf(region: ManualLeader): Jobs {
     ),
     maxSourceBytes: 10,
     trackedVersions: 6,
+    limits,
   });
 }
 

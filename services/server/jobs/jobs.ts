@@ -17,7 +17,14 @@ import {
 import { allowsOversubscription } from "#core/scheduler";
 import type { Store } from "#core/store";
 import { decodeBinary } from "#core/wire";
-import { type Admission, type AdmissionContext, check, type KnownClusters, type KnownNames } from "./admission.ts";
+import {
+  type Admission,
+  type AdmissionContext,
+  check,
+  type JobLimits,
+  type KnownClusters,
+  type KnownNames,
+} from "./admission.ts";
 import { dispatchChange, launchChange, registrationChange, scalingChange, stabilityChange } from "./changes.ts";
 import type { CheckedJob } from "./check-text.ts";
 import type { JobChecker } from "./checker.ts";
@@ -36,8 +43,6 @@ import { type Registered, scale, type Scaling } from "./scale.ts";
  * 10,000 characters.
  */
 const LARGE_LENGTH = 50_000;
-const PRIORITY_MIN = 1;
-const PRIORITY_MAX = 100;
 
 export interface JobsPorts extends StatePorts {
   readonly parser: JobParser;
@@ -45,6 +50,7 @@ export interface JobsPorts extends StatePorts {
   readonly comparer: JobComparer;
   readonly policies: AdmissionPolicies;
   readonly clusters?: KnownClusters;
+  readonly limits: JobLimits;
   /** Resolves in the next turn of the event loop, so that other work can be done in between. */
   readonly nextTurn: () => Promise<void>;
   /** The setting `server.job_max_source_size`, in bytes. */
@@ -147,7 +153,7 @@ export class Jobs {
     wantsJob: boolean,
   ): Promise<Result<Omit<CheckedJob, "job"> & { readonly job: Job | undefined }>> {
     const isLarge = body.length >= LARGE_LENGTH;
-    const whole = { ...context, ...this.#ports.clusters };
+    const whole = { ...context, ...this.#ports.clusters, limits: this.#ports.limits };
     const checked = isLarge ? await this.#checkLarge(whole, body, wantsJob) : check(sent, whole, this.#known());
     if (!checked.ok) return checked;
     const { job, errorText } = checked.value;
@@ -396,10 +402,10 @@ export class Jobs {
 
   /** Changes the count of a group. */
   scale({ submitter, ...scaling }: Scaling & Submitted): Promise<Result<Registered>> {
-    const { store, policies, trackedVersions } = this.#ports;
+    const { store, policies, trackedVersions, limits } = this.#ports;
     const change = () => scalingChange(store().job(scaling.namespace, scaling.jobId), scaling);
     return policies.enforce(scaling.namespace, submitter, change, async ({ warnings }) =>
-      withWarnings(await scale(this.#ports, scaling, trackedVersions), warnings),
+      withWarnings(await scale(this.#ports, scaling, trackedVersions, limits.countMax), warnings),
     );
   }
 
@@ -413,7 +419,7 @@ export class Jobs {
   dispatch(request: Dispatch & Submitted): Promise<Result<Launched & Pick<Registered, "warnings">>> {
     const change = () => dispatchChange(this.#ports.store().job(request.namespace, request.jobId), request);
     return this.#ports.policies.enforce(request.namespace, request.submitter, change, async ({ warnings }) =>
-      withWarnings(await dispatch(this.#ports, request), warnings),
+      withWarnings(await dispatch(this.#ports, request, this.#ports.limits.priorityMax), warnings),
     );
   }
 
@@ -432,10 +438,11 @@ export class Jobs {
   }
 
   #refusePriority(priority: number): Result<never> | undefined {
-    const isFine = priority === 0 || (priority >= PRIORITY_MIN && priority <= PRIORITY_MAX);
-    return isFine
-      ? undefined
-      : err("bad_request", "Eval priority must be between 1 and 100 inclusively", { field: "EvalPriority" });
+    const { priorityMax } = this.#ports.limits;
+    if (priority >= 0 && priority <= priorityMax) return undefined;
+    return err("bad_request", `Eval priority must be between 1 and ${priorityMax} inclusively`, {
+      field: "EvalPriority",
+    });
   }
 }
 

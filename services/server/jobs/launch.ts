@@ -25,7 +25,6 @@ export interface StatePorts {
 }
 
 const PREFIX_LENGTH_MAX = 128;
-const PRIORITY_MAX = 100;
 
 /** Launches a periodic job now, whatever its schedule says. */
 export async function forceLaunch(ports: StatePorts, namespace: string, jobId: string): Promise<Result<Launched>> {
@@ -42,13 +41,13 @@ export async function forceLaunch(ports: StatePorts, namespace: string, jobId: s
 }
 
 /** Creates a job from a parameterized one. */
-export async function dispatch(ports: StatePorts, request: Dispatch): Promise<Result<Launched>> {
+export async function dispatch(ports: StatePorts, request: Dispatch, priorityMax: number): Promise<Result<Launched>> {
   const { namespace, jobId, payload, meta, priority, idempotencyToken, idPrefix } = request;
   const job = ports.store().job(namespace, jobId);
   const fault = dispatchFault(job, request);
   if (fault !== undefined) return err("invalid", fault);
-  if (!Number.isInteger(priority) || priority < 0 || priority > PRIORITY_MAX)
-    return err("bad_request", `job priority must be between [1, ${PRIORITY_MAX}]`, { field: "Priority" });
+  if (!Number.isInteger(priority) || priority < 0 || priority > priorityMax)
+    return err("bad_request", `job priority must be between [1, ${priorityMax}]`, { field: "Priority" });
   if (idPrefix.length > PREFIX_LENGTH_MAX || /[\s\p{Cc}]/u.test(idPrefix)) {
     const rule = `must have at most ${PREFIX_LENGTH_MAX} characters, and no spaces or control characters`;
     return err("bad_request", `the template for the id ${rule}`, { field: "IdPrefixTemplate" });

@@ -16,3 +16,4 @@ export { Quotas } from "./quotas.ts";
 export { Maintenance } from "./maintenance.ts";
 export { Services } from "./services.ts";
 export { Jobs, type Tagged } from "./jobs.ts";
+export type { JobLimits } from "./admission.ts";

@@ -1,6 +1,5 @@
 import { err, ok, type Result, uuidFrom } from "#core/base";
 import { checkScale, type JobScale } from "#core/fsm";
-import { JOB_COUNT_MAX } from "#core/jobspec";
 import { isParent, newEvaluation } from "#core/model";
 import type { StatePorts } from "./launch.ts";
 
@@ -16,14 +15,20 @@ export interface Registered {
 }
 
 /** Changes the count of a group and lets the scheduler act on it. Without a count, it only records an event. */
-export async function scale(ports: StatePorts, scaling: Scaling, trackedVersions: number): Promise<Result<Registered>> {
+export async function scale(
+  ports: StatePorts,
+  scaling: Scaling,
+  trackedVersions: number,
+  countMax: number,
+): Promise<Result<Registered>> {
   const checked = checkScale(ports.store(), scaling);
   if (!checked.ok) return checked;
   const { job, group } = checked.value;
   const { count } = scaling;
   const total = (job.taskGroups ?? []).reduce((sum, each) => sum + each.count, 0) - group.count + (count ?? 0);
-  if (count !== null && total > JOB_COUNT_MAX)
-    return err("bad_request", `total count was greater than configured job_max_count: ${total} > ${JOB_COUNT_MAX}`, {
+  // A job that was registered under a higher limit may always shrink.
+  if (count !== null && count > group.count && total > countMax)
+    return err("bad_request", `total count was greater than configured job_max_count: ${total} > ${countMax}`, {
       field: "Count",
     });
   const origin = { id: uuidFrom(ports.random), nowMs: ports.clock.nowMs() };

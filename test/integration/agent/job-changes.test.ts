@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { AgentProcess, killStrays, scriptJob, until } from "#test/support";
 
 const DROVER = join(import.meta.dirname, "../../../bin/drover");
@@ -122,4 +122,27 @@ test("fmt formats a file, lists its name, and changes nothing the second time", 
   expect(drover("fmt -", "a=1\n").out).toBe("a = 1\n");
   const broken = drover("fmt broken-layout.hcl");
   expect([broken.code, broken.err.includes("no such file")]).toEqual([1, true]);
+});
+
+test("the configured limits and the default priority apply to every way of changing a job", async () => {
+  const limits = "job_max_count = 3\njob_max_priority = 200\njob_default_priority = 150";
+  writeFileSync(join(folder, "limits.hcl"), `server {\n${limits}\n}\n`);
+  const limited = await AgentProcess.start(["-dev", "-config", join(folder, "limits.hcl")], folder);
+  onTestFinished(async () => void (await limited.stop()));
+  const put = async (path: string, body: object): Promise<string> =>
+    (await fetch(`${limited.address}/v1/${path}`, { method: "PUT", body: JSON.stringify(body) })).text();
+  const job = (Count: number, more = {}): object => {
+    const Tasks = [{ Name: "t", Driver: "raw_exec", Config: { command: "/bin/true" } }];
+    return {
+      Job: { ID: "few", Type: "batch", Datacenters: ["none"], TaskGroups: [{ Name: "g", Count, Tasks }], ...more },
+    };
+  };
+  for (const path of ["jobs", "job/few/plan", "validate/job"]) {
+    expect(await put(path, job(4))).toMatch(/job_max_count: 4 \S+ 3/);
+    expect(await put(path, job(4, { Meta: { large: "x".repeat(60_000) } }))).toMatch(/job_max_count: 4 \S+ 3/);
+    expect(await put(path, job(1, { Priority: 201 }))).toContain("between [1, 200]");
+  }
+  expect(await put("jobs", { ...job(1), EvalPriority: 200 })).toContain("EvalID");
+  expect(await limited.call("/v1/job/few")).toMatchObject({ Priority: 150 });
+  expect(await put("job/few/scale", { Count: 4, Target: { Group: "g" } })).toContain("job_max_count: 4 > 3");
 });

@@ -1,0 +1,27 @@
+import { err, type Result } from "#core/base";
+import type { AgentSettings } from "#core/config";
+import { JOB_COUNT_MAX, PRIORITY_DEFAULT, PRIORITY_MAX } from "#core/model";
+import type { JobLimits } from "#server/jobs";
+
+const CONFIGURED_PRIORITY_MAX = 32_766;
+
+export function jobLimits({ server }: AgentSettings): JobLimits {
+  return {
+    countMax: server?.job_max_count ?? JOB_COUNT_MAX,
+    priorityMax: server?.job_max_priority ?? PRIORITY_MAX,
+    priorityDefault: server?.job_default_priority ?? PRIORITY_DEFAULT,
+  };
+}
+
+export function refuseJobLimits(settings: AgentSettings): Result<never> | undefined {
+  const { countMax, priorityMax, priorityDefault } = jobLimits(settings);
+  for (const [field, value, highest] of [
+    ["server.job_max_count", countMax, JOB_COUNT_MAX],
+    ["server.job_max_priority", priorityMax, CONFIGURED_PRIORITY_MAX],
+    ["server.job_default_priority", priorityDefault, priorityMax],
+  ] as const) {
+    if (value < 1 || value > highest)
+      return err("invalid", `${field} is ${value}, but must be between 1 and ${highest}`, { field });
+  }
+  return undefined;
+}
