@@ -85,3 +85,10 @@ export async function uiHint(context: Context, what: string, path: string, end =
   if (!(await context.api.call("agent.self")).ok) return;
   context.io.err(`\n\n==> ${what} in the Web UI: ${context.address}/ui/${path}\n${end}`);
 }
+
+/** Says whether output should have colours. The options take precedence over the environment and the terminal. */
+export function wantsColour({ flags, io, env }: Context): boolean {
+  if (flags.bool("no-color")) return false;
+  if (flags.bool("force-color")) return true;
+  return io.isTerminal && !["NO_COLOR", "DROVER_CLI_NO_COLOR", "NOMAD_CLI_NO_COLOR"].some((name) => env[name]);
+}

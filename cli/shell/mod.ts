@@ -4,7 +4,7 @@ export { chooseByName, nameTable } from "./by-name.ts";
 export { readSpecification } from "./specification.ts";
 export { type Command } from "./command.ts";
 export { confirm } from "./confirm.ts";
-export { type Context, fail, failUsage, hint, uiHint } from "./context.ts";
+export { type Context, fail, failUsage, hint, uiHint, wantsColour } from "./context.ts";
 export { type Flag, Flags } from "./flags.ts";
 export { runProcess } from "./main.ts";
 export { runCommand } from "./run.ts";

@@ -1,6 +1,6 @@
 import { crc32c, shortId, utf8Encode } from "#core/base";
 import type { LogLines } from "#core/model";
-import type { Context } from "#cli/shell";
+import { type Context, wantsColour } from "#cli/shell";
 import type { TaskLog } from "./log-merge.ts";
 
 const ESCAPE = "\u001b";
@@ -20,9 +20,8 @@ export class LogPrinter {
   #width = 0;
 
   constructor(context: Context) {
-    const { flags, io, env } = context;
     this.#context = context;
-    this.#isColoured = !flags.bool("no-color") && (flags.bool("force-color") || (io.isTerminal && !env["NO_COLOR"]));
+    this.#isColoured = wantsColour(context);
   }
 
   makeRoomFor(logs: readonly TaskLog[]): void {

@@ -4,7 +4,7 @@ import { Job, JobPlanResponse } from "#core/model";
 import { formatDuration } from "#core/values";
 import { encodeJson, encodeJsonDraft, encodeValue } from "#core/wire";
 import { answerText, failureLines, failureTitle, obstaclesText, quotaEffectsText, timestamp } from "#cli/render";
-import { type Command, type Context, fail, failUsage } from "#cli/shell";
+import { type Command, type Context, fail, failUsage, wantsColour } from "#cli/shell";
 import { jobFileFlags, type ReadJob, readJob, vaultNamespaceFlag } from "./job-file.ts";
 import { preemptionsText } from "./preemptions.ts";
 import { explainUnsupported, warnOfIgnored } from "./unsupported.ts";
@@ -94,9 +94,8 @@ function show(context: Context, path: string, plan: JobPlanResponse, read: ReadJ
 
 const colours: Readonly<Record<Paint, number>> = { added: 32, deleted: 31, edited: 33, annotation: 36 };
 
-function painter({ io, env }: Context): (what: Paint, text: string) => string {
-  const isPlain = ["NO_COLOR", "DROVER_CLI_NO_COLOR", "NOMAD_CLI_NO_COLOR"].some((name) => Boolean(env[name]));
-  if (!io.isTerminal || isPlain) return (_, text) => text;
+function painter(context: Context): (what: Paint, text: string) => string {
+  if (!wantsColour(context)) return (_, text) => text;
   return (what, text) => `\u001b[${colours[what]}m${text}\u001b[0m`;
 }
 

@@ -97,6 +97,11 @@ test("the plan for a job that needs too much says why it cannot be placed", () =
   expect(out).toContain('* Dimension "memory" exhausted on 1 nodes');
 });
 
+test("a plan has colours if they are forced, unless they are also turned off", () => {
+  expect(drover("job plan -force-color huge.hcl").out).toContain("\u001b[");
+  expect(drover("job plan -force-color -no-color huge.hcl").out).not.toContain("\u001b[");
+});
+
 test("validation reports all mistakes with their places", () => {
   expect(drover("job validate sleep.hcl")).toEqual({ code: 0, out: "Job validation successful\n", err: "" });
   writeFileSync(join(folder, "wrong.hcl"), 'job "x" {\n  type = "daemon"\n  group "g" {\n    task "t" {}\n  }\n}\n');
