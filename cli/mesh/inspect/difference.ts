@@ -17,7 +17,12 @@ export async function configOf(
   const root = findRunRoot(env);
   if (!root.ok) return root;
   const proxies = await proxiesOf(root.value);
-  const found = proxies.filter(({ record }) => record.proxyId.startsWith(name) || record.serviceId === name);
+  // A complete ID must name its proxy even if it is also the beginning of another ID.
+  const exact = proxies.filter(({ record }) => record.proxyId === name);
+  const found =
+    exact.length > 0
+      ? exact
+      : proxies.filter(({ record }) => record.proxyId.startsWith(name) || record.serviceId === name);
   const [proxy, second] = found;
   if (!proxy)
     return err("not_found", `no proxy ${JSON.stringify(name)} runs on this machine`, {
