@@ -62,9 +62,10 @@ async function run(context: Context): Promise<number> {
     adminBind: adminBind.value,
   };
   const mesh = meshContext(context);
+  if (!mesh.ok) return fail(context, "", mesh.failure);
   const proxies = await loadProxies();
-  if (!flags.bool("bootstrap")) return runUntilSignal(context, mesh, () => proxies.runGateway(asked, mesh));
-  const printed = await proxies.printGatewayBootstrap(asked, mesh);
+  if (!flags.bool("bootstrap")) return runUntilSignal(context, mesh.value, () => proxies.runGateway(asked, mesh.value));
+  const printed = await proxies.printGatewayBootstrap(asked, mesh.value);
   if (!printed.ok) return fail(context, "", printed.failure);
   context.io.out(printed.value);
   return 0;

@@ -1,12 +1,15 @@
-import type { Failure, Result } from "#core/base";
+import { err, type Failure, ok, type Result } from "#core/base";
 import { parseLevel } from "#cli/platform";
 import { type MeshContext, type RunningProxy, systemMesh } from "#cli/mesh";
 import { type Context, fail } from "#cli/shell";
 
 /** Builds the context of a long-running mesh command, with the log settings of its options. */
-export function meshContext({ flags, env }: Context): MeshContext {
-  const level = parseLevel(flags.text("log-level") ?? "info") ?? "info";
-  return systemMesh(env, { level, json: flags.bool("log-json") });
+export function meshContext({ flags, env }: Context): Result<MeshContext> {
+  const wanted = flags.text("log-level") ?? "info";
+  const level = parseLevel(wanted);
+  if (level === undefined)
+    return err("invalid", `-log-level ${JSON.stringify(wanted)} is not one of trace, debug, info, warn, error`);
+  return ok(systemMesh(env, { level, json: flags.bool("log-json") }));
 }
 
 /**

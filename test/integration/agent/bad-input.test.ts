@@ -204,3 +204,12 @@ test.skipIf(!isRoot && !process.env["CI"])("a full disk fails the task with the 
     execFileSync("umount", [disk]);
   }
 });
+
+test("a mesh proxy refuses an unknown log level", async () => {
+  const { code, out } = await drover(
+    ["mesh", "proxy", "-sidecar-for", "web", "-log-level", "shout"],
+    folder,
+    agent.address,
+  );
+  expect([code, out]).toEqual([1, expect.stringContaining('-log-level "shout" is not one of')]);
+});
