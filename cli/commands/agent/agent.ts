@@ -77,6 +77,9 @@ async function run(context: Context): Promise<number> {
   const { args, flags, io } = context;
   if (args.length > 0 && context.program !== product.compatibleName)
     return failUsage(context, `This command takes no arguments: ${args.join(" ")}`);
+  const wrongMeta = flags.list("meta").find((pair) => pair.indexOf("=") < 1);
+  if (wrongMeta !== undefined)
+    return failUsage(context, `-meta ${JSON.stringify(wrongMeta)} must have the form name=value`);
   const paths = flags.list("config");
   if (!flags.bool("dev") && paths.length === 0 && !flags.has("data-dir")) {
     io.err(

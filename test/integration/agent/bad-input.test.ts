@@ -213,3 +213,8 @@ test("a mesh proxy refuses an unknown log level", async () => {
   );
   expect([code, out]).toEqual([1, expect.stringContaining('-log-level "shout" is not one of')]);
 });
+
+test("an agent refuses -meta without a value", async () => {
+  const { code, out } = await drover(["agent", "-meta", "rack"], folder, agent.address);
+  expect([code, out]).toEqual([1, expect.stringContaining('-meta "rack" must have the form name=value')]);
+});
