@@ -6,6 +6,7 @@ import { TaskApi } from "#client/http";
 import type { ServerLink } from "#client/link";
 import { type ClientConfig, ClientNode, defaultGarbage, type LeaveOptions, stopTasks } from "#client/node";
 import type { ReadApi } from "#client/template";
+import { joinAddress } from "#server/peers";
 import type { DataDirectory } from "./data-directory.ts";
 import { artifactSettings, templateSettings } from "./hook-settings.ts";
 import { hostNetworksOf, networkConfig } from "./network-settings.ts";
@@ -103,7 +104,7 @@ function clientConfig(options: AgentOptions, directory: DataDirectory): ClientCo
       maxDynamicPort: client.max_dynamic_port ?? 32_000,
       reservableCores: client.reservable_cores,
       reserved: reservedOf(client.reserved),
-      advertiseAddress: `${isAny(options.httpAddress) ? "127.0.0.1" : options.httpAddress}:${options.ports.http}`,
+      advertiseAddress: joinAddress(isAny(options.httpAddress) ? "127.0.0.1" : options.httpAddress, options.ports.http),
     },
     options: client.options ?? {},
     plugins: pluginsOf(options),

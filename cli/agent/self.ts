@@ -2,7 +2,7 @@ import { arch, cpus, platform, release } from "node:os";
 import { product } from "#core/base";
 import { isReachable, type Member } from "#core/gossip";
 import type { ClientNode } from "#client/node";
-import { splitAddress } from "#server/peers";
+import { joinAddress, splitAddress } from "#server/peers";
 import { isAny } from "./client-part.ts";
 import { clusterSettings } from "./cluster-settings.ts";
 import type { AgentOptions } from "./options.ts";
@@ -45,7 +45,7 @@ export class SelfReport {
   }
 
   get rpcAddress(): string {
-    return this.#server?.peers.address ?? `${this.#host}:${this.#options.ports.rpc}`;
+    return this.#server?.peers.address ?? joinAddress(this.#host, this.#options.ports.rpc);
   }
 
   get #member(): Member | undefined {
@@ -64,9 +64,9 @@ export class SelfReport {
       ACL: { Enabled: settings.acl?.enabled ?? false },
       Addresses: { HTTP: options.httpAddress, RPC: options.rpcAddress, Serf: options.bindAddress },
       AdvertiseAddrs: {
-        HTTP: `${this.#host}:${http}`,
+        HTTP: joinAddress(this.#host, http),
         RPC: this.rpcAddress,
-        Serf: this.#member?.address ?? `${this.#host}:${serf}`,
+        Serf: this.#member?.address ?? joinAddress(this.#host, serf),
       },
       Audit: {},
       Autopilot: {},

@@ -1,3 +1,4 @@
+import { isIPv6 } from "node:net";
 import { hostname } from "node:os";
 import { type Failure, type Logger, product } from "#core/base";
 import { type AgentFlags, type AgentOptions, AgentTls, loadConfig, resolveOptions, startAgent } from "#cli/agent";
@@ -153,7 +154,7 @@ async function runUntilSignal(context: Context, options: AgentOptions): Promise<
   if (!agent.ok) return fail(context, "", agent.failure);
   const mode = options.isDev ? " (dev)" : "";
   logger.log("info", `agent started${mode}`, {
-    http: `${options.settings.tls?.http ? "https" : "http"}://${options.httpAddress}:${agent.value.httpPort}`,
+    http: `${options.settings.tls?.http ? "https" : "http"}://${isIPv6(options.httpAddress) ? `[${options.httpAddress}]` : options.httpAddress}:${agent.value.httpPort}`,
     region: options.region,
     data: agent.value.directory.root,
   });
