@@ -79,7 +79,7 @@ export class SelfReport {
       DevMode: options.isDev,
       DisableAnonymousSignature: settings.disable_anonymous_signature ?? false,
       DisableUpdateCheck: settings.disable_update_check ?? false,
-      EnableDebug: false,
+      EnableDebug: settings.enable_debug ?? options.isDev,
       EnableSyslog: false,
       Eventlog: {},
       Files: [],

@@ -151,3 +151,7 @@ test("the configured limits and the default priority apply to every way of chang
   expect(await limited.call("/v1/job/few")).toMatchObject({ Priority: 150 });
   expect(await put("job/few/scale", { Count: 4, Target: { Group: "g" } })).toContain("job_max_count: 4 > 3");
 });
+
+test("an agent reports that -dev enables debugging", async () => {
+  expect(await agent.call("/v1/agent/self")).toMatchObject({ config: { EnableDebug: true } });
+});
