@@ -18,7 +18,7 @@ export const command: Command = {
     { name: "no-shutdown-delay", type: "bool", help: "Stops without waiting for shutdown_delay." },
     { name: "purge", type: "bool", help: "Removes the job and its history at once." },
     { name: "verbose", type: "bool", help: "Shows ids in full." },
-    { name: "yes", type: "bool", help: "Does not ask for confirmation." },
+    { name: "yes", type: "bool", help: "Has no effect, because this command never asks for confirmation." },
   ],
   run,
 };
