@@ -78,7 +78,7 @@ function firstWrong(
   mistake: (item: Opaque) => string | undefined,
 ): string | undefined {
   for (const [at, item] of items.entries()) {
-    const wrong = strangeField(item, kind, `${kind}[${at}]`) ?? mistake(item);
+    const wrong = strangeField(item, kind, "") ?? mistake(item);
     if (wrong !== undefined) return `${kind}[${at}]: ${wrong}`;
   }
   return undefined;

@@ -41,10 +41,7 @@ test.each([
     '{"Upstreams": [{"DestinationName": "q", "DestinationType": "prepared_query", "LocalBindPort": 1}]}',
     "-proxy: Upstreams[0]: prepared queries are not supported",
   ],
-  [
-    '{"Upstreams": [{"DestinationName": "q", "Name": "x"}]}',
-    "-proxy: Upstreams[0]: Upstreams[0].Name is not supported",
-  ],
+  ['{"Upstreams": [{"DestinationName": "q", "Name": "x"}]}', "-proxy: Upstreams[0]: Name is not supported"],
   ['{"Expose": {"Checks": true}}', "-proxy: Expose.Checks is not supported; known are Paths"],
   ['{"Expose": {"Paths": [{"ListenerPort": 1, "LocalPathPort": 2, "Path": "x"}]}}', "Path does not begin with /"],
   ['{"MeshGateway": {"Mode": "far"}}', "-proxy: MeshGateway.Mode is not one of local, remote, none"],
