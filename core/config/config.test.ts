@@ -90,3 +90,10 @@ test("sizes may have a unit", () => {
     parseBytes("5constructor"),
   ]).toEqual([1000, 1_000_000, 2_097_152, undefined, undefined]);
 });
+
+test.each(["options =", "options"])("the lists of fingerprinters in `%s { … }` are reported", (start) => {
+  const { keys } = read(`client {\n  ${start} {\n "fingerprint.denylist" = "cpu"\n "driver.denylist" = "java"\n}\n}\n`);
+  expect(inertKeys(keys)).toEqual([
+    'agent.hcl:2: client.options["fingerprint.denylist"] has no effect in this version',
+  ]);
+});

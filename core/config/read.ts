@@ -44,6 +44,9 @@ export function readConfigFile(text: string, file: string): ConfigFile {
   return { tree, keys: reader.keys, diagnostics: [...parsed.diagnostics, ...diagnostics.sorted()] };
 }
 
+/** Every fingerprinter always runs, so these names in `client.options` have no effect. */
+const INERT_OPTION = /^fingerprint\.(?:allow|deny|white|black)list$/;
+
 class Reader {
   readonly keys: SetKey[] = [];
   readonly #context: BodyContext;
@@ -60,8 +63,12 @@ class Reader {
     for (const [name, attribute] of content.attributes) {
       const value = this.#attribute(attribute, keys[name] as Key, path + name);
       if (value !== undefined) tree[name] = value;
+      this.#noteOptions(path + name, value, attribute.nameSpan);
     }
-    for (const block of content.blocks) this.#take(tree, block, keys[block.type] as Key, path + block.type);
+    for (const block of content.blocks) {
+      this.#take(tree, block, keys[block.type] as Key, path + block.type);
+      this.#noteOptions(path + block.type, tree[block.type], block.typeSpan);
+    }
     return tree;
   }
 
@@ -168,6 +175,11 @@ class Reader {
   #refuse(attribute: Attribute, path: string, wanted: string): undefined {
     this.#context.diagnostics.add(attribute.expression, "Invalid value", `${path} must be ${wanted}.`);
     return undefined;
+  }
+
+  #noteOptions(path: string, options: unknown, span: Span): void {
+    if (path !== "client.options") return;
+    for (const name of Object.keys(options ?? {})) if (INERT_OPTION.test(name)) this.#note(`${path}["${name}"]`, span);
   }
 
   #note(path: string, span: Span): void {

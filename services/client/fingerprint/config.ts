@@ -36,14 +36,10 @@ export interface ReservedConfig {
   readonly cores: readonly number[];
 }
 
-/** Whether the options allow `name`, for example with `driver.allowlist = "raw_exec,docker"`. */
-export function isAllowed(
-  options: Readonly<Record<string, string>>,
-  kind: "driver" | "fingerprint",
-  name: string,
-): boolean {
-  const allow = words(options[`${kind}.allowlist`] ?? options[`${kind}.whitelist`]);
-  const deny = words(options[`${kind}.denylist`] ?? options[`${kind}.blacklist`]);
+/** Whether the options allow the driver `name`, for example with `driver.allowlist = "raw_exec,docker"`. */
+export function isAllowed(options: Readonly<Record<string, string>>, name: string): boolean {
+  const allow = words(options["driver.allowlist"] ?? options["driver.whitelist"]);
+  const deny = words(options["driver.denylist"] ?? options["driver.blacklist"]);
   return !deny.includes(name) && (allow.length === 0 || allow.includes(name));
 }
 

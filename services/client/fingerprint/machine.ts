@@ -85,7 +85,7 @@ async function fingerprintDrivers(
   const attributes: Record<string, string> = {};
   const infos: Record<string, DriverInfo> = {};
   for (const driver of drivers) {
-    if (!isAllowed(config.options, "driver", driver.name)) continue;
+    if (!isAllowed(config.options, driver.name)) continue;
     const found = await examineDriver(driver, nowMs);
     Object.assign(attributes, found.attributes);
     infos[driver.name] = found;
