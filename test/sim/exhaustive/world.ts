@@ -69,7 +69,8 @@ export class ScopeWorld {
     }
     for (let at = 0; at < this.#scope.inFlightMax; at++) {
       const id = state[QUEUE + at] as number;
-      if (id !== 0 && id !== state[QUEUE + at - 1] && this.#isDeliverable(state, id)) steps.push(stepOf("deliver", at));
+      const isCopy = at > 0 && id === state[QUEUE + at - 1];
+      if (id !== 0 && !isCopy && this.#isDeliverable(state, id)) steps.push(stepOf("deliver", at));
     }
     return steps;
   }
@@ -150,7 +151,7 @@ export class ScopeWorld {
    * Adds a message, sorted by number. If there are too many messages in flight, the one with the lowest number is lost.
    */
   #send(state: Uint32Array, from: number, id: number): void {
-    const cut = ((state[COUNTERS] as number) >>> CUT_OFF) - 1;
+    const cut = counter(state, CUT_OFF) - 1;
     if (from === cut || this.#messages.targetOf(id) === cut) return;
     if (state[this.width - 1] !== 0) this.#remove(state, 0);
     let at = QUEUE;
