@@ -53,12 +53,7 @@ describe.skipIf(!isPresent)("job plan", () => {
       }
     }
     console.log(`diff: ${data} of ${planned.length} in data, ${texts} of ${planned.length * 2} in text`);
-    expect(
-      failures
-        .filter((text) => !/^\S+json/.test(text))
-        .slice(0, 12)
-        .join("\n\n"),
-    ).toBe("");
+    expect(failures.slice(0, 12).join("\n\n")).toBe("");
     expect(planned.length).toBe(105);
   });
 
