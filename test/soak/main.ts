@@ -68,7 +68,7 @@ async function runAll(
       if (startedMs > endMs) return;
       const figures = new Figures();
       const outcome = await runTrial(next.fault, next.seed, { kills, rounds, figures });
-      note(tally, next.fault, next.seed, outcome, performance.now() - startedMs);
+      note(tally, { ...next, kills, rounds }, outcome, performance.now() - startedMs);
       if (figures.describe()) write(`  ${figures.describe()}`);
       if (outcome.type === "passed") tally.figures.add(figures);
     }
@@ -79,7 +79,12 @@ async function runAll(
   return tally;
 }
 
-function note(tally: Tally, { name, what }: Fault, seed: number, outcome: Outcome, tookMs: number): void {
+interface Trial extends Pick<SoakArguments, "seed" | "kills" | "rounds"> {
+  readonly fault: Fault;
+}
+
+function note(tally: Tally, { fault, seed, kills, rounds }: Trial, outcome: Outcome, tookMs: number): void {
+  const { name, what } = fault;
   write(`${outcome.type.padEnd(7)} ${name} (seed ${seed}, ${(tookMs / 1000).toFixed(1)} s)`);
   if (outcome.type === "passed") tally.passed++;
   if (outcome.type === "skipped") {
@@ -90,7 +95,7 @@ function note(tally: Tally, { name, what }: Fault, seed: number, outcome: Outcom
     const lines = [
       `${name} with seed ${seed}: ${what}`,
       `logs:   ${outcome.folder}`,
-      `repeat: npm run soak -- faults -only ${name} -seed ${seed} -times 1`,
+      `repeat: npm run soak -- faults -only ${name} -seed ${seed} -times 1 -kills ${kills}${rounds === undefined ? "" : ` -rounds ${rounds}`}`,
       outcome.reason,
     ];
     const text = lines.join("\n").replaceAll("\n", "\n    ");
