@@ -43,7 +43,7 @@ export const usage = `usage: npm run sim                          a short tour
   --script FILE       replay a transcript or a saved failure
   --mutant NAME       put a known bug back into the code
   --history FILE      with --seed: write what the clients saw as JSON lines
-  --experiments       with gossip: repeat the measurements in docs/gossip.md
+  --experiments       with gossip: repeat the measurements in docs/gossip.md; --seeds 0 shortens them
   --list-faults       list the kinds of faults
   --list-mutants      list the known bugs
   --json              print the results as JSON lines

@@ -73,7 +73,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: "changeBeforeNoop",
     row: "R8",
-    what: "a leader changes members before its term is established, and two changes overlap",
+    what: "a leader changes members before the previous change is committed, so two changes overlap",
     file: `${raft}membership.js`,
     from: 'if (server.configurations.index > server.commitIndex)\n        return "change-pending";',
     to: "",
