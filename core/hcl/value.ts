@@ -133,14 +133,6 @@ export function sortedEntries(value: { readonly entries: ReadonlyMap<string, Val
   return [...value.entries].sort(([a], [b]) => compareText(a, b));
 }
 
-/** Says whether a value contains no unknown part. */
-export function isWhollyKnown(value: Value): boolean {
-  if (value.kind === "unknown") return false;
-  if ("items" in value) return value.items.every(isWhollyKnown);
-  if ("entries" in value) return [...value.entries.values()].every(isWhollyKnown);
-  return true;
-}
-
 /** Names the type of a value with its article, as in `a string` or `an object`. */
 export function aTypeName(value: Value): string {
   if (value.kind === "null") return "null";

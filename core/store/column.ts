@@ -65,14 +65,6 @@ export class Column {
     return { get: (slot) => (chunks[slot >> SHIFT] as Cells)[slot & MASK] as number };
   }
 
-  /** Copies the first `count` slots into `target`, so that a scheduler can scan them quickly. */
-  copyInto(target: Float64Array | Int32Array | Uint8Array, count: number): void {
-    for (let start = 0, at = 0; start < count; start += CHUNK_ROWS, at++) {
-      const chunk = this.#chunks[at] as Cells;
-      target.set(chunk.subarray(0, Math.min(CHUNK_ROWS, count - start)), start);
-    }
-  }
-
   #writable(at: number): Cells {
     return this.#epochs[at] === this.#epoch ? (this.#chunks[at] as Cells) : this.#copied(at);
   }

@@ -13,7 +13,7 @@ export function placeOf(source: string, position: number): { readonly line: numb
   return { line: before.split("\n").length, column: byteLength(before.slice(lineStart)) };
 }
 
-type FaultClass = "parse" | "execute" | "dependency";
+type FaultClass = "parse" | "execute";
 
 /** An error in a template. It ends parsing or rendering; callers outside this module receive a `Failure` instead. */
 export class TemplateFault extends Error {
@@ -48,7 +48,7 @@ export function refuse(message: string): never {
 /** Turns an error in a template into a failure that names the file, line and column. */
 export function failureOfFault(fault: TemplateFault, source: string, file: string): Failure {
   const { line, column } = placeOf(source, fault.position);
-  const message = fault.class === "dependency" ? fault.message : `${file}: ${fault.class}: ${fault.message}`;
+  const message = `${file}: ${fault.class}: ${fault.message}`;
   return {
     code: "invalid",
     message: message.length > MESSAGE_MAX ? `${message.slice(0, MESSAGE_MAX)}…` : message,

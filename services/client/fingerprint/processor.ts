@@ -14,9 +14,7 @@ export interface Processor {
 const UNKNOWN_MHZ = 1000;
 
 /** The names that Go uses for processor architectures, where they differ from those of Node. */
-const goArchitectures: ReadonlyMap<string, string> = new Map(
-  Object.entries({ x64: "amd64", ia32: "386", loong64: "loong64" }),
-);
+const goArchitectures: ReadonlyMap<string, string> = new Map(Object.entries({ x64: "amd64", ia32: "386" }));
 
 export function measureProcessor(): Processor {
   const all = cpus();
