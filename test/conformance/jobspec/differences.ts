@@ -18,9 +18,6 @@ export const rejectionDifferences: Readonly<Record<string, { readonly why: strin
   },
 };
 
-/** Cases in `validate/` that Drover refuses, or warns about, more strictly than recorded. There are none at present. */
-export const stricter: Readonly<Record<string, { readonly why: string; readonly text: RegExp }>> = {};
-
 /** Diagnostics that point elsewhere than the recorded ones. `place` holds the severity, file and line to expect. */
 export const refusalPlaces: Readonly<Record<string, { readonly why: string; readonly place: string }>> = {
   "err-scaling-task-type": {

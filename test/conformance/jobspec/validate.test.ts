@@ -3,7 +3,7 @@ import { parseJobFile, type ValidateOptions, validateJob } from "#core/jobspec";
 import { Job } from "#core/model";
 import { jsonReader } from "#core/wire";
 import { exactJson, isPresent, namesEnding, read } from "./cases.ts";
-import { acceptedWithoutLicence, rejectionDifferences, stricter, validationDifferences } from "./differences.ts";
+import { acceptedWithoutLicence, rejectionDifferences, validationDifferences } from "./differences.ts";
 
 interface Golden {
   readonly HTTPStatus?: number;
@@ -56,23 +56,19 @@ describe.skipIf(!isPresent)("job validation", () => {
       const ours = result.fatal ?? result.errorText;
       const outcome = [refusal !== "", (golden.Warnings ?? "") !== ""];
       const own = [ours !== "", result.fatal === undefined && result.warningText !== ""];
-      const more = stricter[name];
-      if (more !== undefined && (outcome.join() === own.join() || !more.text.test(`${ours}\n${result.warningText}`)))
-        outcomes.push(`${name}: is listed as stricter here, and is not`);
-      if (outcome.join() !== own.join() && more === undefined)
+      if (outcome.join() !== own.join())
         outcomes.push(`${name}: expected ${outcome.join(" ")}, got ${own.join(" ")}\n${ours}\n${result.warningText}`);
       const [want, got] = [
         `${refusal}\n${golden.Warnings ?? ""}`,
         `${ours}\n${result.fatal === undefined ? result.warningText : ""}`,
       ].map(sortedLines) as [string, string];
       const pattern = validationDifferences[name];
-      if (want !== got && pattern === undefined && more === undefined)
-        texts.push(`${name}\n--- recorded\n${want}\n--- ours\n${got}`);
+      if (want !== got && pattern === undefined) texts.push(`${name}\n--- recorded\n${want}\n--- ours\n${got}`);
       if (pattern !== undefined && (want === got || !pattern.text.test(got)))
         texts.push(`${name}: the listed difference does not hold\n${got}`);
     }
     console.log(
-      `validate: ${names.length - outcomes.length} of ${names.length} outcomes, ${names.length - texts.length} of ${names.length} texts of which ${Object.keys(validationDifferences).length} by listed differences; ${Object.keys(stricter).length} stricter`,
+      `validate: ${names.length - outcomes.length} of ${names.length} outcomes, ${names.length - texts.length} of ${names.length} texts of which ${Object.keys(validationDifferences).length} by listed differences`,
     );
     expect(outcomes.join("\n")).toBe("");
     expect(texts.join("\n\n")).toBe("");

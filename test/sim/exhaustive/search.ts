@@ -15,8 +15,6 @@ export interface SearchResult {
 export interface SearchLimits {
   readonly states: number;
   readonly isOver: () => boolean;
-  /** Called after all histories of one length have been tried. */
-  readonly onDepth?: (depth: number, states: number) => void;
 }
 
 /** A list of numbers that can grow. It needs no object for each number. */
@@ -84,7 +82,6 @@ class Search {
       this.#level = next;
       this.#levelStart = start;
       this.#depth++;
-      this.#limits.onDepth?.(this.#depth, this.#seen.size);
     }
   }
 

@@ -52,8 +52,6 @@ export class GossipWorld {
   network: GossipNetwork;
   nowMs = 0;
   events = 0;
-  packets = 0;
-  packetBytes = 0;
   hash = 0;
   /** If true, packets to a paused member are lost, as with a stopped virtual machine. Otherwise they wait. */
   losesWhilePaused = false;
@@ -180,8 +178,6 @@ export class GossipWorld {
   }
 
   #send(from: string, to: string, bytes: Uint8Array): void {
-    this.packets++;
-    this.packetBytes += bytes.length;
     if (this.isBlocked(from, to) || this.#random.fraction() < this.network.lossRate) return;
     this.after(this.#delay(), () => {
       const target = this.members.get(to);

@@ -25,7 +25,6 @@ interface Actor {
   isUp: boolean;
   isDiskHeld: boolean;
   written: PersistEffect[];
-  applied: number;
 }
 
 /** A cluster in which nothing happens by itself. Commands control the time, the messages and the disks. */
@@ -54,7 +53,7 @@ export class ScriptedCluster {
       log.finish();
     }
     const raft = this.#raft(id, recovered);
-    const rest = { isUp: true, isDiskHeld: false, written: [], applied: 0, timerAtMs: 0 };
+    const rest = { isUp: true, isDiskHeld: false, written: [], timerAtMs: 0 };
     const actor: Actor = { id, log, raft, nowMs: 0, ...rest };
     this.#actors.set(id, actor);
     this.#carryOut(actor, raft.start(0));
@@ -289,7 +288,6 @@ export class ScriptedCluster {
   #restart(id: string): void {
     const actor = this.#actor(id);
     actor.isUp = true;
-    actor.applied = 0;
     actor.raft = this.#raft(id, actor.log.recover(undefined));
     this.#carryOut(actor, actor.raft.start(actor.nowMs));
   }
