@@ -1,4 +1,4 @@
-import { type AllocMetric, isHeldByQuotaAlone } from "#core/model";
+import { type AllocMetric, isHeldByQuotaAlone, type Evaluation } from "#core/model";
 
 /** Explains why a group could not be placed, with one line for each reason. */
 export function failureLines(metric: AllocMetric, prefix = "  "): string[] {
@@ -27,4 +27,9 @@ export function failureLines(metric: AllocMetric, prefix = "  "): string[] {
 export function failureTitle(group: string, metric: AllocMetric): string {
   const count = metric.coalescedFailures + 1;
   return `Task Group ${JSON.stringify(group)} (failed to place ${count} allocation${count === 1 ? "" : "s"}):`;
+}
+
+export function placementFailuresText(evaluation: Evaluation): string {
+  if (evaluation.status === "blocked") return "N/A - In Progress";
+  return String(Object.keys(evaluation.failedTgAllocs ?? {}).length > 0);
 }

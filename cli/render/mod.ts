@@ -6,7 +6,7 @@ export { explanationText, obstaclesText } from "./explanations.ts";
 export { failureText, lastFailure, lastTrouble } from "./failures.ts";
 export { canBeginId, idShower, searchablePrefix } from "./ids.ts";
 export { answerText } from "./json.ts";
-export { failureLines, failureTitle } from "./metrics.ts";
+export { failureLines, failureTitle, placementFailuresText } from "./metrics.ts";
 export { quotaEffectsText, quotaLimitsText } from "./quotas.ts";
 export { futureReschedules, rescheduleState } from "./reschedule.ts";
 export { ago, timestamp } from "./times.ts";

@@ -1,5 +1,5 @@
 import { Evaluation } from "#core/model";
-import { columns, idShower } from "#cli/render";
+import { columns, idShower, placementFailuresText } from "#cli/render";
 import {
   jsonAndTemplateFlags,
   type Command,
@@ -12,7 +12,6 @@ import {
   uiHint,
   wantsFormatted,
 } from "#cli/shell";
-import { failuresText } from "./status.ts";
 
 export const command: Command = {
   path: ["eval", "list"],
@@ -69,7 +68,7 @@ function table(evaluations: readonly Evaluation[], verbose: boolean): string {
     e.namespace,
     show(e.nodeId),
     e.status,
-    failuresText(e),
+    placementFailuresText(e),
   ]);
   return columns([header, ...rows]);
 }

@@ -10,6 +10,7 @@ import {
   idShower,
   keyValues,
   searchablePrefix,
+  placementFailuresText,
   timestamp,
 } from "#cli/render";
 import { showObstacles, monitorEvaluation } from "#cli/commands/job";
@@ -87,13 +88,8 @@ function notFound(wanted: string): Result<never> {
 }
 
 function evaluationRows(evaluations: readonly Evaluation[]): string {
-  const rows = evaluations.map((e) => [e.id, e.priority, e.triggeredBy, e.status, failuresText(e)]);
+  const rows = evaluations.map((e) => [e.id, e.priority, e.triggeredBy, e.status, placementFailuresText(e)]);
   return columns([["ID", "Priority", "Triggered By", "Status", "Placement Failures"], ...rows]);
-}
-
-export function failuresText(evaluation: Evaluation): string {
-  if (evaluation.status === "blocked") return "N/A - In Progress";
-  return String(Object.keys(evaluation.failedTgAllocs ?? {}).length > 0);
 }
 
 function describe(context: Context, evaluation: Evaluation, allocs: readonly AllocListStub[]): string {
@@ -137,7 +133,7 @@ function basics(evaluation: Evaluation, verbose: boolean, nowMs: number): string
     ["Job ID", evaluation.jobId],
     ["Namespace", evaluation.namespace],
     ["Priority", evaluation.priority],
-    ["Placement Failures", failuresText(evaluation)],
+    ["Placement Failures", placementFailuresText(evaluation)],
     ["Previous Eval", show(evaluation.previousEval)],
     ["Next Eval", show(evaluation.nextEval)],
     ["Blocked Eval", show(evaluation.blockedEval)],

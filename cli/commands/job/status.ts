@@ -9,6 +9,7 @@ import {
   keyValues,
   lastTrouble,
   latestDeploymentText,
+  placementFailuresText,
   timestamp,
 } from "#cli/render";
 import { type Command, type Context, fail, failUsage, showFormatted, uiHint } from "#cli/shell";
@@ -190,14 +191,9 @@ function evaluationTable(evaluations: readonly Evaluation[], verbose: boolean): 
       evaluation.priority,
       evaluation.triggeredBy,
       evaluation.status,
-      failuresText(evaluation),
+      placementFailuresText(evaluation),
     ]);
   return columns([["ID", "Priority", "Triggered By", "Status", "Placement Failures"], ...rows]);
-}
-
-export function failuresText(evaluation: Evaluation): string {
-  if (evaluation.status === "blocked") return "N/A - In Progress";
-  return String(Object.keys(evaluation.failedTgAllocs ?? {}).length > 0);
 }
 
 /** Explains the most recent failure among the allocations of this version. */
