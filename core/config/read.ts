@@ -114,7 +114,7 @@ class Reader {
       case "text":
         return typeof value === "string" || typeof value === "number"
           ? String(value)
-          : this.#refuse(attribute, path, "a text");
+          : this.#refuse(attribute, path, "a string");
       case "choice":
         return (
           key.choices.find((choice) => choice === value) ?? this.#refuse(attribute, path, key.choices.join(" or "))
@@ -142,7 +142,7 @@ class Reader {
       case "list":
         return Array.isArray(value) && value.every((item) => typeof item === "string")
           ? value
-          : this.#refuse(attribute, path, "a list of texts");
+          : this.#refuse(attribute, path, "a list of strings");
       case "map":
         return this.#map(value, attribute, path);
       default:
@@ -166,7 +166,7 @@ class Reader {
 
   #map(value: Plain, attribute: Attribute, path: string): unknown {
     if (value === null || typeof value !== "object" || Array.isArray(value))
-      return this.#refuse(attribute, path, "names and texts");
+      return this.#refuse(attribute, path, "names and strings");
     return Object.fromEntries(
       Object.entries(value).map(([name, item]) => [name, typeof item === "string" ? item : String(item as number)]),
     );

@@ -233,11 +233,11 @@ function containing(type: FieldType, value: string, { name, work }: Tested): Tes
       return items.some((item) => item !== null && isEqual(item));
     };
   }
-  throw new FieldFault(`${name} is neither a text, a list nor a map, so it contains nothing`);
+  throw new FieldFault(`${name} is neither a string, a list nor a map, so it contains nothing`);
 }
 
 function matching(type: FieldType, pattern: string, { name, work }: Tested): Test {
-  if (type.kind !== "text") throw new FieldFault(`${name} is not a text, so it matches no pattern`);
+  if (type.kind !== "text") throw new FieldFault(`${name} is not a string, so it matches no pattern`);
   const regex = compileRegex(pattern);
   if (!regex.ok) throw new FilterFault(regex.failure.message);
   const { value } = regex;

@@ -95,7 +95,7 @@ describe("an expression is refused", () => {
     expect(refusal("CreateIndex == many")).toContain('CreateIndex is compared with "many", which is not a number');
     expect(refusal("Stop == 1")).toContain("not true or false");
     expect(refusal("Meta == 1")).toContain("Meta cannot be compared with ==");
-    expect(refusal("Priority matches 5")).toContain("Priority is not a text");
+    expect(refusal("Priority matches 5")).toContain("Priority is not a string");
   });
 
   test("if its patterns are too large together", () => {

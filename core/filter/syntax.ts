@@ -179,6 +179,6 @@ function unquoted(literal: string): string {
   try {
     return JSON.parse(literal) as string;
   } catch {
-    throw new FilterFault(`${literal} has an unknown escape; a text in backquotes needs none`);
+    throw new FilterFault(`${literal} has an unknown escape; a string in backquotes needs none`);
   }
 }

@@ -73,7 +73,7 @@ function interpolationText(evaluator: Evaluation, part: TemplateInterpolation, s
     evaluator.fault(
       part.expression,
       "Invalid template interpolation value",
-      `Only strings, numbers and bools can be part of a text; this is ${aTypeName(value)}. Convert it with jsonencode or join.`,
+      `Only strings, numbers and bools can be part of a template; this is ${aTypeName(value)}. Convert it with jsonencode or join.`,
     );
     return undefined;
   }

@@ -49,7 +49,7 @@ export function nameFaults(job: Job | JobDraft): NameFault[] {
 
 function faultOf(name: string, mayHaveSlashes: boolean): string | undefined {
   const lengthMax = mayHaveSlashes ? ID_LENGTH_MAX : NAME_LENGTH_MAX;
-  if (name.length > lengthMax) return `it has ${name.length} characters, and ${lengthMax} is the most`;
+  if (name.length > lengthMax) return `it has ${name.length} characters, but at most ${lengthMax} are allowed`;
   if (/\p{Cc}/u.test(name)) return "it contains a control character";
   if (!mayHaveSlashes && /[/\\]/.test(name)) return "it contains a slash";
   if (name.split("/").some((piece) => piece === "." || piece === "..")) return `"." and ".." mean folders`;

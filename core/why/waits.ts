@@ -157,9 +157,9 @@ function startingWaits({ store, slots }: Situation): JobWait[] {
   const [first] = starting;
   if (first === undefined) return [];
   const node = nodes.at(allocations.columns.node.get(first));
-  const others = starting.length === 1 ? "" : `, and ${starting.length - 1} more`;
+  const others = starting.length === 1 ? "" : ` In all, ${starting.length} allocations are starting.`;
   const id = shortId(allocations.idAt(first));
-  const message = `Allocation ${id} has a place on node ${node?.name ?? "unknown"} but does not run yet${others}.`;
+  const message = `Allocation ${id} has a place on node ${node?.name ?? "unknown"} but does not run yet.${others}`;
   return [
     empty(JobWait, { kind: "starting", message, remedy: `See how far it is with \`drover alloc status ${id}\`.` }),
   ];

@@ -107,11 +107,11 @@ export function parseInteger(source: string, isUnsigned: boolean, prefix: string
 }
 
 export const encodingFunctions: readonly TemplateFunction[] = [
-  declare("base64Encode", "string", "string", "encodes a text as base64", ([value]) => base64Encode(text(value))),
+  declare("base64Encode", "string", "string", "encodes a string as base64", ([value]) => base64Encode(text(value))),
   declare("base64Decode", "string", "string", "decodes base64", ([value]) =>
     decoded(text(value), "base64", "base64Decode"),
   ),
-  declare("base64URLEncode", "string", "string", "encodes a text as base64 for URLs", ([value]) =>
+  declare("base64URLEncode", "string", "string", "encodes a string as base64 for URLs", ([value]) =>
     base64UrlEncode(text(value)),
   ),
   declare("base64URLDecode", "string", "string", "decodes base64 for URLs", ([value]) =>

@@ -125,14 +125,14 @@ export const textFunctions: readonly TemplateFunction[] = [
     "split",
     "string; string",
     "[]string",
-    "splits a text at a separator, after removing the spaces around the text",
+    "splits a string at a separator, after removing the spaces around the string",
     ([separator, value]) => split(text(separator), text(value)),
   ),
   declare(
     "splitToMap",
     "string; string; string",
     "map[string]string",
-    "splits a text into pairs at the first separator, and each pair at the second",
+    "splits a string into pairs at the first separator, and each pair at the second",
     (args) => splitToMap(text(args[0]), text(args[1]), text(args[2])),
   ),
   declare(
@@ -158,8 +158,8 @@ export const textFunctions: readonly TemplateFunction[] = [
       return matches(pattern(text(source), session), text(value), session, 1).length > 0;
     },
   ),
-  declare("toLower", "string", "string", "converts a text to lower case", ([value]) => toLower(text(value))),
-  declare("toUpper", "string", "string", "converts a text to upper case", ([value]) => toUpper(text(value))),
+  declare("toLower", "string", "string", "converts a string to lower case", ([value]) => toLower(text(value))),
+  declare("toUpper", "string", "string", "converts a string to upper case", ([value]) => toUpper(text(value))),
   declare("toTitle", "string", "string", "capitalises each word", ([value]) => toTitle(text(value))),
   declare("trim", "string; string", "string", "removes the given characters from both ends", ([cutset, value]) =>
     trimSet(text(value), text(cutset)),

@@ -65,7 +65,7 @@ function faultOf(error: unknown, { source, file }: ParsedTemplate): Failure {
   if (/call stack/i.test(error.message))
     return failure("invalid", `${file}: execute: template: the template is nested too deeply`);
   if (/string length/i.test(error.message))
-    return failure("invalid", `${file}: execute: template: the template produces a text that is too long`);
+    return failure("invalid", `${file}: execute: template: the template produces a string that is too long`);
   throw error;
 }
 

@@ -239,14 +239,14 @@ export const sprigCrypto: readonly TemplateFunction[] = [
     "encryptAES",
     "string; string",
     "string",
-    "encrypts a text with AES-256-CBC and a password; the result is base64",
+    "encrypts a string with AES-256-CBC and a password; the result is base64",
     ([password, plain], session) => encryptAes(text(password), text(plain), session),
   ),
   local(
     "decryptAES",
     "string; string",
     "string",
-    "decrypts a text from sprig_encryptAES",
+    "decrypts a string from sprig_encryptAES",
     ([password, sealed], session) => decryptAes(text(password), text(sealed), session),
   ),
 ];

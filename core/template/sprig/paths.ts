@@ -121,7 +121,7 @@ const expressions: readonly TemplateFunction[] = [
     "regexSplit",
     "string; string; int",
     "[]string",
-    "splits a text at the matches, into at most a number of parts; -1 gives all",
+    "splits a string at the matches, into at most a number of parts; -1 gives all",
     split,
   ),
   regex("regexQuoteMeta", "string", "string", "escapes the special characters of regular expressions", ([value]) =>
@@ -135,7 +135,7 @@ function decoded(value: Value, kind: "base64" | "base32"): string {
 }
 
 const encodings: readonly TemplateFunction[] = [
-  encoding("b64enc", "string", "string", "encodes a text as base64", ([value]) => base64Encode(text(value))),
+  encoding("b64enc", "string", "string", "encodes a string as base64", ([value]) => base64Encode(text(value))),
   encoding(
     "b64dec",
     "string",
@@ -143,7 +143,7 @@ const encodings: readonly TemplateFunction[] = [
     "decodes base64; gives an error message as text if it is malformed",
     ([value]) => decoded(value, "base64"),
   ),
-  encoding("b32enc", "string", "string", "encodes a text as base32", ([value]) => base32Encode(text(value))),
+  encoding("b32enc", "string", "string", "encodes a string as base32", ([value]) => base32Encode(text(value))),
   encoding(
     "b32dec",
     "string",

@@ -87,8 +87,8 @@ function repeated(count: number, value: string, session: Session): string {
 
 export const sprigText: readonly TemplateFunction[] = [
   declare("hello", "", "string", "the text `Hello!`", () => "Hello!"),
-  declare("upper", "string", "string", "converts a text to upper case", ([value]) => toUpper(text(value))),
-  declare("lower", "string", "string", "converts a text to lower case", ([value]) => toLower(text(value))),
+  declare("upper", "string", "string", "converts a string to upper case", ([value]) => toUpper(text(value))),
+  declare("lower", "string", "string", "converts a string to lower case", ([value]) => toLower(text(value))),
   declare("title", "string", "string", "capitalises each word", ([value]) => toTitle(text(value))),
   declare("untitle", "string", "string", "changes the first letter of each word to lower case", ([value]) =>
     text(value).replace(/(^|\s)(\S)/g, (_, space: string, first: string) => space + toLower(first)),
@@ -167,46 +167,46 @@ export const sprigText: readonly TemplateFunction[] = [
     "the first text if the number is 1, otherwise the second",
     ([one, many, count]) => (intValue(count) === 1 ? one : many),
   ),
-  declare("repeat", "int; string", "string", "repeats a text a number of times", ([count, value], session) =>
+  declare("repeat", "int; string", "string", "repeats a string a number of times", ([count, value], session) =>
     repeated(intValue(count), text(value), session),
   ),
-  declare("substr", "int; int; string", "string", "the part of a text from a start up to an end", substring),
+  declare("substr", "int; int; string", "string", "the part of a string from a start up to an end", substring),
   declare(
     "trunc",
     "int; string",
     "string",
-    "the first characters of a text, or the last ones if the number is negative",
+    "the first characters of a string, or the last ones if the number is negative",
     ([count, value]) => truncated(intValue(count), text(value)),
   ),
   declare(
     "abbrev",
     "int; string",
     "string",
-    "shortens a text to a number of characters and adds `...`",
+    "shortens a string to a number of characters and adds `...`",
     ([width, value]) => abbreviated(0, intValue(width), text(value)),
   ),
   declare(
     "abbrevboth",
     "int; int; string",
     "string",
-    "shortens a text at both ends and adds `...`",
+    "shortens a string at both ends and adds `...`",
     ([offset, width, value]) => abbreviated(intValue(offset), intValue(width), text(value)),
   ),
   declare(
     "split",
     "string; string",
     "map[string]string",
-    "splits a text at a separator; the parts have the keys _0, _1, …",
+    "splits a string at a separator; the parts have the keys _0, _1, …",
     ([separator, value]) => numbered(splitText(text(value), text(separator))),
   ),
-  declare("splitList", "string; string", "[]string", "splits a text at a separator", ([separator, value]) =>
+  declare("splitList", "string; string", "[]string", "splits a string at a separator", ([separator, value]) =>
     strings(splitText(text(value), text(separator))),
   ),
   declare(
     "splitn",
     "string; int; string",
     "map[string]string",
-    "splits a text into at most a number of parts with the keys _0, _1, …",
+    "splits a string into at most a number of parts with the keys _0, _1, …",
     ([separator, count, value]) =>
       numbered(splitAtMost(text(value) === "" ? "\u0000" : text(separator), intValue(count), text(value))),
   ),
@@ -217,10 +217,10 @@ export const sprigText: readonly TemplateFunction[] = [
   declare("toStrings", "any", "[]string", "converts each element of a list to text", ([list]) =>
     strings(textsOf(list)),
   ),
-  declare("sortAlpha", "any", "[]string", "sorts the elements of a list as texts", ([list]) =>
+  declare("sortAlpha", "any", "[]string", "sorts the elements of a list as strings", ([list]) =>
     list instanceof List ? strings(textsOf(list).sort()) : strings(textsOf(list)),
   ),
-  local("shuffle", "string", "string", "puts the characters of a text in random order", ([value], session) =>
+  local("shuffle", "string", "string", "puts the characters of a string in random order", ([value], session) =>
     shuffled(text(value), session),
   ),
 ];

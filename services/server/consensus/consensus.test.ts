@@ -165,7 +165,7 @@ test("a write fails with a clear message if the server is stopping", async () =>
 test("a write that is too large for a log entry is refused before it reaches the log", async () => {
   const { consensus, log } = await leading();
   const write = consensus.proposeEntry(new Uint8Array(1024 * 1024 + 1));
-  expect(said([await write])).toEqual(["the write is larger than 1 MiB, the most that one log entry holds"]);
+  expect(said([await write])).toEqual(["the write is larger than 1 MiB, the maximum size of a log entry"]);
   expect(log.held).toEqual([]);
 });
 

@@ -87,7 +87,7 @@ export const uncertainWrite = err(
 );
 export const restoreInProgress = err("unavailable", "a snapshot is replacing the state", { hint: "try again" });
 export const tooManyWrites = err("too_many", "too many writes are waiting for the log");
-export const tooLargeWrite = err("too_large", "the write is larger than 1 MiB, the most that one log entry holds");
+export const tooLargeWrite = err("too_large", "the write is larger than 1 MiB, the maximum size of a log entry");
 
 export function tooNewWrite({ name }: Command): Result<never> {
   return err("not_built", `a server of the region is too old for this kind of write (${name})`, {

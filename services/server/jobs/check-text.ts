@@ -46,7 +46,7 @@ export function checkText(request: CheckRequest, newId: () => string): Result<Ch
   const { errors, errorText, warnings, job, hint } = checked.value;
   const bytes = wantsJob && errorText === "" ? encodeBinary(Job, job) : undefined;
   if (bytes !== undefined && bytes.length > ENTRY_BYTES_MAX)
-    return err("too_large", "the write is larger than 1 MiB, the most that one log entry holds", {
+    return err("too_large", "the write is larger than 1 MiB, the maximum size of a log entry", {
       hint: "split it into several jobs",
     });
   return ok({ errors, errorText, warnings, hint, job: bytes });

@@ -71,7 +71,7 @@ function* regionProblems(limit: QuotaResources): Generator<string> {
     pools.map(({ nodePool }) => nodePool),
   );
   if (pools.some(({ nodePool }) => nodePool === "all"))
-    yield 'the node pool "all" is the whole region, so its limits belong into region_limit itself';
+    yield 'the node pool "all" is the whole region, so its limits belong in region_limit itself';
   if (pools.some(({ storage }) => storage?.variablesMb)) yield "variables do not belong to a node pool";
   for (const amounts of [limit, ...pools]) yield* amountProblems(amounts);
 }

@@ -78,5 +78,5 @@ function hashOf(method: StoredAuthMethod): Uint8Array {
 }
 
 function stillStored<T>(row: T | undefined): Result<T> {
-  return row ? ok(row) : err("conflict", "another request has deleted the object directly after this write");
+  return row ? ok(row) : err("conflict", "another request deleted the object immediately after this write");
 }

@@ -59,7 +59,7 @@ describe("a job", () => {
     const answer = await put("/v1/jobs", JSON.stringify(job));
     expect([answer.status, await answer.text()]).toEqual([
       413,
-      "the write is larger than 1 MiB, the most that one log entry holds",
+      "the write is larger than 1 MiB, the maximum size of a log entry",
     ]);
   });
 
@@ -98,7 +98,7 @@ describe("a job", () => {
     const answer = await put("/v1/jobs", JSON.stringify(scriptJob("x".repeat(1001), "true")));
     expect([answer.status, await answer.text()]).toEqual([
       500,
-      expect.stringContaining("it has 1001 characters, and 1000 is the most"),
+      expect.stringContaining("it has 1001 characters, but at most 1000 are allowed"),
     ]);
   });
 
