@@ -15,10 +15,11 @@ test("docs/limits.md lists the limits in the sources", () => {
 test("a limit is listed with the file that declares it", () => {
   const page = limitsPage(
     new Map([
-      ["core/base/a.ts", "const QUEUE_MAX = 64 * 1024;\nconst other = 1;\n"],
+      ["core/base/a.ts", "const QUEUE_MAX = 64 * 1024;\nconst other = 1;\nconst SECOND_MS = 1000;\n"],
       ["core/base/a.test.ts", "const QUEUE_MAX = 1;\n"],
     ]),
   );
   expect(page).toContain("| `QUEUE_MAX` | 64 * 1024 | core/base/a.ts |");
   expect(page).not.toContain("a.test.ts");
+  expect(page).not.toContain("SECOND_MS");
 });
