@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { ExactNumber } from "#core/base";
 import {
   ByteReader,
   ByteWriter,
@@ -12,7 +13,20 @@ import {
   parseJson,
   parseTime,
 } from "#core/wire";
-import { any, durationNs, instantMs, int, list, map, ref, type Struct, struct, text, timeMs } from "#core/schema";
+import {
+  any,
+  durationNs,
+  instantMs,
+  int,
+  list,
+  map,
+  ref,
+  type Struct,
+  struct,
+  text,
+  timeMs,
+  float,
+} from "#core/schema";
 
 test("numbers and strings of every size survive the binary form", () => {
   const value = fc.tuple(
@@ -124,6 +138,11 @@ describe("JSON", () => {
       const parsed = parseJson(text);
       expect(parsed.ok && String([parsed.value].flat()[0])).toBe(literal);
     }
+  });
+
+  test("refuses a number that is too large for a float field", () => {
+    const Measured = struct("Measured", { value: float(1) });
+    expect(decodeJson(Measured, { Value: new ExactNumber("1e999") }).ok).toBe(false);
   });
 
   test("agrees with JSON.parse on every value that a double can hold", () => {

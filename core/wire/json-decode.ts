@@ -97,7 +97,7 @@ function readerOfType(type: FieldType, form: Form): Reader {
     case "duration":
       return readDuration;
     case "float":
-      return (value, path) => (isNumber(value) ? Number(value) : refuse(value, path, "a number"));
+      return readFloat;
     case "instant":
       return readInstant;
     case "time":
@@ -123,6 +123,11 @@ function readerOfType(type: FieldType, form: Form): Reader {
 
 function isNumber(value: unknown): value is number | ExactNumber {
   return typeof value === "number" || value instanceof ExactNumber;
+}
+
+function readFloat(value: unknown, path: string): number {
+  if (!isNumber(value)) return refuse(value, path, "a number");
+  return Number.isFinite(Number(value)) ? Number(value) : refuse(value, path, "a number that a 64-bit float can hold");
 }
 
 function readInt(value: unknown, path: string): number {
