@@ -14,7 +14,7 @@ export interface HealthRules {
 
 /** The state of the service checks that the health of an allocation depends on. */
 export interface ChecksHealth {
-  /** How long all of the checks have been passing. It is 0 while one is not passing, and infinite if there are none. */
+  /** The time for which all checks have been passing. It is 0 while one is not passing, and infinite if there are none. */
   readonly passingMs: number;
   /** Says which check does not pass, and why. */
   readonly trouble: string | undefined;

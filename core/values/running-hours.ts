@@ -5,8 +5,8 @@ import { isTimeZone, nextLaunchMs } from "./next-launch.ts";
 
 const MINUTE_MS = 60_000;
 /**
- * How far back to search for the latest end. Every day has an end unless a clock change skips it, so two days and an
- * hour are enough.
+ * The search for the latest end goes back this far. Every day has an end unless a clock change skips it, so two days
+ * and an hour are enough.
  */
 const LOOK_BACK_MS = 49 * 60 * MINUTE_MS;
 
