@@ -7,7 +7,8 @@ const CONFIGURED_PRIORITY_MAX = 32_766;
 
 export function jobLimits({ server }: AgentSettings): JobLimits {
   return {
-    countMax: server?.job_max_count ?? JOB_COUNT_MAX,
+    // Existing configurations may use 0 for no limit, or a higher limit than Drover supports.
+    countMax: Math.min(server?.job_max_count || JOB_COUNT_MAX, JOB_COUNT_MAX),
     priorityMax: server?.job_max_priority ?? PRIORITY_MAX,
     priorityDefault: server?.job_default_priority ?? PRIORITY_DEFAULT,
   };

@@ -9,7 +9,7 @@ function resolved(settings: AgentSettings, flags: Partial<AgentFlags> = {}): Ret
 const tls = { rpc: true, ca_file: "ca.pem", cert_file: "cert.pem", key_file: "key.pem" };
 
 it.each<[string, AgentSettings]>([
-  ["server.job_max_count", { server: { job_max_count: 50_001 } }],
+  ["server.job_max_count", { server: { job_max_count: -1 } }],
   ["server.job_max_priority", { server: { job_max_priority: 0 } }],
   ["server.job_default_priority", { server: { job_default_priority: 101 } }],
   ["tls.ca_file", { tls: { http: true } }],
