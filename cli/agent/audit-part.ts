@@ -34,7 +34,7 @@ function auditOptions(audit: NonNullable<AgentSettings["audit"]>, { root }: Data
   if (!/^0?[67][0-7]{2}$/.test(mode))
     return err(
       "invalid",
-      'the mode of the audit log must be a text such as "0640" that lets the owner read and write',
+      'the mode of the audit log must be a string such as "0640" that lets the owner read and write',
       { field: "audit.sink.mode" },
     );
   if (Math.min(rotateBytes, rotateMs, keptFiles) < 0)

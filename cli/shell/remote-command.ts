@@ -20,7 +20,7 @@ export const commandFlags: readonly Flag[] = [
     name: "e",
     type: "text",
     value: "character",
-    help: "The escape character, or none. At the beginning of a line, it and a dot end the session. Default ~.",
+    help: "The escape character, or none. Type it and then a dot at the beginning of a line to end the session. Default ~.",
   },
   { name: "i", type: "bool", help: "Passes the standard input to the command. Default true." },
   {

@@ -76,7 +76,7 @@ class RuleReader {
       "job") as AdmissionRule["each"];
     const variables = [...commonVariables, ...ownVariables[each]];
     const [when, require] = ["when", "require"].map((key) => this.#condition(key, variables));
-    const message = this.#text("message", /^.{1,500}$/s, "a text of at most 500 characters") ?? "";
+    const message = this.#text("message", /^.{1,500}$/s, "a string of at most 500 characters") ?? "";
     const at = this.#text("at", /^[\w.]{1,128}$/, 'a path in the job file, such as "config.image"');
     const allowsInterpolation = this.#text("allow_interpolation", /^(true|false)$/, "true or false") === "true";
     return require && { name, each, when, require, message, at, allowsInterpolation };
@@ -94,7 +94,7 @@ class RuleReader {
   }
 
   #condition(key: string, variables: readonly string[]): Condition | undefined {
-    const text = this.#text(key, /\S/, "a text that contains a condition in CEL");
+    const text = this.#text(key, /\S/, "a string that contains a condition in CEL");
     if (text === undefined) return undefined;
     const compiled = compileCondition(text, variables);
     return compiled.ok ? compiled.value : this.#refuse(compiled.failure.message, key);

@@ -4,7 +4,7 @@ export const command: Command = {
   path: ["acl", "policy", "delete"],
   summary: "Delete an existing ACL policy",
   usage: "[options] <name>",
-  help: "Deletes a policy. Tokens and roles keep its name, and get a later policy with the same name.",
+  help: "Deletes a policy. Tokens and roles still refer to its name, so a new policy with that name would apply to them.",
   usesApi: true,
   flags: [],
   run,

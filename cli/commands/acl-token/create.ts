@@ -10,7 +10,7 @@ export const command: Command = {
   flags: [
     ...grantFlags,
     { name: "global", type: "bool", help: "Marks the token as valid in all regions." },
-    { name: "ttl", type: "text", value: "duration", help: "Lets the token expire after this time, such as 8h." },
+    { name: "ttl", type: "text", value: "duration", help: "Makes the token expire after this time, such as 8h." },
     ...jsonAndTemplateFlags,
   ],
   run,

@@ -9,7 +9,7 @@ export const command: Command = {
   help: "Restarts a task, or all running tasks of an allocation, on the same node.",
   usesApi: true,
   flags: [
-    { name: "all-tasks", type: "bool", help: "Also runs the tasks again that have finished, such as prestart tasks." },
+    { name: "all-tasks", type: "bool", help: "Also reruns the tasks that have finished, such as prestart tasks." },
     { name: "task", type: "text", value: "name", help: "The task to restart." },
     { name: "verbose", type: "bool", help: "Shows ids in full." },
   ],

@@ -23,7 +23,7 @@ The exit code is 0 if the chain is intact, ${EXIT_BROKEN} if it is broken, and 1
       name: "anchor",
       type: "text",
       value: "sequence:hash",
-      help: "A record that an earlier check has printed. Without it, a rewritten log or a removed end cannot be found.",
+      help: "A record that an earlier check printed. Without it, a rewritten or truncated log cannot be detected.",
     },
   ],
   run,

@@ -19,7 +19,7 @@ export const command: Command = {
   path: ["deployment", "status"],
   summary: "Display the status of a deployment",
   usage: "[options] <deployment id>",
-  help: "Shows how far the rollout of a job version is.",
+  help: "Shows the progress of a deployment.",
   usesApi: true,
   flags: [
     ...jsonAndTemplateFlags,

@@ -8,7 +8,7 @@ export const command: Command = {
   path: ["job", "eval"],
   summary: "Force an evaluation for the job",
   usage: "[options] <job>",
-  help: "Lets the scheduler look at a job again, although the job has not changed, and follows the evaluation.",
+  help: "Creates an evaluation for a job, even if the job has not changed, and follows it.",
   usesApi: true,
   flags: [
     { name: "detach", type: "bool", help: "Returns at once instead of following the evaluation." },

@@ -24,14 +24,14 @@ export const command: Command = {
   takesLateOptions: true,
   flags: [
     { name: "all", type: "bool", help: "Includes the logs that nodes have kept of collected allocations." },
-    { name: "f", type: "bool", help: "Continues to print new lines, also those of instances that start later." },
+    { name: "f", type: "bool", help: "Continues to print new lines, including those of instances that start later." },
     { name: "group", type: "text", value: "name", help: "Shows only this group." },
     { name: "json", type: "bool", help: "Prints each line as a JSON object." },
     {
       name: "n",
       type: "int",
       value: "lines",
-      help: "Begins with this many last lines of each log, or -1 for all. Default all, and 10 with -f.",
+      help: "Begins with this many lines from the end of each log, or -1 for all. Default all, and 10 with -f.",
     },
     { name: "stderr", type: "bool", help: "Shows only the error output." },
     { name: "stdout", type: "bool", help: "Shows only the standard output." },

@@ -20,7 +20,7 @@ export const command: Command = {
     {
       name: "all-tasks",
       type: "bool",
-      help: "Also runs the tasks again that have ended, in the order of their lifecycle.",
+      help: "Also reruns the tasks that have finished, in the order of their lifecycle.",
     },
     {
       name: "batch-size",

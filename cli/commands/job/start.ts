@@ -12,7 +12,7 @@ export const command: Command = {
   aliases: [["start"]],
   summary: "Start a stopped job",
   usage: "[options] <job>",
-  help: "Starts a job again that was stopped, as it was before, and follows its evaluation.",
+  help: "Starts a stopped job again without changes, and follows its evaluation.",
   usesApi: true,
   flags: [
     { name: "detach", type: "bool", help: "Returns at once instead of following the evaluation." },

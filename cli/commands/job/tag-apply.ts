@@ -7,7 +7,7 @@ export const command: Command = {
   path: ["job", "tag", "apply"],
   summary: "Save a job version with a name",
   usage: "[options] <job>",
-  help: "Gives a version of a job a name. The region keeps the version until the tag is removed, and other commands accept the name.",
+  help: "Attaches a name to a version of a job. The region keeps the version until the tag is removed, and other commands accept the name.",
   usesApi: true,
   flags: [
     { name: "description", type: "text", value: "text", help: "Describes the version." },

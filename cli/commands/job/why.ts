@@ -17,7 +17,7 @@ export const command: Command = {
   path: ["job", "why"],
   summary: "Explain why a job does not run",
   usage: "[options] <job> [group] [node]",
-  help: "Says what a job waits for. If some of its allocations have no place, names the nodes that are the closest to taking them,\nthe first obstacle on each, and the smallest change that removes it. If you name a node, lists all its obstacles.",
+  help: "Explains what a job is waiting for. If some of its allocations have no place, names the nodes that are the closest to taking them,\nthe first obstacle on each, and the smallest change that removes it. If you name a node, lists all its obstacles.",
   usesApi: true,
   flags: [...jsonAndTemplateFlags],
   run,

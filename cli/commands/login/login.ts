@@ -9,7 +9,7 @@ export const command: Command = {
   path: ["login"],
   summary: "Login to Nomad using an auth method",
   usage: "[options]",
-  help: `Signs in at an identity provider and prints a new ACL token. An OIDC method opens your
+  help: `Signs in with an identity provider and prints a new ACL token. An OIDC method opens your
 browser. A JWT method needs -login-token. To use the token in your shell:
 
   export DROVER_TOKEN=$(drover login -t '{{.SecretID}}')`,

@@ -26,7 +26,7 @@ export const command: Command = {
     },
     { name: "detach", type: "bool", help: "Returns at once instead of following the drain." },
     { name: "disable", type: "bool", help: "Ends the drain. The node accepts allocations again." },
-    { name: "enable", type: "bool", help: "Begins a drain, or changes the one that is going on." },
+    { name: "enable", type: "bool", help: "Begins a drain, or changes the one in progress." },
     { name: "force", type: "bool", help: "Moves everything at once, without waiting for healthy replacements." },
     { name: "ignore-system", type: "bool", help: "Leaves system jobs on the node." },
     { name: "keep-ineligible", type: "bool", help: "With -disable, keeps new allocations away from the node." },

@@ -5,7 +5,7 @@ export const command: Command = {
   path: ["node", "identity", "renew"],
   summary: "Force a node to renew its identity",
   usage: "[options] <node_id>",
-  help: "Lets a node get a new identity, which the active root key signs.",
+  help: "Makes a node request a new identity, signed with the active root key.",
   usesApi: true,
   flags: [],
   run,

@@ -5,7 +5,7 @@ export const command: Command = {
   path: ["operator", "autopilot", "set-config"],
   summary: "Modify the current Autopilot configuration",
   usage: "[options]",
-  help: "Changes rules by which the leader promotes and removes servers. The others keep their values.",
+  help: "Changes the rules by which the leader promotes and removes servers. Settings that you omit keep their values.",
   usesApi: true,
   flags: [
     { name: "cleanup-dead-servers", type: "bool", help: "Removes failed servers from the Raft configuration." },
@@ -15,7 +15,12 @@ export const command: Command = {
       value: "duration",
       help: "A server is unhealthy if it has not answered the leader for this long.",
     },
-    { name: "max-trailing-logs", type: "int", value: "count", help: "A server is unhealthy if it lacks more entries." },
+    {
+      name: "max-trailing-logs",
+      type: "int",
+      value: "count",
+      help: "A server is unhealthy if it lags by more than this many log entries.",
+    },
     { name: "min-quorum", type: "int", value: "count", help: "Keeps at least this many voters when servers fail." },
     {
       name: "server-stabilization-time",

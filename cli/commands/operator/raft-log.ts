@@ -22,7 +22,7 @@ export const command: Command = {
   summary: "Inspect the log of a server without the server",
   usage: "[options] <file or folder>",
   help: `Prints the records of a log: segments, entries, terms, votes and truncations. Nothing is changed, so the server may be running.
-With -verify, tells what the server would find when it starts. The exit code is 0 if the log is clean, 2 if nothing is lost despite a
+With -verify, reports what the server would find when it starts. The exit code is 0 if the log is clean, 2 if nothing is lost despite a
 finding, and 3 if entries are lost.`,
   usesApi: false,
   flags: [

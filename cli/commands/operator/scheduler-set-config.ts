@@ -15,10 +15,15 @@ export const command: Command = {
   path: ["operator", "scheduler", "set-config"],
   summary: "Modify the current scheduler configuration",
   usage: "[options]",
-  help: "Changes settings of the schedulers, which apply to the whole region. The others keep their values.",
+  help: "Changes the scheduler settings of the whole region. Settings that you omit keep their values.",
   usesApi: true,
   flags: [
-    { name: "check-index", type: "int", value: "index", help: "Changes them only if they have this modify index." },
+    {
+      name: "check-index",
+      type: "int",
+      value: "index",
+      help: "Changes the settings only if they have this modify index.",
+    },
     {
       name: "scheduler-algorithm",
       type: "text",
@@ -39,7 +44,7 @@ export const command: Command = {
       name: "node-limit-for-feasibility-checks",
       type: "int",
       value: "count",
-      help: "Is stored, but has no effect, because Drover always compares all nodes.",
+      help: "The value is stored but has no effect, because Drover always compares all nodes.",
     },
   ],
   run,

@@ -4,7 +4,7 @@ export const command: Command = {
   path: ["service", "delete"],
   summary: "Deregister a registered service",
   usage: "[options] <service_name> <service_id>",
-  help: "Removes an instance of a service that was left over. `service info -verbose` shows the ids. An allocation that still runs\nregisters its services again when they change, and when its node's agent restarts.",
+  help: "Removes a leftover instance of a service. `service info -verbose` shows the ids. An allocation that still runs\nregisters its services again when they change, and when its node's agent restarts.",
   usesApi: true,
   flags: [],
   run,

@@ -17,7 +17,7 @@ export const command: Command = {
   path: ["service", "info"],
   summary: "Display an individual Nomad service registration",
   usage: "[options] <service_name>",
-  help: "Shows where the instances of a service answer.",
+  help: "Shows the addresses of a service's instances.",
   usesApi: true,
   flags: [...listFlags, { name: "verbose", type: "bool", help: "Shows everything, with the ids in full." }],
   run,

@@ -4,7 +4,7 @@ export const command: Command = {
   path: ["system", "gc"],
   summary: "Run the system garbage collection process",
   usage: "[options]",
-  help: "Removes all jobs, evaluations, allocations and nodes that have ended, however recently.",
+  help: "Removes all jobs, evaluations, allocations and nodes that have ended, regardless of their age.",
   usesApi: true,
   flags: [],
   run,

@@ -8,7 +8,9 @@ export const command: Command = {
   usage: "[options]",
   help: "Writes a new certificate authority and its key to the current folder.",
   usesApi: false,
-  flags: [{ name: "days", type: "int", value: "count", help: "How long it is valid. Default 1825." }],
+  flags: [
+    { name: "days", type: "int", value: "count", help: "The number of days for which it is valid. Default 1825." },
+  ],
   run,
 };
 

@@ -14,7 +14,7 @@ export const command: Command = {
     { name: "ca", type: "text", value: "path", help: "The authority. Default drover-agent-ca.pem." },
     { name: "cli", type: "bool", help: "Creates a certificate for a user of the API." },
     { name: "client", type: "bool", help: "Creates a certificate for an agent without a server." },
-    { name: "days", type: "int", value: "count", help: "How long it is valid. Default 365." },
+    { name: "days", type: "int", value: "count", help: "The number of days for which it is valid. Default 365." },
     { name: "key", type: "text", value: "path", help: "The authority's key. Default drover-agent-ca-key.pem." },
     { name: "region", type: "text", value: "region", help: "The region. Default global." },
     { name: "server", type: "bool", help: "Creates a certificate for a server." },

@@ -54,7 +54,7 @@ function valuesOf(attributes: Iterable<Attribute>, { source, diagnostics }: Body
 
 function textsOf(items: readonly [string, unknown][], file: string): Result<Record<string, string>> {
   const wrong = items.find(([, value]) => !isScalar(value));
-  if (wrong) return err("invalid", `${file}: item ${JSON.stringify(wrong[0])} must be a text, a number or a boolean`);
+  if (wrong) return err("invalid", `${file}: item ${JSON.stringify(wrong[0])} must be a string, a number or a boolean`);
   return ok(
     Object.fromEntries(items.map(([key, value]) => [key, typeof value === "string" ? value : encodeValue(value)])),
   );

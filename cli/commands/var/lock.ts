@@ -38,7 +38,7 @@ The exit code is that of the command. If the lock is lost, the command is stoppe
       name: "max-retry",
       type: "int",
       value: "count",
-      help: `Repeats a failed request for the lock this often. Default ${DEFAULT_RETRIES}.`,
+      help: `The number of times to repeat a failed request for the lock. Default ${DEFAULT_RETRIES}.`,
     },
     { name: "shell", type: "bool", help: "Joins the words of the command and passes them to $SHELL. Default true." },
     {

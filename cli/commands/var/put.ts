@@ -20,7 +20,7 @@ that \`var get\` has printed.`,
     { name: "force", type: "bool", help: "Replaces the variable whatever its modify index is." },
     inputFlag,
     ...formatFlags(formats),
-    { name: "verbose", type: "bool", help: "Names the stored items on the error stream." },
+    { name: "verbose", type: "bool", help: "Prints the names of the stored items to the error output." },
   ],
   run,
 };

@@ -10,7 +10,7 @@ export const command: Command = {
   path: ["volume", "create"],
   summary: "Create or update a volume with a plugin",
   usage: "[options] <input>",
-  help: "Chooses a node, lets a plugin create a host volume there, and waits until jobs can use it.\nThe input is a file, or - for the standard input. `volume init` writes an example.",
+  help: "Chooses a node, creates a host volume there with a plugin, and waits until jobs can use it.\nThe input is a file, or - for the standard input. `volume init` writes an example.",
   usesApi: true,
   flags: [
     { name: "detach", type: "bool", help: "Does not wait until the volume is ready." },

@@ -5,7 +5,7 @@ export const command: Command = {
   path: ["volume", "register"],
   summary: "Use an existing path of a node as a volume",
   usage: "[options] <input>",
-  help: "Makes a path that exists on a node a host volume. The input must set node_id and host_path.\nIt is a file, or - for the standard input.",
+  help: "Registers an existing path on a node as a host volume. The input must set node_id and host_path.\nIt is a file, or - for the standard input.",
   usesApi: true,
   flags: sendFlags,
   run,

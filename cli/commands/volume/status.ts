@@ -26,7 +26,7 @@ export const command: Command = {
       name: "node",
       type: "text",
       value: "node",
-      help: "Lists only the volumes of the node whose id begins like this.",
+      help: "Lists only the volumes of the node whose id begins with this prefix.",
     },
     { name: "node-pool", type: "text", value: "pool", help: "Lists only the volumes in this node pool." },
     { name: "short", type: "bool", help: "Leaves out the capabilities and allocations." },

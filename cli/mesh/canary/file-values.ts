@@ -15,7 +15,7 @@ export type Kind = "text" | "texts" | "map" | "number" | "percent" | "percents" 
 export type FileValue = string | number | boolean | readonly string[] | Readonly<Record<string, string>>;
 
 const wanted: Readonly<Record<Kind, string>> = {
-  text: 'a text, such as "30s"',
+  text: 'a string, such as "30s"',
   texts: 'a list of texts, such as ["a", "b"]',
   map: 'a map of texts, such as { name = "value" }',
   number: "a number",

@@ -114,7 +114,7 @@ test.each([
   ['canary "api" { form = "v1" }', 'An argument named "form" is not expected here.'],
   ['canary "api" { steps = "5" }', "steps must be a list of numbers, such as [5, 25, 50, 100]."],
   ['canary "api" { failed_checks = 1.5 }', "failed_checks must be a whole number."],
-  ['canary "api" { interval = 30 }', 'interval must be a text, such as "30s".'],
+  ['canary "api" { interval = 30 }', 'interval must be a string, such as "30s".'],
   ['canary "a" {}\ncanary "b" {}', "A file may contain only one canary block."],
   ['canary "api" {', "canary.hcl"],
   ["canary {}", "canary.hcl"],

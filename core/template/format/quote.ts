@@ -29,6 +29,7 @@ function quoteCharacter(character: string, asciiOnly: boolean, mark: string): st
   const known = simple.get(character);
   if (known !== undefined) return known;
   const code = character.codePointAt(0) as number;
+  // A byte that is not valid UTF-8 is represented as a lone surrogate, 0xdc00 plus the byte.
   const isRawByte = code >= 0xdc80 && code <= 0xdcff;
   if (isRawByte) return `\\x${(code - 0xdc00).toString(16)}`;
   if (code < 0x80 ? code >= 0x20 && code < 0x7f : !asciiOnly && isPrintable(character)) return character;

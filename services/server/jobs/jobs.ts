@@ -293,7 +293,7 @@ export class Jobs {
     return policies.enforce(mark.namespace, submitter, change, () => propose({ name: "jobStability", payload: mark }));
   }
 
-  /** Gives a version of a job a name. Without `version`, it is the newest one. */
+  /** Attaches a name to a version of a job. Without `version`, it is the newest one. */
   async tag(tagging: Tagging): Promise<Result<Tagged>> {
     const { namespace, jobId, name, version } = tagging;
     const written = await this.#writeTag({

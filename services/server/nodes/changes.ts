@@ -66,7 +66,7 @@ export class NodeChanges {
     }));
   }
 
-  /** Begins a drain, or changes the one that is going on. Without a specification, ends it. */
+  /** Begins a drain, or changes the one in progress. Without a specification, ends it. */
   async drain(
     nodeId: string,
     { drainSpec: spec, markEligible, meta }: NodeDrainRequest,

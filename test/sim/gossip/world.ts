@@ -59,7 +59,7 @@ export class GossipWorld {
   isBlocked: (from: string, to: string) => boolean = () => false;
   readonly #random: Prng;
   readonly #happenings = new EventQueue();
-  #born = 0;
+  #startedMembers = 0;
 
   readonly sitesFired: SitesFired = new Map();
   readonly #buggify: Buggify;
@@ -85,7 +85,7 @@ export class GossipWorld {
   }
 
   #begin(name: string, known: readonly Member[], incarnation = 1): SimulatedMember {
-    const random = new Prng(this.#random.next() + this.#born++);
+    const random = new Prng(this.#random.next() + this.#startedMembers++);
     const common = { tags: {}, label: "lan", profile: this.profile, buggify: this.#buggify };
     const options = { name, address: name, ...common, random, incarnation };
     const member = new SimulatedMember(name, new Gossip(options, this.nowMs, known));
