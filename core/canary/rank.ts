@@ -8,9 +8,7 @@ import { countOf, type Histogram, quantileOf } from "./histogram.ts";
  * to callers is found.
  */
 
-/**
- * The new version may take 1.4 times as long as stable. That is the geometric mean of equally long and twice as long.
- */
+/** The new version may take 1.4 times as long as stable. That is the geometric mean of the factors 1 and 2. */
 const TOLERATED_RATIO = 1.4;
 /**
  * The new version may also take this much longer, whatever stable takes: bins are one millisecond wide, and on a busy
@@ -18,8 +16,8 @@ const TOLERATED_RATIO = 1.4;
  */
 const TOLERATED_MS = 2;
 /**
- * A verdict needs this many standard deviations. If the new version is exactly at the tolerance, one check in 2,000 is
- * wrong in either direction, and at most one series of five checks in 400.
+ * A verdict needs this many standard deviations. If the new version is exactly at the tolerance, a check then fails by
+ * chance once in 2,000 times, and passes just as rarely. Over five checks, each of these chances is at most 1 in 400.
  */
 export const RANK_DEVIATIONS = 3.3;
 /** The normal approximation needs at least this many answers from each version. */

@@ -19,7 +19,7 @@ export function applyAbsent(applying: Applying, slots: readonly number[]): void 
     const allocStates = [empty(AllocState, { value: "unknown", timeMs })];
     store.changeAllocationControl(slot, { desiredDescription: UNKNOWN, allocStates });
     store.setAllocationStatuses(slot, "desired", { desired: "run", client: "unknown", timeMs });
-    applying.countOver(allocations.versionAt(slot), before, "unknown");
+    applying.noteStatusChange(allocations.versionAt(slot), before, "unknown");
     renewServices(applying, slot);
   }
 }

@@ -303,5 +303,5 @@ function healthOf({ allocations }: Store, slot: number, { clientStatus, isHealth
 
 function noteStatus(applying: Applying, slot: number, before: Parameters<Applying["countOver"]>[1]): void {
   const { allocations } = applying.store;
-  applying.countOver(allocations.versionAt(slot), before, allocations.clientAt(slot));
+  applying.noteStatusChange(allocations.versionAt(slot), before, allocations.clientAt(slot));
 }

@@ -25,7 +25,7 @@ export interface Applying {
    * Moves an allocation of the group from one status to another in the summary of its job, and asks for the status of
    * the job to be computed again. `from` is null for a new allocation.
    */
-  countOver(version: GroupVersion, from: ClientStatus | null, to: ClientStatus): void;
+  noteStatusChange(version: GroupVersion, from: ClientStatus | null, to: ClientStatus): void;
   /** Subtracts an allocation from the counts of its deployment before it changes (-1), or adds it again afterwards (1). */
   countHealth(slot: number, change: 1 | -1): void;
   /** Adds an allocation to the canaries of its deployment. */

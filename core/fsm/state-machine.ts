@@ -141,9 +141,9 @@ class AppliedEntry implements Applying {
     this.#touched.set(rowKey(namespace, jobId), [namespace, jobId]);
   }
 
-  countOver(version: GroupVersion, from: ClientStatus | null, to: ClientStatus): void {
+  noteStatusChange(version: GroupVersion, from: ClientStatus | null, to: ClientStatus): void {
     this.#counted.add(version.jobCounts);
-    this.#summaries.countOver(version, from, to);
+    this.#summaries.noteStatusChange(version, from, to);
   }
 
   countHealth(slot: number, change: 1 | -1): void {

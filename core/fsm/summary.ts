@@ -89,7 +89,7 @@ export function recounted(summary: JobSummary, counts: JobCounts | undefined): J
 export class SummaryChanges {
   readonly #jobs = new Map<JobCounts, Map<string, Map<Bucket, number>>>();
 
-  countOver({ jobCounts, group }: GroupVersion, from: ClientStatus | null, to: ClientStatus): void {
+  noteStatusChange({ jobCounts, group }: GroupVersion, from: ClientStatus | null, to: ClientStatus): void {
     if (from === to) return;
     const groups = this.#jobs.get(jobCounts) ?? new Map<string, Map<Bucket, number>>();
     this.#jobs.set(jobCounts, groups);

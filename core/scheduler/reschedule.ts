@@ -71,7 +71,7 @@ export interface Postponement {
 }
 
 export interface FollowUps {
-  /** New evaluations, which wait until allocations are due, and earlier ones that are canceled because none is left. */
+  /** The new follow-up evaluations, and the earlier ones that are canceled because no allocation waits for them. */
   readonly evaluations: readonly Evaluation[];
   /** The allocations whose follow-up evaluation changes. */
   readonly postponed: readonly Postponement[];

@@ -33,8 +33,9 @@ export function launchChange(previous: Job | undefined): JobChange | undefined {
 }
 
 /**
- * A failed rollout reverts to the newest stable version without asking the policies. Marking a version thus counts
- * as a revert to the version that becomes the newest stable one. `versions` begins with the newest.
+ * Describes a request that marks a version as stable or unstable. Such a request chooses the version to which a failed
+ * rollout would revert, and that revert is not checked against policies. The request is therefore checked as if it were
+ * that revert. `versions` begins with the newest.
  */
 export function stabilityChange(
   versions: readonly Job[],
