@@ -72,7 +72,7 @@ export class Autopilot {
     for (const { id, isVoter, address, report } of servers)
       if (report && report.address !== address)
         return { type: isVoter ? "add-voter" : "add-nonvoter", server: id, address: report.address };
-    const stable = servers.find((server) => mayPromote(server, rules));
+    const stable = servers.find((server) => mayPromote(server, rules) && !hasVotingPredecessor(server, servers));
     if (stable) return { type: "promote", server: stable.id };
     const newcomer = newcomers.find(({ isLeaving }) => !isLeaving);
     return newcomer && { type: "add-nonvoter", server: newcomer.id, address: newcomer.address };
@@ -92,6 +92,14 @@ function meetsRules({ report, lastContactMs, trailingEntries }: Observation, rul
 
 function mayPromote({ isVoter, isHealthy, report, stableForMs }: ServerHealth, rules: AutopilotConfiguration): boolean {
   return !isVoter && isHealthy && !report?.isNonVoter && stableForMs * NS_PER_MS >= rules.serverStabilizationTimeNs;
+}
+
+/**
+ * Whether the id that a server had before it lost its disk is still a voter. That id must be removed first. With both
+ * ids as voters, the loss of this one machine would cost two of four votes, and with them the quorum.
+ */
+function hasVotingPredecessor({ address }: Observation, servers: readonly Observation[]): boolean {
+  return servers.some((other) => other.isVoter && other.isReplaced && other.address === address);
 }
 
 function mayRemove(server: Observation, servers: readonly Observation[], rules: AutopilotConfiguration): boolean {

@@ -111,6 +111,19 @@ test.each<[string, string, Partial<Observation>, object, boolean]>([
   );
 });
 
+test("a server that has lost its disk is promoted only after its old id is removed", () => {
+  const autopilot = new Autopilot();
+  const change = (nowMs: number, ...old: Observation[]) => {
+    const servers = [seen("a"), seen("b"), ...old, seen("new", { isVoter: false })];
+    return autopilot.nextChange(autopilot.observe(servers, rules, nowMs), [], rules);
+  };
+  const old = seen("old", { address: "new", isReplaced: true, report: undefined });
+  change(0, old);
+  expect(change(60_000, old)).toBeUndefined();
+  expect(change(62_000, { ...old, lastContactMs: 2000 })).toEqual({ type: "remove", server: "old" });
+  expect(change(62_000)).toEqual({ type: "promote", server: "new" });
+});
+
 test("a leader with a full disk hands over only to a healthy voter that has room", () => {
   const full = (id: string): Observation => seen(id, { report: report(id, { isDiskFull: true }) });
   const successor = (...servers: Observation[]) => chooseSuccessor(new Autopilot().observe(servers, rules, 0));
