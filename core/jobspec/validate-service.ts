@@ -13,6 +13,8 @@ import { connectProblems } from "./validate-connect.ts";
 import { taskPortsOf } from "./validate-network.ts";
 
 const SECOND_NS = 1_000_000_000;
+/** The maximum number of Consul checks in a group. All allocations of a node share one Consul agent. */
+const CONSUL_CHECKS_PER_GROUP_MAX = 200;
 const namePattern = /^(?=.{1,63}$)[a-z0-9](?:[a-z0-9-]*[a-z0-9])?$/i;
 
 /** Replaces runtime references with a letter, so that the rest of a name can be checked. */
@@ -39,6 +41,7 @@ export function groupServiceProblems(group: TaskGroup): Problems {
     ]),
     ...duplicates(group),
     ...nativeGroupFaults(group),
+    ...consulCountFaults(group),
     ...consulCheckPortFaults(group),
   ];
   return [...failed("Task group service", [...problems, ...together]), ...scriptCheckProblems(group)];
@@ -66,6 +69,21 @@ function nativeGroupFaults(group: TaskGroup): Problems {
       `a group can have at most ${SERVICES_PER_GROUP_MAX} services with provider "nomad", and this one has ${count}`,
     ]),
   ];
+}
+
+function consulCountFaults(group: TaskGroup): Problems {
+  const services = allServices(group).filter(({ provider }) => provider === "consul");
+  const checkCount = services.reduce((sum, { checks }) => sum + (checks?.length ?? 0), 0);
+  return when(
+    [
+      services.length > SERVICES_PER_GROUP_MAX,
+      `a group can have at most ${SERVICES_PER_GROUP_MAX} services in Consul, and this one has ${services.length}; split the group`,
+    ],
+    [
+      checkCount > CONSUL_CHECKS_PER_GROUP_MAX,
+      `a group can have at most ${CONSUL_CHECKS_PER_GROUP_MAX} checks in Consul, and this one has ${checkCount}; combine checks or split the group`,
+    ],
+  );
 }
 
 function consulCheckPortFaults(group: TaskGroup): Problems {
