@@ -3,8 +3,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { err, ok, Prng, Secret } from "#core/base";
-import type { Registration } from "#core/consul";
+import type { ListedService, Registration } from "#core/consul";
 import { Outages } from "#client/outages";
+import { sleep } from "#client/waiting";
 import { ManualTime, MemoryLogger } from "#test/clients";
 import { ConsulCluster } from "./cluster.ts";
 import type { ConsulApi } from "./contract.ts";
@@ -115,4 +116,67 @@ test("Consul's leader is asked only about a token that seems to be revoked", asy
   await time.pass(15_000);
   expect([...modes]).toEqual(["stale", "consistent"]);
   expect(session.login).toBe(login);
+});
+
+/** Returns the claim of an allocation with this number of services. Each service has two script checks. */
+function claimOf(allocId: string, count: number) {
+  const services = Array.from({ length: count }, (_, index) => {
+    const ID = `_drover-task-${allocId}-${index}`;
+    const Checks = [{ CheckID: `${ID}-a` }, { CheckID: `${ID}-b` }];
+    const registration = { ID, Name: `web-${index}`, Address: "", Port: 80, Tags: [], Meta: {}, Checks };
+    return { cluster: "default", namespace: "", task: "", registration, checks: [] };
+  });
+  const checkIds = services.flatMap(({ registration }) => registration.Checks.map(({ CheckID }) => CheckID));
+  return { services, checkIds, needsChecks: () => false, synced: () => undefined };
+}
+
+const [large, small] = ["a".repeat(36), "b".repeat(36)];
+
+function asListed(registration: Registration): ListedService {
+  const Checks = registration.Checks.map(({ CheckID }) => ({ CheckID, Status: "critical", Output: "" }));
+  return { ...registration, Checks };
+}
+
+test("a small job is registered, reported and removed promptly beside the largest one, which is served too", async () => {
+  const [listed, reported] = [new Map<string, ListedService>(), new Set<string>()];
+  const slowly = (change: () => unknown) => sleep(time, 50).then(() => ok(change()));
+  const { cluster, time } = start({
+    services: async () => ok([...listed.values()]),
+    register: (registration) => slowly(() => listed.set(registration.ID, asListed(registration))),
+    deregister: (id) => slowly(() => listed.delete(id)),
+    updateCheck: ({ CheckID }) => slowly(() => reported.add(CheckID)),
+  });
+  const [{ registry }, many, few] = [cluster, claimOf(large, 100), claimOf(small, 1)];
+  // This Consul keeps listing the checks as critical, so their results are due in every round.
+  for (const id of [...many.checkIds, ...few.checkIds]) registry.reportScript(id, { Status: "passing", Output: "" });
+  registry.claim(large, many);
+  for (const waitMs of [1_000, 30_000]) {
+    await time.pass(waitMs);
+    for (const id of few.checkIds) reported.delete(id);
+    registry.claim(small, few);
+    await time.pass(1_500);
+    expect([...reported]).toEqual(expect.arrayContaining(few.checkIds));
+    registry.claim(small, undefined);
+    await time.pass(600);
+    expect(listed.has(`_drover-task-${small}-0`)).toBe(false);
+  }
+  expect(reported.size).toBe(202);
+});
+
+test("a refused result of a script stays the problem of its service until Consul accepts one", async () => {
+  const listed: ListedService[] = [];
+  let isRefused = true;
+  const { cluster, time } = start({
+    services: async () => ok(listed),
+    register: async (registration) => ok(listed.push(asListed(registration))),
+    updateCheck: async () => (isRefused ? err("invalid", "refused") : ok(undefined)),
+  });
+  const id = `_drover-task-${small}-0`;
+  cluster.registry.claim(small, claimOf(small, 1));
+  cluster.registry.reportScript(`${id}-a`, { Status: "passing", Output: "" });
+  await time.pass(10_000);
+  expect(cluster.registry.stateOf(id).problem).toBe("refused");
+  isRefused = false;
+  await time.pass(10_000);
+  expect(cluster.registry.stateOf(id).problem).toBeUndefined();
 });

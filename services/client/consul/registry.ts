@@ -13,9 +13,10 @@ import {
 import type { Access, ConsulApi, ConsulPorts } from "./contract.ts";
 import type { Workload } from "./files.ts";
 import type { Logins } from "./logins.ts";
+import { type Errand, Turns } from "./turns.ts";
 
-/** A round ends after this many registrations, so that deregistrations never wait behind a long queue. */
-const REGISTRATIONS_PER_ROUND_MAX = 32;
+/** The shortest time between two results of a script check with the same status. They only renew the check's TTL. */
+const SCRIPT_RENEWAL_MS = 3_000;
 /** The time until a request that Consul has refused is sent again. */
 const REFUSED_RETRY_MS = 3_000;
 
@@ -41,11 +42,11 @@ interface Progress {
   retryAtMs?: number;
   /** Removals have a time of their own, so that a refused registration does not delay them. */
   retryRemovalAtMs?: number;
-  /** The number of the last attempt to register the service, among those of all services. */
-  turn?: number;
+  /** Whether the refusal concerns the result of a script, so that a correct registration does not end it. */
+  isResultRefused?: boolean;
   isForced?: boolean;
   /** The results of script checks that Consul has received, by the ids of the checks. */
-  readonly sent: Map<string, ListedCheck>;
+  readonly sent: Map<string, { readonly result: ListedCheck; readonly atMs: number }>;
 }
 
 interface RegistryPorts extends ConsulPorts {
@@ -63,13 +64,15 @@ export class Registry {
   readonly #claims = new Map<string, Claim>();
   readonly #progress = new Map<string, Progress>();
   readonly #scriptResults = new Map<string, ListedCheck>();
+  readonly #turns: Readonly<Record<"removals" | "registrations" | "results", Turns>>;
   #advertised: readonly Registration[] = [];
   #listed = new Map<string, ListedService>();
   #trouble: Failure | undefined;
-  #lastTurn = 0;
 
   constructor(ports: RegistryPorts) {
     this.#ports = ports;
+    const turns = (): Turns => new Turns(ports.clock, ports.wake);
+    this.#turns = { removals: turns(), registrations: turns(), results: turns() };
   }
 
   advertise(registrations: readonly Registration[]): void {
@@ -118,15 +121,22 @@ export class Registry {
     for (const claim of this.#claims.values()) claim.synced();
   }
 
-  /** If Consul refuses to list its services, the round goes on with the last list. */
+  /**
+   * Sends removals, registrations and the results of scripts, in this order. Each kind has a time budget of its own, so that
+   * none can keep another out. If Consul refuses to list its services, the round goes on with the last list.
+   */
   async sync(api: ConsulApi): Promise<Result<unknown>> {
     const all = await api.services();
     if (all.ok) this.#listed = this.#ownOf(all.value);
     else if (all.failure.code !== "denied") return all;
     const wanted = this.#wanted();
     const removed = await this.#removeOthers(api, wanted);
-    const registered = removed.ok ? await this.#registerAll(api, wanted) : removed;
-    return all.ok ? registered : all;
+    if (!removed.ok) return all.ok ? removed : all;
+    const registered = await this.#turns.registrations.take(this.#registrations(api, wanted));
+    const reported = await this.#turns.results.take(this.#results(api, wanted));
+    // One job can provoke such a failure, so only the list in the next round decides whether Consul is unavailable.
+    if (!registered.ok || !reported.ok) this.#ports.wake();
+    return all;
   }
 
   /** Repairs the catalogue, which the Consul agent fails to update if the token of a service has been revoked. */
@@ -172,75 +182,95 @@ export class Registry {
   }
 
   async #removeOthers(api: ConsulApi, wanted: ReadonlyMap<string, Wanted>): Promise<Result<unknown>> {
-    for (const [id, { Namespace: namespace }] of this.#listed) {
-      if (wanted.has(id) || this.#isHeld(id)) continue;
-      const progress = this.#progressOf(id);
-      const { access, retryRemovalAtMs = 0 } = progress;
-      if (this.#ports.clock.monotonicMs() < retryRemovalAtMs) continue;
-      let removed = await api.deregister(id, { namespace });
-      if (!removed.ok && removed.failure.code === "denied" && access) removed = await api.deregister(id, access);
-      if (removed.ok) this.#listed.delete(id);
-      else if (removed.failure.code === "unavailable") return removed;
-      else progress.retryRemovalAtMs = this.#refused(id, removed.failure);
-    }
+    const errands = [...this.#listed.values()]
+      .filter(({ ID }) => !wanted.has(ID) && !this.#isHeld(ID))
+      .map((service) => ({ id: service.ID, allocId: allocIdOf(service.ID), run: () => this.#remove(api, service) }));
+    const removed = await this.#turns.removals.take(errands);
     for (const id of this.#progress.keys()) if (!wanted.has(id) && !this.#listed.has(id)) this.#progress.delete(id);
-    return ok(undefined);
+    return removed;
   }
 
-  /** The services take turns, because those that Consul keeps refusing would otherwise use up every round. */
-  async #registerAll(api: ConsulApi, wanted: ReadonlyMap<string, Wanted>): Promise<Result<unknown>> {
-    let count = 0;
-    const turnOf = (id: string): number => this.#progress.get(id)?.turn ?? 0;
-    for (const [id, service] of [...wanted].sort(([left], [right]) => turnOf(left) - turnOf(right))) {
-      const sent = await this.#register(api, service, this.#progressOf(id));
-      if (sent.ok && !sent.value) continue;
-      this.#progressOf(id).turn = ++this.#lastTurn;
-      if (!sent.ok) this.#progressOf(id).retryAtMs = this.#refused(id, sent.failure);
-      // One job can provoke such a failure, so only the list in the next round decides whether Consul is unavailable.
-      if (!sent.ok && sent.failure.code === "unavailable") return ok(this.#ports.wake());
-      if (++count >= REGISTRATIONS_PER_ROUND_MAX) return ok(this.#ports.wake());
-    }
-    return ok(undefined);
+  async #remove(api: ConsulApi, { ID: id, Namespace: namespace }: ListedService): Promise<Result<boolean>> {
+    const progress = this.#progressOf(id);
+    const { access, retryRemovalAtMs = 0 } = progress;
+    if (this.#ports.clock.monotonicMs() < retryRemovalAtMs) return ok(false);
+    let removed = await api.deregister(id, { namespace });
+    if (!removed.ok && removed.failure.code === "denied" && access) removed = await api.deregister(id, access);
+    if (removed.ok) this.#listed.delete(id);
+    else if (removed.failure.code === "unavailable") return removed;
+    else progress.retryRemovalAtMs = this.#refused(id, removed.failure);
+    return ok(true);
   }
 
-  /** Returns whether a registration was sent. */
-  async #register(
-    api: ConsulApi,
-    { registration, namespace, workload }: Wanted,
-    progress: Progress,
-  ): Promise<Result<boolean>> {
-    const { clock, logins, registrant } = this.#ports;
+  #registrations(api: ConsulApi, wanted: ReadonlyMap<string, Wanted>): Errand[] {
+    return [...wanted].map(([id, service]) => ({
+      id,
+      allocId: service.workload?.allocId,
+      run: () => this.#register(api, service),
+    }));
+  }
+
+  #results(api: ConsulApi, wanted: ReadonlyMap<string, Wanted>): Errand[] {
+    return [...wanted.values()].flatMap((service) =>
+      service.registration.Checks.filter(({ CheckID }) => this.#scriptResults.has(CheckID)).map(({ CheckID: id }) => ({
+        id,
+        allocId: service.workload?.allocId,
+        run: () => this.#sendResult(api, service, id),
+      })),
+    );
+  }
+
+  /** Returns the token for a request about a service, or undefined while it waits for its login or after a refusal. */
+  #accessNow({ registration, namespace, workload }: Wanted): { access: Access; accessorId: string } | undefined {
+    const { clock, logins } = this.#ports;
+    const progress = this.#progressOf(registration.ID);
     const { login, failure } = workload ? logins.request(workload) : {};
     if (!login && failure) progress.refusal = failure.message;
-    if ((workload && !login) || clock.monotonicMs() < (progress.retryAtMs ?? 0)) return ok(false);
-    const access = (progress.access = { token: login?.secret, namespace });
-    const by = { ...registrant(), accessorId: login?.accessorId ?? "", isForced: progress.isForced ?? false };
+    if ((workload && !login) || clock.monotonicMs() < (progress.retryAtMs ?? 0)) return undefined;
+    progress.access = { token: login?.secret, namespace };
+    return { access: progress.access, accessorId: login?.accessorId ?? "" };
+  }
+
+  async #register(api: ConsulApi, service: Wanted): Promise<Result<boolean>> {
+    const { registration } = service;
+    const [progress, allowed] = [this.#progressOf(registration.ID), this.#accessNow(service)];
+    if (!allowed) return ok(false);
+    const by = { ...this.#ports.registrant(), accessorId: allowed.accessorId, isForced: progress.isForced ?? false };
     const repair = repairOf(registration, this.#listed.get(registration.ID), by);
     if (repair) {
-      const registered = await api.register(repair, access);
-      if (!registered.ok) return registered;
+      const registered = await api.register(repair, allowed.access);
+      if (!registered.ok) return this.#postpone(service, registered.failure);
       this.#listed.set(repair.ID, asListed(repair));
       progress.isForced = false;
+      progress.isResultRefused = false;
       progress.sent.clear();
     }
-    const sent = await this.#sendScriptResults(api, registration.ID, progress);
-    if (!sent.ok) return sent;
-    progress.refusal = undefined;
+    if (!progress.isResultRefused) progress.refusal = undefined;
     return ok(repair !== undefined);
   }
 
-  async #sendScriptResults(api: ConsulApi, id: string, { sent, access = {} }: Progress): Promise<Result<unknown>> {
-    const listed = this.#listed.get(id);
-    const checks = [...(listed?.Checks ?? [])];
-    for (const [position, { CheckID, Status }] of checks.entries()) {
-      const result = this.#scriptResults.get(CheckID);
-      if (!result || (sent.get(CheckID) === result && Status === result.Status)) continue;
-      const updated = await api.updateCheck(result, access);
-      if (!updated.ok) return updated;
-      sent.set(CheckID, result);
-      checks[position] = result;
-    }
-    return ok(listed && this.#listed.set(id, { ...listed, Checks: checks }));
+  async #sendResult(api: ConsulApi, service: Wanted, checkId: string): Promise<Result<boolean>> {
+    const { ID: id } = service.registration;
+    const [progress, listed, result] = [this.#progressOf(id), this.#listed.get(id), this.#scriptResults.get(checkId)];
+    const check = listed?.Checks?.find(({ CheckID }) => CheckID === checkId);
+    if (!listed || !check || !result) return ok(false);
+    const [last, atMs] = [progress.sent.get(checkId), this.#ports.clock.monotonicMs()];
+    const isFresh = last !== undefined && (last.result === result || atMs - last.atMs < SCRIPT_RENEWAL_MS);
+    const allowed = isFresh && check.Status === result.Status ? undefined : this.#accessNow(service);
+    if (!allowed) return ok(false);
+    const updated = await api.updateCheck(result, allowed.access);
+    if (updated.ok && progress.isResultRefused) progress.refusal = undefined;
+    progress.isResultRefused = !updated.ok;
+    if (!updated.ok) return this.#postpone(service, updated.failure);
+    progress.sent.set(checkId, { result, atMs });
+    this.#listed.set(id, { ...listed, Checks: (listed.Checks ?? []).map((each) => (each === check ? result : each)) });
+    return ok(true);
+  }
+
+  /** Pauses the requests about a service after a failure. Other services go on, unless Consul seems to be unavailable. */
+  #postpone({ registration }: Wanted, failure: Failure): Result<boolean> {
+    this.#progressOf(registration.ID).retryAtMs = this.#refused(registration.ID, failure);
+    return failure.code === "unavailable" ? { ok: false, failure } : ok(true);
   }
 
   /** Notes a refusal, and returns the time for the next attempt. */
