@@ -22,11 +22,15 @@ export function openConsul(
 ): AgentConsul {
   const own = { ...machine, logger: machine.logger.child("consul") };
   const blocks = Object.entries<ConsulBlock>({ default: {}, ...settings.consul });
+  const agentServiceNames = (["server", "client"] as const).map((role) =>
+    serviceNameOf(role, settings.consul?.["default"]),
+  );
   const clusters = blocks.map(([name, block]): ClusterSettings => {
     const isConfigured = settings.consul?.[name] !== undefined || Boolean(process.env["CONSUL_HTTP_ADDR"]);
     return {
       name,
       isConfigured,
+      agentServiceNames,
       authMethods: { service: block.service_auth_method ?? AUTH_METHOD, task: block.task_auth_method ?? AUTH_METHOD },
       lendsAgentToken: settings.client?.template?.use_client_consul_token ?? false,
       connect: async () =>
@@ -87,6 +91,10 @@ export function startConsul(configured: AgentOptions, { consul }: Machine, httpP
 type PortName = keyof AgentOptions["ports"];
 const titles = { http: "HTTP", rpc: "RPC", serf: "Serf" };
 
+function serviceNameOf(role: AgentRole["role"], block: ConsulBlock | undefined): string {
+  return block?.[`${role}_service_name`] ?? (role === "server" ? "nomad" : "nomad-client");
+}
+
 function roleOf(role: AgentRole["role"], tags: PortName[], block: ConsulBlock, options: AgentOptions): AgentRole {
   const checkName = (tag: PortName): string =>
     role === "client"
@@ -95,7 +103,7 @@ function roleOf(role: AgentRole["role"], tags: PortName[], block: ConsulBlock, o
   return {
     role,
     region: options.region,
-    serviceName: block[`${role}_service_name`] ?? (role === "server" ? "nomad" : "nomad-client"),
+    serviceName: serviceNameOf(role, block),
     tags: block.tags ?? [],
     failuresBeforeWarning: block[`${role}_failures_before_warning`],
     failuresBeforeCritical: block[`${role}_failures_before_critical`],

@@ -6,6 +6,7 @@ import {
   type ListedService,
   repairOf,
   serverAddressesIn,
+  serviceNameRefusal,
   type WatchedCheck,
 } from "./mod.ts";
 
@@ -82,4 +83,9 @@ test.each([
     return verdict.isRestartDue;
   });
   expect(dueAtMs).toBe(expected);
+});
+
+test("a job may use neither the names of Consul and the agents nor an invalid one", () => {
+  const names = ["consul", "Consul", "NOMAD", "web:x", "a.b", "", "a".repeat(64), "web-1", "nomad-ui"];
+  expect(names.filter((name) => !serviceNameRefusal(name, ["nomad"]))).toEqual(["web-1", "nomad-ui"]);
 });

@@ -4,5 +4,11 @@ export { type CheckVerdict, judgeCheck, scriptStatus } from "./checks.ts";
 export { type ConsulFacts, withConsulFacts } from "./facts.ts";
 export { allocIdOf, isOwnedBy, nodeIdOf, type Registrant, repairOf } from "./reconcile.ts";
 export type { ListedCheck, ListedService, Registration } from "./registration.ts";
-export { consulNamespaceOf, type WatchedCheck, type WorkloadService, workloadServices } from "./workload-services.ts";
+export {
+  consulNamespaceOf,
+  serviceNameRefusal,
+  type WatchedCheck,
+  type WorkloadService,
+  workloadServices,
+} from "./workload-services.ts";
 export { type CatalogueNode, LostNodes } from "./lost-nodes.ts";

@@ -1,8 +1,9 @@
-import { failure, FailureError } from "#core/base";
+import { type Failure, failure, FailureError } from "#core/base";
 import { type Check, type OfferedFrom, placeOf, restartOf, serviceKey } from "#core/discovery";
 import {
   consulClusterOf,
   consulServicesOf,
+  isServiceName,
   onUpdateModes,
   type Service,
   type ServiceCheck,
@@ -51,6 +52,18 @@ export function workloadServices(from: OfferedFrom): WorkloadService[] {
   return consulServicesOf(from.group)
     .filter(({ task }) => (task ? from.serving.tasks.includes(task.name) : from.serving.group))
     .map((each) => workloadService({ ...from, ...each, text: (written) => from.resolve(written, each.task?.name) }));
+}
+
+/**
+ * Says why a job may not register a service under this name, which has been interpolated. Consul compares names without
+ * regard to case.
+ */
+export function serviceNameRefusal(name: string, agentNames: readonly string[]): Failure | undefined {
+  const refusal = (reason: string): Failure =>
+    failure("invalid", `the service name ${JSON.stringify(name)} ${reason}; choose another name`);
+  if (!isServiceName(name)) return refusal("must consist of up to 63 letters, digits and inner dashes");
+  const isReserved = ["consul", ...agentNames].some((each) => each.toLowerCase() === name.toLowerCase());
+  return isReserved ? refusal("is reserved for Consul or for the agents") : undefined;
 }
 
 export function consulNamespaceOf(group: TaskGroup, task: Task | undefined): string {

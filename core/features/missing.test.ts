@@ -53,3 +53,10 @@ test("the settings that the disconnect block has replaced are ignored, and the e
   ]);
   expect(missing[0]?.explanation).toContain("Set lost_after in a disconnect block");
 });
+
+test("a service cannot call itself a gateway", () => {
+  const services = [empty(Service, { provider: "consul", kind: "mesh-gateway" })];
+  const job = sampleJob({ taskGroups: [sampleGroup({ services, tasks: [sampleTask({ services })] })] });
+  const refused = missingFeatures(job, () => true).filter(({ effect }) => effect === "fails");
+  expect(refused.map(({ block }) => block)).toEqual(["service.kind", "service.kind"]);
+});

@@ -31,6 +31,14 @@ const replacedBy = (block: string, name: string) =>
     explanation: `ignores this old setting. Set ${name} in a disconnect block instead`,
   }) as const;
 
+/** Consul would send the traffic of its mesh to a service that calls itself a gateway or proxy. */
+const serviceKind = {
+  block: "service.kind",
+  path: "services.kind",
+  effect: "fails",
+  explanation: "cannot register gateways or proxies for jobs yet. Remove kind, and run them with drover mesh",
+} as const;
+
 export const rows: readonly Row[] = [
   {
     in: "group",
@@ -41,6 +49,7 @@ export const rows: readonly Row[] = [
     explanation: 'does not support CSI volumes yet. Use a volume with type = "host"',
   },
   { in: "group", block: "service.connect", path: "services.connect", effect: "fails" },
+  { in: "group", ...serviceKind },
   {
     in: "task",
     block: "artifact",
@@ -61,6 +70,7 @@ export const rows: readonly Row[] = [
   { in: "task", block: "resources.device", path: "resources.devices", effect: "fails" },
   { in: "task", block: "resources.secrets", path: "resources.secretsMb", effect: "fails" },
   { in: "task", block: "service.connect", path: "services.connect", effect: "fails" },
+  { in: "task", ...serviceKind },
 
   { in: "group", path: "maxClientDisconnectNs", ...replacedBy("max_client_disconnect", "lost_after") },
   {

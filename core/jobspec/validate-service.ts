@@ -1,4 +1,5 @@
 import {
+  isServiceName,
   onUpdateModes,
   type Service,
   type ServiceCheck,
@@ -15,7 +16,6 @@ import { taskPortsOf } from "./validate-network.ts";
 const SECOND_NS = 1_000_000_000;
 /** The maximum number of Consul checks in a group. All allocations of a node share one Consul agent. */
 const CONSUL_CHECKS_PER_GROUP_MAX = 200;
-const namePattern = /^(?=.{1,63}$)[a-z0-9](?:[a-z0-9-]*[a-z0-9])?$/i;
 
 /** Replaces runtime references with a letter, so that the rest of a name can be checked. */
 function withoutReferences(text: string): string {
@@ -153,7 +153,7 @@ export function serviceFaults(service: Service): Problems {
   return [
     ...when(
       [
-        !namePattern.test(withoutReferences(name)),
+        !isServiceName(withoutReferences(name)),
         `Service name must be valid per RFC 1123 and can contain only alphanumeric characters or dashes and must be no longer than 63 characters: ${quoted(name)}`,
       ],
       [

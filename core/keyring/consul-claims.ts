@@ -1,5 +1,12 @@
 import { err, ok, type Result, shortId } from "#core/base";
-import { consulClusterOf, consulServicesOf, type Node, type TaskGroup, type WorkloadIdentity } from "#core/model";
+import {
+  consulClusterOf,
+  consulServicesOf,
+  isServiceName,
+  type Node,
+  type TaskGroup,
+  type WorkloadIdentity,
+} from "#core/model";
 import type { Store } from "#core/store";
 import { escaped, extraClaims, familyId, mayUseIdentity, type TokenDraft } from "./claims.ts";
 import { mayRunTasks } from "./rotation.ts";
@@ -42,7 +49,10 @@ export function consulToken(
   if (!mayRunTasks(store, slot) && !mayUseIdentity(store, slot, task))
     return err("denied", `allocation ${shortId(allocId)} has ended`);
   const { job, group } = allocations.versionAt(slot);
-  const [, cluster = "", service = ""] = name.split(":");
+  const [, cluster = "", ...rest] = name.split(":");
+  const service = rest.join(":");
+  if (service !== "" && !isServiceName(service))
+    return err("denied", `${JSON.stringify(service)} is not a service name`);
   const own = service === "" ? taskIdentity(group, task, cluster) : serviceIdentity(group, task, cluster, service);
   if (own === undefined) return err("denied", `allocation ${shortId(allocId)} has no such task or service in Consul`);
   const identity = own ?? options.consul?.get(cluster)?.[service === "" ? "task" : "service"];

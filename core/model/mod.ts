@@ -46,6 +46,7 @@ export {
   NamespaceServices,
   OfferedService,
   type RegisteredService,
+  isServiceName,
   SERVICES_PER_GROUP_MAX,
   ServiceRegistration,
   ServiceStub,

@@ -27,6 +27,11 @@ export const ServiceRegistration: Struct<ServiceRegistration, DraftFields<typeof
 /** The maximum number of services that an allocation can offer. They are all registered in one log entry. */
 export const SERVICES_PER_GROUP_MAX = 100;
 
+/** Whether a name is a label as RFC 1123 defines it, so that DNS can answer for the service. */
+export function isServiceName(name: string): boolean {
+  return /^(?=.{1,63}$)[a-z0-9](?:[a-z0-9-]*[a-z0-9])?$/i.test(name);
+}
+
 const offeredServiceFields = {
   /**
    * Distinguishes the service from the others of its allocation. It names the group or task, the service and the port.

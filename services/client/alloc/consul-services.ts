@@ -1,5 +1,12 @@
 import { ok, type Result } from "#core/base";
-import { type CheckVerdict, judgeCheck, type ListedCheck, type WatchedCheck, type WorkloadService } from "#core/consul";
+import {
+  type CheckVerdict,
+  judgeCheck,
+  type ListedCheck,
+  serviceNameRefusal,
+  type WatchedCheck,
+  type WorkloadService,
+} from "#core/consul";
 import { type ChecksHealth, type EventDraft, events } from "#core/runner";
 import type { Registry } from "#client/consul";
 import type { CheckHooks } from "./checks.ts";
@@ -15,6 +22,8 @@ export interface ConsulHooks extends CheckHooks {
   readonly awaitsHealth: () => boolean;
 }
 
+type Offered = WorkloadService & { readonly registry: Registry };
+
 interface Followed {
   readonly stop: AbortController;
   verdict?: CheckVerdict;
@@ -27,7 +36,7 @@ export class ConsulServices {
   readonly #environment: AllocEnvironment;
   readonly #hooks: ConsulHooks;
   readonly #checks = new Map<string, Followed>();
-  #services: readonly (WorkloadService & { readonly registry: Registry })[] = [];
+  #services: readonly Offered[] = [];
   #isKnown = false;
   #hasProblem = false;
   #wasPassing = false;
@@ -42,10 +51,8 @@ export class ConsulServices {
 
   update(services: readonly WorkloadService[]): Result<unknown> {
     const { consul } = this.#environment;
-    this.#services = services.flatMap((service) => {
-      const registry = consul.clusters.get(service.cluster)?.registry;
-      return registry ? { ...service, registry } : [];
-    });
+    const found = services.map((service) => this.#withRegistry(service));
+    this.#services = found.flatMap((each) => (each.ok ? each.value : []));
     for (const { registry } of consul.clusters.values()) {
       const own = this.#services.filter((service) => service.registry === registry);
       if (own.length > 0) this.#claim(registry, own);
@@ -56,7 +63,7 @@ export class ConsulServices {
       for (const check of checks) if (!this.#checks.has(check.id)) this.#begin(check, registry);
     this.#isKnown = true;
     this.#wasPassing = this.health.trouble === undefined;
-    return services.map(({ cluster }) => consul.cluster(cluster)).find((found) => !found.ok) ?? ok(undefined);
+    return found.find((each) => !each.ok) ?? ok(undefined);
   }
 
   /** Stops the script checks when the agent shuts down. The services stay registered, since the tasks keep running. */
@@ -80,6 +87,14 @@ export class ConsulServices {
       }
     }
     return { passingMs, trouble: undefined };
+  }
+
+  #withRegistry(service: WorkloadService): Result<Offered> {
+    const cluster = this.#environment.consul.cluster(service.cluster);
+    if (!cluster.ok) return cluster;
+    const { registry, settings } = cluster.value;
+    const failure = serviceNameRefusal(service.registration.Name, settings.agentServiceNames ?? []);
+    return failure ? { ok: false, failure } : ok({ ...service, registry });
   }
 
   #claim(registry: Registry, services: readonly WorkloadService[] | undefined): void {

@@ -63,6 +63,8 @@ export interface ClusterSettings {
   readonly authMethods: Readonly<Record<"service" | "task", string>>;
   /** Whether the templates of a task without an identity use the token of the agent. */
   readonly lendsAgentToken: boolean;
+  /** The names under which servers and clients register themselves. Jobs may not use them. */
+  readonly agentServiceNames?: readonly string[];
   connect(): Promise<Result<ConsulApi>>;
 }
 

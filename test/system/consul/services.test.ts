@@ -134,6 +134,14 @@ describe.skipIf(!component("consul"))("services in a Consul with ACLs and TLS", 
     await stop("sick");
   });
 
+  test.concurrent("a job cannot take the name of the agents, even by interpolation", async () => {
+    await run("client", { Name: "nomad-${NOMAD_JOB_ID}" });
+    await allocOf(agent, "client", (alloc) => eventLines(alloc).join().includes('"nomad-client" is reserved'));
+    const ids = (await instances(consul, "nomad-client")).map(({ Service }) => Service.ID);
+    expect(ids.filter((id) => id.startsWith("_drover-task-"))).toEqual([]);
+    await stop("client");
+  });
+
   test.concurrent("check_restart restarts a task whose script does not end", async () => {
     await run("stuck", { Checks: [scriptCheck("sleep 100", { Timeout: 1e9, CheckRestart: { Limit: 1, Grace: 0 } })] });
     await allocOf(agent, "stuck", (alloc) => eventLines(alloc).join().includes('check "script" unhealthy'));
