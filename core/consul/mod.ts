@@ -2,7 +2,7 @@
 export { agentRegistrations, type AgentRole, serverAddressesIn } from "./agent-services.ts";
 export { type CheckVerdict, judgeCheck, scriptStatus } from "./checks.ts";
 export { type ConsulFacts, withConsulFacts } from "./facts.ts";
-export { allocIdOf, isOwnedBy, nodeIdOf, type Registrant, repairOf } from "./reconcile.ts";
+export { allocIdOf, isOwnedBy, isSameRevision, nodeIdOf, type Registrant, repairOf } from "./reconcile.ts";
 export type { ListedCheck, ListedService, Registration } from "./registration.ts";
 export {
   consulNamespaceOf,

@@ -23,6 +23,11 @@ export function nodeIdOf({ ID, Meta }: ListedService): string | undefined {
   return (ID.startsWith(ID_PREFIX) && Meta?.[NODE]) || undefined;
 }
 
+/** Whether two copies of a service stem from the same registration. */
+export function isSameRevision(one: ListedService, other: ListedService): boolean {
+  return [REVISION, LOGIN].every((name) => one.Meta?.[name] === other.Meta?.[name]);
+}
+
 export function allocIdOf(serviceId: string): string | undefined {
   return /^_drover-task-([\da-f-]{36})-/.exec(serviceId)?.[1];
 }

@@ -180,3 +180,42 @@ test("a refused result of a script stays the problem of its service until Consul
   await time.pass(10_000);
   expect(cluster.registry.stateOf(id).problem).toBeUndefined();
 });
+
+/** Logs 100 tasks in, and then collects the tokens that are checked. */
+async function withManyTokens(answers: Partial<ConsulApi> = {}) {
+  const checked: Secret[] = [];
+  const { cluster, time } = start({ ...answers, isValid: async (token) => ok(checked.push(token) > 0) });
+  for (let index = 0; index < 100; index++) cluster.logins.request({ ...workload, task: `task-${index}` });
+  await time.pass(1_000);
+  checked.length = 0;
+  return { cluster, time, checked };
+}
+
+test("tokens are checked a few at a time in rotation, and all after an outage", async () => {
+  let isAway = false;
+  const { time, checked } = await withManyTokens({
+    services: async () => (isAway ? err("unavailable", "away") : ok([])),
+  });
+  await time.pass(14_000);
+  expect(checked).toHaveLength(8);
+  await time.pass(170_000);
+  expect(new Set(checked).size).toBe(100);
+  isAway = true;
+  await time.pass(6_000);
+  [isAway, checked.length] = [false, 0];
+  await time.pass(7_000);
+  expect(new Set(checked).size).toBe(100);
+});
+
+test("a token is checked at once if Consul denies a watch or a registration", async () => {
+  const { cluster, time, checked } = await withManyTokens({ register: async () => err("denied", "ACL not found") });
+  const shared = cluster.logins.request({ ...workload, task: "task-99" }).login?.secret;
+  cluster.logins.doubtShared(shared);
+  await time.pass(100);
+  expect(checked.map((token) => token === shared)).toEqual([true]);
+  cluster.registry.claim(small, claimOf(small, 1));
+  await time.pass(200);
+  const own = cluster.logins.request({ allocId: small, task: "", service: "web-0" }).login?.secret;
+  // The first check belongs to the login.
+  expect(checked.filter((token) => token === own)).toHaveLength(2);
+});

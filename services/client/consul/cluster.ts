@@ -122,12 +122,19 @@ export class ConsulCluster {
     if (!described.ok && described.failure.code !== "denied") return described;
     if (nowMs >= this.#auditDueMs) {
       this.#auditDueMs = nowMs + AUDIT_INTERVAL_MS;
-      this.logins.doubtAll();
+      this.logins.doubtSome();
     }
     const synced = await this.registry.sync(api);
-    this.logins.tend(api, this.#facts?.hasAcls ?? true, this.registry.registeredAllocations);
+    this.#tendLogins(api);
     if (!described.ok) return described;
-    return synced.ok && isAudit && this.#facts ? this.registry.audit(api, { name: this.#facts.nodeName }) : synced;
+    if (!synced.ok || !isAudit || !this.#facts) return synced;
+    const audited = await this.registry.audit(api, { name: this.#facts.nodeName });
+    this.#tendLogins(api);
+    return audited;
+  }
+
+  #tendLogins(api: ConsulApi): void {
+    this.logins.tend(api, this.#facts?.hasAcls ?? true, this.registry.registeredAllocations);
   }
 
   async #describe(api: ConsulApi): Promise<Result<unknown>> {
@@ -146,7 +153,10 @@ export class ConsulCluster {
   #report(trouble: Failure | undefined): void {
     if (this.#isClosing) return;
     // Consul may have lost its state during the outage.
-    if (this.#trouble && !trouble) this.#auditDueMs = 0;
+    if (this.#trouble && !trouble) {
+      this.#auditDueMs = 0;
+      this.logins.doubtAll();
+    }
     this.#trouble = trouble;
     const isWanted = this.#isWanted;
     this.#hasReported ||= isWanted;

@@ -6,6 +6,8 @@ import type { ClusterFiles, Login, Workload } from "./files.ts";
 
 /** The number of logins, checks of tokens and logouts that run at the same time in one cluster. */
 const LOGINS_AT_ONCE_MAX = 8;
+/** The number of tokens that one audit checks without a reason to doubt them. Each check is a request to Consul's servers. */
+const TOKENS_PER_AUDIT_MAX = 8;
 const RETRY_FIRST_MS = 500;
 const RETRY_MS_MAX = 8_000;
 /** The longest wait until Consul's followers know a new token. */
@@ -19,6 +21,8 @@ interface Session {
   failures: number;
   retryAtMs: number;
   isDoubted: boolean;
+  /** The number of the last audit that chose this token. */
+  audit?: number;
   /** Whether the login was skipped because Consul had no ACLs. */
   isSkipped?: boolean;
   /** Whether the token is about to be deleted, so that no other workload may use it. */
@@ -45,6 +49,7 @@ export class Logins {
   readonly #closed = new AbortController();
   #node: ConsulNode | undefined;
   #files: ClusterFiles | undefined;
+  #lastAudit = 0;
 
   constructor(ports: LoginPorts) {
     this.#ports = ports;
@@ -54,6 +59,7 @@ export class Logins {
     this.#node = node;
     this.#files = files;
     for (const login of stored) this.#session(login.workload).login = login;
+    this.doubtAll();
   }
 
   get isUsed(): boolean {
@@ -90,9 +96,36 @@ export class Logins {
     for (const listener of this.#listeners) listener();
   }
 
-  /** Consul reports no error for a service whose token was revoked. It only stops updating the catalogue. */
+  /**
+   * Lets the tokens be checked in rotation, because Consul reports no error for a service whose token was revoked. It only
+   * stops updating the catalogue.
+   */
+  doubtSome(): void {
+    const sessions = [...this.#sessions.values()].filter(({ login }) => login?.secret);
+    sessions.sort((left, right) => (left.audit ?? 0) - (right.audit ?? 0));
+    this.#lastAudit++;
+    for (const session of sessions.slice(0, TOKENS_PER_AUDIT_MAX)) {
+      session.isDoubted = true;
+      session.audit = this.#lastAudit;
+    }
+  }
+
   doubtAll(): void {
     for (const session of this.#sessions.values()) session.isDoubted = true;
+  }
+
+  /** Lets the next call of `tend` check the token of a workload. */
+  doubt(workload: Workload | undefined): void {
+    const session = workload && this.#sessions.get(keyOf(workload));
+    if (session) session.isDoubted = true;
+  }
+
+  /** Checks a token at once after Consul has denied a watch. The token may belong to another workload than the watch. */
+  doubtShared(token: Secret | undefined): void {
+    const session = token && [...this.#sessions.values()].find(({ login }) => login?.secret === token);
+    if (!session) return;
+    session.isDoubted = true;
+    this.#ports.wake();
   }
 
   /** Begins the work that is due. The allocations in `registered` still need their tokens to deregister. */
@@ -145,6 +178,8 @@ export class Logins {
     const { clock, random } = this.#ports;
     const delayMs = backoffMs({ firstMs: RETRY_FIRST_MS, longestMs: RETRY_MS_MAX }, session.failures, random);
     session.failure = failure;
+    // A check of the token that has failed must be repeated.
+    if (failure) session.isDoubted = true;
     session.failures = failure ? session.failures + 1 : 0;
     session.retryAtMs = failure ? clock.monotonicMs() + delayMs : 0;
     this.#busy.delete(session);

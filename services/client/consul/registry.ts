@@ -3,6 +3,7 @@ import {
   allocIdOf,
   type CatalogueNode,
   isOwnedBy,
+  isSameRevision,
   type ListedCheck,
   type ListedService,
   type Registrant,
@@ -126,10 +127,14 @@ export class Registry {
    * none can keep another out. If Consul refuses to list its services, the round goes on with the last list.
    */
   async sync(api: ConsulApi): Promise<Result<unknown>> {
-    const all = await api.services();
+    const [before, all] = [this.#listed, await api.services()];
     if (all.ok) this.#listed = this.#ownOf(all.value);
     else if (all.failure.code !== "denied") return all;
     const wanted = this.#wanted();
+    // The new status of a check reaches the catalogue only if the token of its service is still valid.
+    for (const [id, service] of this.#listed)
+      if (statusesOf(service) !== statusesOf(before.get(id) ?? service))
+        this.#ports.logins.doubt(wanted.get(id)?.workload);
     const removed = await this.#removeOthers(api, wanted);
     if (!removed.ok) return all.ok ? removed : all;
     const registered = await this.#turns.registrations.take(this.#registrations(api, wanted));
@@ -144,7 +149,11 @@ export class Registry {
     const all = await api.catalogue(node);
     if (!all.ok || !all.value) return all;
     const [catalogued, wanted] = [this.#ownOf(all.value), this.#wanted()];
-    for (const id of this.#listed.keys()) if (!catalogued.has(id)) this.#progressOf(id).isForced = true;
+    for (const [id, service] of this.#listed) {
+      const copy = catalogued.get(id);
+      if (!copy) this.#progressOf(id).isForced = true;
+      if (!copy || !isSameRevision(copy, service)) this.#ports.logins.doubt(wanted.get(id)?.workload);
+    }
     for (const [id, service] of catalogued) {
       if (this.#listed.has(id) || wanted.has(id) || this.#isHeld(id)) continue;
       const removed = await api.removeFromCatalogue(node, service);
@@ -268,7 +277,8 @@ export class Registry {
   }
 
   /** Pauses the requests about a service after a failure. Other services go on, unless Consul seems to be unavailable. */
-  #postpone({ registration }: Wanted, failure: Failure): Result<boolean> {
+  #postpone({ registration, workload }: Wanted, failure: Failure): Result<boolean> {
+    if (failure.code === "denied") this.#ports.logins.doubt(workload);
     this.#progressOf(registration.ID).retryAtMs = this.#refused(registration.ID, failure);
     return failure.code === "unavailable" ? { ok: false, failure } : ok(true);
   }
@@ -280,6 +290,12 @@ export class Registry {
     progress.refusal = message;
     return this.#ports.clock.monotonicMs() + REFUSED_RETRY_MS;
   }
+}
+
+function statusesOf({ Checks = [] }: ListedService): string {
+  return Checks.map(({ CheckID, Status }) => `${CheckID} ${Status}`)
+    .sort()
+    .join();
 }
 
 /** Returns a service as Consul lists it directly after its registration. */

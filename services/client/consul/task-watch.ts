@@ -48,7 +48,10 @@ export class TaskWatch implements Disposable {
     this.#stop();
     const observer: ConsulObserver = {
       changed: (answer) => this.#changed(answer),
-      degraded: (reason) => this.#setTrouble(reason),
+      degraded: (reason) => {
+        if (reason.code === "denied") logins.doubtShared(token);
+        this.#setTrouble(reason);
+      },
       recovered: () => this.#recover(),
     };
     this.#current = { token, watch: api.watch(query, { token, namespace }, observer) };
