@@ -13,7 +13,7 @@ function start(catalogue: ConsulApi["catalogue"]) {
   const [warnings, watches] = [[] as string[], [] as (() => void)[]];
   const watchCatalogue: ConsulApi["watchCatalogue"] = (_node, changed) => {
     watches.push(changed);
-    return { [Symbol.dispose]: () => undefined };
+    return { [Symbol.dispose]: () => void watches.splice(watches.indexOf(changed), 1) };
   };
   const logger = { log: (_level: string, message: string) => warnings.push(message) };
   void new ConsulReaper(
@@ -52,4 +52,26 @@ test("lost nodes whose requests time out do not delay another one", async () => 
   lose("near");
   await time.pass(6_000);
   expect(asked).toContain("near");
+});
+
+test("clean nodes lose their watch and are swept at a fixed rate, until services return", async () => {
+  const asked: string[] = [];
+  const service = { ID: "_drover-server-1", Address: "", Port: 1, Tags: [], Meta: { "drover-node": "known-7" } };
+  let hasReturned = false;
+  const { time, watches, lose } = start(async ({ name }) => {
+    asked.push(name);
+    if (name.startsWith("unknown")) return ok(undefined);
+    return ok(hasReturned && name === "known-7" ? [service] : []);
+  });
+  for (let count = 0; count < 15; count++) for (const kind of ["known", "unknown"]) lose(`${kind}-${count}`);
+  await time.pass(10_000);
+  expect(watches).toHaveLength(15);
+  await time.pass(150_000);
+  expect(watches).toHaveLength(0);
+  asked.length = 0;
+  await time.pass(30_000);
+  expect([asked.length, new Set(asked).size]).toEqual([30, 30]);
+  hasReturned = true;
+  await time.pass(36_000);
+  expect(watches).toHaveLength(1);
 });

@@ -7,9 +7,16 @@ import type { Machine } from "./machine.ts";
 
 /** The interval at which the leader looks for the services of lost nodes. */
 const REAP_INTERVAL_MS = 3_000;
+/** The number of rounds for which a node stays watched after it was found clean. They take two minutes. */
+const CLEAN_ROUNDS_MAX = 40;
+/** The number of nodes without a watch that one round looks at. */
+const SWEPT_PER_ROUND_MAX = 3;
 
 interface Watched {
-  readonly watch: Disposable;
+  /** Undefined once the node has been clean for long enough. It is then only swept. */
+  watch: Disposable | undefined;
+  cleanRounds: number;
+  isBeingSwept?: boolean;
   /**
    * Whether the node may still have services of Drover. These can become ghosts (services that should be removed)
    * without any change in Consul, so every round checks such a node again.
@@ -20,8 +27,8 @@ interface Watched {
 }
 
 /**
- * Removes the services of lost nodes from the catalogue while this server leads. It keeps watching these nodes, because a
- * Consul agent that has survived puts its services back about once a minute.
+ * Removes the services of lost nodes from the catalogue while this server leads. It watches these nodes for a while, because
+ * a Consul agent that has survived puts its services back about once a minute. After that, it sweeps them at a fixed rate.
  */
 export class ConsulReaper {
   readonly #cluster: ConsulCluster;
@@ -53,36 +60,66 @@ export class ConsulReaper {
     const nodes = leadership.isEstablished ? this.#lost.update(store) : new Map<string, CatalogueNode>();
     for (const [key, { watch }] of this.#watched) {
       if (nodes.has(key)) continue;
-      watch[Symbol.dispose]();
+      watch?.[Symbol.dispose]();
       this.#watched.delete(key);
     }
     for (const [key, node] of nodes) {
-      const reap = (): void => void this.#queues.run(key, () => this.#reap(api, key, node));
       const known = this.#watched.get(key);
-      if (!known) this.#watched.set(key, { watch: api.watchCatalogue(node, reap), isSuspect: true });
-      if (!known?.isSuspect) continue;
-      // The attempt sets this again when it ends, so that slow attempts do not pile up.
-      known.isSuspect = false;
-      reap();
+      if (!known) this.#watched.set(key, { watch: this.#watch(api, key, node), isSuspect: true, cleanRounds: 0 });
+      else if (known.isSuspect) {
+        // The attempt sets this again when it ends, so that slow attempts do not pile up.
+        known.isSuspect = false;
+        known.watch ??= this.#watch(api, key, node);
+        this.#reapSoon(api, key, node);
+      } else if (known.watch && ++known.cleanRounds > CLEAN_ROUNDS_MAX) {
+        known.watch[Symbol.dispose]();
+        known.watch = undefined;
+      }
+    }
+    this.#sweep(api, nodes);
+  }
+
+  #watch(api: ConsulApi, key: string, node: CatalogueNode): Disposable {
+    return api.watchCatalogue(node, () => this.#reapSoon(api, key, node));
+  }
+
+  /** A node that is swept moves to the end of the map, so that all nodes take turns. */
+  #sweep(api: ConsulApi, nodes: ReadonlyMap<string, CatalogueNode>): void {
+    const due = [...this.#watched].filter(([, { watch, isBeingSwept }]) => !watch && !isBeingSwept);
+    for (const [key, watched] of due.slice(0, SWEPT_PER_ROUND_MAX)) {
+      const node = nodes.get(key);
+      this.#watched.delete(key);
+      this.#watched.set(key, watched);
+      watched.isBeingSwept = true;
+      if (node) this.#reapSoon(api, key, node);
     }
   }
 
+  #reapSoon(api: ConsulApi, key: string, node: CatalogueNode): void {
+    void this.#queues.run(key, () => this.#reap(api, key, node));
+  }
+
   async #reap(api: ConsulApi, key: string, node: CatalogueNode): Promise<void> {
-    const left = await this.#removeGhosts(api, node);
+    const found = await this.#removeGhosts(api, node);
     const watched = this.#watched.get(key);
     if (!watched) return;
     const { problem } = watched;
-    watched.isSuspect = !left.ok || left.value;
-    watched.problem = left.ok ? undefined : left.failure.code;
-    if (left.ok || left.failure.code === problem) return;
-    this.#machine.logger.log("warn", `cannot remove the services of the lost node ${key}: ${left.failure.message}`);
+    watched.isBeingSwept = false;
+    // A failed sweep says nothing about the node, so an outage of Consul does not bring all watches back.
+    watched.isSuspect = found.ok ? found.value === "services" : watched.watch !== undefined;
+    if (watched.isSuspect) watched.cleanRounds = 0;
+    if (found.ok && found.value === "unknown") watched.cleanRounds = CLEAN_ROUNDS_MAX;
+    watched.problem = found.ok ? undefined : found.failure.code;
+    if (found.ok || found.failure.code === problem) return;
+    this.#machine.logger.log("warn", `cannot remove the services of the lost node ${key}: ${found.failure.message}`);
   }
 
-  /** Returns whether the node had services of Drover. */
-  async #removeGhosts(api: ConsulApi, node: CatalogueNode): Promise<Result<boolean>> {
+  /** Returns whether the node had services of Drover, had none, or is unknown to Consul. */
+  async #removeGhosts(api: ConsulApi, node: CatalogueNode): Promise<Result<"services" | "clean" | "unknown">> {
     const services = await api.catalogue(node);
     if (!services.ok) return services;
-    const own = (services.value ?? []).filter(nodeIdOf);
+    if (!services.value) return ok("unknown");
+    const own = services.value.filter(nodeIdOf);
     for (const service of own) {
       if (!this.#consensus.leadership.isEstablished || !this.#lost.isGhost(this.#consensus.store, service)) continue;
       // A node may share the Consul agent of this server, which then forgets the service for good.
@@ -91,6 +128,6 @@ export class ConsulReaper {
       const removed = await api.removeFromCatalogue(node, service);
       if (!removed.ok) return removed;
     }
-    return ok(own.length > 0);
+    return ok(own.length > 0 ? "services" : "clean");
   }
 }
