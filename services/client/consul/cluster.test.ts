@@ -7,13 +7,14 @@ import type { ListedService, Registration } from "#core/consul";
 import { Outages } from "#client/outages";
 import { sleep } from "#client/waiting";
 import { ManualTime, MemoryLogger } from "#test/clients";
+import { warnOfRemovedClusters } from "./abandoned.ts";
 import { ConsulCluster } from "./cluster.ts";
 import type { ConsulApi } from "./contract.ts";
 
 const workload = { allocId: "alloc", task: "main", service: "" };
 
 /** Runs the rounds of a cluster on a manual clock. */
-function start(answers: Partial<ConsulApi>, hasAcls = () => true) {
+function start(answers: Partial<ConsulApi>, hasAcls = () => true, isConfigured = true) {
   const [time, logger] = [new ManualTime(), new MemoryLogger()];
   const api: Partial<ConsulApi> = {
     describe: async () => ok({ nodeName: "node", hasAcls: hasAcls(), attributes: {} }),
@@ -23,7 +24,7 @@ function start(answers: Partial<ConsulApi>, hasAcls = () => true) {
     isValid: async () => ok(true),
     ...answers,
   };
-  const settings = { name: "default", isConfigured: true, authMethods: { service: "", task: "" } };
+  const settings = { name: "default", isConfigured, authMethods: { service: "", task: "" } };
   const ports = { clock: time, timers: time, random: new Prng(1), logger, outages: new Outages(time, logger) };
   const cluster = new ConsulCluster(
     { ...settings, lendsAgentToken: false, connect: async () => ok(api as ConsulApi) },
@@ -33,7 +34,7 @@ function start(answers: Partial<ConsulApi>, hasAcls = () => true) {
   onTestFinished(() => rmSync(stateDirectory, { recursive: true }));
   cluster.attach({ id: "node", stateDirectory, sign: async () => ok("identity"), isLive: () => true });
   cluster.start();
-  return { cluster, time };
+  return { cluster, time, logger, stateDirectory };
 }
 
 test("services that Consul keeps refusing do not keep a later one out", async () => {
@@ -218,4 +219,25 @@ test("a token is checked at once if Consul denies a watch or a registration", as
   const own = cluster.logins.request({ allocId: small, task: "", service: "web-0" }).login?.secret;
   // The first check belongs to the login.
   expect(checked.filter((token) => token === own)).toHaveLength(2);
+});
+
+test("an agent without a consul block says once what it abandons, and not that Consul is back", async () => {
+  const { cluster, time, logger } = start({ describe: async () => err("unavailable", "away") }, () => true, false);
+  cluster.registry.claim(small, claimOf(small, 1));
+  await time.pass(2_000);
+  cluster.registry.claim(small, undefined);
+  await time.pass(60_000);
+  expect(logger.lines).toEqual([
+    expect.stringContaining("is unavailable"),
+    expect.stringContaining("cannot remove the services"),
+  ]);
+});
+
+test("an agent warns about the tokens of a cluster that has left its configuration", async () => {
+  const { cluster, time, logger, stateDirectory } = start({});
+  cluster.logins.request(workload);
+  await time.pass(1_000);
+  warnOfRemovedClusters(stateDirectory, new Map([["default", cluster]]), logger);
+  warnOfRemovedClusters(stateDirectory, new Map(), logger);
+  expect(logger.lines).toEqual([expect.stringContaining('cluster "default", and cannot log out 1 token;')]);
 });

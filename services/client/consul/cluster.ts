@@ -2,6 +2,7 @@ import { join } from "node:path";
 import { type Failure, failureOf, ok, type Result } from "#core/base";
 import type { ConsulFacts } from "#core/consul";
 import { sleep } from "#client/waiting";
+import { warnAbandoned } from "./abandoned.ts";
 import type { ClusterSettings, ConsulApi, ConsulNode, ConsulPorts } from "./contract.ts";
 import { ClusterFiles } from "./files.ts";
 import { Logins } from "./logins.ts";
@@ -40,7 +41,9 @@ export class ConsulCluster {
   #wake = new AbortController();
   #running: Promise<void> | undefined;
   #isClosing = false;
-  #hasReported = false;
+  /** Whether the agent has needed the cluster since it last found it working and unused. */
+  #wasWanted = false;
+  #isGivenUp = false;
 
   constructor(settings: ClusterSettings, ports: ClusterPorts) {
     this.settings = settings;
@@ -159,11 +162,24 @@ export class ConsulCluster {
     }
     this.#trouble = trouble;
     const isWanted = this.#isWanted;
-    this.#hasReported ||= isWanted;
-    if (this.#hasReported)
-      this.#ports.outages.set("consul", this.settings.name, isWanted ? trouble?.message : undefined);
-    if (trouble && !isWanted) this.#setFacts(undefined);
+    if (trouble && !isWanted) this.#giveUp();
+    else {
+      if (isWanted || this.#wasWanted) this.#ports.outages.set("consul", this.settings.name, trouble?.message);
+      this.#wasWanted = isWanted;
+      this.#isGivenUp = false;
+    }
     this.registry.notify(trouble);
     this.logins.notify();
+  }
+
+  /** Stops reporting on a cluster that is neither configured nor used, and that cannot be reached. */
+  #giveUp(): void {
+    if (this.#isGivenUp) return;
+    const { tokenCount } = this.logins;
+    if (this.#wasWanted || tokenCount > 0) warnAbandoned(this.#ports.logger, this.settings.name, tokenCount);
+    this.#ports.outages.forget("consul", this.settings.name);
+    this.#setFacts(undefined);
+    this.#wasWanted = false;
+    this.#isGivenUp = true;
   }
 }

@@ -66,6 +66,10 @@ export class Logins {
     return this.#listeners.size > 0;
   }
 
+  get tokenCount(): number {
+    return [...this.#sessions.values()].filter(({ login }) => login?.secret).length;
+  }
+
   get isWaiting(): boolean {
     return [...this.#sessions.values()].some(({ login }) => !login);
   }

@@ -26,7 +26,7 @@ export class Outages {
    * every change makes the node register again.
    */
   set(system: keyof typeof displayNames, cluster: string, reason: string | undefined): void {
-    const name = `the ${displayNames[system]} cluster ${JSON.stringify(cluster)}`;
+    const name = nameOf(system, cluster);
     const before = this.#dependencies.get(name)?.outage;
     if (before && reason !== undefined) return;
     const [labels, sinceMs] = [{ system, cluster }, this.#clock.nowMs()];
@@ -37,6 +37,14 @@ export class Outages {
     if (outage) this.#logger.log("warn", `${name} is unavailable: ${outage.reason}`);
     else this.#logger.log("info", `${name} is available again`);
     this.onChange?.();
+  }
+
+  /** Forgets a cluster that the agent no longer needs, without saying that it works. */
+  forget(system: keyof typeof displayNames, cluster: string): void {
+    const name = nameOf(system, cluster);
+    const outage = this.#dependencies.get(name)?.outage;
+    this.#dependencies.delete(name);
+    if (outage) this.onChange?.();
   }
 
   get all(): Outage[] {
@@ -54,4 +62,8 @@ export class Outages {
       },
     ]);
   }
+}
+
+function nameOf(system: keyof typeof displayNames, cluster: string): string {
+  return `the ${displayNames[system]} cluster ${JSON.stringify(cluster)}`;
 }
