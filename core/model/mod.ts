@@ -46,6 +46,7 @@ export {
   NamespaceServices,
   OfferedService,
   type RegisteredService,
+  FAILING_CHECK_DETAIL,
   isServiceName,
   SERVICES_PER_GROUP_MAX,
   ServiceRegistration,

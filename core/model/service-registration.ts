@@ -95,3 +95,6 @@ export const NamespaceServices: Struct<NamespaceServices, DraftFields<typeof nam
   "NamespaceServices",
   namespaceServicesFields,
 );
+
+/** The detail that marks the event about a Consul check that keeps an allocation from becoming healthy. It names the check. */
+export const FAILING_CHECK_DETAIL = "consul_check";

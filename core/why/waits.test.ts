@@ -1,12 +1,15 @@
 import { describe, expect, test } from "vitest";
 import {
   defaultSchedulerConfiguration,
+  FAILING_CHECK_DETAIL,
   type Job,
   type JobExplanation,
   newEvaluation,
   ParameterizedJobConfig,
   PeriodicConfig,
   ReschedulePolicy,
+  Service,
+  TaskEvent,
   TaskState,
   UpdateStrategy,
 } from "#core/model";
@@ -241,4 +244,36 @@ test.each([
     "The job has paused tasks.",
     `Task "trade" of allocation ID ${text}`,
   ]);
+});
+
+/** Explains a rollout whose only task is in this state and has these events. */
+function askAfter(state: "pending" | "running", events: readonly Partial<TaskEvent>[]): string[] {
+  const update = empty(UpdateStrategy, { maxParallel: 1, progressDeadlineNs: 60e9 });
+  const services = [empty(Service, { name: "web", provider: "consul" })];
+  const book = regionBook([sampleNode(1)], [sampleJob({ taskGroups: [sampleGroup({ update, services })] })]);
+  book.run();
+  const taskStates = { main: empty(TaskState, { state, events: events.map((event) => empty(TaskEvent, event)) }) };
+  const blank = { clientDescription: "", deploymentStatus: null, networkStatus: null, services: null };
+  const ids = book.slots().map((slot) => book.store.allocations.idAt(slot));
+  const reports = ids.map((id) => packReport({ ...blank, id, clientStatus: state, taskStates }));
+  book.apply({ name: "nodeReports", payload: { nodes: [{ nodeId: sampleNode(1).id, reports }], evaluations: [] } });
+  return linesOf(explain(book.store, START_MS));
+}
+
+test("a rollout that waits for a Consul check quotes its event", () => {
+  const details = { [FAILING_CHECK_DETAIL]: "alive" };
+  expect(askAfter("running", [])).toEqual(["The only allocation runs."]);
+  expect(askAfter("running", [{ type: "Task hook message", displayMessage: "It is critical", details }])).toEqual([
+    "The job runs, but its rollout waits for a check.",
+    expect.stringContaining("The rollout waits for allocation ID, which reported: It is critical"),
+  ]);
+});
+
+test("a task that cannot start is explained with the newest reason that it gave", () => {
+  const lines = askAfter("pending", [
+    { type: "Template", displayMessage: "Missing: a key" },
+    { type: "Setup Failure", displayMessage: "Vault has no such role" },
+    { type: "Restarting", displayMessage: "Task restarting in 15s" },
+  ]);
+  expect(lines[1]).toContain('does not run yet. Task "main" reported: Vault has no such role');
 });

@@ -5,6 +5,7 @@ import { isBroken, nextAttemptAt, type Store, wouldOverlap } from "#core/store";
 import { deploymentWaits } from "./deployment-waits.ts";
 import { pausedTaskWaits } from "./paused-tasks.ts";
 import { allocationsText, jobCommand, placeableIn, type Situation, unplacedIn } from "./situation.ts";
+import { checkWaits, startObstacleAt } from "./task-reports.ts";
 
 /** The maximum number of waits in one answer. A job may have thousands of groups. */
 const WAITS_MAX = 50;
@@ -51,6 +52,7 @@ export function* waitsOf(situation: Situation): Generator<undefined, JobWait[], 
     schedulerWaits,
     brokenWaits,
     deploymentWaits,
+    checkWaits,
     startingWaits,
     pausedTaskWaits,
   ]) {
@@ -159,7 +161,7 @@ function startingWaits({ store, slots }: Situation): JobWait[] {
   const node = nodes.at(allocations.columns.node.get(first));
   const others = starting.length === 1 ? "" : ` In all, ${starting.length} allocations are starting.`;
   const id = shortId(allocations.idAt(first));
-  const message = `Allocation ${id} has a place on node ${node?.name ?? "unknown"} but does not run yet.${others}`;
+  const message = `Allocation ${id} has a place on node ${node?.name ?? "unknown"} but does not run yet.${others}${startObstacleAt(store, first)}`;
   return [
     empty(JobWait, { kind: "starting", message, remedy: `See how far it is with \`drover alloc status ${id}\`.` }),
   ];

@@ -7,6 +7,7 @@ import {
   type WatchedCheck,
   type WorkloadService,
 } from "#core/consul";
+import { FAILING_CHECK_DETAIL } from "#core/model";
 import { type ChecksHealth, type EventDraft, events } from "#core/runner";
 import type { Registry } from "#client/consul";
 import type { CheckHooks } from "./checks.ts";
@@ -14,6 +15,8 @@ import type { AllocEnvironment } from "./contract.ts";
 import { type LiveTask, repeatScript } from "./script-check.ts";
 
 const ANSWER_LENGTH = 200;
+/** The time for which a check must fail before an event names it. Most checks fail briefly while their task starts. */
+const FAILING_NOTICE_MS = 10_000;
 
 export interface ConsulHooks extends CheckHooks {
   readonly liveTasks: () => readonly LiveTask[];
@@ -28,6 +31,8 @@ interface Followed {
   readonly stop: AbortController;
   verdict?: CheckVerdict;
   result?: ListedCheck | undefined;
+  /** The time since which the check has run without being good enough for a rollout. */
+  blockingSinceMs?: number | undefined;
 }
 
 /** Offers the services of one allocation in Consul, runs their script checks, and acts on the results of all checks. */
@@ -40,6 +45,7 @@ export class ConsulServices {
   #isKnown = false;
   #hasProblem = false;
   #wasPassing = false;
+  #hasNamedCheck = false;
 
   /** The services that a previous agent has registered stay in Consul until the first `update`. */
   constructor(allocId: string, environment: AllocEnvironment, hooks: ConsulHooks) {
@@ -129,12 +135,29 @@ export class ConsulServices {
       const results = new Map(problem ? [] : listed?.Checks?.map((result) => [result.CheckID, result]));
       for (const check of checks) this.#judge(check, results.get(check.id));
     }
+    this.#nameFailingCheck();
     const [hasProblem, isPassing] = [firstProblem !== undefined, this.health.trouble === undefined];
     const isNews = hasProblem !== this.#hasProblem;
     if (!isNews && isPassing === this.#wasPassing) return;
     [this.#hasProblem, this.#wasPassing] = [hasProblem, isPassing];
     if (isNews) this.#hooks.note(events.hookMessage(firstProblem ?? "The services in Consul can be updated again"));
     this.#hooks.changed();
+  }
+
+  /** An allocation gets only one such event, so that its checks cannot push the other events out. */
+  #nameFailingCheck(): void {
+    if (this.#hasNamedCheck || !this.#hooks.awaitsHealth()) return;
+    const nowMs = this.#environment.clock.monotonicMs();
+    for (const { registration, checks } of this.#services)
+      for (const { id, name } of checks) {
+        const { result, blockingSinceMs = nowMs } = this.#checks.get(id) ?? {};
+        if (!result || nowMs - blockingSinceMs < FAILING_NOTICE_MS) continue;
+        const shown = name.slice(0, ANSWER_LENGTH);
+        const message = `Consul check ${JSON.stringify(shown)} of service "${registration.Name}" is ${result.Status}: ${answerOf(result)}`;
+        this.#hasNamedCheck = true;
+        this.#hooks.note({ ...events.hookMessage(message), details: { [FAILING_CHECK_DETAIL]: shown } });
+        return this.#hooks.changed();
+      }
   }
 
   #judge(check: WatchedCheck, result: ListedCheck | undefined): void {
@@ -144,6 +167,9 @@ export class ConsulServices {
     const upMs = check.restart && this.#hooks.upMs(check.restart.tasks);
     followed.result = result;
     followed.verdict = judgeCheck(check, followed.verdict, { result, nowMs, upMs });
+    const isBlocking =
+      Boolean(result?.Output) && check.onUpdate !== "ignore" && followed.verdict.passingSinceMs === undefined;
+    followed.blockingSinceMs = isBlocking ? (followed.blockingSinceMs ?? nowMs) : undefined;
     if (followed.verdict.isRestartDue) this.#hooks.restart(check);
   }
 }

@@ -1,0 +1,47 @@
+import { shortId } from "#core/base";
+import { consulServicesOf, FAILING_CHECK_DETAIL, isSameVersion, JobWait, type TaskEvent } from "#core/model";
+import { empty } from "#core/schema";
+import { readAllocationStub, type Store } from "#core/store";
+import { clipped, type Situation } from "./situation.ts";
+
+/** The states of tasks must be decoded, so at most this many allocations are examined for failing checks. */
+const CHECKED_ALLOCATIONS_MAX = 100;
+const PARTS = { resources: false, taskStates: true };
+/** The types of the events that say why a task cannot start. Vault and Consul report with hook messages. */
+const OBSTACLE_TYPES = new Set(["Template", "Setup Failure", "Task hook message", "Task hook failed"]);
+
+/** Quotes the newest reason that a waiting task of an allocation has given. Returns an empty text if there is none. */
+export function startObstacleAt(store: Store, slot: number): string {
+  let newest: { readonly task: string; readonly event: TaskEvent } | undefined;
+  for (const [task, state] of Object.entries(readAllocationStub(store, slot, PARTS).taskStates ?? {})) {
+    const event =
+      state?.state === "pending" ? state.events?.findLast(({ type }) => OBSTACLE_TYPES.has(type)) : undefined;
+    if (event && (!newest || event.timeMs > newest.event.timeMs)) newest = { task, event };
+  }
+  return newest
+    ? ` Task ${JSON.stringify(clipped(newest.task))} reported: ${clipped(newest.event.displayMessage)}`
+    : "";
+}
+
+/** Names one Consul check that the rollout waits for. Its allocation counts as running, so no other wait explains it. */
+export function checkWaits({ store, job, groups, slotsOfGroup }: Situation): JobWait[] {
+  const { allocations } = store;
+  if (store.latestDeployment(job.namespace, job.id)?.status !== "running") return [];
+  const undecided = groups
+    .filter((group) => consulServicesOf(group).length > 0)
+    .flatMap(({ name }) => slotsOfGroup.get(name) ?? [])
+    .filter((slot) => allocations.isLiveAt(slot) && isSameVersion(allocations.jobAt(slot), job))
+    .filter((slot) => allocations.healthAt(slot) === "undecided");
+  for (const slot of undecided.slice(0, CHECKED_ALLOCATIONS_MAX)) {
+    const { id, taskGroup, taskStates } = readAllocationStub(store, slot, PARTS);
+    const event = Object.values(taskStates ?? {})
+      .flatMap((state) => state?.events ?? [])
+      .findLast(({ details }) => details?.[FAILING_CHECK_DETAIL] !== undefined);
+    if (!event) continue;
+    const message = `The rollout waits for allocation ${shortId(id)}, which reported: ${clipped(event.displayMessage)}`;
+    const remedy =
+      "Correct the task or its check. The allocation counts as unhealthy once `healthy_deadline` has passed.";
+    return [empty(JobWait, { kind: "check", group: taskGroup, message, remedy })];
+  }
+  return [];
+}
