@@ -1,5 +1,5 @@
 import { ok, type Result } from "#core/base";
-import { type Allocation, CheckResult } from "#core/model";
+import { type Allocation, CheckResult, consulServicesOf } from "#core/model";
 import { decodeJson, parseJson } from "#core/wire";
 import { columns, keyValues, timestamp } from "#cli/render";
 import {
@@ -8,6 +8,7 @@ import {
   type Context,
   fail,
   failUsage,
+  hint,
   showFormatted,
   wantsFormatted,
 } from "#cli/shell";
@@ -42,6 +43,12 @@ async function run(context: Context): Promise<number> {
   const results = resultsIn(answer.value.body);
   if (!results.ok) return fail(context, PREFIX, results.failure);
   io.out(`Status of ${results.value.length} Nomad Service Checks\n\n${results.value.map(full).join("")}`);
+  const group = found.value.job?.taskGroups?.find(({ name }) => name === found.value.taskGroup);
+  if (group && consulServicesOf(group).length > 0)
+    hint(
+      context,
+      "services in Consul and their checks are not shown; list the services with `consul catalog services`",
+    );
   return 0;
 }
 

@@ -11,6 +11,7 @@ import {
   showFormatted,
   wantsFormatted,
 } from "#cli/shell";
+import { consulHint } from "./consul-hint.ts";
 import { tagsText } from "./tags.ts";
 
 export const command: Command = {
@@ -38,6 +39,7 @@ async function run(context: Context): Promise<number> {
   if (!instances.ok) return fail(context, PREFIX, instances.failure);
   if (instances.value.length === 0) io.out("No service registrations found\n");
   else io.out(flags.bool("verbose") ? instances.value.map(full).join("") : table(instances.value));
+  if (instances.value.length === 0) consulHint(context);
   nextPageHint(context, answer.value, "service info", name);
   return 0;
 }

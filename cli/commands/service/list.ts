@@ -9,6 +9,7 @@ import {
   showFormatted,
   wantsFormatted,
 } from "#cli/shell";
+import { consulHint } from "./consul-hint.ts";
 import { tagsText } from "./tags.ts";
 
 export const command: Command = {
@@ -38,5 +39,6 @@ async function run(context: Context): Promise<number> {
   );
   const head = ["Service Name", ...(isWide ? ["Namespace"] : []), "Tags"];
   io.out(rows.length === 0 ? "No service registrations found\n" : `${columns([head, ...rows])}\n`);
+  consulHint(context);
   return 0;
 }

@@ -88,13 +88,17 @@ test("the commands show services and remove an instance", async () => {
   const { ID, Port } = await isThere("desk-web");
   const run = async (...args: string[]): Promise<string> =>
     (await drover(["service", ...args], folder, region.server.address)).out;
-  expect(await run("list")).toMatch(/^Service Name +Tags\ndesk-main +\[\]\ndesk-web +\[of-work,public\]\n$/);
+  expect(await run("list")).toMatch(
+    /^Service Name +Tags\ndesk-main +\[\]\ndesk-web +\[of-work,public\]\nhint: .*Consul.*\n$/,
+  );
   expect(await run("info", "desk-web")).toMatch(
     new RegExp(`\ndesk +\\S+:${Port} +\\[of-work,public\\] +\\S{8} +\\S{8}\n$`),
   );
   expect(await run("info", "-verbose", "desk-web")).toContain(`ID           = ${ID}\n`);
   expect(await run("delete", "desk-web", ID)).toBe("Successfully deleted service registration\n");
-  expect(await run("info", "desk-web")).toBe("No service registrations found\n");
+  expect(await run("info", "desk-web")).toMatch(
+    /^No service registrations found\nhint: .*`consul catalog services`\n$/,
+  );
   expect(await run("delete", "desk-web", ID)).toContain("service registration not found");
 });
 

@@ -127,7 +127,8 @@ describe.skipIf(!component("consul"))("services in a Consul with ACLs and TLS", 
 
   test.concurrent("a failing check keeps an allocation from becoming healthy", async () => {
     await run("sick", { Checks: [scriptCheck("exit 1")] }, { Update: { ...QUICK, HealthyDeadline: 3e9 } });
-    await allocOf(agent, "sick", (alloc) => alloc.DeploymentStatus?.Healthy === false);
+    const { ID } = await allocOf(agent, "sick", (alloc) => alloc.DeploymentStatus?.Healthy === false);
+    expect((await drover(["alloc", "checks", ID], folder, agent.address)).out).toContain("`consul catalog services`");
     await until("a warning", async () =>
       (await instances(consul, "sick"))[0]?.Checks.some(({ Status }) => Status === "warning"),
     );
