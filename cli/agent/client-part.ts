@@ -1,6 +1,6 @@
 import { join, resolve } from "node:path";
 import type { Duplex } from "node:stream";
-import { err, type Logger, type Result, shellWord } from "#core/base";
+import { err, type Logger, ok, type Result, shellWord } from "#core/base";
 import type { AgentSettings } from "#core/config";
 import { TaskApi } from "#client/http";
 import type { ServerLink } from "#client/link";
@@ -9,6 +9,7 @@ import type { ReadApi } from "#client/template";
 import { joinAddress } from "#server/peers";
 import type { DataDirectory } from "./data-directory.ts";
 import { artifactSettings, templateSettings } from "./hook-settings.ts";
+import { leftoversIn } from "./leftovers.ts";
 import { hostNetworksOf, networkConfig } from "./network-settings.ts";
 import type { AgentOptions } from "./options.ts";
 import { systemTimers } from "#cli/platform";
@@ -62,19 +63,18 @@ export function leaveOptions({ isDev, dataDir, settings }: AgentOptions, hurry: 
   };
 }
 
-/** Ends the tasks that an agent with these settings has left running. Returns the number of tasks. */
-export function stopTasksOf(
+/** Ends the tasks that an agent with these settings has left running. Returns their number, and what remains elsewhere. */
+export async function stopTasksOf(
   settings: AgentSettings,
   dataDir: string | undefined,
   logger: Logger,
-): Promise<Result<number>> {
+): Promise<Result<{ readonly count: number; readonly leftovers: readonly string[] }>> {
   const root = dataDir ?? settings.data_dir;
   const stateDirectory = settings.client?.state_dir ?? (root === undefined ? undefined : join(root, "client"));
   if (stateDirectory === undefined)
-    return Promise.resolve(
-      err("invalid", "no data directory is named", { hint: "add -data-dir DIR, or -config FILE" }),
-    );
-  return stopTasks({ stateDirectory, timers: systemTimers, logger });
+    return err("invalid", "no data directory is named", { hint: "add -data-dir DIR, or -config FILE" });
+  const stopped = await stopTasks({ stateDirectory, timers: systemTimers, logger });
+  return stopped.ok ? ok({ count: stopped.value, leftovers: leftoversIn(stateDirectory) }) : stopped;
 }
 
 function clientConfig(options: AgentOptions, directory: DataDirectory): ClientConfig {

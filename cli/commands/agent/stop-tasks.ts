@@ -30,7 +30,12 @@ async function run(context: Context): Promise<number> {
   const logger = createLogger({ level: "error", json: false, descriptor: 2, nowMs: () => systemClock.nowMs() });
   const stopped = await stopTasksOf(loaded.value.settings, flags.text("data-dir"), logger);
   if (!stopped.ok) return fail(context, "", stopped.failure);
-  io.out(`${outcomeOf(stopped.value)}\n`);
+  const { count, leftovers } = stopped.value;
+  io.out(`${outcomeOf(count)}\n`);
+  if (leftovers.length > 0)
+    io.out(
+      `This command does not remove ${leftovers.join(", or ")}. If any remain, start the agent and stop the jobs.\n`,
+    );
   return 0;
 }
 
