@@ -5,7 +5,7 @@ import { AgentConsul, type ClusterSettings, type ConsulApi } from "#client/consu
 import { joinAddress } from "#server/peers";
 import { isAny } from "./client-part.ts";
 import { advertised } from "./cluster-settings.ts";
-import { type ConsulBlock, consulVariables } from "./consul-settings.ts";
+import { type ConsulBlock, consulVariables, withSettingName } from "./consul-settings.ts";
 import type { Machine } from "./machine.ts";
 import type { AgentOptions } from "./options.ts";
 
@@ -63,7 +63,7 @@ async function connectTo(name: string, block: ConsulBlock, ports: Ports): Promis
   const { addressFrom, LocalAgent, tokenFrom } = await import("#integrations/consul");
   const env = consulVariables(name, block);
   const address = addressFrom({}, env);
-  if (!address.ok) return address;
+  if (!address.ok) return { ok: false, failure: withSettingName(address.failure, block) };
   const readToken = () => {
     const token = tokenFrom({}, env);
     return token.ok ? token.value : undefined;

@@ -1,4 +1,4 @@
-import { err, type Result } from "#core/base";
+import { err, type Failure, type Result } from "#core/base";
 import type { AgentSettings } from "#core/config";
 import type { ConsulIdentities } from "#core/keyring";
 import { WorkloadIdentity } from "#core/model";
@@ -46,6 +46,21 @@ export function consulVariables(name: string, block: ConsulBlock): NodeJS.Proces
     ...(name === "default" && process.env),
     ...Object.fromEntries(own.filter(([, value]) => value !== undefined)),
   };
+}
+
+const fileSettings = new Map<string | undefined, "token_file" | "ca_file" | "cert_file" | "key_file">([
+  ["CONSUL_HTTP_TOKEN_FILE", "token_file"],
+  ["CONSUL_CACERT", "ca_file"],
+  ["CONSUL_CLIENT_CERT", "cert_file"],
+  ["CONSUL_CLIENT_KEY", "key_file"],
+]);
+
+/** Lets a failure about a file name the setting that the user wrote, instead of the variable that it was translated to. */
+export function withSettingName(reason: Failure, block: ConsulBlock): Failure {
+  const key = fileSettings.get(reason.field);
+  if (key === undefined || block[key] === undefined) return reason;
+  const field = `consul.${key}`;
+  return { ...reason, field, message: reason.message.replace(reason.field ?? "", field) };
 }
 
 export function refuseConsulSettings({ consul = {} }: AgentSettings): Result<never> | undefined {

@@ -1,6 +1,9 @@
 import { consulSetup } from "#cli/setup";
-import { type Command, failUsage } from "#cli/shell";
+import { type Command, failUsage, hint } from "#cli/shell";
 import { runSetup, setupFlags } from "./run-setup.ts";
+
+const IDENTITIES_HINT =
+  'workloads log in only with an identity; add service_identity { aud = ["consul.io"] } for services and task_identity { aud = ["consul.io"] } for templates to the consul block of the servers';
 
 export const command: Command = {
   path: ["setup", "consul"],
@@ -19,6 +22,8 @@ task_identity to the consul block of the servers.`,
   ],
   async run(context) {
     if (context.args.length > 0) return failUsage(context, "This command takes no arguments");
-    return runSetup(context, (keys) => consulSetup(context.env, keys));
+    const code = await runSetup(context, (keys) => consulSetup(context.env, keys));
+    if (code === 0 && !context.flags.bool("destroy")) hint(context, IDENTITIES_HINT);
+    return code;
   },
 };
