@@ -36,7 +36,7 @@ const templateStatusFields = {
   destination: text(2),
   language: text(3),
   changeMode: text(4),
-  /** A template is `waiting` for a missing value, and `pending` during the quiet period after a change. */
+  /** A template is `waiting` for a missing value, and `pending` while a change has not been written yet. */
   state: openWord<"current" | "waiting" | "pending">(5),
   /** The number of complete renderings since the agent started. */
   renderings: int(6),
@@ -49,6 +49,8 @@ const templateStatusFields = {
     11,
     ref.of(() => TemplateSource),
   ),
+  /** Says why the file may not be what its author expects. */
+  warning: text(12),
 };
 export interface TemplateStatus extends InferFields<typeof templateStatusFields> {}
 export const TemplateStatus: Struct<TemplateStatus, DraftFields<typeof templateStatusFields>> = struct(

@@ -45,7 +45,8 @@ function templateText(template: TemplateStatus, timeText: TimeText): string {
     ["Last Rendering", timeText(template.renderTimeMs)],
     ["Last Change", changeTimeMs ? `${timeText(changeTimeMs)}: ${changeReason}` : ""],
   ]);
-  return sourceCount === 0 ? facts : `${facts}\n\n${sourcesText(template.sources ?? [], sourceCount, timeText)}`;
+  const sources = sourceCount === 0 ? "" : sourcesText(template.sources ?? [], sourceCount, timeText);
+  return [facts, template.warning, sources].filter((text) => text !== "").join("\n\n");
 }
 
 function sourcesText(sources: readonly TemplateSource[], count: number, timeText: TimeText): string {

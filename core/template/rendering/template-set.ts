@@ -139,9 +139,14 @@ export class TemplateSet {
     }
   }
 
-  /** Makes all templates due, except those that are rendered only once. */
-  invalidate(): void {
-    for (const state of this.#states) {
+  /** Whether `settle` would ask for this output to be written. */
+  needsWrite(id: string, output: string): boolean {
+    return this.#states.some((state) => state.member.id === id && (state.mustWrite || state.output !== output));
+  }
+
+  /** Makes all or the chosen templates due, except those that are rendered only once. */
+  invalidate(isChosen: (id: string) => boolean = () => true): void {
+    for (const state of this.#states.filter(({ member }) => isChosen(member.id))) {
       makeStale(state, "urgent");
       state.mustWrite = true;
     }

@@ -15,6 +15,7 @@ interface Parts {
   readonly set: TemplateSet;
   readonly watches: TaskWatches;
   readonly renderings: Renderings;
+  readonly unwritten: ReadonlyMap<string, string>;
 }
 
 /** Describes the templates of a task. A template can build a path from a secret, so secrets are removed from all texts. */
@@ -26,7 +27,8 @@ export function statusOf(
 ): TemplateStatus[] {
   const listedMax = Math.ceil(LISTED_SOURCES_MAX / items.length);
   const all = items.map((item) => describe(item, parts, listedMax));
-  const texts = all.flatMap(({ changeReason, sources }) => [
+  const texts = all.flatMap(({ changeReason, warning, sources }) => [
+    warning,
     changeReason,
     ...(sources ?? []).map(({ name, problem }) => name + problem),
   ]);
@@ -35,6 +37,7 @@ export function statusOf(
   return all.map((status) => ({
     ...status,
     task,
+    warning: clean(status.warning),
     changeReason: clean(status.changeReason),
     sources: (status.sources ?? []).map((source) => ({
       ...source,
@@ -69,12 +72,12 @@ function secretsIn(text: string, { answers }: TemplateSet, others: readonly stri
 }
 
 function describe({ id, block, text, destination }: Item, parts: Parts, listedMax: number): TemplateStatus {
-  const { taskDirectory, set, watches, renderings } = parts;
+  const { taskDirectory, set, watches, renderings, unwritten } = parts;
   const { used, missing, isPending } = set.inspect(id);
   const missingNames = new Set(missing.map(({ name }) => name));
   const sources = used.map((dependency) => sourceOf(dependency, missingNames.has(dependency.name), watches));
   const change = renderings.history.marks[id]?.change;
-  const settledState = isPending ? "pending" : "current";
+  const settledState = isPending || unwritten.has(id) ? "pending" : "current";
   return empty(TemplateStatus, {
     destination: relative(taskDirectory, destination),
     language: text.dialect,
@@ -84,6 +87,7 @@ function describe({ id, block, text, destination }: Item, parts: Parts, listedMa
     renderTimeMs: renderings.last(id)?.timeMs ?? change?.timeMs ?? 0,
     changeTimeMs: change?.timeMs ?? 0,
     changeReason: change?.reason ?? "",
+    warning: unwritten.get(id) ?? "",
     sourceCount: sources.length,
     sources: sources.sort((left, right) => rankOf(left) - rankOf(right)).slice(0, listedMax),
   });

@@ -6,6 +6,7 @@ import { Prng } from "#core/base";
 import { ChangeScript, Template, type TemplateDraft, WaitConfig } from "#core/model";
 import { empty } from "#core/schema";
 import { type Answer, deniedByDefault } from "#core/template";
+import { systemFailure, writeInside } from "#client/confined";
 import { TaskTemplates, TemplateRenderer } from "#client/template";
 import { eventually, ManualTime } from "#test/clients";
 import type { SourceWatch } from "./task-watches.ts";
@@ -30,6 +31,9 @@ class Play {
   readonly templates: TaskTemplates;
   /** These members are added to each new watch. */
   extras: Pick<SourceWatch, "condition" | "refresh"> = {};
+  /** The disk refuses the files whose path ends with this text. */
+  fullFor: string | undefined;
+  refusals = 0;
 
   constructor(...blocks: Partial<Template>[]) {
     const tell = (line: string): void => void this.lines.push(line.replaceAll(root, "ROOT"));
@@ -43,6 +47,11 @@ class Play {
       addresses: [],
       denied: deniedByDefault,
       renderer,
+      writeFile: (top, path, ...rest) => {
+        if (this.fullFor === undefined || !path.endsWith(this.fullFor)) return writeInside(top, path, ...rest);
+        this.refusals++;
+        return systemFailure("write", path, Object.assign(new Error("no space left on device"), { code: "ENOSPC" }));
+      },
       sources: {
         watch: (dependency, onAnswer) => {
           tell(`watch ${dependency.name}`);
@@ -266,4 +275,31 @@ test("the status names a destination relative to the folder of the task", async 
   const play = new Play({ embeddedTmpl: "x", destPath: join(root, "task/local/out") });
   await play.next(1);
   expect(play.templates.status("task")).toMatchObject([{ destination: "local/out" }]);
+});
+
+test("a full disk delays the change of one file, and the task is told when the file has been written", async () => {
+  const play = new Play(
+    { embeddedTmpl: '{{ key "a" }}', destPath: "local/out", wait },
+    { embeddedTmpl: '{{ key "a" }}', destPath: "local/other", changeMode: "signal", changeSignal: "SIGHUP", wait },
+  );
+  await play.next(1);
+  play.say("kv.block(a)", value("old"));
+  await play.next(1);
+  play.fullFor = "local/out";
+  play.say("kv.block(a)", value("new"));
+  await play.time.pass(50);
+  expect(await play.next(2)).toEqual([expect.stringMatching(/keeps its old file.*no space left/), "signal SIGHUP"]);
+  await play.time.pass(1000);
+  await eventually("the second attempt", () => play.refusals === 2);
+  expect([play.lines, written("local/out")]).toEqual([[], "old"]);
+  expect(play.templates.status("t")).toMatchObject([{ state: "pending" }, { state: "current", warning: "" }]);
+  play.fullFor = undefined;
+  await play.time.pass(2000);
+  expect([await play.next(1), written("local/out")]).toEqual([["restart {}"], "new"]);
+});
+
+test("a full disk fails a task that has not started", async () => {
+  const play = new Play({ embeddedTmpl: "x", destPath: "local/out" });
+  play.fullFor = "local/out";
+  expect(await play.next(1)).toEqual(["Template failed: write ROOT/task/local/out: no space left on device"]);
 });

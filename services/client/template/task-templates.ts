@@ -13,13 +13,12 @@ import {
   TemplateSet,
   withoutSecrets,
 } from "#core/template";
-import { type FileAccess, isWithin, type Owner, writeInside } from "#client/confined";
 import { FileWatches } from "./file-watches.ts";
 import type { TemplateMarks } from "./history.ts";
 import { type Item, itemOf, memberOf } from "./items.ts";
+import { isDiskTrouble, type OutputOptions, writeOutput } from "./outputs.ts";
 import type { Sandbox } from "./protocol.ts";
 import { type RenderingOptions, Renderings } from "./renderings.ts";
-import { absolutePath } from "./sandbox.ts";
 import type { TemplateSettings } from "./settings.ts";
 import { expiryText, refusalText, statusOf } from "./status.ts";
 import { type DependencySources, TaskWatches } from "./task-watches.ts";
@@ -30,7 +29,7 @@ export interface TemplateObserver {
   ready(environment: ReadonlyMap<string, string>): void;
   /** The task is still waiting for values. The message lists them, for example `Missing: kv.block(a)`. */
   missing(message: string): void;
-  /** A secret of the task is going to stop working. The task continues. */
+  /** The owner of the task should know this, for example that a secret is going to stop working. */
   warn(message: string): void;
   restart(environment: ReadonlyMap<string, string>): void | Promise<void>;
   signal(signal: string): void | Promise<void>;
@@ -41,7 +40,7 @@ export interface TemplateObserver {
   failed(message: string): void;
 }
 
-export interface TemplatesOfTask {
+export interface TemplatesOfTask extends OutputOptions {
   /** The `template` blocks of the task. References in their paths have already been replaced. */
   readonly templates: readonly Template[];
   readonly taskDirectory: string;
@@ -52,8 +51,6 @@ export interface TemplatesOfTask {
   readonly secrets?: readonly string[];
   /** Whether the task sees its folders as `/local`, `/secrets` and `/alloc`. */
   readonly isIsolated?: boolean;
-  /** The owner of files whose template names none. */
-  readonly owner?: Owner | undefined;
   /** The marks that an earlier agent has stored. */
   readonly earlier?: TemplateMarks | undefined;
   /** Whether the task already runs, and must be told of what has changed since the earlier marks. */
@@ -74,8 +71,9 @@ const BURST_ANSWERS = 32;
 const BURST_PAUSE_MS = 2000;
 /** A request to render waits this long for fresh secrets, and as long again for the files. */
 const REQUEST_WAIT_MS = 4000;
-/** Excludes setuid and setgid, with which a job could create a program that runs as the file's owner. */
-const PERMISSIONS = 0o777;
+/** The pause before a file is written again after the disk has refused it. It doubles with each attempt. */
+const RETRY_FIRST_MS = 1000;
+const RETRY_MAX_MS = 30_000;
 /** The agent keeps the sources and the results of all templates in memory. The limit applies to each of the two. */
 const TASK_BYTES_MAX = 32 * 1024 * 1024;
 const TOO_LARGE = `the templates of the task are together longer than ${TASK_BYTES_MAX} bytes`;
@@ -94,6 +92,10 @@ export class TaskTemplates {
   readonly #timers = new Set<TimerHandle>();
   readonly #lengths = new Map<string, number>();
   readonly #renderings: Renderings;
+  /** The templates whose newest result the disk has refused, each with the explanation. */
+  readonly #unwritten = new Map<string, string>();
+  #retryTimer: TimerHandle | undefined;
+  #retryMs = RETRY_FIRST_MS;
   #lastRequest: Promise<unknown> = Promise.resolve();
   #waitingRequest: Promise<TemplateStatus[]> | undefined;
   #onIdle: (() => void) | undefined;
@@ -159,7 +161,13 @@ export class TaskTemplates {
 
   status(task: string): TemplateStatus[] {
     const { taskDirectory } = this.#options;
-    const parts = { taskDirectory, set: this.#set, watches: this.#watches, renderings: this.#renderings };
+    const parts = {
+      taskDirectory,
+      set: this.#set,
+      watches: this.#watches,
+      renderings: this.#renderings,
+      unwritten: this.#unwritten,
+    };
     return statusOf(task, [...this.#items.values()], parts, this.#options.secrets ?? []);
   }
 
@@ -275,7 +283,8 @@ export class TaskTemplates {
     void this.#renderAll(due).then((passes) => {
       this.#isRendering = false;
       if (this.#hasEnded) return;
-      this.#carryOut(this.#set.settle(passes));
+      const written = new Map(Array.from(passes, ([id, pass]) => [id, this.#write(id, pass)]));
+      this.#carryOut(this.#set.settle(written));
       this.#tellDelivered();
       this.#noteMissing();
       this.#stepSoon();
@@ -352,7 +361,7 @@ export class TaskTemplates {
       case "unwatch":
         return this.#watches.remove(effect.dependency);
       case "write":
-        return this.#write(effect);
+        return this.#readEnvironment(this.#items.get(effect.id) as Item, effect.output);
       case "failed":
         return this.#fail(`Template failed: ${effect.failure.message}`);
       case "ready":
@@ -384,35 +393,46 @@ export class TaskTemplates {
 
   /** If the agent dies before the task was told of a change, the next agent finds the older marks and tells the task. */
   #tellDelivered(): void {
+    if (this.#unwritten.size > 0) return;
     if (this.#set.isReady && this.#undelivered === 0 && !this.#isRendering && !this.#hasEnded)
       this.#options.observer.delivered?.(this.#renderings.history.marks);
   }
 
-  #write({ id, output, files }: Extract<SetEffect, { readonly kind: "write" }>): void {
-    const { block, destination } = this.#items.get(id) as Item;
-    const mode = block.perms === "" ? undefined : Number.parseInt(block.perms, 8) & PERMISSIONS;
-    const { owner } = this.#options;
-    const access = { mode, uid: block.uid ?? owner?.uid, gid: block.gid ?? owner?.gid, folderOwner: owner };
-    const written = this.#put(destination, output, access);
-    if (!written.ok) return this.#fail(`Template failed: ${written.failure.message}`);
-    for (const file of files) {
-      const done = this.#put(absolutePath(this.#sandbox, file.path), file.content, {
-        ...access,
-        mode: file.mode && file.mode & PERMISSIONS,
-      });
-      if (!done.ok) return this.#fail(`Template failed: ${done.failure.message}`);
+  /**
+   * Writes the result of a rendering if it is new. While the disk refuses the file of a running task, the rendering counts as
+   * one without output. The task is therefore told of the change only after a later attempt has succeeded.
+   */
+  #write(id: string, pass: Result<Pass>): Result<Pass> {
+    if (!pass.ok || pass.value.output === undefined) return pass;
+    const written = this.#set.needsWrite(id, pass.value.output)
+      ? writeOutput(this.#items.get(id) as Item, pass.value, this.#sandbox, this.#options)
+      : pass;
+    if (written.ok) {
+      this.#unwritten.delete(id);
+      if (this.#unwritten.size === 0) this.#retryMs = RETRY_FIRST_MS;
+      return pass;
     }
-    if (block.envvars) this.#readEnvironment(id, destination, output);
+    if (!this.#hasStarted || !isDiskTrouble(written.failure)) return written;
+    const text = `The task keeps its old file until the new one can be written: ${written.failure.message}`;
+    if (!this.#unwritten.has(id)) this.#options.observer.warn(this.#clean(text));
+    this.#unwritten.set(id, text);
+    if (!this.#retryTimer) this.#retryTimer = this.#after(this.#retryMs, () => this.#retryWrites());
+    return ok({ ...pass.value, output: undefined });
   }
 
-  #put(path: string, content: string, access: FileAccess): Result<boolean> {
-    const root = this.#sandbox.roots.find((one) => isWithin(one, path));
-    return root === undefined
-      ? err("denied", `'${path}' is outside of sandbox`)
-      : writeInside(root, path, content, access);
+  #retryWrites(): void {
+    this.#retryTimer = undefined;
+    this.#retryMs = Math.min(2 * this.#retryMs, RETRY_MAX_MS);
+    this.#set.invalidate((id) => this.#unwritten.has(id));
+    this.#step();
   }
 
-  #readEnvironment(id: string, path: string, output: string): void {
+  get #hasStarted(): boolean {
+    return this.#set.isReady || this.#options.isRunning === true;
+  }
+
+  #readEnvironment({ id, block, destination: path }: Item, output: string): void {
+    if (!block.envvars) return;
     const read = parseEnvFile(output);
     if (read.ok) {
       this.#environments.set(id, read.value);
