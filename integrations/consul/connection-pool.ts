@@ -1,9 +1,8 @@
 import { Agent as HttpAgent, type IncomingHttpHeaders, type IncomingMessage, request as requestHttp } from "node:http";
 import { Agent as HttpsAgent, request as requestHttps } from "node:https";
 import type { ConsulAddress } from "./address.ts";
-import { tlsOptions } from "./transport.ts";
+import { BODY_BYTES_MAX, tlsOptions } from "./transport.ts";
 
-const BODY_BYTES_MAX = 64 * 1024 * 1024;
 /** The number of idle connections to keep. It is small, because each one counts towards the agent's limit. */
 const IDLE_MAX = 2;
 

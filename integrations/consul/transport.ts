@@ -1,6 +1,7 @@
 import { EventEmitter } from "node:events";
 import { Agent as HttpAgent } from "node:http";
 import { Agent as HttpsAgent } from "node:https";
+import { Writable } from "node:stream";
 import { createSecureContext, type SecureContextOptions } from "node:tls";
 import NpmConsul from "consul";
 import { err, type Failure, failure, ok, type Result, type Secret } from "#core/base";
@@ -12,6 +13,7 @@ import type { ConsulAddress } from "./address.ts";
  */
 const CONNECTIONS_MAX = 128;
 const CALL_TIMEOUT_MS = 10_000;
+export const BODY_BYTES_MAX = 64 * 1024 * 1024;
 
 export interface ConsulRequest {
   readonly method: "GET" | "PUT" | "POST" | "DELETE";
@@ -47,7 +49,7 @@ interface NpmAnswer {
   readonly res: {
     readonly statusCode: number;
     readonly headers: Record<string, string | undefined>;
-    readonly body: unknown;
+    readonly readableEnded: boolean;
   };
 }
 
@@ -58,6 +60,31 @@ interface AnyEndpoint {
   _request(options: object, last: (request: Partial<NpmAnswer>, next: Next) => void): Promise<NpmAnswer["res"]>;
 }
 type Next = (error: unknown, value: unknown, answer?: unknown) => void;
+
+/** Collects the body of an answer up to a limit, which the package does not have. */
+class LimitedBody extends Writable {
+  readonly #chunks: Buffer[] = [];
+  #length = 0;
+
+  constructor(cancel: () => void) {
+    super({
+      write: (chunk: Buffer, _, done) => {
+        this.#length += chunk.length;
+        if (this.isTooLarge) cancel();
+        else this.#chunks.push(chunk);
+        done();
+      },
+    });
+  }
+
+  get isTooLarge(): boolean {
+    return this.#length > BODY_BYTES_MAX;
+  }
+
+  get text(): string {
+    return Buffer.concat(this.#chunks).toString("utf8");
+  }
+}
 
 /** A transport that uses the npm package `consul`, with one pool of connections and one token. */
 export class NpmTransport implements Transport {
@@ -88,14 +115,20 @@ export class NpmTransport implements Transport {
     const ended = new EventEmitter();
     const cancel = (): boolean => ended.emit("cancel");
     signal?.addEventListener("abort", cancel, { once: true });
+    const body = new LimitedBody(cancel);
     try {
       // oxlint-disable-next-line eslint/no-underscore-dangle -- the package's own name for it
-      const { statusCode, headers, body } = await this.#npm._request(
-        { ...this.#options(request), timeout: timeoutMs, ctx: ended },
+      const { statusCode, headers, readableEnded } = await this.#npm._request(
+        { ...this.#options(request), timeout: timeoutMs, ctx: ended, pipe: body },
         (done, next) => (done.res ? next(false, undefined, done.res) : next(undefined, undefined)),
       );
-      const text = Buffer.isBuffer(body) ? body.toString("utf8") : "";
-      return ok({ status: statusCode, headers, text });
+      if (body.isTooLarge)
+        return err("too_large", `Consul's answer to ${request.path} is longer than ${BODY_BYTES_MAX} bytes`, {
+          hint: "ask for fewer keys or instances at once",
+        });
+      if (!readableEnded)
+        return { ok: false, failure: this.#unreachable(new Error("the answer was cut off"), request) };
+      return ok({ status: statusCode, headers, text: body.text });
     } catch (error) {
       return { ok: false, failure: this.#unreachable(error as NodeJS.ErrnoException, request) };
     } finally {

@@ -17,7 +17,10 @@ export function watchConsul(consul: WatchConsul, dependency: Dependency, onAnswe
   if (query.path.split("/").includes("..")) return refusedWatch('a path in Consul must not contain ".."', onAnswer);
   return watchBody(consul, query, (body, text) => {
     const hasKeys = dependency.kind === "key" || dependency.kind === "keyList";
-    onAnswer(consulAnswer(dependency, hasKeys ? decodedKeys(body) : body), { version: versionOf(text) });
+    onAnswer(consulAnswer(dependency, hasKeys ? decodedKeys(body) : body), {
+      version: versionOf(text),
+      responseLength: text.length,
+    });
   });
 }
 

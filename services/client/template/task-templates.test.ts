@@ -9,7 +9,7 @@ import { type Answer, deniedByDefault } from "#core/template";
 import { systemFailure, writeInside } from "#client/confined";
 import { TaskTemplates, TemplateRenderer } from "#client/template";
 import { eventually, ManualTime } from "#test/clients";
-import type { SourceWatch } from "./task-watches.ts";
+import type { AnswerDetails, OnAnswer, SourceWatch } from "./task-watches.ts";
 
 const renderer = new TemplateRenderer({ timeMs: 10_000, memoryMib: 256 });
 afterAll(() => renderer.close());
@@ -27,7 +27,7 @@ afterEach(() => rmSync(root, { recursive: true, force: true }));
 class Play {
   readonly lines: string[] = [];
   readonly time = new ManualTime();
-  readonly #watchers = new Map<string, (answer: Answer) => void>();
+  readonly #watchers = new Map<string, OnAnswer>();
   readonly templates: TaskTemplates;
   /** These members are added to each new watch. */
   extras: Pick<SourceWatch, "condition" | "refresh"> = {};
@@ -77,8 +77,8 @@ class Play {
     this.templates.start();
   }
 
-  say(name: string, answer: Answer): void {
-    this.#watchers.get(name)?.(answer);
+  say(name: string, answer: Answer, details?: AnswerDetails): void {
+    this.#watchers.get(name)?.(answer, details);
   }
 
   /** Waits until there are `count` lines, then removes and returns all of them. */
@@ -302,4 +302,13 @@ test("a full disk fails a task that has not started", async () => {
   const play = new Play({ embeddedTmpl: "x", destPath: "local/out" });
   play.fullFor = "local/out";
   expect(await play.next(1)).toEqual(["Template failed: write ROOT/task/local/out: no space left on device"]);
+});
+
+test("a response counts towards the limit of a task even if the template gets nothing new from it", async () => {
+  const play = new Play({ embeddedTmpl: '{{ key "a" }}', destPath: "local/out" });
+  await play.next(1);
+  play.say("kv.block(a)", value("1"), { responseLength: 64 * 1024 * 1024 });
+  expect(await play.next(1)).toEqual(["ready {}"]);
+  play.say("kv.block(a)", value("1"), { responseLength: 64 * 1024 * 1024 + 1 });
+  expect(play.lines.at(-1)).toContain("are together longer than");
 });

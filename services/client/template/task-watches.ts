@@ -9,6 +9,8 @@ export interface AnswerDetails {
   readonly version?: string | undefined;
   /** Whether the previous value is about to expire, so that templates must not wait for a quiet period. */
   readonly isUrgent?: boolean;
+  /** The length of the response that the source keeps in memory. The answer may be only a small part of it. */
+  readonly responseLength?: number;
 }
 
 export type OnAnswer = (answer: Answer, details?: AnswerDetails) => void;
@@ -50,8 +52,10 @@ interface WatchesObserver {
 
 interface Entry {
   readonly watch: SourceWatch;
-  last?: { readonly hash: string; readonly length: number; readonly count: number; readonly timeMs: number };
+  last?: { readonly hash: string; readonly count: number; readonly timeMs: number };
   version?: string;
+  /** The length that counts towards the limit of the task. */
+  length: number;
   /** The number of requests to read the value again that are not answered yet. */
   refreshes: number;
   /** Whether a request to render has stopped waiting for such an answer. */
@@ -138,7 +142,7 @@ export class TaskWatches {
       dependency.kind === "file"
         ? this.#files.watch(dependency.path, onAnswer)
         : this.#sources.watch(dependency, onAnswer, (text) => this.#observer.expires(dependency, text));
-    const entry = { watch, refreshes: 0, isOverdue: false };
+    const entry = { watch, length: 0, refreshes: 0, isOverdue: false };
     this.#entries.set(dependency.name, entry);
     this.#unanswered.add(entry);
   }
@@ -150,7 +154,7 @@ export class TaskWatches {
     this.#entries.delete(dependency.name);
     this.#unanswered.delete(entry);
     this.#counts[originOf(dependency)]--;
-    this.#length -= entry.last?.length ?? 0;
+    this.#length -= entry.length;
   }
 
   async refresh(): Promise<void> {
@@ -175,20 +179,24 @@ export class TaskWatches {
     this.#unanswered.clear();
   }
 
-  #receive(dependency: Dependency, answer: Answer, { version, isUrgent = false }: AnswerDetails): void {
+  #receive(dependency: Dependency, answer: Answer, details: AnswerDetails): void {
+    const { version, isUrgent = false, responseLength = 0 } = details;
     const entry = this.#entries.get(dependency.name);
     if (entry === undefined) return;
     const digest = digestOf(encodeAnswer(answer));
+    const length = Math.max(digest.length, responseLength);
+    this.#length += length - entry.length;
+    entry.length = length;
+    if (this.#length > VALUES_BYTES_MAX)
+      return this.#observer.failed(
+        `the values that the templates of the task read are together longer than ${VALUES_BYTES_MAX} bytes`,
+      );
     if (version !== undefined) entry.version = version;
     if (digest.hash === entry.last?.hash) return;
     this.#unanswered.delete(entry);
-    this.#length += digest.length - (entry.last?.length ?? 0);
-    entry.last = { ...digest, count: (entry.last?.count ?? 0) + 1, timeMs: this.#clock.nowMs() };
+    entry.last = { hash: digest.hash, count: (entry.last?.count ?? 0) + 1, timeMs: this.#clock.nowMs() };
     entry.version = version ?? (answer.kind === "value" ? `answer ${entry.last.count}` : "");
-    if (this.#length <= VALUES_BYTES_MAX) return this.#observer.changed(dependency, answer, isUrgent);
-    this.#observer.failed(
-      `the values that the templates of the task read are together longer than ${VALUES_BYTES_MAX} bytes`,
-    );
+    this.#observer.changed(dependency, answer, isUrgent);
   }
 }
 
