@@ -17,7 +17,8 @@ export interface RendererLimits {
  * The time is below one second because stopping the worker takes time too, and the error should arrive within a second.
  */
 export const rendererLimits: RendererLimits = { timeMs: 900, memoryMib: 256 };
-const QUEUE_MAX = 1000;
+/** Time is counted in ticks of this length, so that a pause of the whole process costs a rendering only one tick. */
+const TICK_MS = 100;
 const START_LIMIT_MS = 30_000;
 /** The time after which a thread without work ends, which frees its memory. */
 const IDLE_MS = 60_000;
@@ -28,13 +29,15 @@ const CODE_MIB = 16;
 const STACK_MIB = 4;
 
 interface Waiting {
-  readonly job: RenderJob;
+  readonly job: Omit<RenderJob, "answers">;
+  readonly answers: ReadonlyMap<string, Answer>;
   readonly resolve: (pass: Result<Pass>) => void;
 }
 
 /** Renders templates one after the other in a worker thread. The thread is started when it is first needed. */
 export class TemplateRenderer {
   readonly #limits: RendererLimits;
+  /** The number of tasks limits the queue, because each task waits for one rendering at a time. */
   readonly #queue: Waiting[] = [];
   #worker: Worker | undefined;
   #current: Waiting | undefined;
@@ -58,11 +61,8 @@ export class TemplateRenderer {
    */
   render(text: TemplateText, answers: ReadonlyMap<string, Answer>, settings: RenderSettings): Promise<Result<Pass>> {
     if (this.#isClosed) return Promise.resolve(err("unavailable", "the renderer of templates is closed"));
-    if (this.#queue.length >= QUEUE_MAX)
-      return Promise.resolve(err("too_many", `more than ${QUEUE_MAX} templates wait to be rendered`));
-    const encoded = Array.from(answers, ([name, answer]) => [name, encodeAnswer(answer)] as const);
     return new Promise((resolve) => {
-      this.#queue.push({ job: { text, answers: encoded, settings }, resolve });
+      this.#queue.push({ job: { text, settings }, answers, resolve });
       this.#next();
     });
   }
@@ -87,9 +87,18 @@ export class TemplateRenderer {
     if (this.#current === undefined) return;
     const { settings } = this.#current.job;
     const limitMs = this.#limits.timeMs + (settings.denied.includes("plugin") ? 0 : PLUGIN_LIMIT_MS);
-    this.#deadline = setTimeout(() => void this.#giveUp(limitMs), limitMs);
+    const answers = Array.from(this.#current.answers, ([name, answer]) => [name, encodeAnswer(answer)] as const);
+    this.#setDeadline(limitMs);
     // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a worker thread, not a window
-    worker.postMessage(this.#current.job);
+    worker.postMessage({ ...this.#current.job, answers } satisfies RenderJob);
+  }
+
+  #setDeadline(limitMs: number): void {
+    let leftMs = limitMs;
+    this.#deadline = setInterval(() => {
+      leftMs -= TICK_MS;
+      if (leftMs <= 0) void this.#giveUp(limitMs);
+    }, TICK_MS);
   }
 
   #start(): Worker {
@@ -109,14 +118,14 @@ export class TemplateRenderer {
     worker.on("exit", () => this.#failed(worker, new Error("the worker ended")));
     // The worker must not keep the process running. This comes last, because a new listener for messages would undo it.
     worker.unref();
-    this.#deadline = setTimeout(() => void this.#giveUp(START_LIMIT_MS), START_LIMIT_MS);
+    this.#setDeadline(START_LIMIT_MS);
     return worker;
   }
 
   #received(worker: Worker, message: RenderReply | "ready"): void {
     if (worker !== this.#worker) return;
     if (message === "ready") {
-      clearTimeout(this.#deadline);
+      clearInterval(this.#deadline);
       this.#isReady = true;
     } else {
       this.#parses = message.parses;
@@ -149,7 +158,7 @@ export class TemplateRenderer {
    * queue.
    */
   #finish(pass: Result<Pass>): void {
-    clearTimeout(this.#deadline);
+    clearInterval(this.#deadline);
     const settled = this.#current ?? (this.#isReady ? undefined : this.#queue.shift());
     this.#current = undefined;
     settled?.resolve(pass);

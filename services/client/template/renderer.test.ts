@@ -1,0 +1,22 @@
+import { setImmediate } from "node:timers/promises";
+import { afterAll, expect, test } from "vitest";
+import { rendererLimits, TemplateRenderer } from "#client/template";
+import { settings, text } from "./testing.ts";
+
+const renderer = new TemplateRenderer();
+afterAll(() => renderer.close());
+const render = () => renderer.render(text("fine"), new Map(), settings);
+
+test("a pause that is longer than the time limit does not fail a rendering", async () => {
+  await render();
+  // After this phase of the event loop, timers run before the reply of the worker is read.
+  await setImmediate();
+  const pass = render();
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, rendererLimits.timeMs + 100);
+  expect(await pass).toMatchObject({ ok: true });
+});
+
+test("the templates of more than a thousand tasks wait for their turn", async () => {
+  const passes = await Promise.all(Array.from({ length: 1100 }, render));
+  expect(passes.filter((pass) => !pass.ok)).toEqual([]);
+});
