@@ -9,9 +9,7 @@ const MARK = "[redacted]";
  * the template's source are removed as well, because they may have been computed from a secret.
  */
 export function redact(failure: Failure, secrets: readonly string[], source: string): Failure {
-  const known = [...new Set(secrets)]
-    .filter((secret) => secret !== "")
-    .sort((left, right) => right.length - left.length);
+  const known = longestFirst(secretForms(secrets));
   if (known.length === 0) return failure;
   const cleaned = (text: string): string => known.reduce(replaceSecret, redactDerived(text, source));
   return {
@@ -23,8 +21,28 @@ export function redact(failure: Failure, secrets: readonly string[], source: str
 
 /** Removes secrets from a string, such as the name of a dependency. */
 export function withoutSecrets(text: string, secrets: readonly string[]): string {
-  const candidates = secrets.filter((secret) => secret !== "" && secret.length <= text.length);
-  return candidates.sort((left, right) => right.length - left.length).reduce(replaceSecret, text);
+  return longestFirst(secretForms(secrets).filter((form) => form.length <= text.length)).reduce(replaceSecret, text);
+}
+
+/** Returns the secrets together with what remains of them in a path, which is trimmed and ends before `?` or `@`. */
+export function secretForms(secrets: readonly string[]): string[] {
+  const forms = new Set<string>();
+  for (const secret of secrets)
+    forms
+      .add(secret)
+      .add(trimmed(secret))
+      .add(trimmed(secret.split(/[?@]/, 1)[0] ?? ""));
+  forms.delete("");
+  return [...forms];
+}
+
+/** Removes whitespace and slashes from both ends. A pattern that is anchored at the end would take quadratic time. */
+function trimmed(text: string): string {
+  return /[^\s/](?:.*[^\s/])?/s.exec(text)?.[0] ?? "";
+}
+
+function longestFirst(texts: readonly string[]): string[] {
+  return texts.toSorted((left, right) => right.length - left.length);
 }
 
 /** Matches quoted strings. The closing quote may be missing, because long messages are cut off. */

@@ -48,3 +48,7 @@ test("indent counts its spaces once for each line", () => {
   expect(run('{{ sprig_repeat 100000 "x" | indent 10000 | len }}')).toBe("110000");
   expect(run('{{ indent 2000000000 "" }}')).toContain("too long");
 });
+
+test.each(["TOKEN\n", " /TOKEN/ ", "TOKEN?ns=a", "TOKEN@dc"])("the secret %j is removed from a path", (secret) => {
+  expect(withoutSecrets("vault.read(a/TOKEN)", [secret])).toBe("vault.read(a/[redacted])");
+});

@@ -1,7 +1,7 @@
 import { relative } from "node:path";
 import { TemplateSource, TemplateStatus } from "#core/model";
 import { empty } from "#core/schema";
-import { type Dependency, type TemplateSet, withoutSecrets } from "#core/template";
+import { type Dependency, secretForms, type TemplateSet, withoutSecrets } from "#core/template";
 import { encodedPath } from "./consul-queries.ts";
 import type { Item } from "./items.ts";
 import type { Renderings } from "./renderings.ts";
@@ -66,7 +66,7 @@ export function expiryText(set: TemplateSet, dependency: Dependency, reason: str
 /** Errors quote the paths of requests, in which a secret is URL-encoded. */
 function secretsIn(text: string, { answers }: TemplateSet, others: readonly string[]): string[] {
   const read = [...answers.values()].flatMap((answer) => (answer.kind === "value" ? (answer.secrets ?? []) : []));
-  const secrets = [...new Set([...read, ...others])];
+  const secrets = secretForms([...read, ...others]);
   const encoded = text.includes("%") ? secrets.map(encodedPath) : [];
   return [...secrets, ...encoded].filter((secret) => text.includes(secret));
 }
