@@ -7,11 +7,15 @@ interface ConsulScope {
 }
 
 /**
- * A value that a template needs from outside, such as a key in Consul. The name identifies it in messages and logs.
+ * A value that a template needs from outside, such as a key in Consul. The name identifies it, and messages show `shownName`.
  * `form` says what happens if a key or variable does not exist: with `block` the template waits, `exists` only asks
  * whether it exists, and `default` uses a default value.
  */
-export type Dependency = { readonly name: string } & (
+export type Dependency = {
+  readonly name: string;
+  /** The secrets that the name contained when it was rendered. They stay hidden after their source has changed. */
+  readonly secrets?: readonly string[];
+} & (
   | (ConsulScope & { readonly kind: "key"; readonly path: string; readonly form: "block" | "exists" | "default" })
   | (ConsulScope & { readonly kind: "keyList"; readonly prefix: string })
   | (ConsulScope & {

@@ -1,4 +1,5 @@
 import type { Failure } from "#core/base";
+import type { Dependency } from "../data/dependency.ts";
 
 const LENGTH_MIN = 4;
 const MARK = "[redacted]";
@@ -22,6 +23,35 @@ export function redact(failure: Failure, secrets: readonly string[], source: str
 /** Removes secrets from a string, such as the name of a dependency. */
 export function withoutSecrets(text: string, secrets: readonly string[]): string {
   return longestFirst(secretForms(secrets).filter((form) => form.length <= text.length)).reduce(replaceSecret, text);
+}
+
+/** Returns the name of a dependency for messages, without its own secrets and without the given ones. */
+export function shownName(dependency: Dependency, others: readonly string[] = []): string {
+  return withoutSecrets(dependency.name, [...(dependency.secrets ?? []), ...others]);
+}
+
+/**
+ * Returns a function that notes in a dependency which of these secrets its name contains. A template may have thousands of
+ * both, so the secrets are looked up by their first characters and their length.
+ */
+export function secretMarker(secrets: readonly string[]): (dependency: Dependency) => Dependency {
+  const forms = new Set(secretForms(secrets).filter((form) => form.length >= LENGTH_MIN));
+  if (forms.size === 0) return (dependency) => dependency;
+  const lengths = new Map<string, Set<number>>();
+  for (const form of forms) {
+    const start = form.slice(0, LENGTH_MIN);
+    lengths.set(start, (lengths.get(start) ?? new Set<number>()).add(form.length));
+  }
+  return (dependency) => {
+    const { name } = dependency;
+    const found = new Set<string>();
+    for (let at = 0; at + LENGTH_MIN <= name.length; at++)
+      for (const length of lengths.get(name.slice(at, at + LENGTH_MIN)) ?? []) {
+        const part = name.slice(at, at + length);
+        if (forms.has(part)) found.add(part);
+      }
+    return found.size === 0 ? dependency : { ...dependency, secrets: [...found] };
+  };
 }
 
 /** Returns the secrets together with what remains of them in a path, which is trimmed and ends before `?` or `@`. */

@@ -6,7 +6,7 @@ import type { Host } from "../session/host.ts";
 import { defaultLimits, type Limits } from "../session/limits.ts";
 import { type FileWrite, Session } from "../session/session.ts";
 import { failureOfFault, TemplateFault } from "../syntax/fault.ts";
-import { redact } from "./redact.ts";
+import { redact, secretMarker, shownName } from "./redact.ts";
 
 export interface RenderOptions {
   readonly host: Host;
@@ -46,8 +46,9 @@ export function render(template: ParsedTemplate, snapshot: Snapshot, options: Re
         ok: false,
         failure: redact(failedDependency(session.failed).failure, secretsOf(session, snapshot), template.source),
       };
-    const missing = [...session.missing.values()];
-    const used = [...session.used.values()];
+    const mark = secretMarker(secretsOf(session, snapshot));
+    const missing = Array.from(session.missing.values(), mark);
+    const used = Array.from(session.used.values(), mark);
     const { missingAt, writes, printed, steps } = session;
     return ok({ output: missing.length === 0 ? output : undefined, missing, missingAt, used, writes, printed, steps });
   } catch (error) {
@@ -56,7 +57,7 @@ export function render(template: ParsedTemplate, snapshot: Snapshot, options: Re
 }
 
 function failedDependency({ dependency, message }: { readonly dependency: Dependency; readonly message: string }) {
-  return err("unavailable", `${dependency.name}: ${message}`);
+  return err("unavailable", `${shownName(dependency)}: ${message}`);
 }
 
 function faultOf(error: unknown, { source, file }: ParsedTemplate): Failure {

@@ -2,7 +2,7 @@ import { assert, type Failure, type Result } from "#core/base";
 import type { Dependency } from "../data/dependency.ts";
 import type { Answer } from "../data/snapshot.ts";
 import type { FileWrite } from "../session/session.ts";
-import { withoutSecrets } from "./redact.ts";
+import { shownName } from "./redact.ts";
 import type { Pass } from "./render.ts";
 
 export type Change =
@@ -306,7 +306,7 @@ const NAMED_MAX = 3;
  */
 export function missingText(missing: readonly Dependency[], answers: ReadonlyMap<string, Answer>): string {
   const secrets = [...answers.values()].flatMap((answer) => (answer.kind === "value" ? (answer.secrets ?? []) : []));
-  const names = missing.slice(0, NAMED_MAX).map(({ name }) => withoutSecrets(name, secrets));
+  const names = missing.slice(0, NAMED_MAX).map((dependency) => shownName(dependency, secrets));
   const more = missing.length - names.length;
   return names.join(", ") + (more > 0 ? `, and ${more} more` : "");
 }

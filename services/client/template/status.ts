@@ -1,7 +1,7 @@
 import { relative } from "node:path";
 import { TemplateSource, TemplateStatus } from "#core/model";
 import { empty } from "#core/schema";
-import { type Dependency, secretForms, type TemplateSet, withoutSecrets } from "#core/template";
+import { type Dependency, secretForms, shownName, type TemplateSet, withoutSecrets } from "#core/template";
 import { encodedPath } from "./consul-queries.ts";
 import type { Item } from "./items.ts";
 import type { Renderings } from "./renderings.ts";
@@ -52,15 +52,19 @@ export function refusalText(set: TemplateSet, watches: TaskWatches): string[] {
   for (const dependency of set.missing) {
     const { problem } = watches.describe(dependency);
     if (problem === undefined || problem.code === "unavailable") continue;
-    const text = `Cannot read ${dependency.name}: ${problem.message}`;
+    const text = `Cannot read ${shownName(dependency)}: ${withoutSecretsOf(dependency, problem.message)}`;
     return [withoutSecrets(text, secretsIn(text, set, []))];
   }
   return [];
 }
 
 export function expiryText(set: TemplateSet, dependency: Dependency, reason: string): string {
-  const text = `Cannot replace ${dependency.name}, and ${reason}`;
+  const text = `Cannot replace ${shownName(dependency)}, and ${withoutSecretsOf(dependency, reason)}`;
   return withoutSecrets(text, secretsIn(text, set, []));
+}
+
+function withoutSecretsOf({ secrets = [] }: Dependency, text: string): string {
+  return withoutSecrets(text, [...secrets, ...secrets.map(encodedPath)]);
 }
 
 /** Errors quote the paths of requests, in which a secret is URL-encoded. */
@@ -110,9 +114,9 @@ function sourceOf(dependency: Dependency, isMissing: boolean, watches: TaskWatch
   } = watches.describe(dependency);
   const knownState = problem ? "stale" : "current";
   return empty(TemplateSource, {
-    name: dependency.name,
+    name: shownName(dependency),
     state: isMissing ? "missing" : knownState,
-    problem: problem?.message ?? "",
+    problem: problem ? withoutSecretsOf(dependency, problem.message) : "",
     version,
     receiveTimeMs,
     leaseEvent,

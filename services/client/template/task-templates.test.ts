@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeEach, expect, test } from "vitest";
-import { Prng } from "#core/base";
+import { failure, Prng } from "#core/base";
 import { ChangeScript, Template, type TemplateDraft, WaitConfig } from "#core/model";
 import { empty } from "#core/schema";
 import { type Answer, deniedByDefault } from "#core/template";
@@ -311,4 +311,19 @@ test("a response counts towards the limit of a task even if the template gets no
   expect(await play.next(1)).toEqual(["ready {}"]);
   play.say("kv.block(a)", value("1"), { responseLength: 64 * 1024 * 1024 + 1 });
   expect(play.lines.at(-1)).toContain("are together longer than");
+});
+
+test("the status does not show the previous secret while a change is pending", async () => {
+  const play = new Play({ embeddedTmpl: '{{ with key "a" }}{{ key . }}{{ end }}', destPath: "local/out", wait });
+  play.extras = { condition: () => ({ problem: failure("denied", "GET /kv/OLD%20word") }) };
+  await play.next(1);
+  play.say("kv.block(a)", value("OLD word", ["OLD word"]));
+  await play.next(1);
+  play.say("kv.block(OLD word)", value("x"));
+  await play.next(1);
+  play.say("kv.block(a)", value("NEW word", ["NEW word"]));
+  expect(play.templates.status("t")[0]?.sources?.[1]).toMatchObject({
+    name: "kv.block([redacted])",
+    problem: "GET /kv/[redacted]",
+  });
 });
