@@ -9,6 +9,7 @@ import {
   type Pass,
   problemAtPosition,
   renderWith,
+  shownName,
   type ParsedTemplate,
   type WorldData,
   worldOf,
@@ -75,7 +76,7 @@ function show(context: Context, rendering: Rendering, pass: Pass): number {
   const { io, flags } = context;
   if (pass.printed !== "") io.err(pass.printed);
   if (flags.bool("deps")) {
-    io.out(pass.used.map(({ name }) => `${name}\n`).join(""));
+    io.out(pass.used.map((dependency) => `${shownName(dependency)}\n`).join(""));
     return 0;
   }
   if (pass.output === undefined) return tellMissing(context, rendering, pass);
@@ -98,7 +99,7 @@ function showEnvironment(context: Context, file: string, output: string): number
 function tellMissing({ io }: Context, { file, source, data }: Rendering, pass: Pass): number {
   const problems = pass.missing.map((dependency) => {
     const hint = nearestInData(dependency, data);
-    const message = `Missing: ${dependency.name}`;
+    const message = `Missing: ${shownName(dependency)}`;
     const position = pass.missingAt.get(dependency.name);
     if (position === undefined) return `Error: ${message}\n${hint === undefined ? "" : `hint: ${hint}\n`}`;
     return explainProblem(problemAtPosition(source, file, position, message, hint), source);

@@ -1,3 +1,5 @@
+import { sha256 } from "@noble/hashes/sha2.js";
+import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
 import { CallFault } from "../syntax/fault.ts";
 import type { DependencyOf, VariableScope } from "./dependency.ts";
 
@@ -169,18 +171,15 @@ export function secretQuery(text: string, args: readonly string[]): DependencyOf
   const path = text.trim().replace(/^\/+|\/+$/g, "");
   if (path === "") throw new CallFault(`vault.read: invalid format: ${JSON.stringify(text)}`);
   const parameters = parametersOf(args);
-  const name = parameters === undefined ? `vault.read(${path})` : `vault.write(${path} -> ${parameterMark(args)})`;
+  const name =
+    parameters === undefined ? `vault.read(${path})` : `vault.write(${path} -> ${parameterMark(parameters)})`;
   return { kind: "secret", name, path, parameters };
 }
 
-/**
- * Hashes the arguments of a write. The hash distinguishes two writes to one path without revealing the secret values.
- */
-function parameterMark(args: readonly string[]): string {
-  let hash = 0x811c9dc5;
-  for (const character of [...args].sort().join("\u0000"))
-    hash = Math.imul(hash ^ (character.codePointAt(0) as number), 0x01000193) >>> 0;
-  return hash.toString(16).padStart(8, "0");
+/** Hashes the values of a write, so that two writes to one path have different names. `shownName` leaves the hash out. */
+function parameterMark(parameters: Readonly<Record<string, string>>): string {
+  const sorted = Object.entries(parameters).sort(([left], [right]) => (left < right ? -1 : 1));
+  return bytesToHex(sha256(utf8ToBytes(JSON.stringify(sorted))));
 }
 
 export function secretListQuery(text: string): DependencyOf<"secretList"> {
@@ -191,6 +190,7 @@ export function secretListQuery(text: string): DependencyOf<"secretList"> {
 
 export function certificateQuery(text: string, args: readonly string[]): DependencyOf<"certificate"> {
   const path = text.trim().replace(/^\/+|\/+$/g, "");
-  const name = `vault.pki(${path} -> ${parameterMark(args)})`;
-  return { kind: "certificate", name, path, parameters: parametersOf(args) ?? {} };
+  const parameters = parametersOf(args) ?? {};
+  const name = `vault.pki(${path} -> ${parameterMark(parameters)})`;
+  return { kind: "certificate", name, path, parameters };
 }

@@ -27,7 +27,13 @@ export function withoutSecrets(text: string, secrets: readonly string[]): string
 
 /** Returns the name of a dependency for messages, without its own secrets and without the given ones. */
 export function shownName(dependency: Dependency, others: readonly string[] = []): string {
-  return withoutSecrets(dependency.name, [...(dependency.secrets ?? []), ...others]);
+  return withoutSecrets(withoutHash(dependency), [...(dependency.secrets ?? []), ...others]);
+}
+
+/** The hash of the values of a write would let a reader test guesses of a password. */
+function withoutHash(dependency: Dependency): string {
+  if (dependency.kind === "certificate") return `vault.pki(${dependency.path})`;
+  return dependency.kind === "secret" && dependency.parameters ? `vault.write(${dependency.path})` : dependency.name;
 }
 
 /**

@@ -1,7 +1,8 @@
 import { expect, test } from "vitest";
+import { certificateQuery, secretQuery } from "../data/query.ts";
 import { parseTemplate } from "../dialects/go.ts";
 import { render } from "../rendering/render.ts";
-import { withoutSecrets } from "../rendering/redact.ts";
+import { shownName, withoutSecrets } from "../rendering/redact.ts";
 import { host } from "../rendering/testing.ts";
 import { worldOf } from "./world.ts";
 
@@ -51,4 +52,11 @@ test("indent counts its spaces once for each line", () => {
 
 test.each(["TOKEN\n", " /TOKEN/ ", "TOKEN?ns=a", "TOKEN@dc"])("the secret %j is removed from a path", (secret) => {
   expect(withoutSecrets("vault.read(a/TOKEN)", [secret])).toBe("vault.read(a/[redacted])");
+});
+
+test("writes with different values have different names, and messages show no hash of the values", () => {
+  const [first, second] = [secretQuery("p", ["a=1", "a=2"]), secretQuery("p", ["a=2", "a=1"])];
+  expect(first.name).not.toBe(second.name);
+  expect(first.name).toMatch(/ [0-9a-f]{64}\)$/);
+  expect([shownName(first), shownName(certificateQuery("p", ["a=1"]))]).toEqual(["vault.write(p)", "vault.pki(p)"]);
 });
