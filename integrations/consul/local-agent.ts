@@ -9,7 +9,8 @@ import { featuresOf } from "./features.ts";
 import { withoutUnknownFields } from "./fields.ts";
 import { isValidToken, logIn, type LoginToken, logOut, type ReadMode } from "./login.ts";
 import { type ConsulRequest, NpmTransport, type Transport } from "./transport.ts";
-import { Watches, type WatchesOptions, type WatchObserver } from "./watches.ts";
+import type { WatchesOptions, WatchObserver } from "./shared-watch.ts";
+import { Watches } from "./watches.ts";
 
 /** The number of Consul datacenters in which an agent looks for servers. */
 const DATACENTERS_MAX = 8;
@@ -119,9 +120,9 @@ export class LocalAgent {
     return logOut(this.#with({}), token);
   }
 
-  watch(blockingQuery: BlockingQuery, access: Access, observer: WatchObserver): Disposable {
+  watch(blockingQuery: BlockingQuery, access: Access, observer: WatchObserver, owner?: string): Disposable {
     const query = { ...blockingQuery.query, ns: blockingQuery.query?.["ns"] ?? this.#namespaceOf(access) };
-    return this.#watches.watch({ ...blockingQuery, query, token: access.token }, observer);
+    return this.#watches.watch({ ...blockingQuery, query, token: access.token }, observer, owner);
   }
 
   close(): void {

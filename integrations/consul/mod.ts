@@ -20,5 +20,6 @@ export type { BlockingQuery } from "./blocking-query.ts";
 export { SharedTransport } from "./shared-transport.ts";
 export { checkReadAccess, type ReadAccess } from "./read-access.ts";
 export { type ConsulAnswer, type ConsulRequest, NpmTransport, type Transport } from "./transport.ts";
-export { type Answer, Watches } from "./watches.ts";
+export type { Answer } from "./shared-watch.ts";
+export { Watches } from "./watches.ts";
 export { LocalAgent } from "./local-agent.ts";

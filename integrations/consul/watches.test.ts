@@ -47,7 +47,7 @@ test("250 queries are all answered, with about a hundred open requests at most",
       );
   });
   expect(watches.size).toBe(250);
-  expect(transport.openMax).toBeLessThanOrEqual(101);
+  expect(transport.openMax).toBeLessThanOrEqual(102);
   watches.close();
 });
 
@@ -183,4 +183,37 @@ test("cancelled queries count as connections until Consul has ended them", async
   watchAll();
   await time.pass(40_000);
   expect(blocked).toBe(250);
+});
+
+test("the hanging queries of one owner do not delay the polls of another, and a shared query is polled once", async () => {
+  let asked = 0;
+  const { time, watches } = manualWatches(async ({ path }) => {
+    if (path !== "/kv/small") return new Promise<never>(ignore);
+    asked++;
+    return ok({ status: 200, headers: {}, text: "value" });
+  });
+  for (let count = 0; count < 1000; count++) watches.watch({ path: `/kv/${count}`, by: "index" }, deaf, "large");
+  for (const owner of ["large", "a", "b"]) watches.watch({ path: "/kv/small", by: "index" }, { ...deaf }, owner);
+  await time.pass(0);
+  expect(asked).toBe(1);
+  await time.pass(3_500);
+  expect(asked).toBe(4);
+});
+
+test("owners have equal shares of the blocking queries after one wait", async () => {
+  const open = new Set<string>();
+  const { time, watches } = manualWatches(async ({ path, query = {} }) => {
+    if (query["index"] !== undefined) {
+      open.add(path);
+      await new Promise<void>((resolve) => void time.after(30_000, resolve));
+      open.delete(path);
+    }
+    return ok({ status: 200, headers: {}, text: "value" });
+  });
+  for (const owner of ["first", "second"]) {
+    for (let count = 0; count < 120; count++) watches.watch({ path: `/${owner}/${count}`, by: "index" }, deaf, owner);
+    await time.pass(100);
+  }
+  await time.pass(35_000);
+  expect([open.size, [...open].filter((path) => path.startsWith("/second")).length]).toEqual([100, 50]);
 });

@@ -1,50 +1,8 @@
-import { type Clock, type Failure, type Random, type Result, type TimerHandle, type Timers } from "#core/base";
-import { consistentOf, refusalOf, requestOf } from "./call.ts";
+import type { TimerHandle, Timers } from "#core/base";
 import type { BlockingQuery } from "./blocking-query.ts";
-import type { ConsulAnswer, ConsulRequest, Transport } from "./transport.ts";
+import { SharedWatch, WAIT_MS, type WatchesOptions, type WatchObserver } from "./shared-watch.ts";
+import { Turns } from "./turns.ts";
 
-/** An answer to a watched query. `text` is undefined for status 404. */
-export interface Answer {
-  readonly text: string | undefined;
-  /** The default policy for calls that no intention matches, which Consul sends as a header. */
-  readonly defaultPolicy: string | undefined;
-}
-
-export interface WatchObserver {
-  changed(answer: Answer): void;
-  /**
-   * Called when Consul stops answering or refuses the query, but only once until it answers again. The last answer
-   * remains valid.
-   */
-  degraded(reason: Failure): void;
-  recovered(): void;
-}
-
-export interface WatchesOptions {
-  readonly transport: Transport;
-  readonly clock: Clock;
-  readonly timers: Timers;
-  readonly random: Random;
-}
-
-/**
- * The longest time that a blocking query waits. When a process is killed, Consul 1.8.7 counts its connection until the
- * query ends. With longer waits, proxies that restart often would use up the agent's connections.
- */
-const WAIT_MS = 30_000;
-/**
- * The time by which a request's timeout exceeds `WAIT_MS`. It allows for a slow network, and is added to Consul's own
- * jitter of up to a sixteenth.
- */
-const MARGIN_MS = 10_000;
-const RETRY_FIRST_MS = 250;
-const RETRY_MAX_MS = 8_000;
-/**
- * Consul may answer a blocking query although nothing has changed. After such answers the query is repeated
- * immediately twice, and then once a second, so that an index that changes often does not cause a busy loop.
- */
-const IDLE_BURST = 2;
-const IDLE_INTERVAL_MS = 1_000;
 /**
  * The number of queries that block at the same time. Each one holds a connection, and an agent closes connections
  * beyond 200.
@@ -52,22 +10,34 @@ const IDLE_INTERVAL_MS = 1_000;
 const BLOCKING_MAX = 100;
 /** Consul counts a cancelled query until its wait is over, so this limit applies to running and cancelled ones together. */
 const HELD_CONNECTIONS_MAX = 150;
-/** The queries beyond these limits are asked one after another. A round of them begins at most this often. */
+/** The queries beyond these limits are polled. A round through those of one owner begins at most this often. */
 const ROUND_MS = 1_000;
+/** The number of polls that run at the same time, in total and for one owner. */
+const POLLS_MAX = 8;
+const OWNER_POLLS_MAX = 2;
+
+/** The queries that one owner observes. A query with several owners belongs to the share of each. */
+interface Share {
+  readonly blocking: Set<SharedWatch>;
+  readonly polled: Set<SharedWatch>;
+  readonly turns: Turns;
+  isPolling: boolean;
+  nextRound?: TimerHandle;
+}
 
 /**
- * Runs blocking queries. Observers of the same query share one request. If there are more queries
- * than connections, the remaining ones are asked in turn without blocking. Their changes are noticed about a second
- * later.
+ * Runs blocking queries. Observers of the same query share one request. If there are more queries than connections, the
+ * remaining ones are polled, and their changes are noticed about a second later. The owners of the queries take turns in
+ * polling, and get equal shares of the connections.
  */
 export class Watches {
   readonly #options: WatchesOptions;
   readonly #watches = new Map<string, SharedWatch>();
-  readonly #polled = new Map<string, SharedWatch>();
+  readonly #blocking = new Set<SharedWatch>();
+  readonly #shares = new Map<string, Share>();
+  readonly #turns = new Turns(POLLS_MAX);
   /** The times at which Consul frees the connections of cancelled queries. */
   #cancelledUntilMs: number[] = [];
-  #isRound = false;
-  #round: TimerHandle | undefined;
 
   constructor(options: WatchesOptions) {
     this.#options = options;
@@ -75,15 +45,18 @@ export class Watches {
 
   /**
    * Watches a query until the result is disposed. The observer receives the first answer, and later ones only if
-   * their content differs.
+   * their content differs. The owner is the party that asks, such as an allocation.
    */
-  watch(blockingQuery: BlockingQuery, observer: WatchObserver): Disposable {
+  watch(blockingQuery: BlockingQuery, observer: WatchObserver, owner = ""): Disposable {
     const key = keyOf(blockingQuery);
-    const watch = this.#watches.get(key) ?? this.#polled.get(key) ?? this.#begin(key, blockingQuery);
-    watch.add(observer);
+    const watch = this.#watches.get(key) ?? this.#begin(key, blockingQuery);
+    this.#join(watch, owner);
+    watch.add(observer, owner);
     return {
       [Symbol.dispose]: () => {
-        if (watch.remove(observer)) this.#end(key, watch);
+        if (!watch.remove(observer)) return;
+        if (!watch.owners.has(owner)) this.#leave(watch, owner);
+        if (watch.owners.size === 0) this.#end(key, watch);
       },
     };
   }
@@ -94,237 +67,139 @@ export class Watches {
   }
 
   get size(): number {
-    return this.#watches.size + this.#polled.size;
+    return this.#watches.size;
   }
 
   close(): void {
-    for (const watch of [...this.#watches.values(), ...this.#polled.values()]) watch.stop();
+    for (const watch of this.#watches.values()) watch.stop();
+    for (const { polled, nextRound } of this.#shares.values()) {
+      polled.clear();
+      nextRound?.cancel();
+    }
     this.#watches.clear();
-    this.#polled.clear();
-    this.#round?.cancel();
+    this.#blocking.clear();
+    this.#shares.clear();
   }
 
   #begin(key: string, blockingQuery: BlockingQuery): SharedWatch {
-    const watch = new SharedWatch(blockingQuery, this.#options);
-    if (!this.#mayBlock()) {
-      this.#polled.set(key, watch);
-      void this.#poll();
-      return watch;
-    }
+    const watch: SharedWatch = new SharedWatch(blockingQuery, this.#options, () => this.#handOver(watch));
     this.#watches.set(key, watch);
-    watch.start();
+    if (this.#mayBlock()) this.#block(watch);
     return watch;
   }
 
   #end(key: string, watch: SharedWatch): void {
     watch.stop();
-    if (this.#polled.delete(key) || !this.#watches.delete(key)) return;
-    this.#cancelledUntilMs.push(this.#options.clock.monotonicMs() + WAIT_MS + WAIT_MS / 16);
+    this.#watches.delete(key);
+    if (this.#blocking.delete(watch))
+      this.#cancelledUntilMs.push(this.#options.clock.monotonicMs() + WAIT_MS + WAIT_MS / 16);
+  }
+
+  /** Puts a query into the part of an owner's share that matches its present mode. */
+  #join(watch: SharedWatch, owner: string): void {
+    const share = this.#shares.get(owner) ?? newShare();
+    this.#shares.set(owner, share);
+    const [to, from] = this.#blocking.has(watch) ? [share.blocking, share.polled] : [share.polled, share.blocking];
+    from.delete(watch);
+    to.add(watch);
+    void this.#poll(share);
+  }
+
+  #leave(watch: SharedWatch, owner: string): void {
+    const share = this.#shares.get(owner);
+    if (share === undefined) return;
+    share.blocking.delete(watch);
+    share.polled.delete(watch);
+    if (share.blocking.size + share.polled.size > 0) return;
+    share.nextRound?.cancel();
+    this.#shares.delete(owner);
   }
 
   #mayBlock(): boolean {
     const nowMs = this.#options.clock.monotonicMs();
     this.#cancelledUntilMs = this.#cancelledUntilMs.filter((untilMs) => untilMs > nowMs);
-    return this.#watches.size < Math.min(BLOCKING_MAX, HELD_CONNECTIONS_MAX - this.#cancelledUntilMs.length);
+    return this.#blocking.size < Math.min(BLOCKING_MAX, HELD_CONNECTIONS_MAX - this.#cancelledUntilMs.length);
+  }
+
+  #block(watch: SharedWatch): void {
+    this.#blocking.add(watch);
+    for (const owner of watch.owners.keys()) this.#join(watch, owner);
+    watch.start();
+  }
+
+  /** Returns a polled query of the owner with the fewest blocking ones, and their number. */
+  #nextInLine(): { readonly watch: SharedWatch; readonly count: number } | undefined {
+    let next: { readonly watch: SharedWatch; readonly count: number } | undefined;
+    for (const { blocking, polled } of this.#shares.values()) {
+      if (next && next.count <= blocking.size) continue;
+      const watch = firstAtRest(polled);
+      if (watch) next = { watch, count: blocking.size };
+    }
+    return next;
   }
 
   #promotePolled(): void {
-    for (const [key, watch] of this.#polled) {
-      if (!this.#mayBlock()) return;
-      this.#polled.delete(key);
-      this.#watches.set(key, watch);
-      watch.start();
+    while (this.#mayBlock()) {
+      const next = this.#nextInLine();
+      if (next === undefined) return;
+      this.#block(next.watch);
     }
   }
 
-  async #poll(): Promise<void> {
-    if (this.#isRound) return;
-    this.#isRound = true;
-    const beganMs = this.#options.clock.monotonicMs();
-    // A query that joins during the round is asked in the same round.
-    for (const [key, watch] of this.#polled) if (this.#polled.has(key)) await watch.askOnce();
-    const restMs = ROUND_MS - (this.#options.clock.monotonicMs() - beganMs);
-    this.#round = this.#options.timers.after(Math.max(0, restMs), () => {
-      this.#isRound = false;
-      this.#promotePolled();
-      if (this.#polled.size > 0) void this.#poll();
-    });
-  }
-}
-
-/** One query with all its observers. */
-class SharedWatch {
-  readonly #blockingQuery: BlockingQuery;
-  readonly #options: WatchesOptions;
-  readonly #observers = new Set<WatchObserver>();
-  readonly #abort = new AbortController();
-  #last: Answer | undefined;
-  /** The index or the hash of the last answer. */
-  #position = "";
-  #index = 0;
   /**
-   * Whether the next query must ask for a consistent answer. A newly elected leader may still be loading its state and
-   * answer with missing services or outdated traffic splits; a consistent answer waits until everything is loaded. It
-   * is requested for the first query, and after every failure.
+   * Gives the connection of a query to an owner that has fewer, and returns whether it did. This happens between two
+   * requests, because Consul would go on counting a cancelled one.
    */
-  #isUnsure = true;
-  #failures = 0;
-  #retryAtMs = 0;
-  #degraded: Failure | undefined;
-  #idleCredit = IDLE_BURST;
-  #creditAtMs = 0;
-  #timer: TimerHandle | undefined;
-
-  constructor(blockingQuery: BlockingQuery, options: WatchesOptions) {
-    this.#blockingQuery = blockingQuery;
-    this.#options = options;
-  }
-
-  add(observer: WatchObserver): void {
-    this.#observers.add(observer);
-    const last = this.#last;
-    // Call the observer asynchronously, just as the first observer is called. A newer answer may reach it before that.
-    const isDue = (): boolean => this.#observers.has(observer) && this.#last === last;
-    if (last) this.#options.timers.after(0, () => isDue() && observer.changed(last));
-    if (this.#degraded) observer.degraded(this.#degraded);
-  }
-
-  /** Returns true when no observer is left. */
-  remove(observer: WatchObserver): boolean {
-    return this.#observers.delete(observer) && this.#observers.size === 0;
-  }
-
-  start(): void {
-    void this.#ask();
-  }
-
-  /** Asks once, without blocking, unless the pause after a failure is still running. */
-  async askOnce(): Promise<void> {
-    const { clock } = this.#options;
-    if (clock.monotonicMs() < this.#retryAtMs) return;
-    this.#position = "";
-    if ((await this.#answer()) === "failed") this.#retryAtMs = clock.monotonicMs() + this.#backoffMs();
-  }
-
-  stop(): void {
-    this.#abort.abort();
-    this.#timer?.cancel();
-  }
-
-  async #ask(): Promise<void> {
-    const outcome = await this.#answer();
-    if (outcome === "failed") this.#soon(this.#backoffMs());
-    else this.#soon(outcome === "changed" ? 0 : this.#idleMs());
-  }
-
-  async #answer(): Promise<"failed" | "changed" | "same"> {
-    const answer = await this.#options.transport.send(this.#request());
-    if (this.#abort.signal.aborted) return "same";
-    const reason = reasonOf(answer, this.#blockingQuery);
-    if (reason || !answer.ok) {
-      this.#failed(reason as Failure);
-      return "failed";
-    }
-    this.#recover();
-    return this.#take(answer.value) ? "changed" : "same";
-  }
-
-  #request(): ConsulRequest {
-    const { query = {}, by } = this.#blockingQuery;
-    const position = this.#position === "" ? {} : { [by]: this.#position, wait: `${WAIT_MS}ms` };
-    const consistency = this.#isUnsure ? consistentOf(this.#blockingQuery) : {};
-    return {
-      ...requestOf(this.#blockingQuery),
-      query: { ...query, ...position, ...consistency },
-      timeoutMs: WAIT_MS + WAIT_MS / 16 + MARGIN_MS,
-      signal: this.#abort.signal,
-    };
-  }
-
-  /** Stores an answer and its position. Returns true if the content is new. */
-  #take({ status, headers, text }: ConsulAnswer): boolean {
-    if (!this.#isCurrent(headers)) return false;
-    this.#position = this.#nextPosition(headers);
-    const answer = {
-      text: status === 404 ? undefined : text,
-      defaultPolicy: headers["x-consul-default-acl-policy"],
-    };
-    const last = this.#last;
-    if (last && last.text === answer.text && last.defaultPolicy === answer.defaultPolicy) return false;
-    this.#last = answer;
-    this.#tell((observer) => observer.changed(answer));
+  #handOver(watch: SharedWatch): boolean {
+    const next = this.#nextInLine();
+    if (next === undefined) return false;
+    const owners = [...watch.owners.keys()];
+    if (owners.some((owner) => (this.#shares.get(owner)?.blocking.size ?? 0) <= next.count + 1)) return false;
+    this.#blocking.delete(watch);
+    this.#block(next.watch);
+    for (const owner of owners) this.#join(watch, owner);
     return true;
   }
 
-  /**
-   * Decides whether an answer counts. If the index is lower than before, the answer may come from a server with an
-   * outdated state, so the query is repeated in consistent mode.
-   */
-  #isCurrent(headers: ConsulAnswer["headers"]): boolean {
-    if (this.#blockingQuery.by === "hash") return true;
-    const index = indexIn(headers);
-    const isBehind = !this.#isUnsure && index < this.#index;
-    this.#index = index;
-    this.#isUnsure = isBehind;
-    if (isBehind) this.#position = "";
-    return !isBehind;
+  async #poll(share: Share): Promise<void> {
+    if (share.isPolling || share.polled.size === 0) return;
+    share.isPolling = true;
+    const beganMs = this.#options.clock.monotonicMs();
+    // A query that joins during the round is asked in the same round.
+    for (const watch of share.polled) {
+      if (!watch.isPollDue) continue;
+      await share.turns.take();
+      await this.#turns.take();
+      void this.#pollInTurn(share, watch);
+    }
+    share.isPolling = share.polled.size > 0;
+    if (!share.isPolling) return;
+    const restMs = ROUND_MS - (this.#options.clock.monotonicMs() - beganMs);
+    share.nextRound = this.#options.timers.after(Math.max(0, restMs), () => {
+      share.isPolling = false;
+      this.#promotePolled();
+      void this.#poll(share);
+    });
   }
 
-  #nextPosition(headers: ConsulAnswer["headers"]): string {
-    return this.#blockingQuery.by === "hash" ? (headers["x-consul-contenthash"] ?? "") : String(indexIn(headers));
-  }
-
-  #idleMs(): number {
-    const nowMs = this.#options.clock.monotonicMs();
-    this.#idleCredit = Math.min(IDLE_BURST, this.#idleCredit + (nowMs - this.#creditAtMs) / IDLE_INTERVAL_MS);
-    this.#creditAtMs = nowMs;
-    if (this.#idleCredit < 1) return (1 - this.#idleCredit) * IDLE_INTERVAL_MS;
-    this.#idleCredit--;
-    return 0;
-  }
-
-  #failed(reason: Failure): void {
-    const wasHealthy = this.#degraded === undefined;
-    this.#degraded = reason;
-    this.#position = "";
-    this.#isUnsure = true;
-    if (wasHealthy) this.#tell((observer) => observer.degraded(reason));
-  }
-
-  #backoffMs(): number {
-    const backoffMs = Math.min(RETRY_FIRST_MS * 2 ** Math.min(this.#failures++, 10), RETRY_MAX_MS);
-    return backoffMs / 2 + this.#options.random.below(Math.ceil(backoffMs / 2) + 1);
-  }
-
-  #recover(): void {
-    this.#failures = 0;
-    if (this.#degraded === undefined) return;
-    this.#degraded = undefined;
-    this.#tell((observer) => observer.recovered());
-  }
-
-  /** Iterates over a copy: `add` already sends the latest answer to an observer that joins in the meantime. */
-  #tell(say: (observer: WatchObserver) => void): void {
-    const all = Array.from(this.#observers);
-    for (const observer of all) say(observer);
-  }
-
-  #soon(delayMs: number): void {
-    if (this.#abort.signal.aborted) return;
-    if (delayMs <= 0) return void this.#ask();
-    this.#timer = this.#options.timers.after(delayMs, () => void this.#ask());
+  async #pollInTurn(share: Share, watch: SharedWatch): Promise<void> {
+    try {
+      if (share.polled.has(watch) && watch.isPollDue) await watch.poll();
+    } finally {
+      this.#turns.give();
+      share.turns.give();
+    }
   }
 }
 
-/** Reads the index of an answer; a missing one counts as 1. */
-function indexIn(headers: ConsulAnswer["headers"]): number {
-  return Math.max(1, Number(headers["x-consul-index"] ?? 0));
+/** A query cannot begin to block during its poll, because the two answers could overtake each other. */
+function firstAtRest(watches: ReadonlySet<SharedWatch>): SharedWatch | undefined {
+  for (const watch of watches) if (!watch.isPolling) return watch;
+  return undefined;
 }
 
-function reasonOf(answer: Result<ConsulAnswer>, blockingQuery: BlockingQuery): Failure | undefined {
-  if (!answer.ok) return answer.failure;
-  if (answer.value.status === 404) return undefined;
-  return refusalOf(answer.value, requestOf(blockingQuery));
+function newShare(): Share {
+  return { blocking: new Set(), polled: new Set(), turns: new Turns(OWNER_POLLS_MAX), isPolling: false };
 }
 
 function keyOf({ path, query = {}, by, token }: BlockingQuery): string {

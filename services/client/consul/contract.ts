@@ -52,7 +52,8 @@ export interface ConsulApi {
   /** With `stale`, any server may answer, including one that has not heard of a new token yet. */
   isValid(token: Secret, mode: "stale" | "consistent"): Promise<Result<boolean>>;
   logout(token: Secret): Promise<Result<unknown>>;
-  watch(query: ConsulQuery, access: Access, observer: ConsulObserver): Disposable;
+  /** The owners, which are allocations, get equal shares of the connections. */
+  watch(query: ConsulQuery, access: Access, observer: ConsulObserver, owner: string): Disposable;
   close(): void;
 }
 

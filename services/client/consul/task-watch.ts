@@ -54,7 +54,7 @@ export class TaskWatch implements Disposable {
       },
       recovered: () => this.#recover(),
     };
-    this.#current = { token, watch: api.watch(query, { token, namespace }, observer) };
+    this.#current = { token, watch: api.watch(query, { token, namespace }, observer, workload.allocId) };
   }
 
   #stop(): void {
