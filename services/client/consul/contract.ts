@@ -18,6 +18,8 @@ export interface ConsulObserver {
   /** Called once when the query begins to fail. The last answer remains valid. */
   degraded(reason: Failure): void;
   recovered(): void;
+  /** Says whether the query is sent without a token although Consul has ACLs. */
+  anonymous?(isAnonymous: boolean): void;
 }
 
 /** Missing members stand for the settings of the agent. An empty token makes a request anonymous. */

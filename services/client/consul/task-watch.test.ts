@@ -3,6 +3,8 @@ import { failure } from "#core/base";
 import type { ConsulCluster } from "./cluster.ts";
 import { TaskWatch } from "./task-watch.ts";
 
+const ignore = (): void => undefined;
+
 test("a watch reports a refused login that follows an outage, and each reason only once", () => {
   const listeners: (() => void)[] = [];
   const session = { failure: failure("unavailable", "Consul does not answer") };
@@ -20,3 +22,26 @@ test("a watch reports a refused login that follows an outage, and each reason on
   watch[Symbol.dispose]();
   expect(reasons).toEqual(["Consul does not answer", "cannot log in"]);
 });
+
+test.each([
+  [true, false, true],
+  [true, true, false],
+  [false, false, false],
+])(
+  "with ACLs %j and the agent's token %j, a task without a token is anonymous: %j",
+  async (hasAcls, lendsAgentToken, expected) => {
+    const logins = {
+      request: () => ({ login: {} }),
+      sharedToken: ignore,
+      listen: () => ({ [Symbol.dispose]: ignore }),
+    };
+    const cluster = { logins, api: { watch: ignore }, facts: { hasAcls }, settings: { lendsAgentToken } };
+    const said = new Promise((anonymous) => {
+      const workload = { allocId: "a", task: "main", service: "" };
+      const question = { workload, namespace: "", query: { path: "/kv/a", by: "index" } } as const;
+      const observer = { changed: ignore, recovered: ignore, degraded: ignore, anonymous };
+      void new TaskWatch(cluster as unknown as ConsulCluster, question, observer);
+    });
+    expect(await said).toBe(expected);
+  },
+);

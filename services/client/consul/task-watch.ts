@@ -36,7 +36,7 @@ export class TaskWatch implements Disposable {
   }
 
   #follow(): void {
-    const { api, logins, settings, trouble } = this.#cluster;
+    const { api, logins, settings, trouble, facts } = this.#cluster;
     const { workload, namespace, query } = this.#question;
     const { login, failure } = logins.request(workload);
     if (!api || !login) {
@@ -44,6 +44,7 @@ export class TaskWatch implements Disposable {
       return this.#setTrouble(failure ?? trouble);
     }
     const token = logins.sharedToken(login) ?? (settings.lendsAgentToken ? undefined : ANONYMOUS);
+    this.#observer.anonymous?.(token === ANONYMOUS && facts?.hasAcls === true);
     if (this.#current && this.#current.token === token) return;
     this.#stop();
     const observer: ConsulObserver = {

@@ -27,6 +27,7 @@ export function watchConsul(consul: WatchConsul, dependency: Dependency, onAnswe
 /** While Consul is away or refuses the query, the templates keep the last value. */
 function watchBody(consul: WatchConsul, query: ConsulQuery, use: (body: unknown, text: string) => void): SourceWatch {
   let problem: Failure | undefined;
+  let isAnonymous = false;
   const watch = consul(query, {
     changed({ text }) {
       try {
@@ -39,8 +40,9 @@ function watchBody(consul: WatchConsul, query: ConsulQuery, use: (body: unknown,
     },
     degraded: (reason) => void (problem = reason),
     recovered: () => void (problem = undefined),
+    anonymous: (is) => void (isAnonymous = is),
   });
-  return { stop: () => watch[Symbol.dispose](), condition: () => ({ problem }) };
+  return { stop: () => watch[Symbol.dispose](), condition: () => ({ problem, isAnonymous }) };
 }
 
 function decodedKeys(body: unknown): unknown {

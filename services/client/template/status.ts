@@ -10,6 +10,9 @@ import type { TaskWatches } from "./task-watches.ts";
 /** The templates of a task share this number of listed sources, because removing secrets from their names takes time. */
 const LISTED_SOURCES_MAX = 200;
 
+export const ANONYMOUS_TEXT =
+  "The task reads Consul without a token, so results may be empty; add task_identity to the consul block of the servers and run the job again";
+
 interface Parts {
   readonly taskDirectory: string;
   readonly set: TemplateSet;
@@ -80,6 +83,7 @@ function describe({ id, block, text, destination }: Item, parts: Parts, listedMa
   const { used, missing, isPending } = set.inspect(id);
   const missingNames = new Set(missing.map(({ name }) => name));
   const sources = used.map((dependency) => sourceOf(dependency, missingNames.has(dependency.name), watches));
+  const isAnonymous = used.some((dependency) => watches.describe(dependency).isAnonymous);
   const change = renderings.history.marks[id]?.change;
   const settledState = isPending || unwritten.has(id) ? "pending" : "current";
   return empty(TemplateStatus, {
@@ -91,7 +95,7 @@ function describe({ id, block, text, destination }: Item, parts: Parts, listedMa
     renderTimeMs: renderings.last(id)?.timeMs ?? change?.timeMs ?? 0,
     changeTimeMs: change?.timeMs ?? 0,
     changeReason: change?.reason ?? "",
-    warning: unwritten.get(id) ?? "",
+    warning: unwritten.get(id) ?? (isAnonymous ? ANONYMOUS_TEXT : ""),
     sourceCount: sources.length,
     sources: sources.sort((left, right) => rankOf(left) - rankOf(right)).slice(0, listedMax),
   });

@@ -327,3 +327,13 @@ test("the status does not show the previous secret while a change is pending", a
     problem: "GET /kv/[redacted]",
   });
 });
+
+test("one event and the status say that a task reads Consul without a token", async () => {
+  const play = new Play({ embeddedTmpl: '{{ key "a" }}{{ key "b" }}', destPath: "local/out" });
+  play.extras = { condition: () => ({ isAnonymous: true }) };
+  await play.next(2);
+  for (const name of ["kv.block(a)", "kv.block(b)"]) play.say(name, value(""));
+  const lines = await play.next(2);
+  expect(lines).toEqual([expect.stringContaining("without a token"), "ready {}"]);
+  expect(play.templates.status("t")).toMatchObject([{ state: "current", warning: lines[0] }]);
+});

@@ -20,7 +20,7 @@ import { isDiskTrouble, type OutputOptions, writeOutput } from "./outputs.ts";
 import type { Sandbox } from "./protocol.ts";
 import { type RenderingOptions, Renderings } from "./renderings.ts";
 import type { TemplateSettings } from "./settings.ts";
-import { expiryText, refusalText, statusOf } from "./status.ts";
+import { ANONYMOUS_TEXT, expiryText, refusalText, statusOf } from "./status.ts";
 import { type DependencySources, TaskWatches } from "./task-watches.ts";
 
 /** Carries out what the templates require of the task. */
@@ -109,6 +109,7 @@ export class TaskTemplates {
   #undelivered = 0;
   #wake: TimerHandle | undefined;
   #lastMissing: readonly string[] = [];
+  #hasWarnedOfToken = false;
   #isRendering = false;
   #hasEnded = false;
 
@@ -246,6 +247,7 @@ export class TaskTemplates {
     const texts = [`Missing: ${missingText(missing, answers)}`, ...refusalText(this.#set, this.#watches)];
     for (const text of texts) if (!this.#lastMissing.includes(text)) this.#options.observer.missing(this.#clean(text));
     this.#lastMissing = texts;
+    this.#warnOfToken(missing);
     this.#noteMissing();
     if (isReady || !this.#options.isRunning || this.#keepsFiles) return;
     // A source that is away must not keep a running task from learning of the changes in its other templates.
@@ -254,7 +256,14 @@ export class TaskTemplates {
     this.#step();
   }
 
+  #warnOfToken(dependencies: readonly Dependency[]): void {
+    if (this.#hasWarnedOfToken || !dependencies.some((one) => this.#watches.describe(one).isAnonymous)) return;
+    this.#hasWarnedOfToken = true;
+    this.#options.observer.warn(ANONYMOUS_TEXT);
+  }
+
   #receive(dependency: Dependency, answer: Answer, isUrgent: boolean): void {
+    this.#warnOfToken([dependency]);
     this.#set.receive(dependency, answer, isUrgent ? "urgent" : this.#options.clock.monotonicMs());
     this.#stepSoon();
   }
