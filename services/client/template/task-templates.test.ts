@@ -177,6 +177,9 @@ test("a task keeps its file when a value disappears, and an event names the valu
   await play.templates.renderNow("t");
   await play.time.pass(3000);
   expect([play.lines, written("local/out")]).toEqual([["Missing: kv.block(a)"], "1"]);
+  play.say("kv.block(a)", value("1"));
+  await play.templates.renderNow("t");
+  expect(play.lines.slice(1)).toEqual(["The missing values are available again"]);
 });
 
 /** Starts a template whose source answers a refresh only when the test calls the function that it adds to `reads`. */

@@ -27,7 +27,7 @@ import { type DependencySources, TaskWatches } from "./task-watches.ts";
 export interface TemplateObserver {
   /** All templates have been written, so the task can start. These variables must be added to its environment. */
   ready(environment: ReadonlyMap<string, string>): void;
-  /** The task is still waiting for values. The message lists them, for example `Missing: kv.block(a)`. */
+  /** The task waits for values, as in `Missing: kv.block(a)`, or they have come back. */
   missing(message: string): void;
   /** The owner of the task should know this, for example that a secret is going to stop working. */
   warn(message: string): void;
@@ -234,6 +234,12 @@ export class TaskTemplates {
     return timer;
   }
 
+  /** Without this event, the newest event of a running task would still say that a value is missing. */
+  #tellAvailable(): void {
+    if (this.#hasEnded || this.#lastMissing.length === 0 || this.#set.missing.length > 0) return;
+    this.#options.observer.missing("The missing values are available again");
+  }
+
   #noteMissing(): void {
     if (this.#set.missing.length === 0) this.#lastMissing = [];
     else if (!this.#hasEnded && !this.#missingTimer)
@@ -293,7 +299,9 @@ export class TaskTemplates {
       this.#isRendering = false;
       if (this.#hasEnded) return;
       const written = new Map(Array.from(passes, ([id, pass]) => [id, this.#write(id, pass)]));
+      const hadStarted = this.#hasStarted;
       this.#carryOut(this.#set.settle(written));
+      if (hadStarted) this.#tellAvailable();
       this.#tellDelivered();
       this.#noteMissing();
       this.#stepSoon();
