@@ -340,3 +340,14 @@ test("one event and the status say that a task reads Consul without a token", as
   expect(lines).toEqual([expect.stringContaining("without a token"), "ready {}"]);
   expect(play.templates.status("t")).toMatchObject([{ state: "current", warning: lines[0] }]);
 });
+
+test("an event names the destination if one of several templates fails", async () => {
+  const play = new Play(
+    { embeddedTmpl: "x", destPath: "local/a" },
+    { embeddedTmpl: "{{ nope }}", destPath: "local/b" },
+  );
+  expect(await play.next(2)).toEqual([
+    "The template for local/b has failed",
+    expect.stringContaining("(dynamic): parse"),
+  ]);
+});

@@ -380,6 +380,7 @@ export class TaskTemplates {
       case "write":
         return this.#readEnvironment(this.#items.get(effect.id) as Item, effect.output);
       case "failed":
+        this.#nameFailed(this.#items.get(effect.id) as Item);
         return this.#fail(`Template failed: ${effect.failure.message}`);
       case "ready":
         return observer.ready(this.added);
@@ -390,6 +391,13 @@ export class TaskTemplates {
       case "script":
         return this.#withSplay(effect.splayMs, () => observer.runScript(effect.script));
     }
+  }
+
+  /** The error calls every inline template `(dynamic)`, as Nomad does, so a task with several needs to hear which one it is. */
+  #nameFailed({ block, destination }: Item): void {
+    if (this.#items.size === 1 || block.sourcePath !== "") return;
+    const file = relative(this.#options.taskDirectory, destination);
+    this.#options.observer.warn(this.#clean(`The template for ${file} has failed`));
   }
 
   #unlessStarted(splayMs: number, act: () => void | Promise<void>): void {
