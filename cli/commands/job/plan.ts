@@ -5,7 +5,8 @@ import { formatDuration } from "#core/values";
 import { encodeJson, encodeJsonDraft, encodeValue } from "#core/wire";
 import { answerText, failureLines, failureTitle, obstaclesText, quotaEffectsText, timestamp } from "#cli/render";
 import { type Command, type Context, fail, failUsage, wantsColour } from "#cli/shell";
-import { jobFileFlags, type ReadJob, readJob, vaultNamespaceFlag } from "./job-file.ts";
+import { readJobWithTemplates } from "./inline-templates.ts";
+import { jobFileFlags, type ReadJob, vaultNamespaceFlag } from "./job-file.ts";
 import { preemptionsText } from "./preemptions.ts";
 import { explainUnsupported, warnOfIgnored } from "./unsupported.ts";
 import { located, locatedFailure, policyOverrideFlag } from "./policies.ts";
@@ -39,7 +40,7 @@ async function run(context: Context): Promise<number> {
     failUsage(context, "This command takes one argument: <path>");
     return EXIT_ERROR;
   }
-  const read = await readJob(context, path);
+  const read = await readJobWithTemplates(context, path);
   if (!read.ok) return refuse(context, "Error getting job struct: ", read.failure);
   const unsupported = await explainUnsupported(context, read.value);
   if (unsupported !== "") return refuse(context, "", { code: "invalid", message: unsupported });

@@ -12,7 +12,8 @@ import { encodeJsonDraft, encodeValue, indentJson } from "#core/wire";
 import { timestamp } from "#cli/render";
 import { type Command, type Context, fail, failUsage, uiHint, untilAnswered } from "#cli/shell";
 import { parseCheckIndex } from "./check-index.ts";
-import { jobFileFlags, type ReadJob, readJob, vaultNamespaceFlag } from "./job-file.ts";
+import { readJobWithTemplates } from "./inline-templates.ts";
+import { jobFileFlags, type ReadJob, vaultNamespaceFlag } from "./job-file.ts";
 import { latestDeployment } from "./latest-deployment.ts";
 import { EXIT_NOT_PLACED, monitorEvaluation } from "./monitor.ts";
 import { whyCommand } from "./why-hint.ts";
@@ -52,7 +53,7 @@ async function run(context: Context): Promise<number> {
   if (args.length !== 1) return failUsage(context, "This command takes one argument: <path>");
   const checkIndex = parseCheckIndex(flags.text("check-index"));
   if (!checkIndex.ok) return fail(context, "", checkIndex.failure);
-  const read = await readJob(context, args[0] as string);
+  const read = await readJobWithTemplates(context, args[0] as string);
   if (!read.ok) return fail(context, "Error getting job struct: ", read.failure);
   if (flags.bool("output")) {
     io.out(`{\n    "Job": ${indentJson(encodeJsonDraft(Job, read.value.job)).replaceAll("\n", "\n    ")}\n}\n`);

@@ -3,7 +3,8 @@ import { product } from "#core/base";
 import { validateJob, warningText } from "#core/jobspec";
 import type { JobDraft, JobValidateResponse } from "#core/model";
 import { type Command, type Context, fail, failUsage } from "#cli/shell";
-import { jobFileFlags, readJob, vaultNamespaceFlag } from "./job-file.ts";
+import { readJobWithTemplates } from "./inline-templates.ts";
+import { jobFileFlags, vaultNamespaceFlag } from "./job-file.ts";
 import { explainUnsupported, validateOnServer, warnOfIgnored } from "./unsupported.ts";
 import { located, policyOverrideFlag } from "./policies.ts";
 
@@ -21,7 +22,7 @@ export const command: Command = {
 async function run(context: Context): Promise<number> {
   const { args } = context;
   if (args.length !== 1) return failUsage(context, "This command takes one argument: <path>");
-  const read = await readJob(context, args[0] as string);
+  const read = await readJobWithTemplates(context, args[0] as string);
   if (!read.ok) return fail(context, "Error getting job struct: ", read.failure);
   const answer = await validateOnServer(context, read.value);
   if (!answer.ok && answer.failure.code !== "unavailable")

@@ -3,12 +3,16 @@ import { renderDiagnostic } from "#core/hcl";
 import { problemOf, type TemplateProblem } from "#core/template";
 
 /** Formats a problem for the terminal: the message, the place, the line with the wrong part marked, and a hint. */
-export function explainProblem({ message, place, length, hint }: TemplateProblem, source: string): string {
+export function explainProblem(
+  { message, place, length, hint }: TemplateProblem,
+  source: string,
+  severity: "error" | "warning" = "error",
+): string {
   const start = { line: place.line, column: place.column, offset: 0 };
   const end = { ...start, column: place.column + length };
   return (
     renderDiagnostic({
-      severity: "error",
+      severity,
       summary: message,
       detail: hint === undefined ? "" : `hint: ${hint}`,
       range: { file: place.file, start, end },

@@ -1,5 +1,5 @@
 import { spawnSync } from "node:child_process";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { afterAll, expect, test } from "vitest";
@@ -172,4 +172,34 @@ test("render explains a failure with the place and the nearest name", () => {
 hint: did you mean Address?
 exit 1
 `);
+});
+
+function jobWith(block: string): string {
+  return `job "j" {\n task "t" {\n driver = "raw_exec"\n template {\n destination = "local/out"\n${block}\n}\n}\n}\n`;
+}
+
+function jobCommand(verb: string, block: string, program = resolve("bin/drover")): string {
+  writeFileSync(join(folder, "job.hcl"), jobWith(block));
+  const env = { PATH: process.env["PATH"], NOMAD_ADDR: "http://127.0.0.1:1" };
+  const args = [program, "job", ...verb.split(" "), "job.hcl"];
+  const done = spawnSync(process.execPath, args, { cwd: folder, env, encoding: "utf8" });
+  return `${done.stderr}exit ${done.status}`;
+}
+
+test.each(["validate", "plan", "run"])("job %s refuses an inline template that cannot be parsed", (verb) => {
+  expect(jobCommand(verb, 'data = "{{ range servce 1 }}{{ end }}"')).toMatch(
+    /task "t".*on local\/out line 1, column 10.*did you mean service\?\nexit (1|255)$/s,
+  );
+});
+
+test("the check of inline templates knows delimiters and Handlebars, and only warns of wrong arguments", () => {
+  const delimiters = 'left_delimiter = "[["\nright_delimiter = "]]"';
+  expect(jobCommand("run -output", `data = "{{ nope }}[[ 1 ]]"\n${delimiters}`)).toBe("exit 0");
+  expect(jobCommand("run -output", 'data = "{{! a }}{{#if 1}}x{{/if}}"')).toBe("exit 0");
+  expect(jobCommand("run -output", 'data = "{{ if false }}{{ toLower }}{{ end }}"')).toMatch(/Warning: .*exit 0$/s);
+});
+
+test("inline templates are not checked under the name nomad", () => {
+  symlinkSync(resolve("bin/drover"), join(folder, "nomad"));
+  expect(jobCommand("run -output", 'data = "{{ nope }}"', join(folder, "nomad"))).toBe("exit 0");
 });
