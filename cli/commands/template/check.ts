@@ -1,3 +1,4 @@
+import { failure } from "#core/base";
 import { type Command, type Context, fail, failUsage } from "#cli/shell";
 import { checkTemplate } from "#core/template";
 import { explainProblem } from "./explain.ts";
@@ -20,6 +21,10 @@ async function run(context: Context): Promise<number> {
   for (const file of args) {
     const source = await readText(file);
     if (!source.ok) return fail(context, "", source.failure);
+    if (isJobFile(context, file, source.value)) {
+      const advice = `\`${context.program} job validate ${file}\` checks the job and the templates in it`;
+      return fail(context, "", failure("invalid", `${file} is a job file, not a template`, { hint: advice }));
+    }
     const dialect = chosenDialect(context, file, source.value);
     if (!dialect.ok) return fail(context, "", dialect.failure);
     const problems = checkTemplate(source.value, {
@@ -32,4 +37,10 @@ async function run(context: Context): Promise<number> {
   }
   if (wrong === 0) io.out(args.length === 1 ? "The template is well-formed\n" : "All templates are well-formed\n");
   return wrong === 0 ? 0 : 1;
+}
+
+/** A template may produce a job file. Its author shows that with another extension or by naming the language. */
+function isJobFile({ flags }: Context, file: string, source: string): boolean {
+  if (sourceFlags.some(({ name }) => flags.has(name))) return false;
+  return /\.(hcl|nomad)$/.test(file) && /^[ \t]*job[ \t]+"[^"\n]+"[ \t]*\{/m.test(source);
 }

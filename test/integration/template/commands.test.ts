@@ -203,3 +203,9 @@ test("inline templates are not checked under the name nomad", () => {
   symlinkSync(resolve("bin/drover"), join(folder, "nomad"));
   expect(jobCommand("run -output", 'data = "{{ nope }}"', join(folder, "nomad"))).toBe("exit 0");
 });
+
+test("check points to job validate if it is given a job file", () => {
+  expect(drover(["check", "job.hcl"], { "job.hcl": jobWith('data = "{{ key \\"a\\" }}"') })).toMatch(
+    /is a job file.*drover job validate job.hcl.*exit 1/s,
+  );
+});
