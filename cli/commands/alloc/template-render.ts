@@ -1,5 +1,5 @@
 import { type Command, jsonAndTemplateFlags } from "#cli/shell";
-import { showTemplates } from "./templates.ts";
+import { renderInJob, showTemplates } from "./templates.ts";
 
 export const command: Command = {
   path: ["alloc", "template", "render"],
@@ -9,6 +9,10 @@ export const command: Command = {
 their quiet period. If the result of a template changes, its change_mode applies.
 The exit code is 2 if a template is not up to date afterwards.`,
   usesApi: true,
-  flags: jsonAndTemplateFlags,
-  run: (context) => showTemplates(context, "allocation.templates.render"),
+  flags: [
+    { name: "job", type: "bool", help: "The argument is a job. Renders in all of its running allocations." },
+    ...jsonAndTemplateFlags,
+  ],
+  run: (context) =>
+    context.flags.bool("job") ? renderInJob(context) : showTemplates(context, "allocation.templates.render"),
 };

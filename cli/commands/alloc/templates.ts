@@ -1,5 +1,7 @@
-import { type TemplateSource, TemplateStatus } from "#core/model";
+import { failure } from "#core/base";
+import { AllocListStub, type TemplateSource, TemplateStatus } from "#core/model";
 import { encodeJsonList } from "#core/wire";
+import { findJob } from "#cli/commands/job";
 import { ago, columns, keyValues } from "#cli/render";
 import { type Context, fail, failUsage, showFormatted, wantsFormatted } from "#cli/shell";
 import { chooseAllocation } from "./find.ts";
@@ -24,10 +26,53 @@ export async function showTemplates(
   const code = renders && !templates.value.every(isCurrent) ? NOT_CURRENT : 0;
   if (wantsFormatted(context))
     return (await showFormatted(context, encodeJsonList(TemplateStatus, templates.value))) || code;
-  const timeText: TimeText = (timeMs) => (timeMs === 0 ? "" : ago(timeMs, context.nowMs()));
-  const texts = templates.value.map((template) => templateText(template, timeText));
-  context.io.out(`${texts.join("\n\n") || "No pending or running task has templates"}\n`);
+  context.io.out(`${templatesText(context, templates.value)}\n`);
   return code;
+}
+
+/** Renders in one running allocation of a job after the other. An allocation that fails does not stop the rest. */
+export async function renderInJob(context: Context): Promise<number> {
+  const [wanted, task = ""] = context.args;
+  if (wanted === undefined || context.args.length > 2)
+    return failUsage(context, "This command takes one or two arguments: <job> [task]");
+  const job = await findJob(context, wanted);
+  if (!job.ok) return fail(context, "", job.failure);
+  const { id: jobId, namespace } = job.value;
+  const all = await context.api.list("job.allocations", AllocListStub, { params: { id: jobId }, query: { namespace } });
+  if (!all.ok) return fail(context, "Error querying allocations: ", all.failure);
+  const running = all.value.filter(
+    ({ clientStatus, taskStates }) =>
+      clientStatus === "running" && (task === "" || Object.hasOwn(taskStates ?? {}, task)),
+  );
+  if (running.length === 0) {
+    const message = `Job ${JSON.stringify(jobId)} has no running allocation${task && ` with the task ${JSON.stringify(task)}`}`;
+    return fail(
+      context,
+      "",
+      failure("not_found", message, { hint: `\`drover job allocs ${jobId}\` lists its allocations` }),
+    );
+  }
+  const members: string[] = [];
+  let code = 0;
+  for (const { id } of running) {
+    const options = { params: { id }, query: { namespace, task } };
+    const templates = await context.api.list("allocation.templates.render", TemplateStatus, options);
+    if (!templates.ok) {
+      code = fail(context, `Error rendering templates of allocation ${id}: `, templates.failure);
+      continue;
+    }
+    if (!templates.value.every(isCurrent)) code ||= NOT_CURRENT;
+    if (wantsFormatted(context))
+      members.push(`${JSON.stringify(id)}:${encodeJsonList(TemplateStatus, templates.value)}`);
+    else context.io.out(`==> Allocation ${id}\n${templatesText(context, templates.value)}\n\n`);
+  }
+  return wantsFormatted(context) ? (await showFormatted(context, `{${members.join(",")}}`)) || code : code;
+}
+
+function templatesText(context: Context, templates: readonly TemplateStatus[]): string {
+  const timeText: TimeText = (timeMs) => (timeMs === 0 ? "" : ago(timeMs, context.nowMs()));
+  const texts = templates.map((template) => templateText(template, timeText));
+  return texts.join("\n\n") || "No pending or running task has templates";
 }
 
 function isCurrent({ state, sources }: TemplateStatus): boolean {

@@ -146,6 +146,10 @@ describe.concurrent("a template", () => {
     const { out } = await region.command("alloc", "template", "status", basename(job.folder).slice(0, 8));
     expect(out).toMatch(/Last Change += \w+ ago: vault.read\(secret\/asked\) changed/);
     expect(out).toMatch(/vault.read\(secret\/asked\) +current +version 2 +\w+ ago +read \w+ from now/);
+    await vault.call("secret/data/asked", { data: { word: "third" } });
+    const all = await region.command("alloc", "template", "render", "-job", "-json", "asked", "main");
+    expect([all.code, Object.keys(JSON.parse(all.out) as object)]).toEqual([0, [basename(job.folder)]]);
+    expect(job.read(OUT)).toBe("third\n");
   });
 });
 
