@@ -68,7 +68,7 @@ export class ConsulCluster {
   }
 
   attach(node: ConsulNode): Result<void> {
-    this.#files = new ClusterFiles(join(node.stateDirectory, "consul", this.settings.name), this.#ports.logger);
+    this.#files = new ClusterFiles(join(node.stateDirectory, "consul", this.settings.name), this.#ports);
     const stored = this.#files.read();
     if (!stored.ok) return stored;
     this.#nodeId = node.id;
@@ -89,6 +89,7 @@ export class ConsulCluster {
     if (this.#api) await Promise.race([this.#running, sleep(this.#ports.timers, CLOSE_MS, over.signal)]);
     over.abort();
     this.logins.close();
+    this.#files?.close();
     this.#api?.close();
   }
 

@@ -1,8 +1,6 @@
-import { existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
-import { join } from "node:path";
-import { failureOf, type Logger, ok, type Result, Secret } from "#core/base";
+import { type Logger, ok, type Result, Secret, type Timers } from "#core/base";
 import type { ConsulFacts } from "#core/consul";
-import { readOrSetAside, writeChecked } from "#client/state";
+import { readOrSetAside, StateFolder } from "#client/state";
 
 const VERSIONS = { current: 1, oldest: 1 };
 const FACTS = "facts.json";
@@ -28,20 +26,20 @@ type StoredLogin = Omit<Login, "secret"> & { readonly secret: string | undefined
 
 /** Stores the facts and tokens of a cluster, so that the next agent can use the tokens and log them out. */
 export class ClusterFiles {
-  readonly #folder: string;
+  readonly #folder: StateFolder;
   readonly #logger: Logger;
 
-  constructor(folder: string, logger: Logger) {
-    this.#folder = folder;
-    this.#logger = logger;
+  constructor(folder: string, ports: { readonly logger: Logger; readonly timers: Timers }) {
+    this.#folder = new StateFolder(folder, VERSIONS.current, ports);
+    this.#logger = ports.logger;
   }
 
   read(): Result<{ readonly facts: ConsulFacts | undefined; readonly logins: Login[] }> {
-    const names = existsSync(this.#folder) ? readdirSync(this.#folder).filter((name) => name.endsWith(".json")) : [];
+    const names = this.#folder.open().filter((name) => name.endsWith(".json"));
     let facts: ConsulFacts | undefined;
     const logins: StoredLogin[] = [];
     for (const name of names) {
-      const read = readOrSetAside(join(this.#folder, name), VERSIONS, this.#logger);
+      const read = readOrSetAside(this.#folder.pathOf(name), VERSIONS, this.#logger);
       if (!read.ok) return read;
       if (name === FACTS) facts = read.value as ConsulFacts | undefined;
       else if (read.value) logins.push(read.value as StoredLogin);
@@ -53,27 +51,19 @@ export class ClusterFiles {
   }
 
   writeFacts(facts: ConsulFacts | undefined): void {
-    this.#write(FACTS, facts);
+    if (facts) this.#folder.write(FACTS, facts);
+    else this.#folder.remove(FACTS);
   }
 
   writeLogin(login: Login): void {
-    this.#write(`${login.id}.json`, { ...login, secret: login.secret?.reveal("disk") });
+    this.#folder.write(`${login.id}.json`, { ...login, secret: login.secret?.reveal("disk") });
   }
 
   removeLogin({ id }: Login): void {
-    this.#write(`${id}.json`, undefined);
+    this.#folder.remove(`${id}.json`);
   }
 
-  /** A full disk must not keep services out of Consul, so a failure is only logged. */
-  #write(name: string, body: object | undefined): void {
-    const path = join(this.#folder, name);
-    try {
-      if (!body) return rmSync(path, { force: true });
-      mkdirSync(this.#folder, { recursive: true, mode: 0o700 });
-      const written = writeChecked(path, VERSIONS.current, body);
-      if (!written.ok) this.#logger.log("warn", written.failure.message);
-    } catch (thrown) {
-      this.#logger.log("warn", `cannot write ${path}: ${failureOf(thrown).message}`);
-    }
+  close(): void {
+    this.#folder.close();
   }
 }

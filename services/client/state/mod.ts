@@ -3,3 +3,4 @@
  * process is killed.
  */
 export { appendChecked, readChecked, readOrSetAside, writeChecked } from "./checked-file.ts";
+export { StateFolder } from "./state-folder.ts";

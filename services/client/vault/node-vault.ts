@@ -32,7 +32,7 @@ export class NodeVault {
   private constructor(configs: readonly VaultClusterConfig[], stateDirectory: string, ports: VaultPorts) {
     this.#ports = ports;
     this.#idle = new Alarm(ports.timers);
-    this.#records = new VaultRecords(stateDirectory, ports.logger);
+    this.#records = new VaultRecords(stateDirectory, ports);
     const attributes = this.#records.readAttributes();
     for (const config of configs)
       this.#clusters.set(config.name, new VaultCluster(config, ports, ownMember(attributes, config.name) ?? {}));
@@ -95,6 +95,7 @@ export class NodeVault {
     if (haveTasksEnded && this.#managers.size > 0) await this.#idle.sleep(LAST_REVOCATIONS_MS);
     for (const parts of [this.#sessions, this.#managers, this.#clusters])
       for (const part of parts.values()) part.close();
+    this.#records.close();
   }
 
   #restore(record: GrantRecord): void {

@@ -1,8 +1,9 @@
-import { mkdirSync, readdirSync, rmSync } from "node:fs";
+import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { failureOf, type Logger, ok, type Result } from "#core/base";
+import { type Logger, ok, type Result } from "#core/base";
 import type { LeaseTerm } from "#core/leases";
-import { readOrSetAside, writeChecked } from "#client/state";
+import { readOrSetAside, StateFolder } from "#client/state";
+import type { VaultPorts } from "./contract.ts";
 
 const VERSIONS = { current: 1, oldest: 1 };
 const SUFFIX = ".grant";
@@ -34,23 +35,21 @@ type AttributesByCluster = Readonly<Record<string, Readonly<Record<string, strin
 
 /** Keeps one file for each grant. The files outlast their allocation, because Vault may be away when it is removed. */
 export class VaultRecords {
-  readonly #folder: string;
+  readonly #folder: StateFolder;
   readonly #logger: Logger;
 
-  constructor(stateDirectory: string, logger: Logger) {
-    this.#folder = join(stateDirectory, "vault");
-    this.#logger = logger;
-    mkdirSync(this.#folder, { recursive: true, mode: 0o700 });
+  constructor(stateDirectory: string, ports: VaultPorts) {
+    const path = join(stateDirectory, "vault");
+    mkdirSync(path, { recursive: true, mode: 0o700 });
+    this.#folder = new StateFolder(path, VERSIONS.current, ports);
+    this.#logger = ports.logger;
   }
 
   readGrants(): Result<GrantRecord[]> {
     const records: GrantRecord[] = [];
-    for (const name of readdirSync(this.#folder)) {
-      const path = join(this.#folder, name);
-      // A killed agent may have left an unfinished copy, which contains a secret.
-      if (name.endsWith(".new")) rmSync(path);
+    for (const name of this.#folder.open()) {
       if (!name.endsWith(SUFFIX)) continue;
-      const read = readOrSetAside(path, VERSIONS, this.#logger);
+      const read = readOrSetAside(this.#folder.pathOf(name), VERSIONS, this.#logger);
       if (!read.ok) return read;
       if (read.value) records.push(read.value as GrantRecord);
     }
@@ -58,34 +57,27 @@ export class VaultRecords {
   }
 
   write(record: GrantRecord): void {
-    this.#write(this.#pathOf(record), record);
+    this.#folder.write(nameOf(record), record);
   }
 
   remove(record: GrantRecord): void {
-    try {
-      rmSync(this.#pathOf(record), { force: true });
-    } catch (error) {
-      this.#logger.log("warn", `cannot remove the file of a revoked secret: ${failureOf(error).message}`);
-    }
+    this.#folder.remove(nameOf(record));
   }
 
   readAttributes(): AttributesByCluster {
-    const read = readOrSetAside(join(this.#folder, "attributes"), VERSIONS, this.#logger);
+    const read = readOrSetAside(this.#folder.pathOf("attributes"), VERSIONS, this.#logger);
     return ((read.ok && read.value) || {}) as AttributesByCluster;
   }
 
   writeAttributes(attributes: AttributesByCluster): void {
-    this.#write(join(this.#folder, "attributes"), attributes);
+    this.#folder.write("attributes", attributes);
   }
 
-  /** A full disk must not take the secrets from running tasks, so the agent continues with what it has in memory. */
-  #write(path: string, content: object): void {
-    const written = writeChecked(path, VERSIONS.current, content);
-    const hint = "free some space before the agent restarts, or tasks will get new secrets";
-    if (!written.ok) this.#logger.log("warn", written.failure.message, { hint });
+  close(): void {
+    this.#folder.close();
   }
+}
 
-  #pathOf({ allocId, number }: GrantRecord): string {
-    return join(this.#folder, `${allocId}-${number}${SUFFIX}`);
-  }
+function nameOf({ allocId, number }: GrantRecord): string {
+  return `${allocId}-${number}${SUFFIX}`;
 }
