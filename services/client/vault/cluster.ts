@@ -2,11 +2,17 @@ import { err, ok, type Result, Secret } from "#core/base";
 import { type VaultBody, vaultRetryMs } from "#core/leases";
 import { Alarm } from "./alarm.ts";
 import type { VaultCall, VaultClusterConfig, VaultPorts } from "./contract.ts";
-import { Turns } from "./turns.ts";
+import type { GrantRecord } from "./records.ts";
+import { Turns, TurnsByKey } from "./turns.ts";
 
-/** Together with one health check, these two limits make 16 connections. Renewals never wait behind reads. */
-const SECRET_REQUESTS_MAX = 11;
-const UPKEEP_REQUESTS_MAX = 4;
+/** Together with one health check, these three limits make 16 connections. No kind of request waits behind another. */
+const SECRET_REQUESTS_MAX = 8;
+const TOKEN_REQUESTS_MAX = 3;
+const LEASE_REQUESTS_MAX = 4;
+/** Vault waits for the database behind a path. If that hangs, these limits leave connections for other paths and mounts. */
+const SECRET_REQUESTS_PER_PATH_MAX = 4;
+const LEASE_REQUESTS_PER_PATH_MAX = 1;
+const LEASE_REQUESTS_PER_MOUNT_MAX = 3;
 /** Cloud providers can take most of a minute to create credentials. */
 const SECRET_TIMEOUT_MS = 60_000;
 const UPKEEP_TIMEOUT_MS = 10_000;
@@ -23,7 +29,11 @@ export class VaultCluster {
   /** These functions are called when an outage begins or ends, and when the attributes change. */
   readonly listeners = new Set<() => void>();
   readonly #secretTurns = new Turns(SECRET_REQUESTS_MAX);
-  readonly #upkeepTurns = new Turns(UPKEEP_REQUESTS_MAX);
+  readonly #secretTurnsByPath = new TurnsByKey(SECRET_REQUESTS_PER_PATH_MAX);
+  readonly #tokenTurns = new Turns(TOKEN_REQUESTS_MAX);
+  readonly #leaseTurns = new Turns(LEASE_REQUESTS_MAX);
+  readonly #leaseTurnsByPath = new TurnsByKey(LEASE_REQUESTS_PER_PATH_MAX);
+  readonly #leaseTurnsByMount = new TurnsByKey(LEASE_REQUESTS_PER_MOUNT_MAX);
   readonly #alarm: Alarm;
   #attributes: Readonly<Record<string, string>>;
   #outage: string | undefined;
@@ -58,13 +68,31 @@ export class VaultCluster {
 
   /** Sends a request whose path a job has chosen. */
   request(allocId: string, call: VaultCall, signal: AbortSignal): Promise<Result<VaultBody>> {
-    return this.#secretTurns.run(allocId, async () => (signal.aborted ? ENDED : this.#send(call, SECRET_TIMEOUT_MS)));
+    const send = async () => (signal.aborted ? ENDED : this.#send(call, SECRET_TIMEOUT_MS));
+    return this.#secretTurnsByPath.run(`${call.namespace}/${call.path}`, allocId, () =>
+      this.#secretTurns.run(allocId, send),
+    );
   }
 
-  /** Sends a login, a renewal or a revocation. */
+  /** Sends a login, or the renewal or lookup of a token. Vault answers these without asking another system. */
   upkeep(allocId: string, call: Omit<VaultCall, "method">): Promise<Result<VaultBody>> {
     const method = call.json ? "POST" : "GET";
-    return this.#upkeepTurns.run(allocId, () => this.#send({ ...call, method }, UPKEEP_TIMEOUT_MS));
+    return this.#tokenTurns.run(allocId, () => this.#send({ ...call, method }, UPKEEP_TIMEOUT_MS));
+  }
+
+  /** Sends the renewal of a lease or a revocation, unless it is no longer wanted when its turn comes. */
+  leaseUpkeep(
+    record: GrantRecord,
+    call: Omit<VaultCall, "method">,
+    isWanted: () => boolean,
+  ): Promise<Result<VaultBody>> {
+    // A token without a lease has no source. Its revocation waits only for those of the same allocation.
+    const { allocId, namespace, source = { mount: "", path: allocId } } = record;
+    const [mount, path] = [`${namespace}/${source.mount}`, `${namespace}/${source.path}`];
+    const send = async () => (isWanted() ? this.#send({ ...call, method: "POST" }, UPKEEP_TIMEOUT_MS) : ENDED);
+    return this.#leaseTurnsByPath.run(path, allocId, () =>
+      this.#leaseTurnsByMount.run(mount, allocId, () => this.#leaseTurns.run(mount, send)),
+    );
   }
 
   /** Waits before the next attempt. During an outage, it waits for the end of the outage. */

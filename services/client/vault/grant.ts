@@ -113,7 +113,7 @@ export class Grant {
     const [askedMs, increment] = [this.#nowMs, Math.round(term.fullMs / 1000)];
     const answer = await (part === "tokenTerm"
       ? this.#post("auth/token/renew-self", { increment })
-      : this.#post("sys/leases/renew", { increment, lease_id: this.#record.leaseId }));
+      : this.#postForLease("sys/leases/renew", { increment, lease_id: this.#record.leaseId }));
     if (!answer.ok) return this.#renewalFailed(answer.failure);
     this.#failures = 0;
     this.#problem = undefined;
@@ -138,7 +138,7 @@ export class Grant {
   async #revoke(): Promise<void> {
     let failures = 0;
     while (!this.#alarm.isStopped()) {
-      const revoked = await this.#post("auth/token/revoke-self", {});
+      const revoked = await this.#postForLease("auth/token/revoke-self", {});
       // Vault denies the request if the token is already gone. A batch token can only expire.
       if (revoked.ok || revoked.failure.code === "denied" || revoked.failure.message.includes("batch token")) return;
       if (this.#cluster.outage === undefined && ++failures === REVOCATION_ATTEMPTS_MAX)
@@ -148,6 +148,10 @@ export class Grant {
         );
       await this.#cluster.pause(this.#alarm, failures);
     }
+  }
+
+  #postForLease(path: string, json: object): Promise<Result<VaultBody>> {
+    return this.#cluster.leaseUpkeep(this.#record, { ...this.caller, path, json }, () => !this.#alarm.isStopped());
   }
 
   #post(path: string, json: object): Promise<Result<VaultBody>> {

@@ -5,6 +5,7 @@ import { ENDED, NO_TOKEN, type VaultCluster } from "./cluster.ts";
 import type { VaultTask } from "./contract.ts";
 import type { Grant } from "./grant.ts";
 import type { SecretManager } from "./manager.ts";
+import type { LeaseSource } from "./records.ts";
 
 const SERVER_PATIENCE_MS = 10_000;
 const SIGNING_RETRY_MS_MAX = 1_000;
@@ -20,7 +21,7 @@ export interface SessionScope {
 }
 
 /** Exchanges the identity of a task for a new token. Fails with `no_leader` if the servers of the region are away. */
-export async function logIn(scope: SessionScope, key: string): Promise<Result<Grant>> {
+export async function logIn(scope: SessionScope, key: string, source?: LeaseSource): Promise<Result<Grant>> {
   const { task, cluster, manager, namespace } = scope;
   if (cluster.outage !== undefined) return err("unavailable", cluster.outage);
   const jwt = await signedIdentity(scope);
@@ -35,7 +36,7 @@ export async function logIn(scope: SessionScope, key: string): Promise<Result<Gr
   const { client_token: token, lease_duration: seconds, renewable = false } = answer.value.auth ?? {};
   if (!token) return err("invalid", `${path} has returned no token; check jwt_auth_backend_path on this node`);
   const tokenTerm = seconds ? newTerm(askedMs, seconds, renewable) : undefined;
-  return ok(manager.add(cluster, { key, namespace, token, tokenTerm }));
+  return ok(manager.add(cluster, { key, namespace, token, tokenTerm, source }));
 }
 
 async function signedIdentity({ task, cluster, signal }: SessionScope): Promise<Result<string>> {

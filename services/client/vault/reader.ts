@@ -17,6 +17,7 @@ import { ENDED } from "./cluster.ts";
 import type { VaultCall, VaultCaller } from "./contract.ts";
 import type { Grant } from "./grant.ts";
 import { logIn, type SessionScope } from "./login.ts";
+import type { LeaseSource } from "./records.ts";
 import type { TaskToken } from "./token.ts";
 
 export const LOGGING_IN: Result<never> = err("unavailable", "the task is logging in to Vault again");
@@ -84,10 +85,13 @@ export class SecretReader {
     const call = { ...caller, ...vaultCallFor(request, target.value, mount.value) };
     if (cluster.config.hasClientCertificate && isLogin(call)) return NO_LOGIN;
     const needsToken = !isUnleased && mayLease(request, mount.value);
-    if (!needsToken && call.method === "GET") return this.#fetch(key, call);
+    const source = { mount: mount.value?.path ?? "", path: call.path };
+    if (!needsToken && call.method === "GET") return this.#fetch(key, call, source);
     return manager.requests.run(cluster.config.name, async () => {
       const existing = await this.#existing(key, call);
-      return existing ?? manager.makeRoom() ?? (needsToken ? this.#lease(key, call) : this.#fetch(key, call));
+      return (
+        existing ?? manager.makeRoom() ?? (needsToken ? this.#lease(key, call, source) : this.#fetch(key, call, source))
+      );
     });
   }
 
@@ -124,19 +128,19 @@ export class SecretReader {
   }
 
   /**
-   * Requests a lease with a token of its own, which is on disk before the request is sent. Revoking that token revokes the
+   * Requests a lease with a token of its own, which is stored before the request is sent. Revoking that token revokes the
    * lease even if the answer was lost. See docs/decisions/0110-one-token-for-each-lease.md.
    */
-  async #lease(key: string, call: VaultCall): Promise<Result<Reading>> {
-    const own = await logIn(this.#scope, key);
+  async #lease(key: string, call: VaultCall, source: LeaseSource): Promise<Result<Reading>> {
+    const own = await logIn(this.#scope, key, source);
     // Secrets must rotate while the servers are away, so the token of the task steps in.
-    if (!own.ok) return own.failure.code === "no_leader" ? this.#fetch(key, call) : own;
-    const read = await this.#fetch(key, { ...call, ...own.value.caller }, own.value);
+    if (!own.ok) return own.failure.code === "no_leader" ? this.#fetch(key, call, source) : own;
+    const read = await this.#fetch(key, { ...call, ...own.value.caller }, source, own.value);
     void this.#scope.manager.maintain(own.value);
     return read;
   }
 
-  async #fetch(key: string, call: VaultCall, own?: Grant): Promise<Result<Reading>> {
+  async #fetch(key: string, call: VaultCall, source: LeaseSource, own?: Grant): Promise<Result<Reading>> {
     const { cluster, manager, task, namespace, signal } = this.#scope;
     const answer = await this.#send(call);
     if (!answer.ok) return answer;
@@ -145,7 +149,8 @@ export class SecretReader {
     if (!body.lease_id && call.method === "GET") return ok({ body });
     const endsWithToken = Boolean(body.lease_id || body.auth);
     const token = endsWithToken ? call.token.reveal("disk") : "";
-    const grant = own && endsWithToken ? own : manager.add(cluster, { key, namespace, token, isBorrowed: true });
+    const grant =
+      own && endsWithToken ? own : manager.add(cluster, { key, namespace, token, source, isBorrowed: true });
     const secretTerm = secretTermOf(body, cluster.ports.clock.nowMs());
     grant.change({ holders: [task.name], body: encodeValue(body), leaseId: body.lease_id, secretTerm });
     if (grant !== own) void manager.maintain(grant);

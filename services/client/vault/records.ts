@@ -8,6 +8,12 @@ import type { VaultPorts } from "./contract.ts";
 const VERSIONS = { current: 1, oldest: 1 };
 const SUFFIX = ".grant";
 
+/** The path from which a lease was requested, and the mount path of its engine. */
+export interface LeaseSource {
+  readonly mount: string;
+  readonly path: string;
+}
+
 /** A token or a secret that Vault has granted to an allocation. */
 export interface GrantRecord {
   readonly allocId: string;
@@ -23,6 +29,7 @@ export interface GrantRecord {
   /** Whether the token belongs to another grant, which renews and revokes it. */
   readonly isBorrowed?: boolean;
   readonly tokenTerm?: LeaseTerm | undefined;
+  readonly source?: LeaseSource | undefined;
   /** Vault's answer, as JSON. */
   readonly body?: string;
   readonly leaseId?: string | undefined;

@@ -32,3 +32,24 @@ export class Turns {
     if (queue.length > 0) this.#waiting.set(owner, queue);
   }
 }
+
+/** Gives each key a limit of its own, so that work which hangs holds up only other work with the same key. */
+export class TurnsByKey {
+  readonly #limit: number;
+  readonly #busy = new Map<string, { readonly turns: Turns; users: number }>();
+
+  constructor(limit: number) {
+    this.#limit = limit;
+  }
+
+  async run<T>(key: string, owner: string, work: () => Promise<T>): Promise<T> {
+    const entry = this.#busy.get(key) ?? { turns: new Turns(this.#limit), users: 0 };
+    this.#busy.set(key, entry);
+    entry.users++;
+    try {
+      return await entry.turns.run(owner, work);
+    } finally {
+      if (--entry.users === 0) this.#busy.delete(key);
+    }
+  }
+}
