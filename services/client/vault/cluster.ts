@@ -96,9 +96,9 @@ export class VaultCluster {
   }
 
   /** Waits before the next attempt. During an outage, it waits for the end of the outage. */
-  pause(alarm: Alarm, earlierFailures: number, longestMs = Infinity): Promise<void> {
+  pause(alarm: Alarm, earlierFailures: number): Promise<void> {
     if (this.#outage !== undefined) return alarm.sleep(Infinity, this.listeners);
-    return alarm.sleep(Math.min(vaultRetryMs(earlierFailures, this.ports.random), longestMs), this.listeners);
+    return alarm.sleep(vaultRetryMs(earlierFailures, this.ports.random), this.listeners);
   }
 
   check(): Promise<void> {

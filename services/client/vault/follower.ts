@@ -1,4 +1,4 @@
-import { type Failure, ok, type Result } from "#core/base";
+import { err, type Failure, ok, type Result, type TimerHandle } from "#core/base";
 import { refusedRetryMs, rereadDelayMs, type SecretRequest, type VaultBody } from "#core/leases";
 import { encodeValue } from "#core/wire";
 import { Alarm } from "./alarm.ts";
@@ -8,6 +8,10 @@ import type { Grant } from "./grant.ts";
 import type { LastAnswers } from "./last-answers.ts";
 import { OverdueLease } from "./overdue-lease.ts";
 import { LOGGING_IN, type Reading, type SecretReader } from "./reader.ts";
+
+/** A replacement can hang for minutes. The task is told when it is still missing this long after the end of the lease. */
+const REPLACEMENT_PATIENCE_MS = 10_000;
+const NO_ANSWER = err("unavailable", "Vault has not answered yet; check the system behind this path");
 
 /** The last thing that the observer has been told. */
 type Told =
@@ -86,7 +90,10 @@ export class SecretFollower implements SecretWatch {
     const last = answers.get(this.#key);
     // After a restart of the agent, the task has a lease that this follower has not delivered.
     const leaseEndMs = (this.#grant ?? reader.held(this.#key)?.grant)?.endMs ?? Infinity;
-    const read = await reader.read(this.#request, this.#key, last !== undefined && !last.lease_id);
+    const patience = leaseEndMs === Infinity ? undefined : this.#reportSilenceAfter(leaseEndMs);
+    const read = await reader
+      .read(this.#request, this.#key, last !== undefined && !last.lease_id)
+      .finally(() => patience?.cancel());
     if (this.#alarm.isStopped()) return read;
     this.#parts.refused.delete(this);
     const result = read.ok ? this.#deliver(read.value) : read;
@@ -94,6 +101,12 @@ export class SecretFollower implements SecretWatch {
     if (!result.ok) this.#report(result.failure);
     this.#followReplacement(result, leaseEndMs);
     return result;
+  }
+
+  #reportSilenceAfter(leaseEndMs: number): TimerHandle {
+    const { clock, timers } = this.#parts.cluster.ports;
+    const delayMs = Math.max(0, leaseEndMs - clock.nowMs()) + REPLACEMENT_PATIENCE_MS;
+    return timers.after(delayMs, () => this.#followReplacement(NO_ANSWER, leaseEndMs));
   }
 
   /** An outage has events of its own, and a login that is under way is no failure yet. */

@@ -1,5 +1,6 @@
-import { type Failure, type Result, Secret, shortId } from "#core/base";
+import { type Result, Secret, shortId } from "#core/base";
 import { isLeaseGone, type LeaseStep, type LeaseTerm, nextLeaseStep, renewedTerm, type VaultBody } from "#core/leases";
+import { sleep } from "#client/waiting";
 import { Alarm } from "./alarm.ts";
 import type { VaultCluster } from "./cluster.ts";
 import type { VaultCaller } from "./contract.ts";
@@ -9,10 +10,20 @@ import type { GrantRecord, VaultRecords } from "./records.ts";
 const REVOCATION_ATTEMPTS_MAX = 100;
 /** Timers do not count the time for which a machine was suspended. */
 const CLOCK_CHECK_MS = 30_000;
+/** A grant that seems to have ended waits this long for a last renewal. */
+const LAST_RENEWAL_MS = 5_000;
 
-interface Step extends LeaseStep {
-  readonly part: "tokenTerm" | "secretTerm";
-  readonly term: LeaseTerm;
+const PARTS = ["tokenTerm", "secretTerm"] as const;
+type Part = (typeof PARTS)[number];
+
+/** The token and the secret are renewed independently, so that a renewal which hangs or fails does not hold up the other. */
+interface Upkeep {
+  readonly alarm: Alarm;
+  /** The end of the term by the monotonic clock, which stays right if somebody sets the wall clock back. */
+  deadlineMs: number;
+  renewal?: Promise<void> | undefined;
+  problem?: string | undefined;
+  isGone?: boolean;
 }
 
 /** Renews a token and its secret while tasks hold them, and revokes them afterwards. */
@@ -22,15 +33,21 @@ export class Grant {
   readonly #cluster: VaultCluster;
   readonly #records: VaultRecords;
   readonly #alarm: Alarm;
+  readonly #upkeep: Readonly<Record<Part, Upkeep>>;
   #record: GrantRecord;
-  #failures = 0;
-  #problem: string | undefined;
 
   constructor(record: GrantRecord, cluster: VaultCluster, records: VaultRecords) {
+    const { clock, timers } = cluster.ports;
     this.#record = record;
     this.#cluster = cluster;
     this.#records = records;
-    this.#alarm = new Alarm(cluster.ports.timers);
+    this.#alarm = new Alarm(timers);
+    // The clock may have been set back since the record was stored, but no term has more than its full time left.
+    const upkeepOf = (term: LeaseTerm | undefined): Upkeep => ({
+      alarm: new Alarm(timers),
+      deadlineMs: clock.monotonicMs() + (term ? Math.min(term.endMs - clock.nowMs(), term.fullMs) : Infinity),
+    });
+    this.#upkeep = { tokenTerm: upkeepOf(record.tokenTerm), secretTerm: upkeepOf(record.secretTerm) };
   }
 
   get record(): GrantRecord {
@@ -43,7 +60,7 @@ export class Grant {
 
   /** Vault revokes a lease together with its token, so the earlier end counts. */
   get endMs(): number {
-    return Math.min(this.#record.tokenTerm?.endMs ?? Infinity, this.#record.secretTerm?.endMs ?? Infinity);
+    return Math.min(...this.#terms.map(({ term }) => term.endMs));
   }
 
   get isUsable(): boolean {
@@ -51,22 +68,23 @@ export class Grant {
   }
 
   get problem(): string | undefined {
-    return this.#problem;
+    return this.#upkeep.tokenTerm.problem ?? this.#upkeep.secretTerm.problem;
   }
 
-  get nextStep(): Step | undefined {
-    const steps = (["tokenTerm", "secretTerm"] as const).flatMap((part) => {
-      const term = this.#record[part];
-      return term ? [{ ...nextLeaseStep(term), part, term }] : [];
-    });
-    return steps.sort((left, right) => left.atMs - right.atMs)[0];
+  get nextStep(): LeaseStep | undefined {
+    return this.#terms.map(({ term }) => nextLeaseStep(term)).sort((left, right) => left.atMs - right.atMs)[0];
   }
 
   change(changes: Partial<GrantRecord>): void {
     if (this.#alarm.isStopped()) return;
+    const aheadMs = this.#cluster.ports.clock.monotonicMs() - this.#nowMs;
+    for (const part of PARTS) {
+      const term = changes[part];
+      if (term && term !== this.#record[part]) this.#upkeep[part].deadlineMs = term.endMs + aheadMs;
+    }
     this.#record = { ...this.#record, ...changes };
     this.#records.write(this.#record);
-    this.#alarm.ring();
+    for (const alarm of this.#alarms) alarm.ring();
   }
 
   retire(): void {
@@ -75,16 +93,32 @@ export class Grant {
     for (const listener of this.listeners) listener();
   }
 
+  /** Tries once to renew a grant that seems to have ended, because the wall clock may only have jumped forward. */
+  async tryLastRenewal(): Promise<void> {
+    const ended = this.#terms.filter(({ term }) => term.endMs <= this.#nowMs);
+    if (!this.#isHeld || this.#record.isRetired || ended.some(({ term }) => term.renewal !== "possible")) return;
+    const over = new AbortController();
+    const renewals = Promise.all(ended.map(({ part, term }) => this.#renew(part, term)));
+    await Promise.race([renewals, sleep(this.#cluster.ports.timers, LAST_RENEWAL_MS, over.signal)]);
+    over.abort();
+  }
+
   /** Resolves when the grant has been revoked, or when the agent stops. */
   async maintain(): Promise<void> {
-    while (this.#isHeld) await (this.#record.isRetired ? this.#awaitEnd() : this.#takeStep());
+    // Neither the end nor the revocation waits for a renewal, which may be queued behind others that hang.
+    for (const part of PARTS) void this.#keepRenewed(part);
+    while (this.#isHeld) await this.#awaitEnd();
     if (!this.#record.isBorrowed) await this.#revoke();
     if (!this.#alarm.isStopped()) this.#records.remove(this.#record);
     this.close();
   }
 
   close(): void {
-    this.#alarm.stop();
+    for (const alarm of this.#alarms) alarm.stop();
+  }
+
+  get #alarms(): Alarm[] {
+    return [this.#alarm, ...PARTS.map((part) => this.#upkeep[part].alarm)];
   }
 
   get #isHeld(): boolean {
@@ -95,50 +129,89 @@ export class Grant {
     return this.#cluster.ports.clock.nowMs();
   }
 
-  async #takeStep(): Promise<void> {
-    const step = this.nextStep;
-    if (!step) return this.#alarm.sleep(Infinity);
-    const { clock } = this.#cluster.ports;
-    // The monotonic deadline keeps the step on time if somebody sets the clock back.
-    const deadlineMs = clock.monotonicMs() + Math.min(step.atMs - this.#nowMs, step.term.fullMs);
-    const remainingMs = (): number => Math.min(deadlineMs - clock.monotonicMs(), step.atMs - this.#nowMs);
-    while (remainingMs() > 0) {
-      await this.#alarm.sleep(Math.min(remainingMs(), CLOCK_CHECK_MS));
-      if (!this.#isHeld || this.#record.isRetired) return;
+  get #terms(): { readonly part: Part; readonly term: LeaseTerm }[] {
+    return PARTS.flatMap((part) => {
+      const term = this.#termOf(part);
+      return term ? [{ part, term }] : [];
+    });
+  }
+
+  /** Returns a term with the earlier of the ends that the two clocks give. */
+  #termOf(part: Part): LeaseTerm | undefined {
+    const term = this.#record[part];
+    const remainingMs = this.#upkeep[part].deadlineMs - this.#cluster.ports.clock.monotonicMs();
+    return term && { ...term, endMs: Math.min(term.endMs, Math.ceil(this.#nowMs + remainingMs)) };
+  }
+
+  /** A retired secret must stay valid until its lease ends, so its token is still renewed. */
+  #needsUpkeep(part: Part): boolean {
+    if (!this.#isHeld || this.#upkeep[part].isGone) return false;
+    const { isRetired, tokenTerm, secretTerm } = this.#record;
+    return !isRetired || (part === "tokenTerm" && secretTerm !== undefined && tokenTerm?.renewal === "possible");
+  }
+
+  async #keepRenewed(part: Part): Promise<void> {
+    const upkeep = this.#upkeep[part];
+    let failures = 0;
+    for (let term = this.#termOf(part); term && this.#needsUpkeep(part); term = this.#termOf(part)) {
+      const { event, atMs } = nextLeaseStep(term);
+      if (this.#nowMs < atMs) await upkeep.alarm.sleep(Math.min(atMs - this.#nowMs, CLOCK_CHECK_MS));
+      else if (event === "replace") this.retire();
+      else {
+        await this.#renew(part, term);
+        if (upkeep.problem === undefined) failures = 0;
+        else if (this.#needsUpkeep(part)) await this.#cluster.pause(upkeep.alarm, failures++);
+      }
     }
-    return step.event === "renew" ? this.#renew(step) : this.retire();
   }
 
-  async #renew({ part, term }: Step): Promise<void> {
-    const [askedMs, increment] = [this.#nowMs, Math.round(term.fullMs / 1000)];
+  /** Joins the renewal that is under way, if there is one. */
+  #renew(part: Part, term: LeaseTerm): Promise<void> {
+    const upkeep = this.#upkeep[part];
+    return (upkeep.renewal ??= this.#askForRenewal(part, term).finally(() => (upkeep.renewal = undefined)));
+  }
+
+  async #askForRenewal(part: Part, term: LeaseTerm): Promise<void> {
+    const { clock } = this.#cluster.ports;
+    const [startMs, increment] = [clock.monotonicMs(), Math.round(term.fullMs / 1000)];
+    const { allocId, leaseId } = this.#record;
     const answer = await (part === "tokenTerm"
-      ? this.#post("auth/token/renew-self", { increment })
-      : this.#postForLease("sys/leases/renew", { increment, lease_id: this.#record.leaseId }));
-    if (!answer.ok) return this.#renewalFailed(answer.failure);
-    this.#failures = 0;
-    this.#problem = undefined;
-    this.change({ [part]: renewedTerm(term, askedMs, (answer.value.auth ?? answer.value).lease_duration ?? 0) });
-  }
-
-  async #renewalFailed(failure: Failure): Promise<void> {
-    this.#problem = failure.message;
-    if (isLeaseGone(failure) || this.#nowMs >= this.endMs) this.retire();
-    else if (this.#isHeld) await this.#cluster.pause(this.#alarm, this.#failures++, this.endMs - this.#nowMs);
+      ? this.#cluster.upkeep(allocId, { ...this.caller, path: "auth/token/renew-self", json: { increment } })
+      : this.#postForLease("sys/leases/renew", { increment, lease_id: leaseId }, () => this.#needsUpkeep(part)));
+    this.#upkeep[part].problem = answer.ok ? undefined : answer.failure.message;
+    if (answer.ok) {
+      const askedMs = Math.round(this.#nowMs - (clock.monotonicMs() - startMs));
+      this.change({ [part]: renewedTerm(term, askedMs, (answer.value.auth ?? answer.value).lease_duration ?? 0) });
+    } else if (isLeaseGone(answer.failure)) {
+      this.#upkeep[part].isGone = true;
+      this.retire();
+    }
   }
 
   /** An expired grant remains during an outage, because `on_outage` depends on its end. */
   async #awaitEnd(): Promise<void> {
     const remainingMs = this.endMs - this.#nowMs;
-    if (remainingMs > 0 && remainingMs !== Infinity) return this.#alarm.sleep(remainingMs);
-    if (this.#cluster.outage === undefined) await this.#cluster.check();
+    if (remainingMs === Infinity && !this.#record.isRetired) return this.#alarm.sleep(Infinity);
+    if (remainingMs > 0 && remainingMs !== Infinity) return this.#alarm.sleep(Math.min(remainingMs, CLOCK_CHECK_MS));
+    if (this.#cluster.outage !== undefined) return this.#cluster.pause(this.#alarm, 0);
+    if (!this.#record.isRetired) return this.#retireUnlessRenewed();
+    await this.#cluster.check();
     if (this.#cluster.outage === undefined) this.change({ holders: [] });
-    else if (this.#isHeld) await this.#cluster.pause(this.#alarm, 0);
+  }
+
+  async #retireUnlessRenewed(): Promise<void> {
+    await this.tryLastRenewal();
+    if (!this.#isHeld || this.#record.isRetired || this.isUsable || this.#cluster.outage !== undefined) return;
+    const what = `a ${this.#record.leaseId ? "lease" : "token"} of allocation ${shortId(this.#record.allocId)}`;
+    const reason = this.problem ?? "it was not renewed in time";
+    this.#cluster.ports.logger.log("warn", `${what} has ended before it was replaced: ${reason}`);
+    this.retire();
   }
 
   async #revoke(): Promise<void> {
     let failures = 0;
     while (!this.#alarm.isStopped()) {
-      const revoked = await this.#postForLease("auth/token/revoke-self", {});
+      const revoked = await this.#postForLease("auth/token/revoke-self", {}, () => !this.#alarm.isStopped());
       // Vault denies the request if the token is already gone. A batch token can only expire.
       if (revoked.ok || revoked.failure.code === "denied" || revoked.failure.message.includes("batch token")) return;
       if (this.#cluster.outage === undefined && ++failures === REVOCATION_ATTEMPTS_MAX)
@@ -150,11 +223,7 @@ export class Grant {
     }
   }
 
-  #postForLease(path: string, json: object): Promise<Result<VaultBody>> {
-    return this.#cluster.leaseUpkeep(this.#record, { ...this.caller, path, json }, () => !this.#alarm.isStopped());
-  }
-
-  #post(path: string, json: object): Promise<Result<VaultBody>> {
-    return this.#cluster.upkeep(this.#record.allocId, { ...this.caller, path, json });
+  #postForLease(path: string, json: object, isWanted: () => boolean): Promise<Result<VaultBody>> {
+    return this.#cluster.leaseUpkeep(this.#record, { ...this.caller, path, json }, isWanted);
   }
 }

@@ -61,6 +61,7 @@ export class SecretReader {
   /** `isUnleased` says that an earlier answer had no lease, which saves a login. */
   async read(request: SecretRequest, key: string, isUnleased: boolean): Promise<Result<Reading>> {
     const held = this.held(key);
+    if (held?.grant.isUsable === false) await held.grant.tryLastRenewal();
     if (held?.grant.isUsable) return ok(held);
     held?.grant.retire();
     const token = this.#token.grant;

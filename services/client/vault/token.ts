@@ -12,7 +12,7 @@ const REFUSALS = new Set(["invalid", "denied", "not_found"]);
 export class TaskToken {
   readonly #scope: SessionScope;
   readonly #alarm: Alarm;
-  /** These functions are called after each attempt to log in. */
+  /** These functions are called after each attempt to log in, and when the token proves to be valid. */
   readonly #listeners = new Set<() => void>();
   #grant: Grant | undefined;
   #failure: Failure | undefined;
@@ -37,8 +37,13 @@ export class TaskToken {
   async keepLoggedIn(): Promise<void> {
     let failures = 0;
     while (!this.#alarm.isStopped()) {
-      if (this.#grant?.isUsable) await this.#alarm.sleep(Infinity, this.#grant.listeners);
-      else if (await this.#replace()) failures = 0;
+      if (this.#grant?.isUsable === false) await this.#grant.tryLastRenewal();
+      if (this.#alarm.isStopped()) return;
+      if (this.#grant?.isUsable) {
+        // A start may be waiting for a token that only seemed to have ended.
+        for (const listener of this.#listeners) listener();
+        await this.#alarm.sleep(Infinity, this.#grant.listeners);
+      } else if (await this.#replace()) failures = 0;
       else await this.#scope.cluster.pause(this.#alarm, failures++);
     }
   }
