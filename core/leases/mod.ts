@@ -11,4 +11,4 @@ export {
   vaultCallFor,
 } from "./paths.ts";
 export { isLeaseGone, type LeaseStep, type LeaseTerm, newTerm, nextLeaseStep, renewedTerm } from "./terms.ts";
-export { refusedRetryMs, vaultRetryMs } from "./retry.ts";
+export { ReadBudget, refusedRetryMs, vaultRetryMs } from "./retry.ts";

@@ -1,5 +1,5 @@
 import { err, type Failure, ok, type Result, type TimerHandle } from "#core/base";
-import { refusedRetryMs, rereadDelayMs, type SecretRequest, type VaultBody } from "#core/leases";
+import { type ReadBudget, refusedRetryMs, rereadDelayMs, type SecretRequest, type VaultBody } from "#core/leases";
 import { encodeValue } from "#core/wire";
 import { Alarm } from "./alarm.ts";
 import type { VaultCluster } from "./cluster.ts";
@@ -25,6 +25,7 @@ export interface FollowerParts {
   readonly answers: LastAnswers;
   /** The followers of the task whose secret is missing or refused. */
   readonly refused: Set<SecretFollower>;
+  readonly budget: ReadBudget;
 }
 
 /** Follows one secret for one observer. Stopping it leaves the lease alone, because the task may still use the secret. */
@@ -178,7 +179,16 @@ export class SecretFollower implements SecretWatch {
     return this.#alarm.sleep(Infinity, listeners);
   }
 
-  #sleep(event: "read" | "retry", delayMs: number): Promise<void> {
+  async #sleep(event: "read" | "retry", delayMs: number): Promise<void> {
+    const { budget, cluster } = this.#parts;
+    await this.#sleepExactly(event, delayMs);
+    // A user who asks for a refresh, and a lease that needs a replacement, do not wait behind the other secrets.
+    if (this.#refreshes.length > 0 || this.#grant || this.#alarm.isStopped()) return;
+    const waitMs = budget.reserveMs(cluster.ports.clock.monotonicMs());
+    if (waitMs > 0) await this.#sleepExactly(event, waitMs);
+  }
+
+  #sleepExactly(event: "read" | "retry", delayMs: number): Promise<void> {
     this.#next = { event, atMs: Math.round(this.#parts.cluster.ports.clock.nowMs() + delayMs) };
     return this.#alarm.sleep(delayMs);
   }

@@ -12,7 +12,7 @@ import { NodeVault } from "./node-vault.ts";
 const ignore = (): void => undefined;
 const observer = { changed: ignore, failed: ignore };
 
-/** Records the paths that a task requests from a Vault without any secrets. */
+/** Records the paths that a task requests from a Vault that has secrets only in its cubbyhole. */
 async function openSession(hasClientCertificate: boolean) {
   const paths: string[] = [];
   const api: VaultClusterConfig["api"] = {
@@ -21,6 +21,7 @@ async function openSession(hasClientCertificate: boolean) {
       if (path === "auth/jwt/login") return ok({ auth: { client_token: "token" } });
       if (path.startsWith("sys/")) return ok({ sealed: false });
       paths.push(path);
+      if (path.startsWith("cubbyhole/")) return ok({ data: { rotation_period: "1" } });
       return err("not_found", "no such secret");
     },
   };
@@ -62,4 +63,12 @@ test("a task with many missing secrets asks again slowly", async () => {
   await time.pass(5_000);
   expect(paths.length).toBeGreaterThan(200);
   expect(paths.length).toBeLessThanOrEqual(250);
+});
+
+test("a task cannot flood Vault with secrets that claim to rotate every second", async () => {
+  const { session, time, paths } = await openSession(false);
+  for (let count = 0; count < 300; count++) session.watch({ kind: "read", path: `cubbyhole/x?n=${count}` }, observer);
+  await time.pass(5_000);
+  expect(paths.length).toBeGreaterThan(300);
+  expect(paths.length).toBeLessThanOrEqual(350);
 });

@@ -1,5 +1,5 @@
 import { failureOf } from "#core/base";
-import { leaseCountdown, outageVerdict, type SecretRequest } from "#core/leases";
+import { leaseCountdown, outageVerdict, ReadBudget, type SecretRequest } from "#core/leases";
 import { Alarm } from "./alarm.ts";
 import type { VaultCluster } from "./cluster.ts";
 import type { SecretObserver, SecretWatch, TaskSecrets, VaultTask } from "./contract.ts";
@@ -33,6 +33,7 @@ export class TaskSession implements TaskSecrets {
       reader: new SecretReader(this.#scope, this.token),
       answers: new LastAnswers(),
       refused: new Set(),
+      budget: new ReadBudget(),
     };
     void this.#run(() => this.token.keepLoggedIn());
     void this.#run(() => this.#followOutages());
