@@ -21,9 +21,11 @@ type NamespaceRows = readonly { readonly Services: readonly RegistrationData[] }
 export interface TaskAccess extends ReadingTask {
   readonly consul: WatchConsul;
   readonly vault: TaskSecrets | undefined;
+  readonly hasVaultBlock?: boolean;
 }
 
 const NO_VAULT = "the task has no token for Vault; add a vault block to it";
+const NO_CLUSTER = "the task has no token for Vault; enable its cluster in a vault block of this node's configuration";
 
 /** Provides the values of Consul, Vault and the servers to the templates of a task. */
 export function liveSources(queries: SharedQueries, task: TaskAccess, region: string): DependencySources {
@@ -34,7 +36,7 @@ export function liveSources(queries: SharedQueries, task: TaskAccess, region: st
       if (origin === "vault")
         return task.vault
           ? watchVault(task.vault, dependency as VaultDependency, onAnswer, onExpiry)
-          : refusedWatch(NO_VAULT, onAnswer);
+          : refusedWatch(task.hasVaultBlock ? NO_CLUSTER : NO_VAULT, onAnswer);
       const message = refusalOf(dependency, task.allocation.namespace, region);
       if (message !== undefined) return refusedWatch(message, onAnswer);
       const denied = (reason: string): void => onAnswer({ kind: "error", message: reason });

@@ -52,6 +52,7 @@ function accessOf(context: TaskContext): TaskAccess {
     task: context.task,
     consul: (query, observer) => context.environment.consul.watch(context, query, observer),
     vault: vaultSecretsOf(context),
+    hasVaultBlock: context.task.vault !== null,
   };
 }
 

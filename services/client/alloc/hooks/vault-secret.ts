@@ -34,7 +34,8 @@ function firstAnswer(
 ): Promise<Result<VaultBody> | undefined> {
   return new Promise((resolve) => {
     const secrets = vaultSecretsOf(context);
-    if (!secrets) return resolve(err("invalid", "the task needs a vault block"));
+    const owner = context.task.vault ? "the configuration of this node" : "the task";
+    if (!secrets) return resolve(err("invalid", `${owner} needs a vault block`));
     if (context.signal.aborted) return resolve(undefined);
     let isLeased = false;
     const abort = (): void => finish(undefined);
