@@ -189,6 +189,12 @@ describe.skipIf(!SecretsWorld.isInstalled())("Vault", () => {
     await job.reaches("failed");
   });
 
+  test.concurrent("a job whose id could be a wildcard in a policy does not log in", async () => {
+    const job = await run("any*", { Vault: {} });
+    await job.event(/in its id cannot log in.*rename the job/);
+    await job.reaches("failed");
+  });
+
   test.concurrent("a secret block waits for its secret", async () => {
     const Secrets = [{ Name: "db", Provider: "vault", Path: "secret/default/block", Config: { engine: "kv_v2" } }];
     const job = await run("block", { Vault: {}, Secrets, Env: { SHOWN: "${secret.db.password}" } });

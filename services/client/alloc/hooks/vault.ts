@@ -14,12 +14,19 @@ interface VaultState {
   readonly knowsOfOutage?: boolean;
 }
 
+/** Policies put the id of a job into their paths, as the one of `setup vault` does. */
+const WILDCARD_IN_JOB_ID = err(
+  "invalid",
+  'Vault: a job with "*" or "+" in its id cannot log in, because policies may read them as wildcards; rename the job',
+);
+
 /** Gives a task its Vault token. The task runner has it revoked, because a task needs its secrets while it shuts down. */
 export const vault: TaskHook<VaultState> = {
   name: "vault",
   repeats: "every-start",
   isNeeded: ({ task }) => task.vault !== null,
   async run(context, memory) {
+    if (/[*+]/.test(context.job.id)) return WILDCARD_IN_JOB_ID;
     const task = new TaskWithVault(context, memory);
     const session = task.openSession();
     const cluster = JSON.stringify(task.block.cluster);
