@@ -13,6 +13,7 @@ export interface VaultBody {
     readonly client_token?: string;
     readonly lease_duration?: number;
     readonly renewable?: boolean;
+    readonly metadata?: { readonly role?: string } | null;
   } | null;
 }
 

@@ -62,7 +62,7 @@ async function change(context: Context, setup: Setup, keys: KeySource): Promise<
 
 function withAdvice(reason: Failure, { address, hintFor }: Setup, { url }: KeySource): Failure {
   const hint = /checking jwks/i.test(reason.message)
-    ? `the server at ${address} must be able to fetch ${url}; check -jwks-url and -jwks-ca-file, and run this command again`
+    ? `the server at ${address} must be able to fetch ${url}; is the agent running, and can that server reach it? Check -jwks-url and -jwks-ca-file, and run this command again`
     : hintFor(reason);
   return hint === undefined ? reason : { ...reason, hint };
 }

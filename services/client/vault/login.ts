@@ -33,10 +33,10 @@ export async function logIn(scope: SessionScope, key: string, source?: LeaseSour
   // Vault refuses the login if it cannot fetch the public keys from the servers.
   if (!answer.ok)
     return /fetching keys/.test(answer.failure.message) ? err("no_leader", answer.failure.message) : answer;
-  const { client_token: token, lease_duration: seconds, renewable = false } = answer.value.auth ?? {};
+  const { client_token: token, lease_duration: seconds, renewable = false, metadata } = answer.value.auth ?? {};
   if (!token) return err("invalid", `${path} has returned no token; check jwt_auth_backend_path on this node`);
   const tokenTerm = seconds ? newTerm(askedMs, seconds, renewable) : undefined;
-  return ok(manager.add(cluster, { key, namespace, token, tokenTerm, source }));
+  return ok(manager.add(cluster, { key, namespace, token, role: metadata?.role, tokenTerm, source }));
 }
 
 async function signedIdentity({ task, cluster, signal }: SessionScope): Promise<Result<string>> {

@@ -144,7 +144,7 @@ export class SecretReader {
   async #fetch(key: string, call: VaultCall, source: LeaseSource, own?: Grant): Promise<Result<Reading>> {
     const { cluster, manager, task, namespace, signal } = this.#scope;
     const answer = await this.#send(call);
-    if (!answer.ok) return answer;
+    if (!answer.ok) return answer.failure.code === "denied" ? this.#denial(answer.failure.message) : answer;
     if (signal.aborted) return ENDED;
     const body = answer.value;
     if (!body.lease_id && call.method === "GET") return ok({ body });
@@ -156,6 +156,12 @@ export class SecretReader {
     grant.change({ holders: [task.name], body: encodeValue(body), leaseId: body.lease_id, secretTerm });
     if (grant !== own) void manager.maintain(grant);
     return ok({ body, grant });
+  }
+
+  #denial(message: string): Result<never> {
+    const name = this.#token.grant?.record.role;
+    const role = name ? `the role ${JSON.stringify(name)}` : "the task's role";
+    return err("denied", `${message}; allow this path in a policy of ${role}, or name another role in the vault block`);
   }
 
   #send(call: VaultCall): Promise<Result<VaultBody>> {

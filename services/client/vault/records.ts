@@ -26,6 +26,8 @@ export interface GrantRecord {
   /** The tasks that use the grant. A grant without holders is revoked. */
   readonly holders: readonly string[];
   readonly token: string;
+  /** The role that Vault has used for the login, which may be the default of the auth method. */
+  readonly role?: string | undefined;
   /** Whether the token belongs to another grant, which renews and revokes it. */
   readonly isBorrowed?: boolean;
   readonly tokenTerm?: LeaseTerm | undefined;

@@ -106,8 +106,9 @@ export class TaskToken {
     // A refused start and an outage have events of their own.
     if (signal.aborted || (this.#grant ? cluster.outage !== undefined : REFUSALS.has(code))) return;
     const countdown = { leaseEndMs: this.#grant?.endMs ?? Infinity, nowMs: cluster.ports.clock.nowMs() };
+    const hint = REFUSALS.has(code) ? "; check the role, and run `drover setup vault -check`" : "";
     if (outageVerdict(task.block.onOutage, countdown) === "stop")
       task.stop(`the token has expired, and on_outage is "stop": ${message}`);
-    else if (code !== this.#failure?.code) task.tell(`waiting for a token: ${message}`);
+    else if (code !== this.#failure?.code) task.tell(`waiting for a token: ${message}${hint}`);
   }
 }

@@ -156,7 +156,7 @@ describe.skipIf(!SecretsWorld.isInstalled())("Vault", () => {
     const Secrets = [{ Name: "db", Provider: "vault", Path: "database/creds/guarded" }];
     const thief = recordingTask("thief", { Vault: { Role: "other" }, Secrets, Lifecycle: { Hook: "poststart" } });
     await job.run([job.task("main"), thief]);
-    await job.event(/refused GET database\/creds\/guarded: .*permission denied/, "thief");
+    await job.event(/refused GET database\/creds\/guarded: .*permission denied; .* the role "other"/, "thief");
     await job.stop();
   });
 
