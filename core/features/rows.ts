@@ -81,5 +81,12 @@ export const rows: readonly Row[] = [
   { in: "group", path: "preventRescheduleOnLost", ...replacedBy("prevent_reschedule_on_lost", "replace") },
   { in: "job", block: "all_at_once", path: "allAtOnce", effect: "ignored" },
   { in: "task", block: "volume_mount.selinux_label", path: "volumeMounts.seLinuxLabel", effect: "ignored" },
+  {
+    in: "task",
+    block: "vault.policies",
+    path: "vault.policies",
+    effect: "ignored",
+    explanation: "ignores this old setting. Give the policies to a role in Vault, and set role in the vault block",
+  },
   { in: "task", block: "scaling", path: "scalingPolicies", effect: "ignored" },
 ];
