@@ -1,10 +1,5 @@
 "use strict";
-// Runs the job `shop` with real Consul, Vault and PostgreSQL processes. Start it with:
-//
-//     node examples/database/demo.cjs [SECONDS]
-//
-// A database user lives for at most SECONDS, by default 30. Consul, PostgreSQL, and OpenBao or Vault must be installed.
-// Ctrl-C stops all processes and deletes their files.
+// Runs the job `shop` with real Consul, Vault and PostgreSQL processes.
 const { randomUUID } = require("node:crypto");
 const { chownSync, existsSync, mkdirSync, writeFileSync } = require("node:fs");
 const { join } = require("node:path");
@@ -13,8 +8,18 @@ const { build, install, root } = require("../../bin/start/prepare.cjs");
 const { Steps } = require("../../bin/start/steps.cjs");
 const { find, freePorts, Programs } = require("./programs.cjs");
 
+const USAGE = `Usage: node examples/database/demo.cjs [SECONDS]
+
+Runs the job shop with real Consul, Vault and PostgreSQL processes. A database user lives for at most SECONDS, by default 30.
+Consul, PostgreSQL, and OpenBao or Vault must be installed. Ctrl-C stops all processes and deletes their files.
+`;
 const NOBODY = 65_534;
 const lifeSeconds = Number(process.argv[2] ?? 30);
+if (!Number.isInteger(lifeSeconds) || lifeSeconds < 1) {
+  const wantsHelp = ["-h", "-help", "--help"].includes(process.argv[2]);
+  (wantsHelp ? process.stdout : process.stderr).write(USAGE);
+  process.exit(wantsHelp ? 0 : 1);
+}
 const drover = [process.execPath, join(root, "bin/drover")];
 const password = randomUUID();
 const programs = new Programs();
@@ -118,7 +123,8 @@ async function findShop() {
 async function explain(url, databasePort) {
   const [{ ID }] = JSON.parse(await call(`${env.DROVER_ADDR}/v1/job/shop/allocations`));
   process.stdout.write(`
-shop answers at ${url} and gets a new database user before the old one ends. In another terminal:
+shop answers at ${url} and gets a new database user before the old one ends.
+The first new user comes in about ${lifeSeconds} seconds. In another terminal:
 
     export DROVER_ADDR=${env.DROVER_ADDR}
     bin/drover alloc template status ${ID.slice(0, 8)}
@@ -131,9 +137,14 @@ Ctrl-C ends everything and leaves nothing behind.
 `);
 }
 
+async function explainSilence(error) {
+  const job = await call(`${env.DROVER_ADDR}/v1/job/shop`).then(JSON.parse, () => undefined);
+  return job?.Stop ? "shop was stopped, as you asked. Ctrl-C ends the demo." : `shop does not answer: ${error.message}`;
+}
+
 async function printChanges(url) {
   for (let last; !signal.aborted; await pause(500)) {
-    const text = await call(url).catch((error) => `shop does not answer: ${error.message}`);
+    const text = await call(url).catch(explainSilence);
     if (text !== last) say(text.trim());
     last = text;
   }

@@ -92,6 +92,7 @@ withPrograms("/usr/lib/postgresql")(
     expect(await users()).toContain("-shop-");
     await fetch(`${address}/v1/job/shop`, { method: "DELETE" });
     await until("the user is gone", async () => (await users()) === "postgres\n");
+    await printed(/(shop was stopped)/);
     demo.kill("SIGINT");
     expect(await exited).toEqual([0, null]);
     expect(await ask(address)).toContain("ECONNREFUSED");
