@@ -1,5 +1,5 @@
 import { ok, type Result, UUID_BYTES } from "#core/base";
-import type { AllocationPlacement, AllocationReport, Job, RescheduleTracker } from "#core/model";
+import type { AllocationPlacement, AllocationReport, ClientStatus, Job, RescheduleTracker } from "#core/model";
 import { AllocMetric, mustReport, nodeStatuses } from "#core/model";
 import {
   groupOf,
@@ -301,7 +301,7 @@ function healthOf({ allocations }: Store, slot: number, { clientStatus, isHealth
   return isDeployed ? false : isHealthy;
 }
 
-function noteStatus(applying: Applying, slot: number, before: Parameters<Applying["countOver"]>[1]): void {
+function noteStatus(applying: Applying, slot: number, before: ClientStatus | null): void {
   const { allocations } = applying.store;
   applying.noteStatusChange(allocations.versionAt(slot), before, allocations.clientAt(slot));
 }
