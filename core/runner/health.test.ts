@@ -70,6 +70,17 @@ test("prestart and poststop tasks do not have to run for min_healthy_time, but s
   expect(judge(machine, 12_000)).toEqual({ kind: "healthy" });
 });
 
+test("an allocation is not healthy while a poststart task that has failed waits for its restart", () => {
+  const retried = { ...restart, delayNs: 15 * SECOND, onSuccess: false };
+  const machine = begun(spec("main"), spec("warm", { stage: "poststart", restart: retried }));
+  feed(machine, "main", 1_000, "prepared", "started");
+  feed(machine, "warm", 1_000, "prepared", "started");
+  expect(judge(machine, 11_000)).toEqual({ kind: "healthy" });
+  const exit = { code: 1, signal: 0, oomKilled: false };
+  machine.step("warm", { kind: "exited", run: machine.task("warm")?.run ?? 0, exit } as TaskInput, 2_000);
+  expect(judge(machine, 12_000)).toEqual({ kind: "undecided", afterMs: 48_000 });
+});
+
 test("an allocation is healthy when its checks have passed for min_healthy_time too", () => {
   const machine = begun(spec("main"));
   feed(machine, "main", 1_000, "prepared", "started");

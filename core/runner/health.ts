@@ -48,7 +48,8 @@ export function judgeHealth(
   // A rollout cannot wait until the schedule resumes a paused task, so it ignores such tasks and the tasks of later
   // stages that wait for them.
   const hasPause = stages.some(({ phase }) => phase === "paused");
-  const awaited = hasPause ? lasting.filter(({ phase }) => phase !== "paused" && phase !== "waiting") : lasting;
+  const running = [...lasting, ...stages.filter(isRetriedHook)];
+  const awaited = hasPause ? running.filter(({ phase }) => phase !== "paused" && phase !== "waiting") : running;
   const isUp = awaited.every((task) => task.state.state === "running");
   const upMs = Math.min(...awaited.map((task) => ageMs(task.state.startedAtMs ?? 0)));
   const isPassing = checks.trouble === undefined;
@@ -58,6 +59,11 @@ export function judgeHealth(
   if (toDeadlineMs <= 0)
     return { kind: "unhealthy", event: events.unhealthy(lateMessage(rules, isUp ? checks : NO_CHECKS)) };
   return { kind: "undecided", afterMs: Math.min(toHealthyMs, toDeadlineMs) };
+}
+
+/** A poststart hook that has failed once may still fail the allocation, so it counts like a main task until it succeeds. */
+function isRetriedHook({ spec, state, isDead }: TaskMachine): boolean {
+  return spec.stage === "poststart" && !spec.sidecar && !isDead && state.restarts > 0;
 }
 
 function lateMessage(rules: HealthRules, { trouble, passingMs }: ChecksHealth): string {
