@@ -1,6 +1,6 @@
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import type { Logger } from "#core/base";
+import type { Logger, Timers } from "#core/base";
 import { ClusterFiles } from "./files.ts";
 
 /** Says what remains in a cluster that the agent has used, but has no `consul` block for and cannot reach. */
@@ -14,17 +14,18 @@ export function warnAbandoned(logger: Logger, cluster: string, tokenCount: numbe
 export function warnOfRemovedClusters(
   stateDirectory: string,
   known: ReadonlyMap<string, unknown>,
-  logger: Logger,
+  ports: { readonly logger: Logger; readonly timers: Timers },
 ): void {
   const folder = join(stateDirectory, "consul");
   for (const entry of existsSync(folder) ? readdirSync(folder, { withFileTypes: true }) : []) {
     if (!entry.isDirectory() || known.has(entry.name)) continue;
-    const files = new ClusterFiles(join(folder, entry.name), logger);
+    const files = new ClusterFiles(join(folder, entry.name), ports);
     const stored = files.read();
     if (!stored.ok) continue;
     const tokenCount = stored.value.logins.filter(({ secret }) => secret).length;
-    if (stored.value.facts || tokenCount > 0) warnAbandoned(logger, entry.name, tokenCount);
+    if (stored.value.facts || tokenCount > 0) warnAbandoned(ports.logger, entry.name, tokenCount);
     // The tokens stay, so that an agent with the block can still log them out.
     files.writeFacts(undefined);
+    files.close();
   }
 }

@@ -1,4 +1,4 @@
-import { failure, type Logger, ok, type Result } from "#core/base";
+import { failure, ok, type Result } from "#core/base";
 import { type ConsulFacts, consulNamespaceOf } from "#core/consul";
 import { type Allocation, consulClusterOf, type Task, type TaskGroup } from "#core/model";
 import type { Gauge } from "#core/api";
@@ -17,19 +17,19 @@ interface ConsulTask {
 export class AgentConsul {
   onFacts: (() => void) | undefined;
   readonly clusters: ReadonlyMap<string, ConsulCluster>;
-  readonly #logger: Logger;
+  readonly #ports: ConsulPorts;
   readonly #closed = new AbortController();
 
   /** `agent` distinguishes this agent from others that use the same Consul agent. */
   constructor(agent: string, settings: readonly ClusterSettings[], ports: ConsulPorts) {
-    this.#logger = ports.logger;
+    this.#ports = ports;
     const shared = { ...ports, agent, onFacts: () => this.onFacts?.() };
     this.clusters = new Map(settings.map((each) => [each.name, new ConsulCluster(each, shared)]));
   }
 
   /** Reads the state that the previous agent has left. */
   attach(node: ConsulNode): Result<void> {
-    warnOfRemovedClusters(node.stateDirectory, this.clusters, this.#logger);
+    warnOfRemovedClusters(node.stateDirectory, this.clusters, this.#ports);
     return [...this.clusters.values()].map((cluster) => cluster.attach(node)).find((each) => !each.ok) ?? ok(undefined);
   }
 

@@ -237,7 +237,7 @@ test("an agent warns about the tokens of a cluster that has left its configurati
   const { cluster, time, logger, stateDirectory } = start({});
   cluster.logins.request(workload);
   await time.pass(1_000);
-  warnOfRemovedClusters(stateDirectory, new Map([["default", cluster]]), logger);
-  warnOfRemovedClusters(stateDirectory, new Map(), logger);
+  warnOfRemovedClusters(stateDirectory, new Map([["default", cluster]]), { logger, timers: time });
+  warnOfRemovedClusters(stateDirectory, new Map(), { logger, timers: time });
   expect(logger.lines).toEqual([expect.stringContaining('cluster "default", and cannot log out 1 token;')]);
 });
