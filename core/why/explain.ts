@@ -114,6 +114,8 @@ function summaryOf(situation: Situation, waits: readonly JobWait[]): string {
   if (wanted === 0) return isSystemJob(job) ? "No node may run the job now." : "The job asks for no allocations.";
   if (job.type !== "service" && complete > 0 && complete >= wanted) return "The job is complete.";
   if (running >= wanted && waits.some(({ kind }) => kind === "task-paused")) return "The job has paused tasks.";
+  if (running >= wanted && waits.some(({ kind }) => kind === "task-restart"))
+    return "The job has a task that has exited.";
   if (running >= wanted && waits.some(({ kind }) => kind === "check"))
     return "The job runs, but its rollout waits for a check.";
   if (wanted === 1) return running === 1 ? "The only allocation runs." : "The only allocation does not run.";

@@ -4,7 +4,7 @@ import { empty } from "#core/schema";
 import { readAllocationStub, type Store } from "#core/store";
 import { clipped, type Situation } from "./situation.ts";
 
-/** The states of tasks must be decoded, so at most this many allocations are examined for failing checks. */
+/** The states of tasks must be decoded, so at most this many allocations are examined for failing checks and restarts. */
 const CHECKED_ALLOCATIONS_MAX = 100;
 const PARTS = { resources: false, taskStates: true };
 /** The types of the events that say why a task cannot start. Vault and Consul report with hook messages. */
@@ -21,6 +21,24 @@ export function startObstacleAt(store: Store, slot: number): string {
   return newest
     ? ` Task ${JSON.stringify(clipped(newest.task))} reported: ${clipped(newest.event.displayMessage)}`
     : "";
+}
+
+/** Names one task that has exited and waits for its restart. Its allocation counts as running in the meantime. */
+export function restartWaits({ store, slots }: Situation): JobWait[] {
+  const running = slots.filter((slot) => store.allocations.isLiveAt(slot));
+  for (const slot of running.slice(0, CHECKED_ALLOCATIONS_MAX)) {
+    const { id, namespace, taskGroup, taskStates } = readAllocationStub(store, slot, PARTS);
+    for (const [name, state] of Object.entries(taskStates ?? {})) {
+      const [exit, restart] = state?.events?.slice(-2) ?? [];
+      if (exit?.type !== "Terminated" || restart?.type !== "Restarting") continue;
+      const task = clipped(name);
+      const message = `Task ${JSON.stringify(task)} of allocation ${shortId(id)} has exited (${clipped(exit.displayMessage)}) and waits for its restart.`;
+      const target = `${namespace === "default" ? "" : `-namespace ${namespace} `}${shortId(id)} ${task}`;
+      const remedy = `Read its errors with \`drover alloc logs -stderr ${target}\`.`;
+      return [empty(JobWait, { kind: "task-restart", group: taskGroup, message, remedy })];
+    }
+  }
+  return [];
 }
 
 /** Names one Consul check that the rollout waits for. Its allocation counts as running, so no other wait explains it. */

@@ -269,6 +269,15 @@ test("a rollout that waits for a Consul check quotes its event", () => {
   ]);
 });
 
+test("a task that waits for its restart is explained with its exit", () => {
+  const events = [{ type: "Terminated", displayMessage: "Exit Code: 3" }, { type: "Restarting" }];
+  expect(askAfter("running", events)).toEqual([
+    "The job has a task that has exited.",
+    expect.stringContaining('Task "main" of allocation ID has exited (Exit Code: 3) and waits for its restart.'),
+  ]);
+  expect(askAfter("running", [...events, { type: "Started" }])).toEqual(["The only allocation runs."]);
+});
+
 test("a task that cannot start is explained with the newest reason that it gave", () => {
   const lines = askAfter("pending", [
     { type: "Template", displayMessage: "Missing: a key" },

@@ -5,7 +5,7 @@ import { isBroken, nextAttemptAt, type Store, wouldOverlap } from "#core/store";
 import { deploymentWaits } from "./deployment-waits.ts";
 import { pausedTaskWaits } from "./paused-tasks.ts";
 import { allocationsText, jobCommand, placeableIn, type Situation, unplacedIn } from "./situation.ts";
-import { checkWaits, startObstacleAt } from "./task-reports.ts";
+import { checkWaits, restartWaits, startObstacleAt } from "./task-reports.ts";
 
 /** The maximum number of waits in one answer. A job may have thousands of groups. */
 const WAITS_MAX = 50;
@@ -55,6 +55,7 @@ export function* waitsOf(situation: Situation): Generator<undefined, JobWait[], 
     checkWaits,
     startingWaits,
     pausedTaskWaits,
+    restartWaits,
   ]) {
     yield;
     waits.push(...find(situation));
