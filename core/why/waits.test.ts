@@ -270,7 +270,7 @@ test("a rollout that waits for a Consul check quotes its event", () => {
 });
 
 test("a task that waits for its restart is explained with its exit", () => {
-  const events = [{ type: "Terminated", displayMessage: "Exit Code: 3" }, { type: "Restarting" }];
+  const events: Partial<TaskEvent>[] = [{ type: "Terminated", displayMessage: "Exit Code: 3" }, { type: "Restarting" }];
   expect(askAfter("running", events)).toEqual([
     "The job has a task that has exited.",
     expect.stringContaining('Task "main" of allocation ID has exited (Exit Code: 3) and waits for its restart.'),
