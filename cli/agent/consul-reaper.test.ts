@@ -54,7 +54,7 @@ test("lost nodes whose requests time out do not delay another one", async () => 
   expect(asked).toContain("near");
 });
 
-test("clean nodes lose their watch and are swept at a fixed rate, until services return", async () => {
+test("lost nodes without services are polled at a fixed rate instead of watched, until services return", async () => {
   const asked: string[] = [];
   const service = { ID: "_drover-server-1", Address: "", Port: 1, Tags: [], Meta: { "drover-node": "known-7" } };
   let hasReturned = false;

@@ -23,6 +23,7 @@ export interface KeySource {
   readonly caPem: string;
 }
 
+/** Returns claim mappings in which each claim keeps its name. */
 export function sameNames(...claims: readonly string[]): Record<string, string> {
   return Object.fromEntries(claims.map((claim) => [claim, claim]));
 }

@@ -4,14 +4,17 @@ import { type KeySource, type Resource, sameNames, type Setup } from "./resource
 
 const MOUNT = "jwt-nomad";
 const NAME = "nomad-workloads";
-/** Vault fetches the public keys during the setup, and a new region generates its first key only then. */
+/**
+ * This timeout is long because Vault fetches the public keys during the setup, and a new region generates its first key
+ * only then.
+ */
 const SETUP_TIMEOUT_MS = 60_000;
 
 const role = {
   role_type: "jwt",
   bound_audiences: ["vault.io"],
-  // Vault keeps the metadata that the policy reads once for each user. With the job id as the user, jobs of the same name
-  // in two namespaces would overwrite each other's namespace, and could then read each other's secrets.
+  // The policy reads the namespace from metadata that Vault stores per user. If the user were the job id, jobs of the
+  // same name in two namespaces would overwrite each other's metadata, and could then read each other's secrets.
   user_claim: "sub",
   claim_mappings: sameNames("nomad_namespace", "nomad_job_id", "nomad_task"),
   token_type: "service",

@@ -39,7 +39,7 @@ export function agentRegistrations({ role, ports, ...agent }: AgentRole): Regist
       Timeout: "5s",
       FailuresBeforeWarning: agent.failuresBeforeWarning,
       FailuresBeforeCritical: agent.failuresBeforeCritical,
-      // The certificate of an agent names its role and region instead of its address.
+      // The certificate of an agent names its role and region instead of its address, so Consul cannot verify it.
       TLSSkipVerify: protocol === "https",
       ...(protocol === "tcp" ? { TCP: checked } : { HTTP: `${protocol}://${checked}/v1/agent/health?type=${role}` }),
     });
@@ -55,7 +55,10 @@ export function agentRegistrations({ role, ports, ...agent }: AgentRole): Regist
   });
 }
 
-/** A job can give its service the name, tags and metadata of a server, but it cannot choose the id. */
+/**
+ * Returns the addresses of a region's servers. They are recognised by their service id, because a job can imitate the
+ * name, tags and metadata of a server, but not its id.
+ */
 export function serverAddressesIn(instances: readonly ListedService[], region: string, tag: "rpc" | "serf"): string[] {
   return instances
     .filter(

@@ -1,7 +1,7 @@
 import type { WatchedCheck } from "./workload-services.ts";
 import type { ListedCheck } from "./registration.ts";
 
-/** Times come from a monotonic clock. */
+/** The meaning of a check's status for rollouts and restarts. Times come from a monotonic clock. */
 export interface CheckVerdict {
   /** The time since which the status is good enough for a rollout. */
   readonly passingSinceMs: number | undefined;
@@ -18,7 +18,10 @@ interface Observation {
   readonly upMs: number | undefined;
 }
 
-/** Consul does not report single attempts, so the limit of `check_restart` is converted into a time. */
+/**
+ * Updates the verdict on a check with its latest result. Consul does not report individual runs of a check, so the
+ * `limit` of `check_restart` is converted from a number of failures into a duration.
+ */
 export function judgeCheck(
   check: WatchedCheck,
   before: CheckVerdict | undefined,

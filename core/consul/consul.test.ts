@@ -35,7 +35,7 @@ test("a service is registered again only after a change, and its checks keep the
     expect(repairOf(wanted, { ...listed(), ...change }, by)).toBeDefined();
 });
 
-test("with enable_tag_override, foreign tags stay until the job changes", () => {
+test("with enable_tag_override, tags set by others stay until the job changes", () => {
   const open = { ...wanted, EnableTagOverride: true };
   const changed = { ...listed(open), Tags: ["primary"] };
   expect(repairOf(open, changed, { ...by, accessorId: "b" })?.Tags).toEqual(["primary"]);
@@ -61,7 +61,7 @@ const results = new Map([
 
 test.each([
   ["after the grace time and the limit", "cccccc", true, 3],
-  ["later if Consul was away", "ccc-ccc", true, 6],
+  ["later if Consul was unavailable", "ccc-ccc", true, 6],
   ["never for a check that has not run", "nnnnnn", true, -1],
   ["for warnings", "wwwwww", true, 3],
   ["never for ignored warnings", "wwwwww", false, -1],

@@ -4,7 +4,7 @@ import { consulAttribute } from "./facts.ts";
 import { allocIdOf, nodeIdOf } from "./reconcile.ts";
 import { ID_PREFIX, type ListedService } from "./registration.ts";
 
-/** The number of purged nodes whose services a leader keeps out of the catalogue. */
+/** The maximum number of purged nodes that a leader remembers in order to remove their services from the catalogue. */
 const PURGED_NODES_MAX = 256;
 
 export interface CatalogueNode {
@@ -12,7 +12,7 @@ export interface CatalogueNode {
   readonly datacenter?: string | undefined;
 }
 
-/** Knows the nodes that cannot remove their own services from one Consul cluster. */
+/** Tracks the lost nodes, which cannot remove their own services from one Consul cluster. */
 export class LostNodes {
   readonly #cluster: string;
   readonly #places = new Map<string, CatalogueNode>();
@@ -35,7 +35,11 @@ export class LostNodes {
     return new Map(lost.map(([, place]) => [`${place.datacenter}/${place.name}`, place]));
   }
 
-  /** Allocations with `disconnect.lost_after` keep their services. A server may outlive the client in its process. */
+  /**
+   * Whether a service belongs to a lost node and should be removed. Allocations keep their services during
+   * `disconnect.lost_after`. A server's services also stay, because the server may outlive the client in the same
+   * agent.
+   */
   isGhost(store: Store, service: ListedService): boolean {
     const [nodeId = "", allocId] = [nodeIdOf(service), allocIdOf(service.ID)];
     if (!this.#places.has(nodeId) || !isLost(store, nodeId)) return false;

@@ -6,8 +6,8 @@ const REVISION = "drover-revision";
 const LOGIN = "drover-login";
 
 /**
- * Several agents may share a Consul agent, so each one marks its services. Either value is enough to recognise them: an
- * agent that has lost its state keeps its name, and a renamed agent keeps its node.
+ * Identifies the Drover agent that registers a service, because several may share a Consul agent. A match of either
+ * field is enough: an agent that has lost its state keeps its name, and a renamed agent keeps its node id.
  */
 export interface Registrant {
   readonly agent: string;

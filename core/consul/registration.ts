@@ -40,7 +40,7 @@ export function checksum(value: unknown): string {
   return crc32c(utf8Encode(JSON.stringify(value))).toString(16);
 }
 
-/** An old Consul refuses a field that it does not know even if the field is empty. */
+/** Removes empty fields, because an old version of Consul refuses an unknown field even if it is empty. */
 export function withoutEmpty(fields: object): Record<string, unknown> {
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => Boolean(value)));
 }

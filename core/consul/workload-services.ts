@@ -22,7 +22,7 @@ import {
   withoutEmpty,
 } from "./registration.ts";
 
-/** Consul waits this much longer than a script needs, so that a restart of the agent does not fail the check. */
+/** The TTL of a script check exceeds its interval and timeout by this much, so that it survives an agent restart. */
 const SCRIPT_MARGIN_MS = 31_000;
 
 /** The settings of a check that the client acts on itself. */
@@ -100,7 +100,10 @@ function workloadService(source: Source): WorkloadService {
   return { cluster, namespace, task: task?.name ?? "", registration, checks: checks.map(({ watched }) => watched) };
 }
 
-/** The id becomes part of paths, in which Consul resolves `/../` even if the slashes are encoded. */
+/**
+ * Returns the id of a service, with unsafe characters replaced. The id becomes part of URL paths, in which Consul
+ * resolves `/../` even if the slashes are encoded.
+ */
 function idOf(source: Source): string {
   const key = serviceKey(source.service, source.task?.name, source);
   const safe = key.replace(/[^\w.-]/g, "_");

@@ -5,14 +5,14 @@ import { leaseCountdown, outageVerdict } from "./outage.ts";
 import { splitSecretPath, vaultCallFor } from "./paths.ts";
 import { isLeaseGone, newTerm, nextLeaseStep, renewedTerm } from "./terms.ts";
 
-test("a lease is renewed at two thirds, and replaced a third of its time before its maximum", () => {
+test("a lease is renewed after two thirds of its period, and replaced one third before its final expiry", () => {
   const term = newTerm(0, 60, true);
   expect(nextLeaseStep(term)).toEqual({ event: "renew", atMs: 40_000 });
   expect(nextLeaseStep(renewedTerm(term, 40_000, 59))).toEqual({ event: "renew", atMs: 79_000 });
   expect(nextLeaseStep(renewedTerm(term, 40_000, 25))).toEqual({ event: "replace", atMs: 45_000 });
 });
 
-test("a certificate is replaced before it expires, and a KV secret has no end", () => {
+test("a certificate is replaced before it expires, and a KV secret does not expire", () => {
   const term = secretTermOf({ data: { certificate: "PEM", expiration: 1100 } }, 1_000_000);
   expect(term && nextLeaseStep(term)).toEqual({ event: "replace", atMs: 1_085_000 });
   expect(secretTermOf({ lease_duration: 2_764_800, data: { expiration: 5 } }, 0)).toBeUndefined();
@@ -51,6 +51,6 @@ test.each([
   });
 });
 
-test("a path cannot lead to another one", () => {
+test("a path that contains .. is refused", () => {
   expect(splitSecretPath("database/creds/mine/../yours").ok).toBe(false);
 });

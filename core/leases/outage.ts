@@ -14,10 +14,13 @@ interface Countdown {
   readonly nowMs: number;
 }
 
-/** No task stops while its secrets are valid, because an election in Vault would otherwise stop all such tasks at once. */
+/**
+ * Decides what happens to a task during an outage. `on_outage` applies only once a lease has ended, because even a
+ * leader election in Vault would otherwise stop every task with the policy `stop`.
+ */
 export function outageVerdict(onOutage: string, { leaseEndMs, nowMs }: Countdown): "wait" | "keep" | "stop" {
   if (nowMs < leaseEndMs) return "wait";
-  // The text is empty if the job names no policy.
+  // `onOutage` is empty if the job names no policy.
   const policy = outagePolicies.find((known) => known === onOutage) ?? "keep";
   switch (policy) {
     case "keep":

@@ -28,7 +28,10 @@ interface SecretCall extends SecretPath {
   readonly json?: object;
 }
 
-/** Refuses a path that a server would read as another one, because permissions are checked for the path as written. */
+/**
+ * Splits off the query. A path with `.` or `..` is refused, because permissions are checked for the path as written,
+ * but a server would resolve it to another one.
+ */
 export function splitSecretPath(written: string): Result<SecretPath> {
   if (written.length > PATH_LENGTH_MAX)
     return err("invalid", `the path of a secret may have at most ${PATH_LENGTH_MAX} characters`);
@@ -39,7 +42,7 @@ export function splitSecretPath(written: string): Result<SecretPath> {
   return ok({ path: parts.join("/"), query: query.join("?") });
 }
 
-/** Returns the same text for all spellings of a path that differ only in their slashes. */
+/** Returns the same string for all spellings of a path that differ only in their slashes. */
 export function normalSecretPath(written: string): string {
   const target = splitSecretPath(written);
   if (!target.ok) return written;
@@ -47,7 +50,10 @@ export function normalSecretPath(written: string): string {
   return query === "" ? path : `${path}?${query}`;
 }
 
-/** An auth method can have any mount path, and the path of a request can begin with a namespace. */
+/**
+ * Whether a call is a login. The pattern is loose because an auth method can have any mount path, and the path of a
+ * request can begin with a namespace.
+ */
 export function isLogin({ method, path }: SecretCall): boolean {
   return method === "POST" && /(?:^|\/)auth\/.+\/login$/is.test(path);
 }
@@ -56,7 +62,10 @@ export function mayLease({ kind }: SecretRequest, mount: EngineMount | undefined
   return kind !== "list" && mount !== undefined && !mount.path.startsWith("auth/") && !UNLEASED_ENGINE.test(mount.type);
 }
 
-/** Jobs may leave out the `data/` or `metadata/` that version 2 of the KV engine needs after its mount path. */
+/**
+ * Returns the HTTP call for a request. If the job has left out the `data/` or `metadata/` that version 2 of the KV
+ * engine needs after its mount path, it is inserted.
+ */
 export function vaultCallFor(request: SecretRequest, target: SecretPath, mount: EngineMount | undefined): SecretCall {
   const { kind, parameters = {} } = request;
   const isVersioned = mount?.type === "kv" && mount.options?.version === "2";

@@ -1,6 +1,9 @@
 import type { Failure } from "#core/base";
 
-/** A replacement may restart the task, so a secret that cannot be renewed is used for most of its life. */
+/**
+ * The fraction of its lifetime that an unrenewable secret has left when it is replaced. It is small, because a
+ * replacement may restart the task.
+ */
 const UNRENEWABLE_RESERVE = 0.15;
 const LIFETIME_MS_MIN = 1_000;
 
@@ -23,7 +26,10 @@ export function newTerm(nowMs: number, seconds: number, isRenewable: boolean): L
   return { endMs: nowMs + fullMs, fullMs, renewal: isRenewable ? "possible" : "never" };
 }
 
-/** Vault shortens renewals near the maximum lifetime. A slightly shorter one may only be the result of rounding. */
+/**
+ * Returns the term after a renewal. Vault shortens renewals near the maximum lifetime, but a slightly shorter one may
+ * be due to rounding. The lease therefore counts as exhausted only if it got half of its full term or less.
+ */
 export function renewedTerm({ fullMs }: LeaseTerm, nowMs: number, seconds: number): LeaseTerm {
   const grantedMs = seconds * 1000;
   return { endMs: nowMs + grantedMs, fullMs, renewal: grantedMs > fullMs / 2 ? "possible" : "exhausted" };
@@ -35,7 +41,7 @@ export function nextLeaseStep({ endMs, fullMs, renewal }: LeaseTerm): LeaseStep 
   return { event: renewal === "possible" ? "renew" : "replace", atMs: Math.round(endMs - reserveMs) };
 }
 
-/** Vault answers with status 400 both for a lease that is gone and for a database that is briefly down, so the text decides. */
+/** Vault returns status 400 both when a lease is gone and when a database is briefly down, so the message decides. */
 export function isLeaseGone({ code, message }: Failure): boolean {
   const texts = /(?:lease|token) (?:not found|expired)|invalid lease|not renewable|past the max TTL/;
   return code === "denied" || texts.test(message);

@@ -7,9 +7,12 @@ import type { ServerReport } from "./report.ts";
  * and the failed one could no longer help by coming back.
  */
 const VOTERS_KEPT = 3;
-/** A server is never removed against its will if it has answered the leader within this time. */
+/** A server that has answered the leader within this time is removed only if it asks to leave. */
 const SILENCE_MS = 2000;
-/** After a restart, gossip needs time to find the other servers. */
+/**
+ * A server that gossip does not know counts as dead after this much silence. The time is long because gossip needs a
+ * while to find the other servers after a restart.
+ */
 const UNKNOWN_SILENCE_MS = 60_000;
 const NS_PER_MS = 1_000_000;
 

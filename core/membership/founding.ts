@@ -34,8 +34,8 @@ export function chooseFounders(own: ServerReport, others: readonly ServerReport[
 }
 
 /**
- * Says what has become of a promise. Silence never releases it, because the coordinator may have founded the cluster.
- * The reports must have been requested after the promise was made.
+ * Says what has become of a promise. A coordinator that does not answer leaves the promise open, because it may have
+ * founded the cluster. The reports must have been requested after the promise was made.
  */
 export function judgePledge(pledge: Pledge, reports: readonly ServerReport[]): "founded" | "abandoned" | "open" {
   if (reports.some(({ clusterId }) => clusterId === pledge.clusterId)) return "founded";

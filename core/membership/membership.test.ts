@@ -42,7 +42,7 @@ function seen(id: string, changes: Partial<Observation> = {}): Observation {
   return { id, address: id, isVoter: true, isLeader: id === "a", isReplaced: false, ...contact, ...changes };
 }
 
-test("only the first of enough new servers that agree founds a cluster", () => {
+test("the server with the lowest id founds a cluster, and only if enough new servers agree", () => {
   const [a, b, c] = [report("a"), report("b"), report("c")];
   expect(orThrow(chooseFounders(a, [b, c])).members).toHaveLength(3);
   expect(chooseFounders(b, [a, c]).ok).toBe(false);
@@ -73,7 +73,7 @@ test("a server without access control neither joins nor founds a cluster that ha
   expect(() => orThrow(chooseFounders(guarded, [open, report("c")]))).toThrow("server b checks no tokens");
 });
 
-test("servers from an image that contains an id found no cluster", () => {
+test("cloned servers with the same id do not found a cluster", () => {
   const clones = ["b", "c"].map((address) => report("a", { address }));
   expect(() => orThrow(chooseFounders(report("a"), clones))).toThrow("have the same id");
 });

@@ -47,8 +47,9 @@ export function recoveryEntry({ entries, snapshot }: RecoveredState, configurati
 }
 
 /**
- * The new id keeps out lost servers that come back with a different history. Several survivors must all compute the same
- * one. A single survivor takes a random one, because it may be recovered with the same file more than once.
+ * Returns the cluster id after a recovery. A new id keeps out lost servers that come back with a different history.
+ * Several survivors must all compute the same id. A single survivor takes a random one, because it may be recovered
+ * with the same file more than once.
  */
 export function recoveredClusterId(clusterId: string, configuration: Configuration, random: Random): string {
   if (configuration.members.length === 1) return uuidFrom(random);

@@ -6,7 +6,7 @@ export interface ServerReport {
   readonly address: string;
   /** The id is empty until the server belongs to a cluster. */
   readonly clusterId: string;
-  /** The id of the cluster that the server is trying to found right now, or an empty text. */
+  /** The id of the cluster that the server is trying to found right now, or an empty string. */
   readonly attempt: string;
   readonly bootstrapExpect: number;
   readonly isNonVoter: boolean;
@@ -16,11 +16,11 @@ export interface ServerReport {
   readonly isDiskFull: boolean;
   readonly lastIndex: number;
   readonly lastTerm: number;
-  /** If this is above 0, the log is damaged, and the server does not vote until it has received this entry. */
+  /** If this is above 0, the log is damaged, and the server does not vote until its log reaches this index. */
   readonly mustReach: number;
   /** The numbers of the types of log entries that the server can apply. */
   readonly entryTypes: readonly number[];
-  /** The types that the members of its cluster knew when they last answered, by their ids. */
+  /** The entry types that each member of the server's cluster knew when it last answered, by member id. */
   readonly entryTypesOfMembers: Readonly<Record<string, readonly number[]>>;
 }
 

@@ -10,7 +10,7 @@ const PARTS = { resources: false, taskStates: true };
 /** The types of the events that say why a task cannot start. Vault and Consul report with hook messages. */
 const OBSTACLE_TYPES = new Set(["Template", "Setup Failure", "Task hook message", "Task hook failed"]);
 
-/** Quotes the newest reason that a waiting task of an allocation has given. Returns an empty text if there is none. */
+/** Quotes the newest reason why a pending task of an allocation cannot start, or returns an empty string. */
 export function startObstacleAt(store: Store, slot: number): string {
   let newest: { readonly task: string; readonly event: TaskEvent } | undefined;
   for (const [task, state] of Object.entries(readAllocationStub(store, slot, PARTS).taskStates ?? {})) {

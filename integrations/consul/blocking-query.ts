@@ -9,8 +9,8 @@ export interface BlockingQuery {
   readonly path: string;
   readonly query?: Readonly<Record<string, string | undefined>>;
   /**
-   * The value that tells whether the result has changed: an index at most endpoints, a hash at those that return the
-   * agent's own state.
+   * The value that tells whether the result has changed. Most endpoints use an index. Endpoints that return the agent's
+   * own state use a hash.
    */
   readonly by: "index" | "hash";
   /** Replaces the token of the transport. Only queries with the same token are shared. */

@@ -66,7 +66,7 @@ export function refusalOf({ status, text }: ConsulAnswer, { method, path, needs 
   if (status === 404) return failure("not_found", said === "" ? message : said);
   if (status === 429) return failure("too_many", message);
   if (status === 409) return failure("conflict", message);
-  // The answer to an invalid request quotes texts that a job has chosen.
+  // Check this before the patterns below, because the answer to an invalid request quotes strings from a job.
   if (status === 400) return failure("bad_request", message);
   if (/No cluster leader|rpc error|No path to datacenter|connection refused|Not ready to serve consistent/i.test(said))
     return failure("unavailable", message, { hint: "Consul's servers do not answer at the moment" });

@@ -3,7 +3,7 @@ import { Agent as HttpsAgent, request as requestHttps } from "node:https";
 import type { ConsulAddress } from "./address.ts";
 import { BODY_BYTES_MAX, tlsOptions } from "./transport.ts";
 
-/** The number of idle connections to keep. It is small, because each one counts towards the agent's limit. */
+/** The maximum number of idle connections. It is small, because each one counts towards the agent's limit. */
 const IDLE_MAX = 2;
 
 /** The longest time without an answer. No blocking query waits that long. */

@@ -1,6 +1,6 @@
 /**
- * The abilities of a version of Consul. Older agents refuse fields and endpoints that they do not know, so these are left
- * out for them.
+ * The features of a version of Consul. Older agents refuse fields and endpoints that they do not know, so Drover does
+ * not use them there.
  */
 export interface Features {
   readonly version: string;

@@ -12,7 +12,7 @@ import { type ConsulRequest, NpmTransport, type Transport } from "./transport.ts
 import type { WatchesOptions, WatchObserver } from "./shared-watch.ts";
 import { Watches } from "./watches.ts";
 
-/** The number of Consul datacenters in which an agent looks for servers. */
+/** The maximum number of Consul datacenters in which an agent looks for servers. */
 const DATACENTERS_MAX = 8;
 
 interface LocalAgentOptions extends Omit<WatchesOptions, "transport"> {
@@ -162,6 +162,7 @@ export class LocalAgent {
     return this.#features.isEnterprise ? namespace || this.#options.namespace : undefined;
   }
 
+  /** Returns a transport that adds the token, the namespace and the timeout to each request. */
   #with(access: Access): Transport {
     const send = (request: ConsulRequest) =>
       this.#transport.send({

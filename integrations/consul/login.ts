@@ -62,7 +62,7 @@ export async function isValidToken(transport: Transport, token: Secret, mode: Re
   return read.ok || read.failure.code === "denied" ? ok(read.ok) : read;
 }
 
-/** It is not an error if the token no longer exists. */
+/** Logs a token out. It is not an error if the token no longer exists. */
 export async function logOut(transport: Transport, token: Secret): Promise<Result<unknown>> {
   const done = await callVoid(transport, { method: "POST", path: "/acl/logout", token });
   if (done.ok) return done;

@@ -4,9 +4,9 @@ import type { ConsulAddress } from "./address.ts";
 import { bodyOf, ConnectionPool, type RelayedAnswer, type RelayedRequest } from "./connection-pool.ts";
 
 /**
- * The number of blocking queries that may wait at the agent at the same time. An agent accepts 200 connections from one
- * client address. The connections of a relay that was killed count until their queries end, so there must be room for
- * the next relay and for other programs.
+ * The maximum number of blocking queries that wait at the agent. An agent accepts 200 connections from one client
+ * address. The connections of a relay that was killed count until their queries end, so there must be room for the next
+ * relay and for other programs.
  */
 const BLOCKING_MAX = 80;
 const READS_AT_ONCE = 6;
@@ -23,7 +23,7 @@ const SPARE = 8;
 /** After a refusal, the limit rises again by one connection each time this period passes. */
 const REGROW_MS = 60_000;
 /** Refusals within this time count as one. */
-const TOGETHER_MS = 1_000;
+const REFUSAL_WINDOW_MS = 1_000;
 const RETRY_MS = 50;
 const TRIES_MAX = 40;
 
@@ -63,8 +63,8 @@ export class Relay {
     this.#reads = new ConnectionPool(address, READS_AT_ONCE);
     this.#writes = new ConnectionPool(address, WRITES_AT_ONCE);
     this.#server = createServer((request, answer) => void this.#serve(request, answer));
-    // Keep idle connections open. If the relay closed one just as a client uses it again, the client would take that
-    // for the end of the relay.
+    // Keep idle connections open. If the relay closed one just as a client reuses it, the client would conclude that
+    // the relay has exited.
     this.#server.keepAliveTimeout = 0;
   }
 
@@ -89,7 +89,7 @@ export class Relay {
   #reserve(): void {
     const harmless = { method: "GET", url: "/v1/status/leader", headers: {}, body: Buffer.alloc(0) };
     // If Consul is unreachable, the first real request opens these connections.
-    for (const pool of [this.#writes, this.#reads]) void this.#insist(pool, harmless).catch(() => undefined);
+    for (const pool of [this.#writes, this.#reads]) void this.#sendWithRetries(pool, harmless).catch(() => undefined);
   }
 
   async #serve(incoming: IncomingMessage, outgoing: ServerResponse): Promise<void> {
@@ -104,8 +104,8 @@ export class Relay {
   }
 
   #pass(request: RelayedRequest): Promise<RelayedAnswer> {
-    if (request.method !== "GET") return this.#insist(this.#writes, request);
-    if (!isBlocking(request)) return this.#insist(this.#reads, request);
+    if (request.method !== "GET") return this.#sendWithRetries(this.#writes, request);
+    if (!isBlocking(request)) return this.#sendWithRetries(this.#reads, request);
     const key = `${String(request.headers["x-consul-token"])} ${request.url}`;
     const known = this.#asked.get(key);
     if (known) return known;
@@ -124,14 +124,14 @@ export class Relay {
       const answer = await attempt(this.#blocking, request).finally(() => this.#blockingCount--);
       if (answer !== "refused") return answer;
     }
-    return this.#insist(this.#reads, withoutWait(request));
+    return this.#sendWithRetries(this.#reads, withoutWait(request));
   }
 
   /**
-   * Repeats a request until the agent accepts it. The first failure may also mean that Consul has just ended; only a
+   * Repeats a request until the agent accepts it. The first failure may also mean that Consul has just exited; only a
    * second one counts as a refusal.
    */
-  async #insist(pool: ConnectionPool, request: RelayedRequest): Promise<RelayedAnswer> {
+  async #sendWithRetries(pool: ConnectionPool, request: RelayedRequest): Promise<RelayedAnswer> {
     if (this.#clock.monotonicMs() - this.#refusedMs >= REGROW_MS) pool.isCrowded = false;
     for (let tries = 1; tries <= TRIES_MAX; tries++) {
       const answer = await attempt(pool, request);
@@ -150,7 +150,7 @@ export class Relay {
 
   #refused(): void {
     const nowMs = this.#clock.monotonicMs();
-    if (nowMs - this.#refusedMs < TOGETHER_MS) return;
+    if (nowMs - this.#refusedMs < REFUSAL_WINDOW_MS) return;
     this.#refusedMs = nowMs;
     this.#limit = Math.max(0, Math.min(this.#limit, this.#blockingCount) - SPARE);
   }

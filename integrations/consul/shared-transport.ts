@@ -9,9 +9,9 @@ import { type ConsulAnswer, type ConsulRequest, NpmTransport, type Transport, un
 
 /** A relay that does not answer for this long is considered hung, even on a busy machine. */
 const ALIVE_MS = 5_000;
-const LOOK_MS = 1_000;
+const CHECK_MS = 1_000;
 /**
- * When a relay ends, many processes notice it at the same time. Random delays up to this value let one of them replace
+ * When a relay exits, many processes notice it at the same time. Random delays up to this value let one of them replace
  * the relay before the others try.
  */
 const JITTER_MS = 300;
@@ -25,6 +25,7 @@ export interface SharedOptions extends RelayOptions {
   readonly random: Random;
 }
 
+/** The current route to Consul: through the relay, or direct. */
 interface Way {
   readonly transport: NpmTransport;
   readonly isRelayed: boolean;
@@ -32,7 +33,7 @@ interface Way {
 
 /**
  * Sends requests to Consul through one process of this machine, the relay, so that all processes share its connections.
- * If that process ends or hangs, another one takes its place.
+ * If that process exits or hangs, another one takes its place.
  */
 export class SharedTransport implements Transport {
   readonly #address: ConsulAddress;
@@ -41,7 +42,7 @@ export class SharedTransport implements Transport {
   readonly #link: string;
   #own: { readonly relay: Relay; readonly socket: string } | undefined;
   #way: Promise<Result<Way>> | undefined;
-  #look: TimerHandle | undefined;
+  #checkTimer: TimerHandle | undefined;
   /** The socket of a relay that was found to hang, so that nobody waits for it a second time. */
   #stuck: string | undefined;
   #isClosed = false;
@@ -66,7 +67,7 @@ export class SharedTransport implements Transport {
       const { transport, isRelayed } = found.value;
       const answer = await transport.send(asked);
       if (answer.ok) return this.#unpacked(answer.value, asked);
-      // A time-out or a cancelled request does not mean that the relay has ended.
+      // A time-out or a cancelled request does not mean that the relay has exited.
       if (!isRelayed || this.#isClosed || codeOf(answer.failure) === undefined) return answer;
       this.#leave(way, found.value);
       if (tries >= TRIES_MAX || !mayRepeat(answer.failure, asked)) return this.#interrupted(asked);
@@ -75,7 +76,7 @@ export class SharedTransport implements Transport {
 
   close(): void {
     this.#isClosed = true;
-    this.#look?.cancel();
+    this.#checkTimer?.cancel();
     void this.#way?.then((way) => {
       if (way.ok) way.value.transport.close();
       // A relay that was about to start has started by now.
@@ -98,7 +99,7 @@ export class SharedTransport implements Transport {
     for (let tries = 1; !(await this.#isRelayed()); tries++) {
       if (!this.#options.mayRelay && (targetOf(this.#link) === undefined || tries >= TRIES_MAX))
         return ok({ transport: new NpmTransport(this.#address), isRelayed: false });
-      // A command that may not become the relay waits until a proxy has replaced the one that ended.
+      // A command that may not become the relay waits until a proxy has replaced the one that exited.
       const begun = this.#options.mayRelay ? await this.#beginRelay() : ok(await this.#pause(JITTER_MS));
       if (!begun.ok) return begun;
       if (tries >= TRIES_MAX) return err("unavailable", `${this.#link}: no process of this machine relays to Consul`);
@@ -106,7 +107,7 @@ export class SharedTransport implements Transport {
     const relay = { ...this.#address, url: "http://localhost", socketPath: this.#link, tls: undefined };
     const transport = new NpmTransport(relay, this.#address);
     this.#stuck = undefined;
-    this.#lookSoon();
+    this.#checkSoon();
     return ok({ transport, isRelayed: true });
   }
 
@@ -117,7 +118,7 @@ export class SharedTransport implements Transport {
 
   /**
    * Tries to become the relay. The process that creates the symbolic link is the relay. A link to a process that has
-   * ended is removed first.
+   * exited is removed first.
    */
   async #beginRelay(): Promise<Result<void>> {
     const left = targetOf(this.#link);
@@ -156,16 +157,16 @@ export class SharedTransport implements Transport {
     return this.#own !== undefined && targetOf(this.#link) === basename(this.#own.socket);
   }
 
-  #lookSoon(): void {
-    this.#look?.cancel();
-    if (!this.#isClosed) this.#look = this.#options.timers.after(LOOK_MS, () => void this.#lookAfterRelay());
+  #checkSoon(): void {
+    this.#checkTimer?.cancel();
+    if (!this.#isClosed) this.#checkTimer = this.#options.timers.after(CHECK_MS, () => void this.#checkRelay());
   }
 
   /**
    * Checks the relay regularly, because a process that hangs keeps its connections open. If this process is the relay
    * and was replaced while it hung, it stops relaying.
    */
-  async #lookAfterRelay(): Promise<void> {
+  async #checkRelay(): Promise<void> {
     if (this.#own && !this.#isLinked) this.#endRelay();
     const way = this.#way;
     const found = await way;
@@ -174,7 +175,7 @@ export class SharedTransport implements Transport {
       this.#stuck = target;
       this.#leave(way, found.value);
     }
-    this.#lookSoon();
+    this.#checkSoon();
   }
 
   /**
@@ -195,7 +196,7 @@ export class SharedTransport implements Transport {
 /**
  * Whether a request may be repeated after the relay was lost. A write may have been carried out although its answer was
  * lost. A blocking query must report the interruption to its caller, because Consul may have been unreachable as well,
- * and the caller then treats the next answers with care.
+ * and the caller then asks for a consistent answer next.
  */
 function mayRepeat(lost: Failure, { method, query }: ConsulRequest): boolean {
   const code = codeOf(lost);

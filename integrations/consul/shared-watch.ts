@@ -45,7 +45,7 @@ const RETRY_MAX_MS = 8_000;
  */
 const IDLE_BURST = 2;
 const IDLE_INTERVAL_MS = 1_000;
-/** A poll does not block, and others wait for its turn, so its timeout is short. */
+/** The timeout of a poll is short, because a poll does not block and other polls wait for it to finish. */
 const POLL_TIMEOUT_MS = 10_000;
 const POLL_PAUSE_MS = 500;
 
@@ -75,6 +75,7 @@ export class SharedWatch {
   #creditAtMs = 0;
   #timer: TimerHandle | undefined;
 
+  /** `handOver` is called after each blocking request. If it returns true, another query has taken the connection. */
   constructor(blockingQuery: BlockingQuery, options: WatchesOptions, handOver: () => boolean) {
     this.#handOver = handOver;
     this.#blockingQuery = blockingQuery;
@@ -113,7 +114,10 @@ export class SharedWatch {
     return this.#options.clock.monotonicMs() >= this.#pollAtMs;
   }
 
-  /** Asks once, without blocking. A short pause follows, so that a query with many owners is not asked for each of them. */
+  /**
+   * Sends the query once, without blocking. A short pause follows, so that a query with several owners is not sent once
+   * per owner.
+   */
   async poll(): Promise<void> {
     this.#pollAtMs = Infinity;
     this.#position = "";
@@ -219,7 +223,10 @@ export class SharedWatch {
     this.#tell((observer) => observer.recovered());
   }
 
-  /** Iterates over a copy: `add` already sends the latest answer to an observer that joins in the meantime. */
+  /**
+   * Calls all observers. It iterates over a copy, because `add` already sends the latest answer to an observer that
+   * joins in the meantime.
+   */
   #tell(say: (observer: WatchObserver) => void): void {
     const all = Array.from(this.#observers.keys());
     for (const observer of all) say(observer);

@@ -8,7 +8,7 @@ import { err, type Failure, failure, ok, type Result, type Secret } from "#core/
 import type { ConsulAddress } from "./address.ts";
 
 /**
- * The number of connections to the agent. A Consul agent closes connections beyond 200 from one client address, and
+ * The maximum number of connections to the agent. Consul closes connections beyond 200 from one client address, and
  * other programs on this machine need some too.
  */
 const CONNECTIONS_MAX = 128;
@@ -61,7 +61,7 @@ interface AnyEndpoint {
 }
 type Next = (error: unknown, value: unknown, answer?: unknown) => void;
 
-/** Collects the body of an answer up to a limit, which the package does not have. */
+/** Collects the body of an answer up to a size limit. The npm package has no such limit. */
 class LimitedBody extends Writable {
   readonly #chunks: Buffer[] = [];
   #length = 0;
@@ -185,12 +185,12 @@ export function tlsOptions({ tls }: ConsulAddress): object {
   };
 }
 
-/** Without a context, Node.js parses the certificates and the key again for each attempt to connect. */
+/** Creates one TLS context, because Node.js would otherwise parse the certificates and the key for each connection. */
 function sharedContext(options: SecureContextOptions): object {
   try {
     return { secureContext: createSecureContext(options) };
   } catch {
-    // Each request then fails with the reason.
+    // Pass the invalid options on, so that each request fails with the reason.
     return options;
   }
 }

@@ -4,15 +4,18 @@ import { SharedWatch, WAIT_MS, type WatchesOptions, type WatchObserver } from ".
 import { Turns } from "./turns.ts";
 
 /**
- * The number of queries that block at the same time. Each one holds a connection, and an agent closes connections
- * beyond 200.
+ * The maximum number of queries that block at the same time. Each one holds a connection, and an agent closes
+ * connections beyond 200.
  */
 const BLOCKING_MAX = 100;
-/** Consul counts a cancelled query until its wait is over, so this limit applies to running and cancelled ones together. */
+/**
+ * The maximum number of running and cancelled queries together. Consul counts the connection of a cancelled query until
+ * its wait is over.
+ */
 const HELD_CONNECTIONS_MAX = 150;
-/** The queries beyond these limits are polled. A round through those of one owner begins at most this often. */
+/** Queries beyond the limits above are polled. This is the minimum interval between the polling rounds of an owner. */
 const ROUND_MS = 1_000;
-/** The number of polls that run at the same time, in total and for one owner. */
+/** The maximum number of polls that run at the same time, in total and for one owner. */
 const POLLS_MAX = 8;
 const OWNER_POLLS_MAX = 2;
 
@@ -95,7 +98,7 @@ export class Watches {
       this.#cancelledUntilMs.push(this.#options.clock.monotonicMs() + WAIT_MS + WAIT_MS / 16);
   }
 
-  /** Puts a query into the part of an owner's share that matches its present mode. */
+  /** Files a query in an owner's share as blocking or polled, according to its current mode. */
   #join(watch: SharedWatch, owner: string): void {
     const share = this.#shares.get(owner) ?? newShare();
     this.#shares.set(owner, share);
@@ -127,7 +130,7 @@ export class Watches {
     watch.start();
   }
 
-  /** Returns a polled query of the owner with the fewest blocking ones, and their number. */
+  /** Finds the owner with the fewest blocking queries, and returns that count and one of the owner's polled queries. */
   #nextInLine(): { readonly watch: SharedWatch; readonly count: number } | undefined {
     let next: { readonly watch: SharedWatch; readonly count: number } | undefined;
     for (const { blocking, polled } of this.#shares.values()) {
@@ -192,7 +195,10 @@ export class Watches {
   }
 }
 
-/** A query cannot begin to block during its poll, because the two answers could overtake each other. */
+/**
+ * Returns a query that is not being polled right now. A query must not start blocking during its poll, because the two
+ * answers could arrive out of order.
+ */
 function firstAtRest(watches: ReadonlySet<SharedWatch>): SharedWatch | undefined {
   for (const watch of watches) if (!watch.isPolling) return watch;
   return undefined;

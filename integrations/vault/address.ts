@@ -26,7 +26,7 @@ interface VaultSettings {
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Takes the settings that are missing from the environment variables that all Vault tools read. */
+/** Determines the address of Vault. Missing settings come from the environment variables that all Vault tools read. */
 export function vaultAddressFrom(settings: VaultSettings, env: Environment): Result<VaultAddress> {
   const url = settings.address || env["VAULT_ADDR"] || "https://127.0.0.1:8200";
   if (!URL.canParse(url) || !/^https?:\/\/[^@?#]+$/.test(url))

@@ -27,7 +27,7 @@ test("a request carries nothing from the environment of the agent, and its path 
   expect(JSON.stringify(seen)).not.toContain("operator");
 });
 
-test("the redirection of a standby is followed, and large numbers keep their digits", async () => {
+test("a redirect from a standby is followed, and large numbers keep their digits", async () => {
   const client = await clientOf(({ url }, response) =>
     url === "/active"
       ? response.end('{"id":9007199254740993}')

@@ -5,7 +5,7 @@ import { type Exchange, Transport } from "./transport.ts";
 
 const CALL_TIMEOUT_MS = 5000;
 const REASON_LENGTH_MAX = 500;
-/** A replica is behind, a rate limit is reached, or the server is a standby. */
+/** These statuses mean that a replica is behind, a rate limit is reached, or the server is a standby. */
 const TEMPORARY_STATUSES = new Set([412, 429, 472, 473]);
 
 interface Call {
@@ -68,7 +68,9 @@ export class VaultClient {
     return Object.assign(connect(options), { token: "", namespace: "", pathPrefix: "" });
   }
 
-  /** The error does not become the cause of the failure, because it contains the request with its token. */
+  /**
+   * Converts an error to a failure. The error is not attached as the cause, because it contains the request's token.
+   */
   #explain({ response, message = "" }: Partial<NodeVault.ApiResponseError>, request: string): Result<never> {
     const [vault, reason] = [`Vault at ${this.#address.url}`, plainReason(message)];
     const status = response?.statusCode;

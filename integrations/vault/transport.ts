@@ -4,7 +4,7 @@ import { parseJson } from "#core/wire";
 
 const CONNECTIONS_MAX = 16;
 const ANSWER_BYTES_MAX = 4 * 1024 * 1024;
-/** Load balancers drop idle connections silently, so this side closes them first. */
+/** Idle connections are closed after this time, before a load balancer drops them silently. */
 const IDLE_MS = 4_000;
 
 export interface Exchange {
@@ -35,7 +35,7 @@ export class Transport {
     this.#https = new HttpsAgent({ ...pool, ...tls });
   }
 
-  /** A standby server may redirect to the active one. The token never follows a redirection from HTTPS to HTTP. */
+  /** A standby server may redirect to the active one. The token never follows a redirect from HTTPS to HTTP. */
   async exchange(exchange: Exchange): Promise<Answer> {
     const url = new URL(exchange.uri);
     const response = await this.#send(url, exchange);

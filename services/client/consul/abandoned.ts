@@ -3,7 +3,7 @@ import { join } from "node:path";
 import type { Logger, Timers } from "#core/base";
 import { ClusterFiles } from "./files.ts";
 
-/** Says what remains in a cluster that the agent has used, but has no `consul` block for and cannot reach. */
+/** Warns that services and tokens may remain in a cluster that the agent cannot reach and has no `consul` block for. */
 export function warnAbandoned(logger: Logger, cluster: string, tokenCount: number): void {
   const tokens = tokenCount === 0 ? "" : `, and cannot log out ${tokenCount} token${tokenCount === 1 ? "" : "s"}`;
   const problem = `this agent cannot remove the services that it may have left in the Consul cluster ${JSON.stringify(cluster)}${tokens}`;

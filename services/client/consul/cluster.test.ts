@@ -37,7 +37,7 @@ function start(answers: Partial<ConsulApi>, hasAcls = () => true, isConfigured =
   return { cluster, time, logger, stateDirectory };
 }
 
-test("services that Consul keeps refusing do not keep a later one out", async () => {
+test("services that Consul keeps refusing do not starve a later one", async () => {
   const sent = new Set<string>();
   const { cluster, time } = start({
     async register({ ID }) {
@@ -138,7 +138,7 @@ function asListed(registration: Registration): ListedService {
   return { ...registration, Checks };
 }
 
-test("a small job is registered, reported and removed promptly beside the largest one, which is served too", async () => {
+test("a job of the maximum size and a small job do not starve each other of requests to Consul", async () => {
   const [listed, reported] = [new Map<string, ListedService>(), new Set<string>()];
   const slowly = (change: () => unknown) => sleep(time, 50).then(() => ok(change()));
   const { cluster, time } = start({
@@ -164,7 +164,7 @@ test("a small job is registered, reported and removed promptly beside the larges
   expect(reported.size).toBe(202);
 });
 
-test("a refused result of a script stays the problem of its service until Consul accepts one", async () => {
+test("a service reports a refused script result as its problem until Consul accepts a result", async () => {
   const listed: ListedService[] = [];
   let isRefused = true;
   const { cluster, time } = start({
@@ -221,7 +221,7 @@ test("a token is checked at once if Consul denies a watch or a registration", as
   expect(checked.filter((token) => token === own)).toHaveLength(2);
 });
 
-test("an agent without a consul block says once what it abandons, and not that Consul is back", async () => {
+test("an agent without a consul block warns once about leftover services, and does not report a recovery", async () => {
   const { cluster, time, logger } = start({ describe: async () => err("unavailable", "away") }, () => true, false);
   cluster.registry.claim(small, claimOf(small, 1));
   await time.pass(2_000);

@@ -16,7 +16,7 @@ const QUICK_INTERVAL_MS = 1_000;
 const AUDIT_INTERVAL_MS = 8_000;
 /** The longest time until an agent without a `consul` block notices a local Consul. */
 const SEARCH_INTERVAL_MS = 15_000;
-/** The time that an agent spends on removing services when it stops. */
+/** The maximum time that an agent spends on removing services when it stops. */
 const CLOSE_MS = 1_500;
 /** Changes that arrive within this time share a round. */
 const GATHER_MS = 20;

@@ -15,14 +15,14 @@ export interface ConsulQuery {
 export interface ConsulObserver {
   /** The text is undefined for status 404. */
   changed(answer: { readonly text: string | undefined }): void;
-  /** Called once when the query begins to fail. The last answer remains valid. */
+  /** Called when the query begins to fail, and possibly again if the reason changes. The last answer remains valid. */
   degraded(reason: Failure): void;
   recovered(): void;
   /** Says whether the query is sent without a token although Consul has ACLs. */
   anonymous?(isAnonymous: boolean): void;
 }
 
-/** Missing members stand for the settings of the agent. An empty token makes a request anonymous. */
+/** The token and namespace of a request. Both default to the agent's. An empty token makes the request anonymous. */
 export interface Access {
   readonly token?: Secret | undefined;
   readonly namespace?: string | undefined;
@@ -31,7 +31,7 @@ export interface Access {
 export interface IssuedToken {
   readonly secret: Secret;
   readonly accessorId: string;
-  /** Tokens with the same text here have the same permissions. */
+  /** A description of the token's permissions. Tokens with equal strings have the same permissions. */
   readonly rights: string;
   readonly ttlMs: number | undefined;
 }
@@ -83,7 +83,7 @@ export interface ConsulPorts {
 export interface ConsulNode {
   readonly id: string;
   readonly stateDirectory: string;
-  /** Returns an empty text if the workload has no identity. */
+  /** Returns the signed identity of a workload, or an empty string if it has none. */
   sign(name: WorkloadName, signal: AbortSignal): Promise<Result<string>>;
   isLive(allocId: string): boolean;
 }

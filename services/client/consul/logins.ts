@@ -4,9 +4,9 @@ import { sleep } from "#client/waiting";
 import type { ClusterSettings, ConsulApi, ConsulNode, ConsulPorts, IssuedToken } from "./contract.ts";
 import type { ClusterFiles, Login, Workload } from "./files.ts";
 
-/** The number of logins, checks of tokens and logouts that run at the same time in one cluster. */
+/** The maximum number of concurrent logins, token checks and logouts in one cluster. */
 const LOGINS_AT_ONCE_MAX = 8;
-/** The number of tokens that one audit checks without a reason to doubt them. Each check is a request to Consul's servers. */
+/** The maximum number of tokens that one audit checks routinely. Each check is a request to Consul's servers. */
 const TOKENS_PER_AUDIT_MAX = 8;
 const RETRY_FIRST_MS = 500;
 const RETRY_MS_MAX = 8_000;
@@ -20,6 +20,7 @@ interface Session {
   failure?: Failure | undefined;
   failures: number;
   retryAtMs: number;
+  /** Whether the token may have been revoked, and must be checked. */
   isDoubted: boolean;
   /** The number of the last audit that chose this token. */
   audit?: number;
@@ -101,8 +102,8 @@ export class Logins {
   }
 
   /**
-   * Lets the tokens be checked in rotation, because Consul reports no error for a service whose token was revoked. It only
-   * stops updating the catalogue.
+   * Marks the next few tokens for a check, in rotation. Checks are needed because Consul reports no error for a service
+   * whose token was revoked. It only stops updating the catalogue.
    */
   doubtSome(): void {
     const sessions = [...this.#sessions.values()].filter(({ login }) => login?.secret);
@@ -118,13 +119,16 @@ export class Logins {
     for (const session of this.#sessions.values()) session.isDoubted = true;
   }
 
-  /** Lets the next call of `tend` check the token of a workload. */
+  /** Marks the token of a workload, so that the next call of `tend` checks it. */
   doubt(workload: Workload | undefined): void {
     const session = workload && this.#sessions.get(keyOf(workload));
     if (session) session.isDoubted = true;
   }
 
-  /** Checks a token at once after Consul has denied a watch. The token may belong to another workload than the watch. */
+  /**
+   * Checks a token at once after Consul has denied a watch. The token is shared, so it may belong to a different
+   * workload than the watch does.
+   */
   doubtShared(token: Secret | undefined): void {
     const session = token && [...this.#sessions.values()].find(({ login }) => login?.secret === token);
     if (!session) return;

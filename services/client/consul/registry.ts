@@ -41,10 +41,11 @@ interface Progress {
   access?: Access;
   refusal?: string | undefined;
   retryAtMs?: number;
-  /** Removals have a time of their own, so that a refused registration does not delay them. */
+  /** Removals have their own retry time, so that a refused registration does not delay them. */
   retryRemovalAtMs?: number;
-  /** Whether the refusal concerns the result of a script, so that a correct registration does not end it. */
+  /** Whether Consul refused the result of a script. A correct registration does not clear such a refusal. */
   isResultRefused?: boolean;
+  /** Whether the service must be registered again although it is unchanged, because the catalogue lacks it. */
   isForced?: boolean;
   /** The results of script checks that Consul has received, by the ids of the checks. */
   readonly sent: Map<string, { readonly result: ListedCheck; readonly atMs: number }>;
@@ -94,7 +95,10 @@ export class Registry {
     this.#scriptResults.set(checkId, { ...result, CheckID: checkId });
   }
 
-  /** Returns a service as Consul has it, unless Consul is unavailable, and the reason why it cannot be registered. */
+  /**
+   * Returns a service as Consul last listed it, and the reason why it cannot be updated, if there is one. During an
+   * outage, only the reason is returned.
+   */
   stateOf(id: string): { readonly listed: ListedService | undefined; readonly problem: string | undefined } {
     if (this.#trouble) return { listed: undefined, problem: `Consul is unavailable: ${this.#trouble.message}` };
     return { listed: this.#listed.get(id), problem: this.#progress.get(id)?.refusal };
@@ -123,8 +127,8 @@ export class Registry {
   }
 
   /**
-   * Sends removals, registrations and the results of scripts, in this order. Each kind has a time budget of its own, so that
-   * none can keep another out. If Consul refuses to list its services, the round goes on with the last list.
+   * Sends removals, registrations and the results of scripts, in this order. Each kind has its own time budget, so that
+   * none can starve another. If Consul refuses to list its services, the round continues with the last list.
    */
   async sync(api: ConsulApi): Promise<Result<unknown>> {
     const [before, all] = [this.#listed, await api.services()];

@@ -1,6 +1,6 @@
 import { type Clock, ok, type Result } from "#core/base";
 
-/** The time after which a round begins no further request of one kind, so that it soon notices new work. */
+/** The time budget of a round for one kind of request. It is short, so that new work is noticed soon. */
 const BUDGET_MS = 200;
 
 /** A request to Consul that may be due. */
@@ -13,13 +13,13 @@ export interface Errand {
 }
 
 /**
- * Shares the time for one kind of request among allocations, one request at a time. The allocation that has waited longest
- * goes first, and so does its errand that has waited longest.
+ * Shares the time for one kind of request among allocations, one request at a time. The allocation that has waited
+ * longest goes first. Within an allocation, the errand that has waited longest goes first.
  */
 export class Turns {
   readonly #clock: Clock;
   readonly #wake: () => void;
-  /** The number of the last request of each errand and of each allocation. */
+  /** The sequence number of the last request of each errand and of each allocation. */
   #turns = new Map<string | undefined, number>();
   #lastTurn = 0;
 

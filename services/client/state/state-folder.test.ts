@@ -31,7 +31,7 @@ test.each(["after a while", "at the close"])("the newest content of a failed wri
   expect(orThrow(readChecked(folder.pathOf("kept"), { current: 1, oldest: 1 }))?.body).toEqual({ count: 2 });
 });
 
-test("the unfinished copy of a killed agent is removed", () => {
+test("a temporary file that a killed agent left behind is removed", () => {
   const { path, folder } = newFolder();
   folder.write("token.json", {});
   writeFileSync(join(path, "other.json.new"), "secret");

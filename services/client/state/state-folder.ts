@@ -11,8 +11,8 @@ interface FolderPorts {
 }
 
 /**
- * A private folder of state files whose owner must go on when the disk is full. A change that fails is logged once, and is
- * repeated until it succeeds or a newer one replaces it.
+ * A private folder of state files, for callers that must keep working when the disk is full. A change that fails is
+ * logged once, and is retried until it succeeds or a newer one replaces it.
  */
 export class StateFolder {
   readonly #path: string;
@@ -29,7 +29,7 @@ export class StateFolder {
     this.#ports = ports;
   }
 
-  /** Lists the files, and removes the unfinished copies of a killed agent, because they may contain secrets. */
+  /** Lists the files. Temporary files that a killed agent left behind are removed, because they may contain secrets. */
   open(): string[] {
     const names = existsSync(this.#path) ? readdirSync(this.#path) : [];
     for (const name of names) if (name.endsWith(".new")) this.remove(name);

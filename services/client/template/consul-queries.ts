@@ -21,7 +21,7 @@ export function consulQueryOf(dependency: Dependency): ConsulQuery {
   return { path: encodedPath(path), query, by: "index", needs };
 }
 
-/** The conversion to bytes replaces halves of surrogate pairs, for which `encodeURIComponent` throws. */
+/** URL-encodes a path. The conversion to bytes replaces lone surrogates, for which `encodeURIComponent` throws. */
 export function encodedPath(path: string): string {
   return encodeURIComponent(Buffer.from(path).toString()).replaceAll("%2F", "/");
 }

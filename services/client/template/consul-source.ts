@@ -24,7 +24,7 @@ export function watchConsul(consul: WatchConsul, dependency: Dependency, onAnswe
   });
 }
 
-/** While Consul is away or refuses the query, the templates keep the last value. */
+/** While Consul is unavailable or refuses the query, the templates keep the last value. */
 function watchBody(consul: WatchConsul, query: ConsulQuery, use: (body: unknown, text: string) => void): SourceWatch {
   let problem: Failure | undefined;
   let isAnonymous = false;
@@ -76,7 +76,7 @@ function watchReachable(consul: WatchConsul, dependency: Dependency, onAnswer: O
     const note = (name: string, answers: boolean) => (): void => {
       reached.set(name, answers);
       const reachable = names.filter((each) => reached.get(each));
-      // If none answers, the local agent is away, and the last list remains valid.
+      // If none answers, the local agent is down, and the last list remains valid.
       if (reached.size === names.length && reachable.length > 0) onAnswer(consulAnswer(dependency, reachable));
     };
     stopProbes();

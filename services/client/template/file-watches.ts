@@ -8,7 +8,7 @@ import { absolutePath } from "./sandbox.ts";
 
 const FILE_INTERVAL_MS = 2000;
 
-/** Watches the files that the templates of one task read. Together, they may be as large as one file may be. */
+/** Watches the files that the templates of one task read. Their total size is limited to `FILE_BYTES_MAX`. */
 export class FileWatches {
   readonly #sandbox: Sandbox;
   readonly #timers: Timers;

@@ -14,7 +14,7 @@ export function readInside(sandbox: Sandbox, path: string, bytesMax = FILE_BYTES
   });
 }
 
-/** Returns a text that changes when the file does, without reading the file. */
+/** Returns a string that changes when the file does, without reading the file. */
 export function versionOf(sandbox: Sandbox, path: string): string {
   const version = withFile(sandbox, path, ({ stats }) => ok(`${stats.ino} ${stats.size} ${stats.ctimeMs}`));
   return version.ok ? version.value : version.failure.message;

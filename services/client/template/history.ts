@@ -6,14 +6,15 @@ interface LastChange {
   readonly reason: string;
 }
 
-/** For each template, the hashes of the values that it was last rendered from and of the result, and its last change. */
+/** For each template, a hash of the inputs of its last rendering, a hash of the output, and its last change. */
 export type TemplateMarks = Readonly<
   Record<string, { readonly inputs: string; readonly output: string; readonly change?: LastChange | undefined }>
 >;
 
 /**
- * Compares renderings with those of the last agent. A template that contains the time or a random password has a different
- * result whenever it is rendered. Its file is kept as long as its inputs are the same, so that the task is not restarted.
+ * Compares renderings with those of the previous agent. A template that contains the time or a random password has a
+ * different result whenever it is rendered. Its file is kept as long as its inputs are the same, so that the task is
+ * not restarted.
  */
 export class TemplateHistory {
   readonly #earlier: TemplateMarks;

@@ -9,7 +9,7 @@ import { liveSources, type TaskAccess } from "./sources.ts";
 import { TaskTemplates, type TemplatesOfTask } from "./task-templates.ts";
 import { type ReadingTask, watchVariable } from "./variables.ts";
 
-/** A template that takes too long fails its task, so the limit allows for a node whose tasks use all processors. */
+/** The time limit of one rendering. Exceeding it fails the task, so it is generous enough for a fully loaded node. */
 const RENDER_LIMIT_MS = 5_000;
 
 export interface NodeTemplatesOptions extends Omit<QueryOptions, "waitMs"> {

@@ -5,7 +5,7 @@ import type { Item } from "./items.ts";
 import type { Sandbox } from "./protocol.ts";
 import { absolutePath } from "./sandbox.ts";
 
-/** Excludes setuid and setgid, with which a job could create a program that runs as the file's owner. */
+/** The mode bits that a job may set. With setuid or setgid, it could create a program that runs as the file's owner. */
 const PERMISSIONS = 0o777;
 const TEMPORARY_CODES = new Set(["ENOSPC", "EDQUOT", "EIO"]);
 
@@ -16,7 +16,10 @@ export interface OutputOptions {
   readonly writeFile?: typeof writeInside;
 }
 
-/** Writes the files of a rendering. The destination comes last, because a current destination counts as a finished rendering. */
+/**
+ * Writes the files of a rendering. The template's destination is written last, because an up-to-date destination is
+ * taken as proof that all other files were written too.
+ */
 export function writeOutput(item: Item, pass: Pass, sandbox: Sandbox, options: OutputOptions): Result<unknown> {
   const { block, destination } = item;
   const { owner, writeFile = writeInside } = options;

@@ -41,12 +41,12 @@ export type DenialListener = (reason: string) => void;
 
 const ANSWER_BYTES_MAX = 16 * 1024 * 1024;
 const DEFAULT_WAIT_MS = 300_000;
-/** The time by which an answer may be late. Servers add up to a sixteenth to the time that they wait. */
+/** The extra time before a request is aborted. Servers add up to a sixteenth to the requested wait as jitter. */
 const LATE_MS = 45_000;
 /** The pause between two requests, which doubles with each failure. */
 const PAUSE_MS = 250;
 const PAUSE_MS_MAX = 15_000;
-/** Each blocking query occupies a connection of a server. Further queries are repeated at intervals instead. */
+/** The maximum number of blocking queries, each of which occupies a server connection. Further queries poll instead. */
 const BLOCKING_MAX = 8;
 const POLL_MS = 5_000;
 
@@ -111,7 +111,7 @@ class Query {
   async #ask(): Promise<void> {
     const { timers, random, logger } = this.#options;
     if (this.#blocking.size < BLOCKING_MAX) this.#blocking.add(this);
-    // A server with too many connections refuses queries that wait, and then this pause makes the node poll.
+    // A server with too many connections refuses blocking queries, so the node falls back to polling after a failure.
     const usualMs = this.#blocking.has(this) && this.#failures === 0 ? PAUSE_MS : POLL_MS;
     const read = await this.#read().catch((thrown: unknown) => err("unavailable", failureOf(thrown).message));
     this.#timer.cancel();
@@ -135,7 +135,7 @@ class Query {
 
   #deny(reason: string): void {
     this.#known = undefined;
-    // The first denial may concern only an earlier allocation that shared this query.
+    // Report only a repeated denial: the first may apply to an earlier allocation that shared this query.
     if (this.#failures > 1) for (const listener of this.listeners) this.#unanswered.get(listener)?.(reason);
   }
 

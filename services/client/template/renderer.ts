@@ -13,9 +13,7 @@ export interface RendererLimits {
   readonly memoryMib: number;
 }
 
-/**
- * The time is below one second because stopping the worker takes time too, and the error should arrive within a second.
- */
+/** The default limits. An error should arrive within a second, which includes the time to stop the worker. */
 export const rendererLimits: RendererLimits = { timeMs: 900, memoryMib: 256 };
 /** Time is counted in ticks of this length, so that a pause of the whole process costs a rendering only one tick. */
 const TICK_MS = 100;
@@ -37,7 +35,7 @@ interface Waiting {
 /** Renders templates one after the other in a worker thread. The thread is started when it is first needed. */
 export class TemplateRenderer {
   readonly #limits: RendererLimits;
-  /** The number of tasks limits the queue, because each task waits for one rendering at a time. */
+  /** The queue needs no limit of its own, because each task waits for only one rendering at a time. */
   readonly #queue: Waiting[] = [];
   #worker: Worker | undefined;
   #current: Waiting | undefined;

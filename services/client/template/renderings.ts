@@ -55,7 +55,10 @@ export class Renderings {
     return this.#last.get(id);
   }
 
-  /** With `keepsFile`, a template that lacks a value has its existing file as output, if that file is intact. */
+  /**
+   * Renders a template. If a value is missing and `keepsFile` is set, the existing file serves as the output, provided
+   * that it still matches the last rendering.
+   */
   async render(item: Item, answers: Answers, keepsFile: boolean): Promise<Result<Pass>> {
     const output = item.block.once && this.history.wasRendered(item.id) ? this.#readFile(item) : undefined;
     // An empty file may be the result of a power failure, so it is rendered again.
@@ -68,7 +71,10 @@ export class Renderings {
     return this.history.isLastOutput(item.id, existing) ? ok({ ...pass.value, output: existing, writes: [] }) : pass;
   }
 
-  /** Answers are copied to the thread, so a template gets those of the other templates only if it asks for one. */
+  /**
+   * Renders with only the answers that this template used last time, because copying answers to the worker thread is
+   * expensive. If those turn out to be insufficient, it renders again with all answers of the task.
+   */
   async #renderWithOwnAnswers(item: Item, all: Answers): Promise<Result<Pass>> {
     const own = answersTo(this.#used.get(item.id) ?? [], all);
     const pass = await this.#renderOnce(item, own);

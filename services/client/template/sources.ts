@@ -73,7 +73,7 @@ function refusalOf(dependency: Dependency, namespace: string, region: string): s
   if ("region" in dependency && !["", region].includes(dependency.region))
     return `${product.displayName} ${product.version} cannot read from other regions in templates yet`;
   if (!("namespace" in dependency) || dependency.namespace === namespace) return undefined;
-  // A list of all namespaces contains what the task may read.
+  // Listing all namespaces is allowed, because the result contains only what the task may read.
   if (dependency.kind === "variableList" && dependency.namespace === "*") return undefined;
   return `a task can read only the variables of its own namespace; copy the variable to ${JSON.stringify(namespace)}`;
 }

@@ -7,7 +7,10 @@ import type { Item } from "./items.ts";
 import type { Renderings } from "./renderings.ts";
 import type { TaskWatches } from "./task-watches.ts";
 
-/** The templates of a task share this number of listed sources, because removing secrets from their names takes time. */
+/**
+ * The maximum number of sources in the status of a task, divided evenly among its templates. The limit exists because
+ * redacting secrets from their names is slow.
+ */
 const LISTED_SOURCES_MAX = 200;
 
 export const ANONYMOUS_TEXT =
@@ -21,7 +24,7 @@ interface Parts {
   readonly unwritten: ReadonlyMap<string, string>;
 }
 
-/** Describes the templates of a task. A template can build a path from a secret, so secrets are removed from all texts. */
+/** Describes the templates of a task. All strings are redacted, because a template can build a path from a secret. */
 export function statusOf(
   task: string,
   items: readonly Item[],
@@ -50,7 +53,7 @@ export function statusOf(
   }));
 }
 
-/** Explains the first missing value that its source refuses. Outages are left out, because the node reports those itself. */
+/** Explains the first missing value whose source has refused the request. The node reports outages separately. */
 export function refusalText(set: TemplateSet, watches: TaskWatches): string[] {
   for (const dependency of set.missing) {
     const { problem } = watches.describe(dependency);
@@ -70,7 +73,7 @@ function withoutSecretsOf({ secrets = [] }: Dependency, text: string): string {
   return withoutSecrets(text, [...secrets, ...secrets.map(encodedPath)]);
 }
 
-/** Errors quote the paths of requests, in which a secret is URL-encoded. */
+/** Returns the secrets that occur in `text`, including URL-encoded ones, since errors quote request paths. */
 function secretsIn(text: string, { answers }: TemplateSet, others: readonly string[]): string[] {
   const read = [...answers.values()].flatMap((answer) => (answer.kind === "value" ? (answer.secrets ?? []) : []));
   const secrets = secretForms([...read, ...others]);
@@ -101,7 +104,7 @@ function describe({ id, block, text, destination }: Item, parts: Parts, listedMa
   });
 }
 
-/** A shortened list must still show the sources that have a problem or a lease. */
+/** Ranks sources with a problem first and those with a lease next, so that a truncated list still shows them. */
 function rankOf({ state, leaseEndTimeMs }: TemplateSource): number {
   if (state !== "current") return 0;
   return leaseEndTimeMs ? 1 : 2;

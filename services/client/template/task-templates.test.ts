@@ -31,7 +31,7 @@ class Play {
   readonly templates: TaskTemplates;
   /** These members are added to each new watch. */
   extras: Pick<SourceWatch, "condition" | "refresh"> = {};
-  /** The disk refuses the files whose path ends with this text. */
+  /** The disk refuses the files whose path ends with this string. */
   fullFor: string | undefined;
   refusals = 0;
 
@@ -204,7 +204,7 @@ test("a source is stale if a request to render has stopped waiting for it", asyn
   expect(play.templates.status("t")).toMatchObject([{ sources: [{ state: "current" }] }]);
 });
 
-test("a request to render does not rely on a read that began before it", async () => {
+test("a request to render does not reuse a read that began before it", async () => {
   const { play, reads } = await playWithSlowSource();
   const first = play.templates.renderNow("t");
   await eventually("the first read", () => reads.length === 1);
@@ -230,7 +230,7 @@ test("a task that starts during the splay is not restarted for the same change",
   expect([play.lines, written("local/out")]).toEqual([[], "2"]);
 });
 
-test("a task fails if its templates ask Consul too many questions", async () => {
+test("a task fails if its templates make too many queries to Consul", async () => {
   const play = new Play({ embeddedTmpl: "{{ range loop 1025 }}{{ key (print .) }}{{ end }}", destPath: "local/out" });
   expect((await play.next(1)).at(-1)).toContain("at most 1024 queries to Consul");
 });

@@ -27,9 +27,9 @@ import { type DependencySources, TaskWatches } from "./task-watches.ts";
 export interface TemplateObserver {
   /** All templates have been written, so the task can start. These variables must be added to its environment. */
   ready(environment: ReadonlyMap<string, string>): void;
-  /** The task waits for values, as in `Missing: kv.block(a)`, or they have come back. */
+  /** Reports that the task waits for values, as in `Missing: kv.block(a)`, or that they are available again. */
   missing(message: string): void;
-  /** The owner of the task should know this, for example that a secret is going to stop working. */
+  /** Warns the owner of the task, for example that a secret is about to stop working. */
   warn(message: string): void;
   restart(environment: ReadonlyMap<string, string>): void | Promise<void>;
   signal(signal: string): void | Promise<void>;
@@ -66,7 +66,7 @@ export interface TaskTemplatesOptions extends TemplatesOfTask, RenderingOptions 
 }
 
 const MISSING_INTERVAL_MS = 3000;
-/** While more first answers than this are on their way, the templates are rendered at most once in each pause. */
+/** While more than this many dependencies await their first answer, rendering happens only after a pause. */
 const BURST_ANSWERS = 32;
 const BURST_PAUSE_MS = 2000;
 /** A request to render waits this long for fresh secrets, and as long again for the files. */
@@ -74,10 +74,13 @@ const REQUEST_WAIT_MS = 4000;
 /** The pause before a file is written again after the disk has refused it. It doubles with each attempt. */
 const RETRY_FIRST_MS = 1000;
 const RETRY_MAX_MS = 30_000;
-/** The agent keeps the sources and the results of all templates in memory. The limit applies to each of the two. */
+/** The maximum total size of a task's template sources, and also of their results. Both are kept in memory. */
 const TASK_BYTES_MAX = 32 * 1024 * 1024;
 const TOO_LARGE = `the templates of the task are together longer than ${TASK_BYTES_MAX} bytes`;
-/** These files are parsed on the agent's main thread. Linux usually allows 2 MiB for variables and arguments together. */
+/**
+ * The maximum total size of a task's environment files. The agent parses them on its main thread, and Linux usually
+ * allows only 2 MiB for variables and arguments together.
+ */
 const ENV_BYTES_MAX = 1024 * 1024;
 const ENV_TOO_LARGE = `the environment files of the task are together longer than ${ENV_BYTES_MAX} bytes; pass long values in files`;
 
@@ -173,8 +176,8 @@ export class TaskTemplates {
   }
 
   /**
-   * Rereads files and any secrets that have no lease, renders without a quiet period, and returns the status. Requests share
-   * only work that has not begun, because an earlier read may have missed what the caller has just written.
+   * Rereads files and secrets that have no lease, renders without a quiet period, and returns the status. Concurrent
+   * calls share a rendering only if it has not begun, because an earlier read may have missed the caller's last write.
    */
   renderNow(task: string): Promise<TemplateStatus[]> {
     if (this.#waitingRequest) return this.#waitingRequest;
@@ -189,16 +192,16 @@ export class TaskTemplates {
   }
 
   async #renderOnRequest(): Promise<void> {
-    await this.#briefly(this.#watches.refresh());
+    await this.#waitBriefly(this.#watches.refresh());
     this.#watches.markOverdue();
     if (this.#hasEnded) return;
     const idle = new Promise<void>((resolve) => (this.#onIdle = resolve));
     this.#set.invalidate();
     this.#step();
-    await this.#briefly(idle);
+    await this.#waitBriefly(idle);
   }
 
-  #briefly(work: Promise<unknown>): Promise<void> {
+  #waitBriefly(work: Promise<unknown>): Promise<void> {
     return new Promise((resolve) => {
       const timer = this.#options.timers.after(REQUEST_WAIT_MS, resolve);
       void work.finally(() => {
@@ -234,7 +237,7 @@ export class TaskTemplates {
     return timer;
   }
 
-  /** Without this event, the newest event of a running task would still say that a value is missing. */
+  /** Reports that nothing is missing any more. Otherwise the task's newest event would still say "Missing". */
   #tellAvailable(): void {
     if (this.#hasEnded || this.#lastMissing.length === 0 || this.#set.missing.length > 0) return;
     this.#options.observer.missing("The missing values are available again");
@@ -256,7 +259,7 @@ export class TaskTemplates {
     this.#warnOfToken(missing);
     this.#noteMissing();
     if (isReady || !this.#options.isRunning || this.#keepsFiles) return;
-    // A source that is away must not keep a running task from learning of the changes in its other templates.
+    // An unavailable source must not keep a running task from learning of changes in its other templates.
     this.#keepsFiles = true;
     this.#set.invalidate();
     this.#step();
@@ -274,7 +277,7 @@ export class TaskTemplates {
     this.#stepSoon();
   }
 
-  /** Rendering after each of thousands of first answers would take quadratic time. */
+  /** Calls `#step`, but delays it during a burst of first answers. Rendering after each would take quadratic time. */
   #stepSoon(): void {
     const { unanswered } = this.#watches;
     if (unanswered <= BURST_ANSWERS) return this.#step();
@@ -355,7 +358,10 @@ export class TaskTemplates {
     if (!this.#hasEnded && !startsAnew) this.#warnOfOldVariables(environments);
   }
 
-  /** The job has chosen not to restart, but its author may not know that only a restart changes the variables of a process. */
+  /**
+   * Warns once per start if an environment file with a leased secret has changed and the task is not restarted. The
+   * job's author may not know that only a restart changes the variables of a process.
+   */
   #warnOfOldVariables(before: ReadonlyMap<string, ReadonlyMap<string, string>>): void {
     if (this.#warnedStart === this.#starts) return;
     const hasLease = (dependency: Dependency): boolean => Boolean(this.#watches.describe(dependency).leaseEndTimeMs);
@@ -393,7 +399,7 @@ export class TaskTemplates {
     }
   }
 
-  /** The error calls every inline template `(dynamic)`, as Nomad does, so a task with several needs to hear which one it is. */
+  /** Says which of several templates has failed. The error itself calls all inline ones `(dynamic)`, as Nomad does. */
   #nameFailed({ block, destination }: Item): void {
     if (this.#items.size === 1 || block.sourcePath !== "") return;
     const file = relative(this.#options.taskDirectory, destination);
@@ -416,7 +422,10 @@ export class TaskTemplates {
     else this.#after(Math.floor(this.#options.random.fraction() * splayMs), () => void deliver());
   }
 
-  /** If the agent dies before the task was told of a change, the next agent finds the older marks and tells the task. */
+  /**
+   * Reports the marks once the task has been told of every change. If the agent dies before that, the next agent finds
+   * the older marks and tells the task.
+   */
   #tellDelivered(): void {
     if (this.#unwritten.size > 0) return;
     if (this.#set.isReady && this.#undelivered === 0 && !this.#isRendering && !this.#hasEnded)

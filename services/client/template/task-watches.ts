@@ -40,7 +40,7 @@ export interface DependencySources {
   watch(dependency: Dependency, onAnswer: OnAnswer, onExpiry: OnExpiry): SourceWatch;
 }
 
-/** A task would wait forever for a value that cannot arrive, so it fails with the reason instead. */
+/** Returns a watch that only answers with an error, so that the task fails instead of waiting forever. */
 export function refusedWatch(message: string, onAnswer: OnAnswer): SourceWatch {
   queueMicrotask(() => onAnswer({ kind: "error", message }));
   return { stop: () => undefined };
@@ -58,20 +58,20 @@ interface Entry {
   version?: string;
   /** The length that counts towards the limit of the task. */
   length: number;
-  /** The number of requests to read the value again that are not answered yet. */
+  /** The number of unanswered `refresh` calls. */
   refreshes: number;
-  /** Whether a request to render has stopped waiting for such an answer. */
+  /** Whether a request to render has given up waiting for a refresh. */
   isOverdue: boolean;
 }
 
 const OVERDUE = failure("unavailable", "the request to read the value again has not been answered yet");
 
-/** The number of services, variables and files that the templates of one task may use. */
+/** The maximum number of services, variables and files that the templates of one task may use. */
 const WATCHES_MAX = 256;
 const CONSUL_WATCHES_MAX = 1024;
 const VAULT_WATCHES_MAX = 10_000;
 const NAME_LENGTH_MAX = 2048;
-/** The agent keeps all values that the templates of a task have read in memory. */
+/** The maximum total size of the values that the templates of a task read. The agent keeps all of them in memory. */
 const VALUES_BYTES_MAX = 64 * 1024 * 1024;
 
 const limits = {
@@ -163,7 +163,7 @@ export class TaskWatches {
     await Promise.allSettled(Array.from(this.#entries.values(), refreshEntry));
   }
 
-  /** Describes the values that `refresh` is still waiting for as stale, until they arrive. */
+  /** Marks the values that `refresh` is still waiting for as stale, until they arrive. */
   markOverdue(): void {
     for (const entry of this.#entries.values()) entry.isOverdue = entry.refreshes > 0;
   }

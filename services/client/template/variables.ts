@@ -59,7 +59,7 @@ export function watchVariables(
   );
 }
 
-/** No variable can ever have an invalid path, so the servers need not be asked. */
+/** Answers without asking the servers. This is used for invalid paths, at which no variable can ever exist. */
 function answerOnce(answer: () => void): Watch {
   queueMicrotask(answer);
   return { stop: () => undefined };

@@ -5,7 +5,7 @@ import type { OnAnswer, OnExpiry, SourceCondition, SourceWatch } from "./task-wa
 
 export type VaultDependency = Extract<Dependency, { readonly kind: "secret" | "secretList" | "certificate" }>;
 
-/** While Vault is away or refuses the request, the templates keep the last value. */
+/** Watches a dependency in Vault. While Vault is unavailable or refuses the request, templates keep the last value. */
 export function watchVault(
   secrets: TaskSecrets,
   dependency: VaultDependency,
@@ -16,7 +16,8 @@ export function watchVault(
   const watch = secrets.watch(requestOf(dependency), {
     changed(body) {
       refusal = undefined;
-      // All files change together when a lease is replaced, so that they never name two different users.
+      // A new lease is urgent: all files must change at once, or they could contain the credentials of different
+      // leases.
       onAnswer(vaultAnswer(dependency, body), {
         version: versionOf(body),
         isUrgent: watch.status().leaseEndMs !== undefined,
@@ -47,7 +48,7 @@ function requestOf(dependency: VaultDependency): SecretRequest {
   return { kind: parameters === undefined ? "read" : "write", path, parameters };
 }
 
-/** Vault may quote the values of a write that it refuses. */
+/** Redacts the parameters of a write from a message, because Vault may quote them when it refuses the write. */
 function withoutParameters(message: string, dependency: VaultDependency): string {
   return dependency.kind === "secret" ? withoutSecrets(message, Object.values(dependency.parameters ?? {})) : message;
 }

@@ -14,7 +14,7 @@ export class Alarm {
     return this.#isStopped;
   }
 
-  /** While it sleeps, the alarm is one of `listeners`, so that their event wakes it too. */
+  /** Sleeps until the delay has passed or the alarm rings. Meanwhile, `ring` is registered in `listeners`. */
   async sleep(delayMs: number, listeners?: Set<() => void>): Promise<void> {
     if (this.#isStopped) return;
     const timer = delayMs === Infinity ? undefined : this.#timers.after(Math.max(0, delayMs), this.ring);

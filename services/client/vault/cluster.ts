@@ -5,7 +5,10 @@ import type { VaultCall, VaultClusterConfig, VaultPorts } from "./contract.ts";
 import type { GrantRecord } from "./records.ts";
 import { Turns, TurnsByKey } from "./turns.ts";
 
-/** Together with one health check, these three limits make 16 connections. No kind of request waits behind another. */
+/**
+ * The maximum numbers of concurrent requests of each kind. The limits are separate, so that no kind waits behind
+ * another. Together with the health check, they add up to 16 connections.
+ */
 const SECRET_REQUESTS_MAX = 8;
 const TOKEN_REQUESTS_MAX = 3;
 const LEASE_REQUESTS_MAX = 4;
@@ -51,7 +54,10 @@ export class VaultCluster {
     return this.#outage;
   }
 
-  /** The attributes remain during an outage, because the scheduler would stop system jobs whose constraint no longer holds. */
+  /**
+   * The node attributes that describe this cluster. They are kept during an outage, because the scheduler would
+   * otherwise stop system jobs that have a constraint on them.
+   */
   get attributes(): Readonly<Record<string, string>> {
     return this.#attributes;
   }
@@ -86,7 +92,7 @@ export class VaultCluster {
     call: Omit<VaultCall, "method">,
     isWanted: () => boolean,
   ): Promise<Result<VaultBody>> {
-    // A token without a lease has no source. Its revocation waits only for those of the same allocation.
+    // A token without a lease has no source, so its revocation queues only behind others of the same allocation.
     const { allocId, namespace, source = { mount: "", path: allocId } } = record;
     const [mount, path] = [`${namespace}/${source.mount}`, `${namespace}/${source.path}`];
     const send = async () => (isWanted() ? this.#send({ ...call, method: "POST" }, UPKEEP_TIMEOUT_MS) : ENDED);
@@ -113,7 +119,10 @@ export class VaultCluster {
     this.config.api.close();
   }
 
-  /** Only the health check declares an outage. Otherwise, a job could stop other tasks by reading a path that hangs. */
+  /**
+   * Sends a request, and runs the health check if it fails. Only that check declares an outage. Otherwise, a job could
+   * stop other tasks by reading a path that hangs.
+   */
   async #send(call: VaultCall, timeoutMs: number): Promise<Result<VaultBody>> {
     const refusal = this.#refusal();
     if (refusal) return refusal;

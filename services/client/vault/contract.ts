@@ -2,20 +2,20 @@ import type { Clock, Failure, Logger, Random, Result, Secret, Timers } from "#co
 import type { SecretRequest, VaultBody } from "#core/leases";
 import type { Vault } from "#core/model";
 
-/** The methods are never called before `watch` has returned. */
+/** Receives the updates of one secret. Its methods are never called before `watch` has returned. */
 export interface SecretObserver {
   /** Receives the first answer, and each one with other content. The body is undefined if the path has no secret. */
   changed(body: VaultBody | undefined): void;
   /** Vault has refused the request. The watch keeps trying. An outage is not reported here. */
   failed(failure: Failure): void;
   /**
-   * The lease needs a replacement that Vault does not give. This is called after the first failure, and when the lease ends.
-   * The text names the end and the reason, which may quote the request.
+   * Vault has failed to replace an expiring lease. This is called after the first failure, and again when the lease
+   * ends. The text says when it ends and why the replacement failed, and may quote the request.
    */
   notReplaced?(text: string): void;
 }
 
-/** The times are those of the wall clock. */
+/** The state of a watched secret. All times are wall-clock times. */
 export interface SecretStatus {
   readonly next: { readonly event: "renew" | "replace" | "read" | "retry"; readonly atMs: number } | undefined;
   readonly leaseEndMs: number | undefined;
@@ -79,7 +79,7 @@ export interface VaultTask {
   readonly block: Vault;
   signIdentity(signal: AbortSignal): Promise<Result<string>>;
   tell(message: string): void;
-  /** Adds an event from which `alloc status` counts down to the end of the task's first lease. */
+  /** Adds a task event with which `alloc status` shows a countdown until the first of the task's leases expires. */
   tellOfOutage(message: string, leaseEndMs: number): void;
   /** Adds the event that ends this countdown. */
   tellOfRecovery(): void;

@@ -9,7 +9,7 @@ import type { LastAnswers } from "./last-answers.ts";
 import { OverdueLease } from "./overdue-lease.ts";
 import { LOGGING_IN, type Reading, type SecretReader } from "./reader.ts";
 
-/** A replacement can hang for minutes. The task is told when it is still missing this long after the end of the lease. */
+/** The time after the end of a lease at which a replacement request that still hangs is reported as a failure. */
 const REPLACEMENT_PATIENCE_MS = 10_000;
 const NO_ANSWER = err("unavailable", "Vault has not answered yet; check the system behind this path");
 
@@ -110,7 +110,10 @@ export class SecretFollower implements SecretWatch {
     return timers.after(delayMs, () => this.#followReplacement(NO_ANSWER, leaseEndMs));
   }
 
-  /** An outage has events of its own, and a login that is under way is no failure yet. */
+  /**
+   * Tracks failed attempts to replace a lease. It ignores outages, which have their own events, and logins that are
+   * still in progress.
+   */
   #followReplacement(result: Result<Reading>, leaseEndMs: number): void {
     const { task, cluster } = this.#parts;
     if (result.ok) {

@@ -17,7 +17,7 @@ const ignore = (): void => undefined;
 class TimedVault {
   readonly time = new ManualTime();
   readonly folder = mkdtempSync(join(tmpdir(), "drover-grant-"));
-  /** Requests for secrets and leases whose path begins with this text are never answered. */
+  /** Requests for secrets and leases whose path begins with this string are never answered. */
   hanging = "nothing";
   lease = { lease_duration: 60, renewable: true };
   readonly #endsMs = new Map<string, number>();

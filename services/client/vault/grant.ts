@@ -6,9 +6,9 @@ import type { VaultCluster } from "./cluster.ts";
 import type { VaultCaller } from "./contract.ts";
 import type { GrantRecord, VaultRecords } from "./records.ts";
 
-/** Attempts during an outage do not count. */
+/** The maximum number of attempts to revoke a token. Attempts during an outage do not count. */
 const REVOCATION_ATTEMPTS_MAX = 100;
-/** Timers do not count the time for which a machine was suspended. */
+/** The longest sleep before the clock is checked again, because timers stand still while a machine is suspended. */
 const CLOCK_CHECK_MS = 30_000;
 /** A grant that seems to have ended waits this long for a last renewal. */
 const LAST_RENEWAL_MS = 5_000;
@@ -16,7 +16,10 @@ const LAST_RENEWAL_MS = 5_000;
 const PARTS = ["tokenTerm", "secretTerm"] as const;
 type Part = (typeof PARTS)[number];
 
-/** The token and the secret are renewed independently, so that a renewal which hangs or fails does not hold up the other. */
+/**
+ * The renewal state of the token or of the secret. Each has its own, so that a renewal that hangs or fails does not
+ * delay the other.
+ */
 interface Upkeep {
   readonly alarm: Alarm;
   /** The end of the term by the monotonic clock, which stays right if somebody sets the wall clock back. */
@@ -42,7 +45,8 @@ export class Grant {
     this.#cluster = cluster;
     this.#records = records;
     this.#alarm = new Alarm(timers);
-    // The clock may have been set back since the record was stored, but no term has more than its full time left.
+    // The remaining time is capped at the full term, because the clock may have been set back since the record was
+    // stored.
     const upkeepOf = (term: LeaseTerm | undefined): Upkeep => ({
       alarm: new Alarm(timers),
       deadlineMs: clock.monotonicMs() + (term ? Math.min(term.endMs - clock.nowMs(), term.fullMs) : Infinity),
@@ -58,7 +62,9 @@ export class Grant {
     return { token: new Secret(this.#record.token), namespace: this.#record.namespace };
   }
 
-  /** Vault revokes a lease together with its token, so the earlier end counts. */
+  /**
+   * The end of the token or of the secret, whichever is earlier, because Vault revokes a lease along with its token.
+   */
   get endMs(): number {
     return Math.min(...this.#terms.map(({ term }) => term.endMs));
   }
@@ -136,7 +142,7 @@ export class Grant {
     });
   }
 
-  /** Returns a term with the earlier of the ends that the two clocks give. */
+  /** Returns a term whose end is that of the wall clock or that of the monotonic clock, whichever comes first. */
   #termOf(part: Part): LeaseTerm | undefined {
     const term = this.#record[part];
     const remainingMs = this.#upkeep[part].deadlineMs - this.#cluster.ports.clock.monotonicMs();
@@ -188,7 +194,10 @@ export class Grant {
     }
   }
 
-  /** An expired grant remains during an outage, because `on_outage` depends on its end. */
+  /**
+   * Takes one step towards the end of the grant: waits for its expiry, retires it, or drops its holders. An expired
+   * grant is kept during an outage, because `on_outage` needs to know when it ended.
+   */
   async #awaitEnd(): Promise<void> {
     const remainingMs = this.endMs - this.#nowMs;
     if (remainingMs === Infinity && !this.#record.isRetired) return this.#alarm.sleep(Infinity);

@@ -2,7 +2,7 @@ import { err, ok, type Result } from "#core/base";
 import type { VaultBody } from "#core/leases";
 
 const SECRET_BYTES_PER_TASK_MAX = 64 * 1024 * 1024;
-/** This estimate of the memory around each answer also limits the number of small answers. */
+/** The estimated memory overhead of each answer. Counting it also limits the number of small answers. */
 const OVERHEAD_BYTES = 1_024;
 
 /** Remembers the last answer to each request of a task in memory, so that the task can restart during an outage. */

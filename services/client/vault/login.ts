@@ -20,7 +20,7 @@ export interface SessionScope {
   readonly signal: AbortSignal;
 }
 
-/** Exchanges the identity of a task for a new token. Fails with `no_leader` if the servers of the region are away. */
+/** Exchanges the identity of a task for a new token. Fails with `no_leader` if the region's servers are unreachable. */
 export async function logIn(scope: SessionScope, key: string, source?: LeaseSource): Promise<Result<Grant>> {
   const { task, cluster, manager, namespace } = scope;
   if (cluster.outage !== undefined) return err("unavailable", cluster.outage);

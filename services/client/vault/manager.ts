@@ -43,7 +43,10 @@ export class SecretManager {
     }
   }
 
-  /** Makes room by forgetting the results of writes that no template follows any more, or else refuses another grant. */
+  /**
+   * Makes room for another grant by dropping the results of writes that no template watches any more. Returns a failure
+   * if the allocation is at its limit and nothing can be dropped.
+   */
   makeRoom(): Result<never> | undefined {
     const bytes = this.#grants.reduce((sum, { record }) => sum + (record.body?.length ?? 0), 0);
     if (this.#grants.length < GRANTS_PER_ALLOCATION_MAX && bytes < GRANT_BYTES_PER_ALLOCATION_MAX) return undefined;

@@ -21,13 +21,16 @@ import type { LeaseSource } from "./records.ts";
 import type { TaskToken } from "./token.ts";
 
 export const LOGGING_IN: Result<never> = err("unavailable", "the task is logging in to Vault again");
-/** Vault's `cert` auth method ignores the token of a request, and would give the job a token of the machine. */
+/**
+ * Templates must not log in when the node has a client certificate. Vault's `cert` auth method ignores the token of a
+ * request, and would give the job a token with the node's permissions.
+ */
 const NO_LOGIN = err(
   "invalid",
   "a template cannot log in, because it would use the client certificate of the node; use vault.role instead",
 );
 
-/** An answer has a grant if asking again would give another secret. */
+/** An answer from Vault. It has a grant if repeating the request would return a different secret. */
 export interface Reading {
   readonly body: VaultBody;
   readonly grant?: Grant;
@@ -45,7 +48,7 @@ export class SecretReader {
     this.#token = token;
   }
 
-  /** The key is a hash, because parameters may be large. */
+  /** Returns the key that identifies a request. It is a hash, because parameters may be large. */
   keyOf({ kind, path, parameters = {} }: SecretRequest): string {
     const sorted = Object.entries(parameters).sort(([left], [right]) => (left < right ? -1 : 1));
     const parts = [this.#scope.cluster.config.name, this.#scope.namespace, kind, normalSecretPath(path), sorted];
@@ -58,7 +61,7 @@ export class SecretReader {
     return grant && readingOf(grant);
   }
 
-  /** `isUnleased` says that an earlier answer had no lease, which saves a login. */
+  /** Reads a secret. `isUnleased` means that an earlier answer had no lease, so the extra login for one is skipped. */
   async read(request: SecretRequest, key: string, isUnleased: boolean): Promise<Result<Reading>> {
     const held = this.held(key);
     if (held?.grant.isUsable === false) await held.grant.tryLastRenewal();
@@ -101,7 +104,7 @@ export class SecretReader {
     const known = this.#mounts.find(contains);
     if (known) return ok(known);
     const found = await this.#send({ ...caller, method: "GET", path: `sys/internal/ui/mounts/${path}` });
-    // The request for the secret itself gives the clearer error.
+    // Ignore a refused lookup, because the request for the secret itself will fail with a clearer error.
     if (!found.ok) return ["denied", "not_found"].includes(found.failure.code) ? ok(undefined) : found;
     const mount = found.value.data as EngineMount | null | undefined;
     if (!mount || !contains(mount)) return ok(undefined);
@@ -134,7 +137,7 @@ export class SecretReader {
    */
   async #lease(key: string, call: VaultCall, source: LeaseSource): Promise<Result<Reading>> {
     const own = await logIn(this.#scope, key, source);
-    // Secrets must rotate while the servers are away, so the token of the task steps in.
+    // Secrets must rotate even while the servers are unreachable, so fall back to the task's own token.
     if (!own.ok) return own.failure.code === "no_leader" ? this.#fetch(key, call, source) : own;
     const read = await this.#fetch(key, { ...call, ...own.value.caller }, source, own.value);
     void this.#scope.manager.maintain(own.value);

@@ -42,7 +42,10 @@ export interface GrantRecord {
 
 type AttributesByCluster = Readonly<Record<string, Readonly<Record<string, string>>>>;
 
-/** Keeps one file for each grant. The files outlast their allocation, because Vault may be away when it is removed. */
+/**
+ * Keeps one file for each grant. The files outlive their allocation, because Vault may be unavailable for the
+ * revocation when the allocation is removed.
+ */
 export class VaultRecords {
   readonly #folder: StateFolder;
   readonly #logger: Logger;

@@ -10,7 +10,7 @@ import type { SecretManager } from "./manager.ts";
 import { SecretReader } from "./reader.ts";
 import { TaskToken } from "./token.ts";
 
-/** A timer may fire a little early by the wall clock, which would repeat an event. */
+/** This is added to a delay, because a timer that fires slightly early by the wall clock would repeat an event. */
 const TIMER_MARGIN_MS = 10;
 
 /** Connects one task with Vault, from its first start until it has ended for good. */
@@ -61,7 +61,7 @@ export class TaskSession implements TaskSecrets {
     for (const follower of this.#followers) follower.stop();
   }
 
-  /** A job chooses the requests, so an error that they cause must end its task and not the agent. */
+  /** Runs background work. An exception stops the task and not the agent, because a job's requests can cause one. */
   #run(work: () => Promise<void>): Promise<void> {
     return this.#scope.manager.during(work).catch((error: unknown) => this.#scope.task.stop(failureOf(error).message));
   }

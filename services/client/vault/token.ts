@@ -103,7 +103,7 @@ export class TaskToken {
 
   #report({ code, message }: Failure): void {
     const { task, cluster, signal } = this.#scope;
-    // A refused start and an outage have events of their own.
+    // A refused first login, and an outage after the first login, are reported by other events.
     if (signal.aborted || (this.#grant ? cluster.outage !== undefined : REFUSALS.has(code))) return;
     const countdown = { leaseEndMs: this.#grant?.endMs ?? Infinity, nowMs: cluster.ports.clock.nowMs() };
     const hint = REFUSALS.has(code) ? "; check the role, and run `drover setup vault -check`" : "";

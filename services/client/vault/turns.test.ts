@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { Turns } from "./turns.ts";
 
-test("an owner with many requests neither exceeds the limit nor holds up another owner", async () => {
+test("an owner with many requests neither exceeds the limit nor delays another owner", async () => {
   const turns = new Turns(2);
   const order: string[] = [];
   let [running, most] = [0, 0];

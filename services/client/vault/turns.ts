@@ -1,4 +1,4 @@
-/** Limits the work that runs at once. The owners take turns, so that one with 10,000 requests does not delay the others. */
+/** Limits concurrent work. Owners are served round-robin, so that one with 10,000 requests cannot starve the others. */
 export class Turns {
   readonly #waiting = new Map<string, (() => void)[]>();
   #free: number;
@@ -33,7 +33,7 @@ export class Turns {
   }
 }
 
-/** Gives each key a limit of its own, so that work which hangs holds up only other work with the same key. */
+/** Gives each key a limit of its own, so that work that hangs blocks only other work with the same key. */
 export class TurnsByKey {
   readonly #limit: number;
   readonly #busy = new Map<string, { readonly turns: Turns; users: number }>();

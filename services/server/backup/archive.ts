@@ -10,9 +10,9 @@ import type { Store } from "#core/store";
 import type { Pieces, ScratchFile } from "./scratch-file.ts";
 
 export const ARCHIVE_VERSION = 1;
-/** The size of the state in a snapshot that can be restored. Each server holds it in memory during the restore. */
+/** The maximum size of the state in a snapshot. Each server holds the state in memory during a restore. */
 export const STATE_BYTES_MAX = 2 * 1024 * 1024 * 1024;
-/** The size of the description and of the checksums in a snapshot. */
+/** The maximum size of meta.json and of SHA256SUMS. */
 const TEXT_BYTES_MAX = 64 * 1024;
 const FASTEST_LEVEL = 1;
 const [META, STATE, SUMS] = ["meta.json", "state.bin", "SHA256SUMS"];

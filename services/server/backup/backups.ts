@@ -7,7 +7,7 @@ import type { Consensus, Written } from "#server/consensus";
 import { ARCHIVE_VERSION, type ArchiveMeta, inspectArchive, STATE_BYTES_MAX, writeArchive } from "./archive.ts";
 import { type Pieces, ScratchFile } from "./scratch-file.ts";
 
-/** The number of snapshots that a server prepares or sends at the same time. */
+/** The maximum number of snapshots that a server prepares or sends at the same time. */
 const SAVES_MAX = 4;
 
 export interface BackupPorts {
@@ -21,6 +21,7 @@ export interface BackupPorts {
   readonly logger: Logger;
 }
 
+/** Saves the state of the region as an archive, and restores an uploaded archive through the log. */
 export class Backups {
   readonly #ports: BackupPorts;
   #saves = 0;
@@ -29,7 +30,7 @@ export class Backups {
   constructor(ports: BackupPorts) {
     this.#ports = ports;
     const { consensus } = ports;
-    // The parts that an earlier leader has written would otherwise stay in the state.
+    // A new leader cancels an unfinished restore, whose uploaded parts would otherwise stay in the state.
     consensus.onLeadership(({ isEstablished }) => isEstablished && this.#cancel(consensus.store.restoration.uploadId));
   }
 
@@ -70,7 +71,7 @@ export class Backups {
     await writeArchive(meta, state, archive);
   }
 
-  /** The upload is stored before it is decoded, because a caller that is still sending may miss a refusal. */
+  /** Stores the whole upload and only then verifies it, because a caller that is still sending may miss a refusal. */
   async #receive(upload: Pieces, state: ScratchFile, isForced: boolean): Promise<Result<ArchiveMeta>> {
     await using archive = await ScratchFile.create(this.#ports.folder);
     for await (const piece of piecesOf(upload)) {

@@ -3,17 +3,17 @@ import { pipeline } from "node:stream/promises";
 import type { Destination } from "./schedule.ts";
 import type { ScratchFile } from "./scratch-file.ts";
 
-/** The time for which an object store may neither accept nor send data. */
+/** A request fails if the object store neither accepts nor sends data for this long. */
 const SILENCE_MAX_MS = 60_000;
-/** The length of one answer of an object store. */
+/** The maximum length of a response from an object store. */
 const ANSWER_LENGTH_MAX = 8 * 1024 * 1024;
-/** The number of pages, each with up to 1,000 names, in the list of stored snapshots. */
+/** The maximum number of pages, each with up to 1,000 names, in the list of stored snapshots. */
 const PAGES_MAX = 1000;
 
 export interface BucketOptions {
   /** The address of the bucket, which ends with a slash. */
   readonly url: string;
-  /** Is empty or ends with a slash. */
+  /** The prefix of the object keys, which is empty or ends with a slash. */
   readonly folder: string;
   readonly signing: Readonly<Record<"region" | "accessKeyId" | "secretAccessKey" | "sessionToken", string>>;
 }
@@ -88,7 +88,7 @@ async function textOf(answer: IncomingMessage): Promise<string> {
   return content;
 }
 
-/** The names of snapshots contain no characters that XML escapes. */
+/** Returns the contents of all elements with this name. Snapshot names never need XML unescaping, so none is done. */
 function elements(xml: string, name: string): string[] {
   return Array.from(xml.matchAll(new RegExp(`<${name}>([^<]+)</${name}>`, "g")), ([, content = ""]) => content);
 }

@@ -10,7 +10,7 @@ const FIRST_LOOK_MS = 1000;
 const WAIT_MAX_MS = 24 * 60 * 60_000;
 const TIME_IN_NAME = /^(\d{4}-\d\d-\d\dT\d\d)(\d\d)(\d\dZ)\.snap$/;
 
-/** The place where periodic snapshots are kept. Its methods throw what goes wrong. */
+/** The place where periodic snapshots are kept. Its methods throw on failure. */
 export interface Destination {
   readonly description: string;
   list(prefix: string, signal: AbortSignal): Promise<string[]>;
@@ -34,7 +34,10 @@ interface SchedulePorts {
   readonly logger: Logger;
 }
 
-/** Saves snapshots while this server leads. The stored names say when the next one is due, so restarts do not matter. */
+/**
+ * Saves periodic snapshots while this server leads. The time of the next one is derived from the names of the stored
+ * ones, so the schedule survives restarts.
+ */
 export class BackupSchedule {
   readonly #options: ScheduleOptions;
   readonly #ports: SchedulePorts;
@@ -75,7 +78,8 @@ export class BackupSchedule {
     const { destination, intervalMs, retain } = this.#options;
     const [clusterId, nowMs] = [this.#ports.clusterId(), this.#ports.clock.nowMs()];
     if (clusterId === "") return FIRST_LOOK_MS;
-    // The id is not part of the state, so a cluster that has restored the snapshot of another one never removes its files.
+    // The cluster id is not part of a snapshot. A cluster that was restored from another cluster's snapshot therefore
+    // has its own prefix, and never removes the other's files.
     const prefix = `drover-${clusterId.slice(0, 8)}-`;
     const ageMs = (name: string): number => nowMs - timeOf(name.slice(prefix.length));
     const names = (await destination.list(prefix, signal)).filter((name) => ageMs(name) >= 0);
@@ -103,7 +107,7 @@ export class BackupSchedule {
   }
 }
 
-/** Returns NaN for a name that the schedule has not chosen. */
+/** Parses the time in the part of a name after the prefix. Returns NaN if the schedule has not generated the name. */
 function timeOf(ending: string): number {
   return Date.parse(TIME_IN_NAME.exec(ending)?.slice(1).join(":") ?? "");
 }

@@ -95,19 +95,20 @@ export interface Leadership {
 }
 
 /**
- * The number of commands that are proposed together. If one turn of the event loop produces more, the first ones are
+ * The maximum number of commands in one proposal. If one turn of the event loop produces more, the first ones are
  * proposed at once, so that the disk is busy while the rest is encoded.
  */
 const GATHERED_MAX = 256;
 /**
- * The total size of the writes that may wait for an answer. Raft has its own limit, but it counts entries only until
- * they are committed, not until they are applied.
+ * The maximum total size of unanswered writes. Raft has its own limit, but it counts entries only until they are
+ * committed, not until they are applied.
  */
 const OPEN_BYTES_MAX = 64 * 1024 * 1024;
 
 const shuttingDown = err("unavailable", "the server is shutting down");
 const NO_LEADERSHIP: Leadership = { isLeader: false, isEstablished: false, leader: undefined };
 
+/** Runs Raft on this server: proposes writes, carries out Raft's effects, and applies committed entries. */
 export class Consensus {
   readonly #raft: Raft;
   readonly #machine: Machine;
@@ -169,7 +170,9 @@ export class Consensus {
     return this.#leadership;
   }
 
-  /** The time since this server led or heard from a leader. Unlike that in `status`, it also counts without a leader. */
+  /**
+   * The time since this server led or heard from a leader. Unlike the one in `status`, it is known without a leader.
+   */
   get lastContactMs(): number {
     return this.#leadership.isLeader ? 0 : Math.round(this.#ports.clock.monotonicMs() - this.#contactAtMs);
   }
@@ -222,7 +225,7 @@ export class Consensus {
   }
 
   receive(message: Message): void {
-    // Raft repeats messages that arrive before this server has started.
+    // Messages that arrive before `start` can be dropped, because the sender will repeat them.
     if (this.#latestRole === undefined) return;
     this.#step({ type: "message", message });
     if (this.#leadership.isLeader || message.from === this.#leadership.leader)
@@ -239,7 +242,7 @@ export class Consensus {
     this.#step({ type: "bootstrap", configuration });
   }
 
-  /** Lets a quorum confirm that this server leads. Resolves once the state contains all writes before this call. */
+  /** Asks a quorum to confirm that this server leads. Resolves once the state contains all writes before this call. */
   readIndex(): Promise<Result<number>> {
     return this.#request({ type: "read", id: this.#nextRequest++ });
   }
@@ -382,13 +385,13 @@ export class Consensus {
   }
 
   #chunkLoaded(event: RaftEvent): void {
-    // The follower would otherwise wait for a lost file until the next snapshot is due.
+    // Replace a lost snapshot file now. Otherwise, the follower would have to wait until the next snapshot is due.
     if (event.type === "chunk-loaded" && !event.data && event.snapshotId === this.#raft.snapshot?.id)
       this.#snapshots.replaceLost();
     this.#step(event);
   }
 
-  /** The snapshot contains the entries that still wait to be applied, but not the answers to their callers. */
+  /** Installs the leader's snapshot. It supersedes the queued entries, so their callers can only be given a failure. */
   #restore(snapshot: SnapshotDescription): void {
     this.#applying.clear();
     this.#proposals.abandon(uncertainWrite);
@@ -478,7 +481,7 @@ export class Consensus {
     if (this.#isCurrent) for (const resolve of this.#awaitCurrent.splice(0)) resolve();
   }
 
-  /** A leader without followers has no periodic work, so its timer rests until the membership changes. */
+  /** Passes the timer to Raft, unless this is a leader without followers, which idles until the membership changes. */
   #timerFired(): void {
     const { role, followers } = this.#raft.status();
     if (role !== "leader" || followers.length > 0) this.#step({ type: "timer" });

@@ -38,7 +38,7 @@ export class Proposals {
     this.#bytes += proposal.bytes;
   }
 
-  /** Records the result of applying the entry at `index`. After a restore, the index of the state can be higher. */
+  /** Records the result of applying the entry at `index`. After a restore, `stateIndex` can be higher than `index`. */
   applied(index: number, stateIndex: number, outcome: Result<Outcome>): void {
     if (this.#open.length === 0 || index < this.#outcomesFrom) return;
     const written = outcome.ok ? ok({ index: stateIndex, outcome: outcome.value }) : outcome;

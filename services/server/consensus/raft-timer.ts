@@ -7,7 +7,7 @@ interface TimerPorts {
   readonly afterInput: (run: () => void) => void;
 }
 
-/** The only timer of Raft. It never fires early, because Raft would ignore that and then wait for ever. */
+/** Raft's only timer. It never fires early, because Raft would ignore an early event and not set a new timer. */
 export class RaftTimer {
   readonly #ports: TimerPorts;
   readonly #fire: () => void;

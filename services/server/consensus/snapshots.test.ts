@@ -66,7 +66,7 @@ describe("a snapshot is written", () => {
     expect(saved).toEqual([{ id: "f", index: 100, term: 1, configuration, bytes: 10 * KIB, hash: "h" }]);
   });
 
-  it("after 64 MiB of log, however few entries that are", () => {
+  it("after 64 MiB of log, even if there are only a few entries", () => {
     expect(open().entriesUntilNext(MIB)).toBe(64);
   });
 
@@ -131,7 +131,7 @@ describe("a snapshot that fails", () => {
   });
 });
 
-it("a requested snapshot is taken at once, but not twice of the same state", async () => {
+it("a requested snapshot is taken at once, but not twice for the same state", async () => {
   const { disk, snapshots, state, end } = open();
   snapshots.take();
   expect(disk.writes).toHaveLength(0);

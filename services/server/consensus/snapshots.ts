@@ -6,8 +6,8 @@ import { type SnapshotHead, snapshotPieces } from "./snapshot-format.ts";
 
 const LOG_BYTES_MIN = 64 * 1024 * 1024;
 /**
- * The cost of applying an entry again, apart from its length. It is expressed as the number of bytes of a snapshot that
- * could be written in the same time.
+ * The fixed cost of replaying an entry, expressed as the number of snapshot bytes that could be written in the same
+ * time.
  */
 const ENTRY_COST_BYTES = 2 * 1024;
 const RETRY_FIRST_MS = 10_000;

@@ -41,7 +41,7 @@ test("a request that a paused leader has not accepted goes to the next leader", 
   expect([late.destroyed, relay.destroyed]).toEqual([true, false]);
 });
 
-test("a leader that no majority confirms does not answer itself", async () => {
+test("a leader that no majority confirms does not serve the request locally", async () => {
   const { rounds, elect, accept, reached } = routeTo("self");
   rounds[0]?.(err("no_leader", "No cluster leader"));
   await settled();

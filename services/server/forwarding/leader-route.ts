@@ -74,7 +74,10 @@ export class LeaderRoute {
     return read && isLeading() ? read : noLeader;
   }
 
-  /** After a failure, nothing of the caller has reached any other server. */
+  /**
+   * Waits for a leader, and returns a relay to it or "here". A failure guarantees that none of the caller's data has
+   * reached another server.
+   */
   async reach(kind: RelayKind, callerAddress: string, isWanted: () => boolean): Promise<Result<Destination>> {
     const { clock } = this.#ports;
     const endMs = clock.monotonicMs() + HOLD_MAX_MS;
@@ -98,7 +101,10 @@ export class LeaderRoute {
     });
   }
 
-  /** Resolves with undefined if the leader changes or the time ends first, because a paused leader never answers. */
+  /**
+   * Tries once to reach the leader. Gives up with undefined when the leader changes or the time is up, because a paused
+   * leader would never answer.
+   */
   #attempt(kind: RelayKind, callerAddress: string, limitMs: number): Promise<Result<Destination> | undefined> {
     return new Promise((resolve) => {
       const stopWaiting = this.#atChange(limitMs, () => resolve(undefined));
@@ -122,7 +128,10 @@ export class LeaderRoute {
     return relay;
   }
 
-  /** Calls `run` at the next change, or after `limitMs`. The returned function cancels that, or returns false if it is too late. */
+  /**
+   * Calls `run` at the next change of leadership, or after `limitMs`. The returned function cancels the call, and
+   * returns false if it has already happened.
+   */
   #atChange(limitMs: number, run: () => void): () => boolean {
     const cancel = (): boolean => {
       timer.cancel();

@@ -21,7 +21,9 @@ export class NodeGate {
     else void this.#bringToLeader(method, stream);
   }
 
-  /** Serves a stream on this server. It ends with the term, so that the node looks for the next leader. */
+  /**
+   * Serves a stream on this server. The stream is closed when the term ends, so that the node finds the next leader.
+   */
   serve(method: NodeMethod, stream: ByteStream): void {
     const forget = this.#route.atEndOfTerm(() => stream.destroy());
     stream.on("close", forget);

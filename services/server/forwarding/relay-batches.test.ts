@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { ManualTime } from "#test/clients";
 import { RelayBatches } from "./relay-batches.ts";
 
-test("relayed messages wait for each other only while there are many of them", async () => {
+test("relayed messages are batched only while there are many of them", async () => {
   const clock = new ManualTime();
   const [batches, relay] = [new RelayBatches(clock), new PassThrough()];
   const send = (count: number): number => {

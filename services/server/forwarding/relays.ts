@@ -11,8 +11,8 @@ const GREETING = "for ";
 const ACCEPTED = Buffer.from("accepted");
 
 /**
- * Opens a relay, which is a stream to the leader on behalf of a caller. The leader accepts a relay before anything of the
- * caller is sent, so a failure to open one proves that the caller's request has had no effect.
+ * Opens a relay, which is a stream to the leader on behalf of a caller. None of the caller's data is sent until the
+ * leader has accepted the relay, so a failure to open one proves that the request has had no effect.
  */
 export async function openRelay(
   peers: Peers,

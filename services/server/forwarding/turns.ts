@@ -1,8 +1,8 @@
 const CALLERS_PER_TURN = 64;
 
 /**
- * Limits the callers that are served in one turn of the event loop. Serving thousands at once would delay the messages of
- * Raft until the servers elect another leader. The limits on connections and streams also limit this queue.
+ * Limits the number of callers that are served in one turn of the event loop. Serving thousands at once would delay
+ * Raft's messages long enough to cause an election. The queue is bounded by the limits on connections and streams.
  */
 export class Turns {
   readonly #nextTurn: (run: () => void) => void;

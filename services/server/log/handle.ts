@@ -25,8 +25,8 @@ const RING_BYTES = 16 * 1024 * 1024;
 export type PersistBatch = LogBatch & { readonly index: number; readonly term: number };
 
 /**
- * The open log. Two groups of commands are in progress at most. The worker writes and syncs the first one, while new
- * commands gather in shared memory for the second. Commands that do not fit there wait in this object.
+ * The main thread's handle to the open log. At most two groups of commands are in progress: the worker writes and syncs
+ * the first, while the second gathers in shared memory. Commands that do not fit there wait in this object.
  */
 export class LogHandle {
   readonly #worker: Worker;
@@ -107,7 +107,7 @@ export class LogHandle {
     assert(!this.#isOver, "the log is open");
     this.#waiting.push(command);
     if (command.type === "close") this.#isOver = true;
-    // If the disk is idle, it begins at once. Further commands of this turn will form the next group.
+    // An idle worker gets the command at once. Further commands of this turn will form the next group.
     if (this.#given === 0) return this.#flush();
     if (this.#isFlushScheduled) return;
     this.#isFlushScheduled = true;

@@ -7,8 +7,8 @@ const CONTROL_BYTES = 64;
 const WRAP = 0xffff_ffff;
 
 /**
- * A queue of messages between two threads in shared memory. Its size is limited. A message is never divided: if it does
- * not fit before the end of the buffer, it begins at the start.
+ * A bounded queue of messages between two threads in shared memory. A message is never split: if it does not fit before
+ * the end of the buffer, it is placed at the start.
  */
 export class Ring {
   readonly shared: SharedArrayBuffer;

@@ -1,6 +1,6 @@
 import { type Disk, type LaidOutBatch, type LogWriter, spareName } from "#core/log";
 
-/** A quarter of a segment's size stays free for others: snapshots, the client's state and the next start. */
+/** A quarter of a segment's size is kept free on the disk for snapshots, the client's state and the next start. */
 const RESERVE_PARTS = 4;
 
 /**

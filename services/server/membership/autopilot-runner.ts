@@ -14,7 +14,7 @@ import type { MembershipChange } from "#core/raft";
 import type { MembershipPorts } from "./ports.ts";
 import type { Reports } from "./reports.ts";
 
-/** The largest number of empty entries that one round writes for a server with a damaged log. */
+/** The maximum number of empty entries that one round writes for a server with a damaged log. */
 const REPAIR_ENTRIES_MAX = 4096;
 /** An update of no evaluations makes the log longer and changes nothing else. */
 const EMPTY_ENTRY: Command = { name: "evaluationUpdate", payload: { evaluations: [] } };
@@ -86,8 +86,9 @@ export class AutopilotRunner {
   }
 
   /**
-   * Raft notices that a follower has lost entries only when it sends new ones, and the follower votes again only after
-   * the last index that it may have had. In a quiet region, empty entries bring about both.
+   * Writes empty entries for followers with a damaged log. Raft notices that a follower has lost entries only when it
+   * sends new ones, and the follower may vote again only when its log has reached `mustReach`. In an idle region,
+   * neither would happen without these entries.
    */
   #repair({ servers }: ClusterHealth): void {
     const { consensus } = this.#ports;

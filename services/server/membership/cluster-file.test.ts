@@ -35,7 +35,7 @@ test("no flipped bit turns the check off", () => {
   }
 });
 
-test("a file from before the checksum can be read", () => {
+test("an old file without a checksum can be read", () => {
   const { path, open } = prepare();
   const record = { clusterId: "id", founders: { members: [] }, gossipAddresses: ["a:4648"], entryTypes: { a: [1] } };
   writeFileSync(path, JSON.stringify(record));
@@ -56,7 +56,7 @@ test("addresses and types of entries wait in memory while the disk is full", () 
   expect(open().record).toEqual({ clusterId: "id", ...facts });
 });
 
-test("a promise that cannot be written stops the server", () => {
+test("an update that cannot be written stops the server", () => {
   const { path, stops, open } = prepare();
   symlinkSync("/dev/full", `${path}.tmp`);
   expect(() => open().update({ clusterId: "id" })).toThrow("ENOSPC");

@@ -49,7 +49,10 @@ export class ClusterFile {
     return this.#record;
   }
 
-  /** Returns when the changes are durable. A failure stops the server, which could otherwise break a promise. */
+  /**
+   * Returns when the changes are durable. A failed write stops the server, because it could otherwise forget a
+   * commitment to other servers, such as a pledge.
+   */
   update(changes: ClusterRecord): void {
     const record = { ...this.#record, ...changes };
     if (JSON.stringify(record) === JSON.stringify(this.#record)) return;
@@ -61,7 +64,7 @@ export class ClusterFile {
     this.#record = record;
   }
 
-  /** Stores facts that promise nothing. While the disk is full, they stay in memory, and each call tries again. */
+  /** Stores facts on a best-effort basis. While the disk is full, they stay in memory, and each call tries again. */
   remember(changes: Pick<ClusterRecord, "gossipAddresses" | "entryTypes">): void {
     this.#record = { ...this.#record, ...changes };
     if (JSON.stringify(this.#record) === JSON.stringify(this.#written)) return;
@@ -84,7 +87,7 @@ export class ClusterFile {
   }
 }
 
-/** With a changed cluster id, a server would run but ignore all others. */
+/** Parses the file and verifies its checksum. With a corrupted cluster id, a server would run but ignore all others. */
 function parseRecord(text: string): ClusterRecord {
   const { checksum, ...record } = JSON.parse(text) as ClusterRecord & { readonly checksum?: number };
   if (checksum === checksumOf(record)) return record;

@@ -13,7 +13,7 @@ export class Founding {
   constructor(ports: MembershipPorts, reports: Reports) {
     this.#ports = ports;
     this.#reports = reports;
-    ports.peers.answer("pledge", (pledge) => this.#promise(pledge));
+    ports.peers.answer("pledge", (pledge) => this.#acceptPledge(pledge));
     ports.peers.answer("invite", ({ clusterId }) => this.#acceptInvitation(clusterId));
   }
 
@@ -27,7 +27,7 @@ export class Founding {
     const { file } = this.#ports;
     const { pledge } = file.record;
     await this.#reports.refresh();
-    // Reports that were requested before a promise say nothing about it.
+    // If this server has given a pledge during the refresh, the reports are too old to judge that pledge.
     if (this.#reports.clusterId !== "" || file.record.pledge !== pledge) return;
     if (pledge) return this.#follow(pledge);
     // A server that does not answer may already belong to a cluster.
@@ -57,7 +57,7 @@ export class Founding {
       );
   }
 
-  #promise(pledge: Pledge): Result<void> {
+  #acceptPledge(pledge: Pledge): Result<void> {
     const { file } = this.#ports;
     const earlier = file.record.pledge;
     const isBound = earlier !== undefined || this.#reports.clusterId !== "" || this.#reports.attempt !== "";

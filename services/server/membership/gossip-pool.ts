@@ -44,7 +44,7 @@ export class GossipPool {
 
   constructor(own: Pick<GossipOptions, "name" | "address" | "tags" | "label" | "keys">, ports: PoolPorts) {
     const { clock, random, timers } = ports;
-    // The time is above the incarnations of earlier runs, even if their data directory is gone.
+    // The current time serves as the incarnation, because it exceeds those of earlier runs even if their data is gone.
     const incarnation = Math.floor(clock.nowMs());
     const options = { ...own, profile: lanProfile, cipher: gossipCipher, random, incarnation };
     this.#gossip = new Gossip(options, clock.monotonicMs());
@@ -104,7 +104,10 @@ export class GossipPool {
     this.#sockets.close();
   }
 
-  /** A wrong address is reported first, because changing the configuration would not help with it. */
+  /**
+   * Explains why a standalone server cannot join. An unreachable address is reported first, because changing the
+   * configuration would not fix that.
+   */
   async #refuseJoin(address: string): Promise<Result<void>> {
     const reached = await this.#sockets.exchange(address, new Uint8Array(0));
     const advice = "restart it with server.encrypt, server_join or a bootstrap_expect other than 1";

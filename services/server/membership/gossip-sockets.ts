@@ -5,7 +5,7 @@ import { CallerQuota } from "#core/api";
 import { err, failureOf, ok, type Result, type Timers } from "#core/base";
 import { joinAddress, splitAddress } from "#server/peers";
 
-/** The largest state that two servers exchange through the gossip port. */
+/** The maximum size of the state that two servers exchange through the gossip port. */
 const EXCHANGE_BYTES_MAX = 256 * 1024;
 const EXCHANGES_MAX = 128;
 const EXCHANGES_PER_ADDRESS = 16;

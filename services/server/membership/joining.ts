@@ -60,7 +60,10 @@ export class Joining {
     return this.#ports.pool.members.filter(({ name }) => name !== this.#ports.options.name);
   }
 
-  /** One successful join is not enough, because the list may name this server itself, or another one that waits. */
+  /**
+   * Repeats the join until another server is reachable and the region has a leader. One successful join is not enough,
+   * because the list may name this server itself, or another one that is also still looking for the cluster.
+   */
   async #retry(addresses: readonly string[], retries: number): Promise<void> {
     const { options, consensus, logger, timers, stop } = this.#ports;
     const reason = (await this.join(addresses)).errors.join("; ");
@@ -69,14 +72,14 @@ export class Joining {
     if (isAlone && options.retriesMax > 0 && retries >= options.retriesMax)
       return stop(failure("unavailable", `no server was found in ${retries} retries: ${reason}`, { hint: HINT }));
     if (isAlone && reason !== "") logger.log("warn", "no other server was found yet", { reason });
-    // Quick retries would use up a limited number too early.
+    // If the number of retries is limited, short delays would use them up too early.
     const firstMs = options.retriesMax > 0 ? RETRY_LONGEST_MS : RETRY_FIRST_MS;
     const delayMs = options.retryIntervalMs ?? Math.min(RETRY_LONGEST_MS, firstMs * 2 ** retries);
     this.#timer = timers.after(delayMs, () => void this.#retry(addresses, retries + 1));
   }
 }
 
-/** A name may stand for several servers. If it cannot be resolved, the attempt to connect reports that. */
+/** Resolves a host name to all its addresses. If that fails, the name is kept, and connecting reports the error. */
 async function resolve(address: string): Promise<string[]> {
   const { host, port } = splitAddress(address, DEFAULT_PORT);
   const found = await lookup(host, { all: true }).catch(() => [{ address: host }]);

@@ -56,7 +56,7 @@ export class Membership {
     if (!options.acceptsPeers) return ok(undefined);
     consensus.allowEntryTypes(this.#reports.commonEntryTypes());
     consensus.onLeadership(({ leader, isLeader, isEstablished }) => {
-      // A new server may lead before its first round with the list of members.
+      // A new server may become the leader before any of its rounds has seen the list of members.
       if (isLeader) consensus.allowEntryTypes(this.#reports.commonEntryTypes());
       if (leader && !isEstablished) logger.log("info", "the region has a leader", { address: this.addressOf(leader) });
     });
@@ -88,7 +88,7 @@ export class Membership {
     return this.#joining.join(addresses);
   }
 
-  /** Declares that a server has left. If it still runs, it contradicts this. */
+  /** Declares that a server has left. If that server is still running, it refutes the claim through gossip. */
   async forceLeave(name: string, prunes: boolean): Promise<void> {
     this.pool.forceLeave(name, prunes);
     const { peers } = this.#ports;
@@ -112,7 +112,7 @@ export class Membership {
     return transferred;
   }
 
-  /** Prepares the end of this process. A server that leaves for good also gives up its place in the quorum. */
+  /** Prepares for this process to exit. A server that leaves for good also gives up its place in the quorum. */
   async leave(isForGood: boolean): Promise<void> {
     const { consensus, options, file, logger } = this.#ports;
     if (this.servers().length < 2) return;
@@ -134,7 +134,7 @@ export class Membership {
     this.#ports.peers.close();
   }
 
-  /** The leader stops sending to a server that it removes, so this server has to ask. */
+  /** Asks the others whether this server has been removed, because the leader stops replicating to a removed server. */
   async #isRemoved(): Promise<boolean> {
     const { peers, options } = this.#ports;
     const answers = await Promise.all(this.#reports.others.map(({ address }) => peers.call(address, "servers", {})));
@@ -156,7 +156,7 @@ export class Membership {
     if (this.#isClosed) return;
     this.#joining.remember();
     this.#reports.rememberEntryTypes();
-    // Servers that try to found a cluster at the same moment must not do so again and again.
+    // The jitter keeps servers that try to found a cluster at the same moment from colliding again and again.
     const delayMs = (isChanging ? QUICK_ROUND_MS : ROUND_MS) * (0.5 + this.#ports.random.fraction());
     this.#timer = this.#ports.timers.after(delayMs, () => void this.#repeatRounds());
   }

@@ -12,7 +12,10 @@ import { Reports } from "./reports.ts";
 const oldTypes = knownEntryTypes.slice(0, -1);
 const members = ["a", "b", "c"].map((id) => ({ id, address: id, suffrage: "voter" }));
 
-/** Real servers all know the same types, so these three only exchange their reports. A server's address is its id. */
+/**
+ * Simulates three servers that only exchange reports, because real servers would all know the same entry types. A
+ * server's address is its id.
+ */
 function prepare() {
   const folder = mkdtempSync(join(tmpdir(), "drover-reports-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
@@ -58,7 +61,7 @@ test("a new server learns from the others that an absent one is older, until tha
   expect(await round(restarted)).toEqual(knownEntryTypes);
 });
 
-test("a founder counts with the answer that it gave before the cluster existed", async () => {
+test("a founder's answer from before the cluster existed still restricts the types", async () => {
   const { start } = prepare();
   start("c", { clusterId: "", entryTypes: oldTypes });
   expect(await round(start("a"))).toEqual(oldTypes);

@@ -6,11 +6,12 @@ import type { Configuration } from "#core/raft";
 import { joinAddress } from "#server/peers";
 import type { MembershipPorts } from "./ports.ts";
 
-/** The largest number of servers that one server asks for their reports. */
+/** The maximum number of servers that one server asks for their reports. */
 export const POLLED_SERVERS_MAX = 128;
 
 /** Asks the other servers about themselves, and answers their questions about this one. */
 export class Reports {
+  /** The id of the cluster that this server is trying to found right now, or an empty string. */
   attempt = "";
   isLeaving = false;
   readonly #ports: MembershipPorts;
@@ -89,8 +90,8 @@ export class Reports {
   }
 
   /**
-   * Returns the types of entries that all servers can apply. A server that is down counts with its last answer. One that
-   * has never answered any server restricts nothing, or a new region could not write at all.
+   * Returns the types of entries that all servers can apply. For a server that is down, its last answer is used. A
+   * server that has never answered anyone is ignored, because a new region could otherwise not write at all.
    */
   commonEntryTypes(): number[] {
     const known = Object.values(this.#entryTypesOfMembers());
@@ -119,7 +120,10 @@ export class Reports {
   }
 }
 
-/** Returns what other servers remember about one that this server has never heard. The oldest version counts. */
+/**
+ * Returns the entry types that other servers remember for a server that has never answered this one. If they disagree,
+ * only the types that all of them list are returned.
+ */
 function entryTypesFromOthers(id: string, reports: readonly ServerReport[]): readonly number[] | undefined {
   const [first, ...rest] = reports.flatMap(({ entryTypesOfMembers }) => {
     const types = ownMember(entryTypesOfMembers, id);

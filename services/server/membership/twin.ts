@@ -8,7 +8,8 @@ type Own = Pick<ServerReport, "id" | "address" | "clusterId">;
 
 /**
  * Fails if a server with the same id runs at another address. Raft would count the two as one voter, which could then
- * vote twice and lose entries. `visitor` must not use the id, or the other servers would conclude that it has moved.
+ * vote twice and lose entries. `visitor` must introduce itself with another id, or the other servers would conclude
+ * that the running server has moved to this address.
  */
 export async function checkNoTwin(own: Own, servers: Servers, visitor: Peers): Promise<Result<void>> {
   const others = servers.filter(({ address }) => address !== own.address);

@@ -13,7 +13,7 @@ interface Calls {
   "force-leave": { request: { readonly name: string; readonly prunes: boolean }; answer: void };
   /** Returns an introduction token for the client inside the calling server. */
   "introduce-node": { request: { readonly nodePool: string; readonly name: string }; answer: string };
-  /** Both texts are encrypted with the primary gossip key. */
+  /** The request and the answer are encrypted with the primary gossip key. */
   "gossip-keys": { request: string; answer: string };
   /** Takes an exported wrapping key, and returns its id. */
   "wrapping-key-store": { request: string; answer: string };

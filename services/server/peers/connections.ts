@@ -5,7 +5,7 @@ import { methods } from "#core/rpc";
 import { splitAddress } from "./address.ts";
 import { OutgoingStream } from "./outgoing-stream.ts";
 
-/** A connection is given up if it does not answer a ping before the next one is due. */
+/** A connection is closed if a ping is still unanswered when the next one is due. */
 const PING_INTERVAL_MS = 4000;
 const IDLE_PINGS = 8;
 /** The other side limits the streams and the memory of each connection, so further streams get another one. */
@@ -18,7 +18,10 @@ interface Connection {
   idlePings: number;
 }
 
-/** The HTTP/2 connections to other servers. Each lane has its own, so that large transfers do not delay the others. */
+/**
+ * The HTTP/2 connections to other servers. Each lane (a kind of traffic) has its own connections, so that large
+ * transfers do not delay other traffic.
+ */
 export class Connections {
   readonly #timers: Timers;
   readonly #dial: (host: string, port: number) => Socket;

@@ -17,7 +17,7 @@ export interface Introduction extends PeerIdentity {
   readonly clusterId: string;
 }
 
-/** The first message of each side. The proofs cover both, so they are useless for any other stream. */
+/** The first message of each side. Each proof is an HMAC of both hellos, so it is useless on any other stream. */
 interface Hello extends Introduction {
   readonly service: string;
   readonly nonce: string;
@@ -55,7 +55,7 @@ export async function greet(
   return isProof(answer, keys, "callee", hellos) ? ok(hello) : wrongKey;
 }
 
-/** Runs the other side of the handshake. It proves its key only to a caller that has done so first. */
+/** Runs the callee's side of the handshake. The callee sends its proof only after it has verified the caller's. */
 export async function answerGreeting(stream: Duplex, own: Introduction, keys: Keys): Promise<Result<Hello>> {
   const received = await nextMessage(stream);
   const hello = parseHello(received);

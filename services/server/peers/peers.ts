@@ -27,7 +27,10 @@ export interface PeersPorts {
 
 type Service = (stream: ByteStream, caller: PeerIdentity) => void;
 
-/** Opens and accepts streams between servers. Both sides have proved that they are servers before a service sees one. */
+/**
+ * Opens and accepts streams between servers. A service gets a stream only after both sides have proved that they are
+ * servers.
+ */
 export class Peers {
   readonly #ports: PeersPorts;
   readonly #connections: Connections;
@@ -144,7 +147,7 @@ export class Peers {
   }
 
   #remember({ id, address, clusterId }: Introduction): void {
-    // A server outside the cluster has the id of a member if its data directory is a copy.
+    // Ignore servers outside the cluster: one with a copied data directory would have the same id as a member.
     if (clusterId !== this.#ports.clusterId()) return;
     if (this.#addresses.size >= ADDRESSES_MAX) this.#addresses.clear();
     this.#addresses.set(id, address);

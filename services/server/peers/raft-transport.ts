@@ -3,10 +3,10 @@ import { bulkCrc32c, type Timers } from "#core/base";
 import { decodeFrame, encodeFrame, type Message } from "#core/raft";
 import type { Peers } from "./peers.ts";
 
-/** Further messages to a server that does not read are dropped. Raft sends them again if they still matter. */
+/** The maximum number of frames queued for a server. Further ones are dropped, and Raft resends them if necessary. */
 const QUEUED_FRAMES_MAX = 64;
 const RECONNECT_MS = 100;
-/** The flow control of HTTP/2 must not hold back the appends that Raft allows to be in flight. */
+/** The HTTP/2 window is this large so that flow control does not throttle the appends that Raft allows in flight. */
 const WINDOW_BYTES = 8 * 1024 * 1024;
 const MESSAGES = "raft";
 const SNAPSHOTS = "raft-snapshots";
@@ -69,7 +69,7 @@ export class RaftTransport {
   #received(frame: Buffer, sender: string): void {
     const clusterId = this.#ports.clusterId();
     if (clusterId === "") return;
-    // Decoders copy bytes with `slice`, which does not copy those of a Buffer.
+    // Convert to a plain Uint8Array, because decoders rely on `slice` to copy, and `Buffer.slice` does not.
     const read = decodeFrame(new Uint8Array(frame.buffer, frame.byteOffset, frame.length), clusterId, this.#checksum);
     if (read.type === "message" && read.message.from === sender) this.#ports.receive(read.message);
   }

@@ -121,12 +121,12 @@ export class ByteStream extends Duplex {
     this.#updateDeadline(read.value.length > 0);
   }
 
-  /** A caller that never completes a message must not keep its memory for ever. */
+  /** Sets a deadline for an incomplete message, so that a caller cannot occupy memory forever by never finishing it. */
   #updateDeadline(isNewMessage: boolean): void {
     if (isNewMessage || !this.#reader.isWaiting) this.#cancelDeadline();
     if (!this.#reader.isWaiting) return;
     this.#deadline ??= this.#timers.after(MESSAGE_MS, () => {
-      // Backpressure keeps the caller from sending the rest, and it can last long if the output is piped into `less`.
+      // Extend the deadline while backpressure blocks the caller, as it does when output is piped into `less`.
       if (this.#call.isPaused()) this.#updateDeadline(true);
       else this.#call.close(constants.NGHTTP2_CANCEL);
     });
@@ -159,7 +159,10 @@ export class ByteStream extends Duplex {
   }
 }
 
-/** gRPC wants this text in percent-encoding. The conversion to bytes and back replaces characters that cannot be encoded. */
+/**
+ * Percent-encodes a status message, as gRPC requires. The round trip through a Buffer replaces lone surrogates, on
+ * which `encodeURIComponent` would throw.
+ */
 function headerText(message: string): string {
   return encodeURIComponent(Buffer.from(message.slice(0, STATUS_LENGTH_MAX)).toString());
 }

@@ -1,9 +1,12 @@
 import { Duplex, PassThrough } from "node:stream";
 import type { ByteStream } from "./byte-stream.ts";
 
-/** The largest number of tunnelled connections from agents that do not run a server. Templates keep some open. */
+/** The maximum number of tunnelled connections from agents that do not run a server. Templates keep some open. */
 const TUNNELS_MAX = 8_192;
-/** Above this number, nodes may not wait for changes of services, and poll instead. The rest is left for DNS and commands. */
+/**
+ * Above this number of tunnels, blocking queries for services are refused, and nodes poll instead. The remaining
+ * tunnels are reserved for DNS and commands.
+ */
 const WAITING_TUNNELS_MAX = 7_168;
 const WAITS_FOR_SERVICES = /^GET \/v1\/service\S*[?&]index=[1-9]/;
 
@@ -19,7 +22,7 @@ export class HttpTunnel {
   accept(stream: ByteStream): void {
     if (this.#open >= TUNNELS_MAX) return void stream.end();
     this.#open++;
-    // The HTTP server writes both texts and bytes. The pass-through stream turns all of them into bytes.
+    // The HTTP server writes both strings and bytes. The pass-through stream turns all of them into bytes.
     const outgoing = new PassThrough();
     outgoing.pipe(stream);
     // The HTTP server needs the address of the caller, because it limits what each address may use.

@@ -4,8 +4,8 @@ import type { MemoryPort } from "./message-reader.ts";
 const MIB = 1024 * 1024;
 
 /**
- * The memory that nodes may use for open streams and for messages that the server has not answered yet: of one
- * connection, of one address, and of all together. Thousands of nodes may share an address behind a NAT.
+ * The limits on the memory that nodes may use for open streams and unanswered messages: per connection, per address,
+ * and in total. Thousands of nodes may share an address behind a NAT.
  */
 const CONNECTION_BYTES_MAX = 32 * MIB;
 const ADDRESS_BYTES_MAX = 256 * MIB;

@@ -2,7 +2,10 @@ import { err, ok, type Result } from "#core/base";
 
 /** gRPC sends a flag for compression and the length before each message. */
 const HEAD_BYTES = 5;
-/** The space that a new message gets at first. A caller must send a large message before it can take much memory. */
+/**
+ * The initial buffer size of a message. The buffer grows as data arrives, so that a caller cannot claim much memory
+ * just by announcing a large message.
+ */
 const FIRST_BYTES = 4096;
 /** The memory that a message takes apart from its content. */
 const OVERHEAD_BYTES = 256;
@@ -61,7 +64,7 @@ export class MessageReader {
     return ok(messages);
   }
 
-  /** Gives up the incomplete message. */
+  /** Discards the incomplete message. */
   close(): void {
     if (this.#headLength === HEAD_BYTES) this.#memory.release(sizeOf(this.#message));
     this.#take();

@@ -6,7 +6,7 @@ import type { ByteStream } from "./byte-stream.ts";
 
 /** The time within which a node must answer a request by calling back. */
 const CALL_BACK_TIMEOUT_MS = 10_000;
-/** The largest number of requests that may wait for a node. */
+/** The maximum number of requests that may wait for an answer, across all nodes. */
 const OWED_MAX = 4_096;
 
 type Answer = Result<NodeAnswer>;
@@ -81,7 +81,10 @@ export class NodeCalls {
   }
 }
 
-/** The call ends as soon as the caller gives up, because a silent command would otherwise run for ever. */
+/**
+ * Wraps a node's call as an answer. The call is cancelled as soon as the caller gives up, because a command without
+ * output would otherwise run forever.
+ */
 function answerOn(stream: ByteStream, signal: AbortSignal): NodeAnswer {
   const cancel = (): void => void stream.destroy();
   signal.addEventListener("abort", cancel, { once: true });

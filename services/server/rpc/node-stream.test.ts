@@ -10,7 +10,7 @@ import type { MemoryPort } from "./message-reader.ts";
 import { NodeStream } from "./node-stream.ts";
 import type { IdentitiesPort, NodesPort } from "./ports.ts";
 
-/** A node's stream as the server has it; `answers` holds what was sent to the node. */
+/** A fake of the server's end of a node's stream. `answers` holds what was sent to the node. */
 class Wire extends Duplex {
   readonly answers: NodeDown[] = [];
   readonly memory: MemoryPort = { take: () => true, release: () => undefined };

@@ -15,16 +15,18 @@ import type { NodeLease } from "#server/nodes";
 import type { IdentitiesPort, NodesPort } from "./ports.ts";
 
 /**
- * The largest number of requests that a node may make without waiting for answers. Beyond this, nothing more is read
+ * The maximum number of requests that a node may make without waiting for answers. Beyond this, nothing more is read
  * from it.
  */
 const CALLS_AT_ONCE_MAX = 16;
 /**
- * The largest number of messages that may wait for a slow node. Beyond this, its stream ends. When the node connects
+ * The maximum number of messages that may wait for a slow node. Beyond this, its stream ends. When the node connects
  * again, it receives all its allocations.
  */
 const WAITING_MAX = 512;
-/** A node that has more than this to read gets no further batch of allocations. A batch itself may be larger. */
+/**
+ * The stream ends if more than this is still unsent when a new batch of allocations is due. One batch may be larger.
+ */
 const WAITING_BYTES_MAX = 32 * 1024 * 1024;
 
 const UNREAD = "the node reads its messages too slowly";
@@ -47,7 +49,10 @@ export class NodeStream {
   #waitingBytes = 0;
   #watch: Disposable | undefined;
   #registration: Disposable | undefined;
-  /** Reading `aborted` is slow with thousands of signals, because Node gives each its own hidden class. */
+  /**
+   * Mirrors `#ended.signal.aborted`, which is slow to read with thousands of signals, because Node gives each its own
+   * hidden class.
+   */
   #hasEnded = false;
   readonly #ended = new AbortController();
 
@@ -115,7 +120,7 @@ export class NodeStream {
       });
   }
 
-  /** Answers a call that met an error of the server itself, which must not end the server. */
+  /** Logs an unexpected exception and turns it into an answer, so that it does not crash the server. */
   #explain(error: unknown): Partial<NodeDown> {
     const reason = failureOf(error);
     this.#options.logger.log("error", `a call from a node failed: ${reason.message}`, {

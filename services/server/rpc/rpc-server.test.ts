@@ -111,7 +111,7 @@ test("servers are still served when nodes have used up their memory", async () =
   expect(await statusOf(call(session(port), methods.peer.path))).toBe("served");
 });
 
-test("messages arrive whole, however they are cut", async () => {
+test("messages arrive whole, no matter how they are split", async () => {
   const lengths: number[] = [];
   const port = await serve((stream) => stream.on("data", (bytes: Buffer) => lengths.push(bytes.length)));
   const stream = call(session(port));

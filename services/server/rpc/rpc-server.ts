@@ -10,7 +10,7 @@ import { RpcMemory } from "./memory.ts";
 const KEEPALIVE_INTERVAL_MS = 10_000;
 const KEEPALIVE_TIMEOUT_MS = 5_000;
 const CONNECTIONS_MAX = 16_384;
-/** The largest number of streams in one connection. */
+/** The maximum number of streams in one connection. */
 const STREAMS_MAX = 1000;
 const HEADER_BYTES_MAX = 8192;
 /** The code of gRPC for an unknown method. */
@@ -26,7 +26,7 @@ export interface RpcServerOptions {
     | { secureRpc(listener: NetServer): void; callerIs(role: "server", socket: Socket): boolean }
     | undefined;
   readonly timers: Timers;
-  /** `limits.rpc_max_conns_per_client`; 0 sets no limit of its own. */
+  /** The setting `limits.rpc_max_conns_per_client`. With 0, only the limit on all connections applies. */
   readonly connectionsPerAddress: number;
 }
 
@@ -117,7 +117,7 @@ function keepAlive(session: ServerHttp2Session, timers: Timers): void {
   let bytesRead = 0;
   const ping = (): void => {
     if (session.destroyed) return;
-    // Any input proves that the other side is there, and a ping costs as much as a heartbeat.
+    // Skip the ping if there was input, which proves that the other side is alive. A ping costs as much as a heartbeat.
     if (session.socket.bytesRead > bytesRead) return wait();
     timer = timers.after(KEEPALIVE_TIMEOUT_MS, () => session.destroy());
     session.ping(() => {

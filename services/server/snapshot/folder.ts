@@ -144,7 +144,7 @@ export class SnapshotFolder {
     }
   }
 
-  /** Raft asks again if a large file takes long, so calls at the same time share one pass over it. */
+  /** Verifies a file. Concurrent calls share one pass over it, because Raft repeats its request if this takes long. */
   #isIntact(path: string, bytes: number): Promise<boolean> {
     const running = this.#verifying.get(path);
     if (running) return running;

@@ -10,8 +10,9 @@ export function openHooks(stateDirectory: string, context: UndoContext): Result<
 }
 
 /**
- * Undoes the hooks of allocations that no runner looks after, because their state was damaged or their agent has ended for
- * good. Returns false if something is left, in which case the files must stay: a volume may still be mounted among them.
+ * Undoes the hooks of allocations that have no runner, because their state was damaged or their agent will not return.
+ * Returns false if something could not be undone. The files must then stay, because a volume may still be mounted among
+ * them.
  */
 export async function undoAbandoned(
   stateDirectory: string,

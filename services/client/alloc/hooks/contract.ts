@@ -19,7 +19,7 @@ export interface HookFailure {
   readonly event?: EventDraft;
 }
 
-/** Every `Result<Additions>` is also a result of a hook. */
+/** The result of a hook. Any `Result<Additions>` is assignable to it. */
 export type HookResult =
   | { readonly ok: true; readonly value: Additions }
   | { readonly ok: false; readonly failure: HookFailure };
@@ -52,11 +52,11 @@ export interface TaskControl {
   restart(reason: string): void;
   /** Stops the task for good and marks it as failed. */
   fail(event: EventDraft): void;
-  /** Disposes of a resource before the next start, or when the task has ended. It lasts while the task shuts down. */
+  /** Keeps a resource open until the next start, or until the task has shut down completely. */
   keepOpen(resource: Disposable): void;
 }
 
-/** The state of a hook, which survives the agent. JSON must be able to represent it. */
+/** The state of a hook, which survives restarts of the agent. It must be serialisable as JSON. */
 export interface HookMemory<State> {
   readonly state: State | undefined;
   /** Writes the state to disk. A hook saves what `undo` needs before it creates anything. */
@@ -87,7 +87,7 @@ export interface Hook<Subject, Context, State> {
   run(context: Context, memory: HookMemory<State>): HookResult | Promise<HookResult>;
   /** Checks before each start that the work still exists. If it does not, the hook is undone and runs again. */
   isIntact?(state: State): boolean;
-  /** Returns from the saved state the additions of a hook that runs before every start, for a task that this agent has taken over. */
+  /** Rebuilds the additions of an `every-start` hook from its saved state when this agent takes over a task. */
   recall?(context: Context, state: State): Additions;
   /** Continues the work for a running task that this agent has taken over. Only task hooks are resumed. */
   resume?(context: Context, memory: HookMemory<State>): void;

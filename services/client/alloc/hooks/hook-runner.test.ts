@@ -92,7 +92,7 @@ test("finished hooks run again only after a reboot, and only if they ask for it"
   expect(log).toEqual(["+a", "+b", "-a", "+a"]);
 });
 
-test("a hook that cannot be undone does not hold up the others, and is tried again", async () => {
+test("a hook that cannot be undone does not block the others, and is tried again", async () => {
   const hooks = [hook("a"), { ...hook("b"), undo: () => Promise.resolve(err("io", "busy")) }];
   await agent(hooks).run(hooks, "", contextOf);
   expect(await agent(hooks).undo("end")).toMatchObject({ failure: { message: 'the step "b" cannot be undone: busy' } });

@@ -102,7 +102,10 @@ export class HookRunner {
     return result;
   }
 
-  /** No task may start before this is on disk, because the next agent would undo the hook while the task runs. */
+  /**
+   * Writes the success of a hook to disk. No task may start before that, because the next agent would otherwise undo
+   * the hook while the task runs.
+   */
   #recordSuccess(key: HookKey, added: Additions): HookResult {
     const written = this.#journal.change(key, { done: { boot: bootId(), added } });
     if (written.ok) return ok(added);

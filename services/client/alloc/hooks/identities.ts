@@ -6,7 +6,10 @@ import { type StoredToken, TaskIdentity, variableOf } from "./task-identity.ts";
 
 const IDENTITIES_PER_TASK_MAX = 32;
 
-/** Stops the renewals for the last start of a task. The key is the signal that aborts when the task ends for good. */
+/**
+ * For each task, the controller that stops the renewals of its latest start. The key is the signal that aborts when the
+ * task ends for good.
+ */
 const renewals = new WeakMap<AbortSignal, AbortController>();
 
 export const identities: TaskHook<readonly StoredToken[]> = {

@@ -6,7 +6,7 @@ import type { HookMemory, TaskContext } from "./contract.ts";
 /** The leases with which a run has started. With these, the next agent notices a replacement that the task has missed. */
 export interface StartedLeases {
   readonly runId: string;
-  /** The hashes of the leases' ids, each after the name of its block. */
+  /** The hashes of the leases' ids, each paired with the name of its block. */
   readonly leases: readonly (readonly [string, string])[];
 }
 

@@ -19,7 +19,7 @@ export const diskMigration: AllocHook<string> = {
   undo: async (staging) => ok(await removeTree(staging)),
 };
 
-/** If the data cannot be had, the tasks start without it. Otherwise, a job would never recover from the loss of a node. */
+/** If the data cannot be fetched, the tasks start without it. Otherwise, a job would never recover from a lost node. */
 async function migrate(context: AllocContext): Promise<HookResult> {
   const { allocation, group, places, signal } = context;
   const { clock, timers, disks, logger } = context.environment;

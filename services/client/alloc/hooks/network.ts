@@ -104,7 +104,8 @@ function writeResolv(context: AllocContext, sources: readonly (DNSConfig | null)
 }
 
 /**
- * Drivers mount the file as root, so it is kept in the only folder of the allocation in which no task can replace it.
+ * Writes a file to the root folder of the allocation. Drivers mount the file as root, and this is the only folder in
+ * which no task can replace it.
  */
 function writeBesideTasks({ places }: AllocContext, name: string, text: string): Result<string> {
   const written = writeInside(places.root, name, text, { mode: 0o644, uid: undefined, gid: undefined });

@@ -60,7 +60,10 @@ function pathOf({ path: written, config }: TaskSecret, context: TaskContext): Re
   return err("invalid", `${JSON.stringify(written)} is not the path of a variable; use letters, digits and - _ ~ /`);
 }
 
-/** A task must be able to restart while the servers are away, so it then gets the variable that it had before. */
+/**
+ * Waits for a variable. If no server answers in time, it returns the value that the task read last, so that the task
+ * can restart during an outage.
+ */
 async function awaitVariable(name: string, path: string, context: TaskContext): Promise<Result<Variable> | undefined> {
   const { environment, allocation, signal } = context;
   const templates = await environment.templates();

@@ -2,7 +2,7 @@ import { ok } from "#core/base";
 import { openApiSocket } from "#client/task";
 import type { TaskHook } from "./contract.ts";
 
-/** Most tasks never use their socket, so a task also starts if the socket cannot be created. */
+/** Opens the Task API socket. Most tasks never use it, so a task also starts if the socket cannot be created. */
 export const taskApi: TaskHook = {
   name: "task-api",
   repeats: "every-start",
@@ -13,7 +13,7 @@ export const taskApi: TaskHook = {
     const opened = await openApiSocket(taskPlaces, (socket) => environment.serveTask(socket, owner));
     if (opened.ok) control.keepOpen(opened.value);
     else {
-      // Outside Linux, a long data directory affects every task, and the warnings would fill the log.
+      // Outside Linux, a long data directory makes every socket path too long, and warnings would fill the log.
       const level = opened.failure.code === "too_large" ? "debug" : "warn";
       environment.logger.log(level, `task ${task.name} has no API socket: ${opened.failure.message}`, {
         alloc: allocation.id,

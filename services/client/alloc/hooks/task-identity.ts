@@ -13,13 +13,13 @@ const RESTART_PATIENCE_MS = 2_000;
 const RENEWAL_MS_MIN = 5_000;
 const RETRY_FIRST_MS = 500;
 const RETRY_MS_MAX = 15_000;
-/** Tokens expire by the wall clock, which may jump during a long wait. */
+/** The maximum time between checks of a token's age. Tokens expire by the wall clock, which may jump during a wait. */
 const CLOCK_CHECK_MS = 30_000;
 
 export interface StoredToken {
   readonly name: string;
   readonly token: string;
-  /** It is 0 until the task has been told about the token, so that the next agent repeats an interrupted renewal. */
+  /** The time is 0 until the task has been told about the token, so the next agent repeats an interrupted renewal. */
   readonly receivedMs: number;
 }
 
@@ -160,7 +160,7 @@ export class TaskIdentity {
 
 const STOPPED = err("cancelled", "the task was stopped");
 
-/** Shells drop variables whose names contain a dash. */
+/** Returns the name of an identity's environment variable. Dashes are replaced, because shells drop such variables. */
 export function variableOf({ name }: WorkloadIdentity): string {
   return name === "default" ? "NOMAD_TOKEN" : `NOMAD_TOKEN_${name.replaceAll("-", "_")}`;
 }

@@ -8,7 +8,10 @@ import { ABORTED } from "./hook-runner.ts";
 import { TemplateChanges } from "./template-changes.ts";
 import { vaultSecretsOf } from "./vault.ts";
 
-/** A session outlives restarts of its task, so its key is the signal that aborts when the task ends for good. */
+/**
+ * The template session of each task. A session outlives restarts of its task, so its key is the signal that aborts when
+ * the task ends for good.
+ */
 const sessions = new WeakMap<AbortSignal, TemplateSession>();
 
 export const templates: TaskHook<TemplateMarks> = {
@@ -65,7 +68,7 @@ function secretsOf({ env, secrets }: Scope): string[] {
   ];
 }
 
-/** Connects the templates of a task with the task. */
+/** Runs the templates of one task, and turns their changes and failures into events, signals and restarts. */
 class TemplateSession {
   readonly #context: TaskContext;
   readonly #memory: HookMemory<TemplateMarks>;

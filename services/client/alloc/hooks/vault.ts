@@ -14,13 +14,16 @@ interface VaultState {
   readonly knowsOfOutage?: boolean;
 }
 
-/** Policies put the id of a job into their paths, as the one of `setup vault` does. */
+/** Vault policies, including the one from `setup vault`, put the job id into paths, where it must not be a wildcard. */
 const WILDCARD_IN_JOB_ID = err(
   "invalid",
   'Vault: a job with "*" or "+" in its id cannot log in, because policies may read them as wildcards; rename the job',
 );
 
-/** Gives a task its Vault token. The task runner has it revoked, because a task needs its secrets while it shuts down. */
+/**
+ * Gives a task its Vault token. The hook does not revoke it: the task runner does so once the task is dead, because a
+ * task needs its secrets while it shuts down.
+ */
 export const vault: TaskHook<VaultState> = {
   name: "vault",
   repeats: "every-start",
@@ -97,7 +100,10 @@ class TaskWithVault implements VaultTask {
     this.#emit(message, {});
   }
 
-  /** The flag is set before this event and cleared after the closing one, so that a crash cannot leave an endless countdown. */
+  /**
+   * `knowsOfOutage` is saved before this event and cleared after the recovery event. After a crash, the next agent
+   * therefore still sends the recovery event, which ends the countdown in `alloc status`.
+   */
   tellOfOutage(message: string, leaseEndMs: number): void {
     this.#remember({ knowsOfOutage: true });
     this.#emit(message, { [LEASE_END_DETAIL]: String(leaseEndMs) });

@@ -66,7 +66,7 @@ async function mountOf(context: TaskContext, wanted: VolumeMount): Promise<Resul
   if (!volume.ok) return volume;
   const isReadOnly = volume.value.readOnly || request.readOnly || wanted.readOnly;
   const propagation = (wanted.propagationMode || "private") as TaskMount["propagation"];
-  // Such a task could cover the files of the volume with a mount of its own.
+  // With bidirectional propagation, the task could cover the files of the volume with a mount of its own.
   if (isReadOnly && propagation === "bidirectional")
     return err("bad_request", `${subject} is read-only, so its propagation_mode cannot be bidirectional`);
   return ok({ hostPath: volume.value.path, taskPath, isReadOnly, propagation });
