@@ -42,6 +42,14 @@ export class MessageReader {
   /** Returns the messages that this piece completes. The caller must release `sizeOf(message)` bytes for each. */
   read(piece: Buffer): Result<Buffer[]> {
     const messages: Buffer[] = [];
+    const refused = this.#readInto(messages, piece);
+    if (!refused) return ok(messages);
+    // The caller never gets these messages, so it cannot release them.
+    for (const message of messages) this.#memory.release(sizeOf(message));
+    return refused;
+  }
+
+  #readInto(messages: Buffer[], piece: Buffer): Result<never> | undefined {
     for (let at = 0; at < piece.length; ) {
       if (this.#headLength < HEAD_BYTES) {
         const copied = piece.copy(this.#head, this.#headLength, at);
@@ -61,7 +69,7 @@ export class MessageReader {
       at = end;
       if (this.#length === wanted) messages.push(this.#take());
     }
-    return ok(messages);
+    return undefined;
   }
 
   /** Discards the incomplete message. */
