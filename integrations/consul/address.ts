@@ -40,10 +40,12 @@ const DEFAULT = "127.0.0.1:8500";
 export function addressFrom(flags: AddressFlags, env: Environment): Result<ConsulAddress> {
   const token = tokenFrom(flags, env);
   if (!token.ok) return token;
+  const basicAuth = env["CONSUL_HTTP_AUTH"] ? new Secret(env["CONSUL_HTTP_AUTH"]) : undefined;
   const named = flags.address ?? env["CONSUL_HTTP_ADDR"] ?? DEFAULT;
   if (named.startsWith("unix://"))
     return ok({
       url: "http://localhost",
+      basicAuth,
       socketPath: named.slice("unix://".length),
       token: token.value,
       tls: undefined,
@@ -56,7 +58,6 @@ export function addressFrom(flags: AddressFlags, env: Environment): Result<Consu
       hint: "write host:port, http://…, https://… or unix://…",
     });
   const tls = isSecure ? tlsFrom(env) : ok(undefined);
-  const basicAuth = env["CONSUL_HTTP_AUTH"] ? new Secret(env["CONSUL_HTTP_AUTH"]) : undefined;
   return tls.ok ? ok({ url, basicAuth, socketPath: undefined, token: token.value, tls: tls.value }) : tls;
 }
 

@@ -71,9 +71,11 @@ export class ConnectionPool {
   }
 }
 
+const MESSAGE_HEADERS = new Set(["content-type", "authorization"]);
+
 /** Keeps the headers that belong to the message and removes those that belong to the connection. */
 function headersFor(headers: IncomingHttpHeaders): Record<string, string> {
-  const kept = Object.entries(headers).filter(([name]) => name === "content-type" || name.startsWith("x-consul-"));
+  const kept = Object.entries(headers).filter(([name]) => MESSAGE_HEADERS.has(name) || name.startsWith("x-consul-"));
   return Object.fromEntries(kept.map(([name, value]) => [name, String(value)]));
 }
 

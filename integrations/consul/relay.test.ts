@@ -79,6 +79,16 @@ test("when the agent accepts no more connections, further queries are answered w
   one.close();
 });
 
+test("the relay passes on basic authentication", async () => {
+  const options = { folder, mayRelay: true, clock: systemClock, timers: systemTimers, random: systemRandom };
+  const shared = new SharedTransport({ ...addressOf(), basicAuth: new Secret("user:word") }, options);
+  const seen: unknown[] = [];
+  agent.on("request", ({ url, headers }) => url === "/v1/agent/self" && seen.push(headers.authorization));
+  await shared.send({ method: "GET", path: "/agent/self" });
+  shared.close();
+  expect(seen).toEqual([`Basic ${btoa("user:word")}`]);
+});
+
 test("an error names the agent that does not answer, and not the relay", async () => {
   const options = { folder, mayRelay: true, clock: systemClock, timers: systemTimers, random: systemRandom };
   const shared = new SharedTransport(addressOf(), options);

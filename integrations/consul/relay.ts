@@ -106,7 +106,7 @@ export class Relay {
   #pass(request: RelayedRequest): Promise<RelayedAnswer> {
     if (request.method !== "GET") return this.#sendWithRetries(this.#writes, request);
     if (!isBlocking(request)) return this.#sendWithRetries(this.#reads, request);
-    const key = `${String(request.headers["x-consul-token"])} ${request.url}`;
+    const key = `${String(request.headers["x-consul-token"])} ${request.headers.authorization} ${request.url}`;
     const known = this.#asked.get(key);
     if (known) return known;
     const answer = this.#block(request).finally(() => this.#asked.delete(key));

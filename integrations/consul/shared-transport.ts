@@ -91,7 +91,7 @@ export class SharedTransport implements Transport {
   }
 
   #interrupted({ path }: ConsulRequest): Result<never> {
-    const reason = "the proxy that asks Consul for all of this machine has ended or hangs";
+    const reason = "the proxy that relays this machine's requests to Consul has exited or hangs";
     return { ok: false, failure: unreachable(this.#address, path, reason) };
   }
 
