@@ -1,6 +1,6 @@
 /**
  * Access to a Consul agent: a transport for requests, a module for blocking queries (`Watches`), and typed calls that
- * use the field names of Consul's API. `Features` says what the agent's version supports. If a token lacks a
+ * use the field names of Consul's API. Fields that the agent's version does not know are left out. If a token lacks a
  * permission, the error names the missing rule.
  */
 export { type AddressFlags, addressFrom, tokenFrom } from "./address.ts";

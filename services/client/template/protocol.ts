@@ -1,6 +1,9 @@
 import type { Result } from "#core/base";
 import type { EncodedAnswer, NetworkAddress, Pass, TemplateText, VariableScope } from "#core/template";
 
+/** The time that a command of the function `plugin` may take. Templates that may use it get this much more time. */
+export const PLUGIN_LIMIT_MS = 30_000;
+
 /** A request to the worker thread to render a template once. */
 export interface RenderJob {
   readonly text: TemplateText;
@@ -36,6 +39,4 @@ export interface Sandbox {
 
 export interface RenderReply {
   readonly pass: Result<Pass>;
-  /** The number of templates that this worker has parsed so far. */
-  readonly parses: number;
 }

@@ -3,7 +3,7 @@ import { fileURLToPath } from "node:url";
 import { Worker } from "node:worker_threads";
 import { assert, err, type Result } from "#core/base";
 import { type Answer, encodeAnswer, type Pass, type TemplateText } from "#core/template";
-import type { RenderJob, RenderReply, RenderSettings } from "./protocol.ts";
+import { PLUGIN_LIMIT_MS, type RenderJob, type RenderReply, type RenderSettings } from "./protocol.ts";
 
 /**
  * The limits of one rendering. If a template exceeds them, the worker thread is stopped and only this rendering fails.
@@ -20,8 +20,6 @@ const TICK_MS = 100;
 const START_LIMIT_MS = 30_000;
 /** The time after which a thread without work ends, which frees its memory. */
 const IDLE_MS = 60_000;
-/** The additional time for templates that may run commands with the function `plugin`. */
-const PLUGIN_LIMIT_MS = 30_000;
 const YOUNG_MIB = 32;
 const CODE_MIB = 16;
 const STACK_MIB = 4;
@@ -41,17 +39,11 @@ export class TemplateRenderer {
   #current: Waiting | undefined;
   #deadline: NodeJS.Timeout | undefined;
   #idle: NodeJS.Timeout | undefined;
-  #parses = 0;
   #isReady = false;
   #isClosed = false;
 
   constructor(limits: RendererLimits = rendererLimits) {
     this.#limits = limits;
-  }
-
-  /** The number of templates that the current worker has parsed. */
-  get parses(): number {
-    return this.#parses;
   }
 
   /**
@@ -125,10 +117,7 @@ export class TemplateRenderer {
     if (message === "ready") {
       clearInterval(this.#deadline);
       this.#isReady = true;
-    } else {
-      this.#parses = message.parses;
-      this.#finish(message.pass);
-    }
+    } else this.#finish(message.pass);
     this.#next();
   }
 
@@ -166,7 +155,6 @@ export class TemplateRenderer {
     const worker = this.#worker;
     this.#worker = undefined;
     this.#isReady = false;
-    this.#parses = 0;
     return worker;
   }
 

@@ -16,10 +16,9 @@ import {
   snapshotOf,
   TemplateCache,
 } from "#core/template";
-import type { RenderJob, RenderReply, RenderSettings } from "./protocol.ts";
+import { PLUGIN_LIMIT_MS, type RenderJob, type RenderReply, type RenderSettings } from "./protocol.ts";
 import { refusePath } from "./sandbox.ts";
 
-const PLUGIN_LIMIT_MS = 30_000;
 const PLUGIN_OUTPUT_MAX = 1024 * 1024;
 
 const random: Random = {
@@ -71,7 +70,7 @@ const port = parentPort;
 assert(port !== null, "this file runs as a worker");
 const cache = new TemplateCache();
 port.on("message", (job: RenderJob) => {
-  const reply: RenderReply = { pass: renderJob(cache, job), parses: cache.parses };
+  const reply: RenderReply = { pass: renderJob(cache, job) };
   // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a worker thread, not a window
   port.postMessage(reply);
 });

@@ -7,8 +7,8 @@ import { assert } from "#core/base";
  * Returns the built file of a worker or process entry, such as `services/server/log/worker.js`. Entries always come
  * from `dist`, even if the caller runs from source in a test, because a worker thread cannot load TypeScript.
  */
-export function builtEntry(path: string, from: string = import.meta.url): URL {
-  const own = fileURLToPath(from);
+export function builtEntry(path: string): URL {
+  const own = fileURLToPath(import.meta.url);
   const parts = own.split("/");
   const home = parts.lastIndexOf("services");
   const root = parts[home - 1] === "dist" ? parts.slice(0, home - 1) : parts.slice(0, home);

@@ -77,11 +77,6 @@ export class LogHandle {
     this.#enqueue({ type: "append", batch, isComplete: true });
   }
 
-  /** Cuts off the log after `index`. The index and the term are those of the last remaining entry. */
-  truncate(index: number, term: number, epoch: number): void {
-    this.append({ epoch, index, term, truncateAfter: index, reset: undefined, hardState: undefined, entries: [] });
-  }
-
   /** Entries before `before` are in a durable snapshot, so segments that contain only these are recycled. */
   release(before: number): void {
     this.#enqueue({ type: "release", before });

@@ -81,14 +81,14 @@ describe.skipIf(!isPresent)("without ACLs", () => {
     await consul?.stop();
   });
 
-  test("the probe returns the version, the datacenter and the supported features", async () => {
+  test("the probe returns the version, the edition and the datacenter", async () => {
     expect(await probe(transport)).toMatchObject({
       ok: true,
       value: {
         datacenter: "dc1",
         nodeName: "node-dc1",
         isCertain: true,
-        features: { version: "1.8.7", serviceIntentions: false },
+        features: { version: "1.8.7", isEnterprise: false },
       },
     });
   });
