@@ -201,7 +201,7 @@ function normalise(literal: string): string {
   const [, sign = "", whole = "", fraction = "", exponent = "0"] =
     /^(-?)(\d+)(?:\.(\d+))?(?:[eE]([+-]?\d+))?$/.exec(literal) ?? [];
   const digits = `${whole}${fraction}`.replace(/^0+/, "");
-  const trimmed = digits.replace(/0+$/, "");
+  const trimmed = digits.replace(/(?<!0)0+$/, "");
   const scale = trimmed === "" ? 0 : Number(exponent) - fraction.length + (digits.length - trimmed.length);
   return `${sign}${trimmed}e${scale}`;
 }
