@@ -56,7 +56,7 @@ export function writeHeaders(index: number): Headers {
 
 function headerText(advice: string): string {
   return advice
-    .replace(/\s*\n\s*/g, " / ")
+    .replace(/(?<!\s)\s*\n\s*/g, " / ")
     .replace(/[^\u0020-\u007e]+/g, " ")
     .slice(0, 1000);
 }
