@@ -18,3 +18,10 @@ it("fields written into a buffer that has to grow come back as they were", () =>
   expect(reader.blob()).toEqual(new Uint8Array(1000).fill(3));
   expect([reader.isAtEnd, reader.u8(), reader.isBroken]).toEqual([true, 0, true]);
 });
+
+it("text that is not UTF-8 breaks the reader, but a real replacement character does not", () => {
+  const malformed = new FixedWidthReader(Uint8Array.of(2, 0xff, 0xff), 0);
+  expect([malformed.text(), malformed.isBroken]).toEqual(["", true]);
+  const real = new FixedWidthReader(Uint8Array.of(3, 0xef, 0xbf, 0xbd), 0);
+  expect([real.text(), real.isAtEnd]).toEqual(["\ufffd", true]);
+});

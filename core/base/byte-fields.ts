@@ -1,5 +1,5 @@
 import { assert } from "./assert.ts";
-import { utf8Decode, utf8Encode } from "./bytes.ts";
+import { compareBytes, utf8Decode, utf8Encode } from "./bytes.ts";
 
 const WORD = 0x1_0000_0000;
 const TEXT_BYTES_MAX = 255;
@@ -129,10 +129,16 @@ export class FixedWidthReader {
     return 0;
   }
 
+  /** Refuses malformed UTF-8. Its replacement characters are longer, so the text could not be written again. */
   text(): string {
     const length = this.u8();
     const at = this.#take(length);
-    return at === undefined ? "" : utf8Decode(this.#bytes.subarray(at, at + length));
+    if (at === undefined) return "";
+    const bytes = this.#bytes.subarray(at, at + length);
+    const value = utf8Decode(bytes);
+    if (!value.includes("\ufffd") || compareBytes(utf8Encode(value), bytes) === 0) return value;
+    this.isBroken = true;
+    return "";
   }
 
   /** Returns a view into the buffer, not a copy. */
