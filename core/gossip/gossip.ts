@@ -137,7 +137,8 @@ export class Gossip {
         return forceLeave(this.#pool, event.name, event.prunes);
       case "tags":
         this.#pool.tags = event.tags;
-        this.#pool.incarnation++;
+        // False news can have driven the incarnation up to the highest number that a message holds.
+        this.#pool.incarnation = Math.min(this.#pool.incarnation + 1, Number.MAX_SAFE_INTEGER);
         return announceSelf(this.#pool);
       case "respond":
         return this.#events.respond(event.id, event.address, event.payload);

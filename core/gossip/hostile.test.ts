@@ -1,0 +1,28 @@
+import { expect, test } from "vitest";
+import { Prng } from "#core/base";
+import { decodePacket, encodeMessage, encodePacket, Gossip, lanProfile } from "#core/gossip";
+
+function memberThatHeard(message: Uint8Array): Gossip {
+  const options = { name: "a", address: "a", tags: {}, label: "wan", profile: lanProfile, random: new Prng(1) };
+  const gossip = new Gossip(options, 0);
+  gossip.start();
+  gossip.step({ type: "packet", from: "x", bytes: packetOf(message) }, 0);
+  return gossip;
+}
+
+function packetOf(message: Uint8Array): Uint8Array {
+  return encodePacket({ label: "wan", from: "x", incarnation: 1 }, [message]);
+}
+
+test("news with a name that is not UTF-8 is dropped", () => {
+  const message = encodeMessage({ type: "alive", name: "Z".repeat(100), incarnation: 1, address: "z", tags: {} });
+  message.fill(0xff, 2, 102);
+  expect(() => memberThatHeard(message)).not.toThrow();
+  expect(decodePacket(packetOf(message))).toBeUndefined();
+});
+
+test("a member whose incarnation was driven to the limit can still change its tags", () => {
+  const incarnation = Number.MAX_SAFE_INTEGER - 2;
+  const gossip = memberThatHeard(encodeMessage({ type: "suspect", name: "a", incarnation, from: "x" }));
+  for (const round of ["1", "2", "3"]) expect(() => gossip.step({ type: "tags", tags: { round } }, 0)).not.toThrow();
+});
