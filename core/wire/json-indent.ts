@@ -1,9 +1,15 @@
+/**
+ * Values that are nested more deeply stay on one line. Otherwise each byte of a deeply nested list would become
+ * thousands of spaces. No object of the API is nested as deeply.
+ */
+const INDENTED_DEPTH_MAX = 24;
+
 /** Indents compact JSON as Go's json.MarshalIndent does. Empty lists and objects stay on one line. */
 export function indentJson(compact: string, indent = "    "): string {
   const out: string[] = [];
   let depth = 0;
   let at = 0;
-  const newline = (): string => `\n${indent.repeat(depth)}`;
+  const newline = (): string => (depth > INDENTED_DEPTH_MAX ? "" : `\n${indent.repeat(depth)}`);
   while (at < compact.length) {
     const mark = compact[at] as string;
     if (mark === '"') {
@@ -22,8 +28,8 @@ export function indentJson(compact: string, indent = "    "): string {
       depth++;
       out.push(mark, newline());
     } else if (mark === "}" || mark === "]") {
-      depth--;
-      out.push(newline(), mark);
+      const isInline = depth-- > INDENTED_DEPTH_MAX;
+      out.push(isInline ? "" : newline(), mark);
     } else if (mark === ",") out.push(mark, newline());
     else out.push(mark === ":" ? ": " : mark);
     at++;
