@@ -42,6 +42,30 @@ function nestsDeeperThan(text: string, depthMax: number): boolean {
   return false;
 }
 
+/**
+ * Says whether a text has too many values, or an object with too many members, without parsing it. The commas and the
+ * opening brackets outside of strings stand for the values, and the colons for the members.
+ */
+export function hasMoreJsonValues(text: string, valuesMax: number, membersMax: number): boolean {
+  if (text.length <= Math.min(valuesMax, membersMax)) return false;
+  const outerMembers: number[] = [];
+  let [values, members] = [0, 0];
+  for (let index = 0; index < text.length; index++) {
+    const code = text.charCodeAt(index);
+    if (code === 0x22) index = closingQuote(text, index);
+    else if (code === 0x2c || code === 0x5b) values++;
+    else if (code === 0x3a) members++;
+    else if (code === 0x7d) members = outerMembers.pop() ?? 0;
+    else if (code === 0x7b) {
+      outerMembers.push(members);
+      members = 0;
+      values++;
+    }
+    if (values > valuesMax || members > membersMax) return true;
+  }
+  return false;
+}
+
 /** Finds the end of the string that begins at `start`. If the string is not closed, that is the end of the text. */
 function closingQuote(text: string, start: number): number {
   let index = start + 1;

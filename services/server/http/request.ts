@@ -3,7 +3,7 @@ import type { Caller } from "#core/acl";
 import { err, ok, type Result } from "#core/base";
 import { type EndpointName, parseQueryOptions, type PathParams, type QueryOptions, type QueryText } from "#core/api";
 import type { Struct } from "#core/schema";
-import { decodeJson, parseJson } from "#core/wire";
+import { decodeJson, hasMoreJsonValues, parseJson } from "#core/wire";
 import type { AnswerMemory } from "./answer-memory.ts";
 import type { HttpPorts } from "./ports.ts";
 
@@ -69,15 +69,41 @@ export function noPath(region: string, ports: HttpPorts): Result<never> {
   });
 }
 
+/**
+ * Bodies are parsed on the main thread, and the time for that depends on the number of values. A value with content
+ * takes at least two bytes in a log entry, which holds 1 MiB.
+ */
+const BODY_VALUES_MAX = 512 * 1024;
+/** The members of a very wide object cost the most, because each reader of the body goes through them again. */
+const BODY_MEMBERS_MAX = 32 * 1024;
+
+/** The parsed bodies of requests. The key is their bytes, which all copies of a request share. */
+const parsedBodies = new WeakMap<Uint8Array, Result<unknown>>();
+
 /** Parses a body. The error texts for a missing or malformed one are those of Nomad. */
 function readBody(body: string): Result<unknown> {
   if (body === "") return err("bad_request", "Request body is empty");
   if (body.trim() === "") return err("bad_request", "EOF");
-  return parseJson(body);
+  if (hasMoreJsonValues(body, BODY_VALUES_MAX, BODY_MEMBERS_MAX))
+    return err(
+      "too_large",
+      `the body of this request may have at most ${BODY_VALUES_MAX} values, and ${BODY_MEMBERS_MAX} in one object`,
+      {
+        hint: "split it into several jobs",
+      },
+    );
+  const parsed = parseJson(body);
+  return parsed.ok && parsed.value === null ? err("bad_request", "the body must be a JSON object, not null") : parsed;
 }
 
 export function decodeBody<T>(noun: Struct<T>, body: string): Result<T> {
   const parsed = readBody(body);
-  if (parsed.ok && parsed.value === null) return err("bad_request", "the body must be a JSON object, not null");
+  return parsed.ok ? decodeJson(noun, parsed.value) : parsed;
+}
+
+/** Decodes a body that may be large, and that both the access check and the handler need. It is parsed only once. */
+export function decodeSharedBody<T>(noun: Struct<T>, request: Pick<ApiRequest, "body" | "bodyBytes">): Result<T> {
+  const parsed = parsedBodies.get(request.bodyBytes) ?? readBody(request.body);
+  parsedBodies.set(request.bodyBytes, parsed);
   return parsed.ok ? decodeJson(noun, parsed.value) : parsed;
 }

@@ -2,7 +2,7 @@
 import type { EndpointName, OwnedKind } from "#core/api";
 import { ref, struct, text } from "#core/schema";
 import type { Store } from "#core/store";
-import { type ApiRequest, decodeBody } from "../request.ts";
+import { type ApiRequest, decodeBody, decodeSharedBody } from "../request.ts";
 
 /** Every other driver counts as one without isolation. That includes `java`, which runs without it on some nodes. */
 const ISOLATING_DRIVERS: ReadonlySet<string> = new Set(["exec", "docker", "podman"]);
@@ -21,7 +21,7 @@ const Names = struct("RequestNames", {
  */
 export function namespaceInBody(kind: "job" | "volume" | "variable", request: ApiRequest): string {
   if (kind !== "volume" && request.namedNamespace !== undefined) return request.namedNamespace;
-  const body = decodeBody(Names, request.body);
+  const body = decodeSharedBody(Names, request);
   if (!body.ok) return request.namespace;
   const { namespace, job, volume } = body.value;
   return (

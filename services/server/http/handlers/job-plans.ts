@@ -5,7 +5,7 @@ import { any, bool, struct, text as textField } from "#core/schema";
 import { encodeJson } from "#core/wire";
 import { redactedPlan } from "../access/redaction.ts";
 import { failed, json, writeHeaders } from "../reply.ts";
-import { decodeBody } from "../request.ts";
+import { decodeBody, decodeSharedBody } from "../request.ts";
 import { type Handler, type Handlers, withFlags } from "./handler.ts";
 import { admitSent, contextOf } from "./sent-job.ts";
 import { submitterOf } from "./submitter.ts";
@@ -46,7 +46,7 @@ const parse = withFlags(
 );
 
 const validate: Handler = async (request, ports) => {
-  const body = decodeBody(ValidateBody, request.body);
+  const body = decodeSharedBody(ValidateBody, request);
   if (!body.ok) return failed(body.failure);
   const { job } = body.value;
   if (typeof job !== "object" || job === null)
@@ -58,7 +58,7 @@ const validate: Handler = async (request, ports) => {
 };
 
 const plan: Handler = async (request, ports) => {
-  const body = decodeBody(PlanBody, request.body);
+  const body = decodeSharedBody(PlanBody, request);
   if (!body.ok) return failed(body.failure);
   const admitted = await admitSent(body.value, request, ports, request.params["id"], "Job ID does not match");
   if (!admitted.ok) return failed(admitted.failure);

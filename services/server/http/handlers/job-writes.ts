@@ -7,7 +7,7 @@ import { encodeJson } from "#core/wire";
 import type { Registered } from "#server/jobs";
 import type { HttpPorts } from "../ports.ts";
 import { failed, type Headers, json, type Reply, writeHeaders } from "../reply.ts";
-import { type ApiRequest, decodeBody } from "../request.ts";
+import { type ApiRequest, decodeBody, decodeSharedBody } from "../request.ts";
 import type { Handler, Handlers } from "./handler.ts";
 import { admitSent } from "./sent-job.ts";
 import { submitterOf } from "./submitter.ts";
@@ -35,7 +35,7 @@ async function registerAs(request: ApiRequest, ports: HttpPorts, id: string | un
 }
 
 async function runRegister(request: ApiRequest, ports: HttpPorts, id: string | undefined): Promise<Result<Registered>> {
-  const body = decodeBody(RegisterBody, request.body);
+  const body = decodeSharedBody(RegisterBody, request);
   if (!body.ok) return body;
   const admitted = await admitSent(body.value, request, ports, id);
   if (!admitted.ok) return admitted;
