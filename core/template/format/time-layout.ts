@@ -51,7 +51,7 @@ function fraction(nanoseconds: number, form: string): string {
   const digits = String(nanoseconds)
     .padStart(9, "0")
     .slice(0, form.length - 1);
-  const kept = form[1] === "9" ? digits.replace(/0+$/, "") : digits;
+  const kept = form[1] === "9" ? digits.replace(/(?<!0)0+$/, "") : digits;
   return kept === "" ? "" : form.charAt(0) + kept;
 }
 
@@ -150,6 +150,13 @@ function storeOffset(into: Parsed, text: string): void {
   into.offsetSeconds = (sign === "-" ? -1 : 1) * (Number(hours) * 3600 + Number(minutes) * 60);
 }
 
+function readerOf(form: string): Reader {
+  if (form.startsWith("\\.")) return ["(?:\\.\\d+)?", () => undefined];
+  if (form.startsWith("Z")) return ["Z|[-+]\\d\\d:?(?:\\d\\d)?", storeOffset];
+  if (form.startsWith("-")) return ["[-+]\\d\\d:?(?:\\d\\d)?", storeOffset];
+  return readers.get(form) ?? [form === "002" ? "\\d{3}" : " {0,2}\\d{1,3}", () => undefined];
+}
+
 /** Parses a time by a Go layout. Returns an error message if the text does not match. */
 export function parseTime(layout: string, text: string): Moment | string {
   const into: Parsed = {
@@ -168,12 +175,10 @@ export function parseTime(layout: string, text: string): Moment | string {
   const stores: Reader[1][] = [];
   const pattern = escapeRegex(layout);
   const source = pattern.replace(new RegExp(piece.source.replaceAll("[.,]", "\\\\\\."), "g"), (form) => {
-    if (form.startsWith("\\.")) return "(?:\\.\\d+)?";
-    const [expression, store] = /^[-Z]/.test(form)
-      ? ([form.startsWith("Z") ? "Z|[-+]\\d\\d:?(?:\\d\\d)?" : "[-+]\\d\\d:?(?:\\d\\d)?", storeOffset] as const)
-      : (readers.get(form) ?? (["\\d+", () => undefined] as const));
+    const [expression, store] = readerOf(form);
     stores.push(store);
-    return `(${expression})`;
+    // As in Go, a piece never gives back what it has read. Trying all other splits would take exponential time.
+    return `(?=(${expression}))(?:\\${stores.length})`;
   });
   const found = new RegExp(`^${source}$`).exec(text);
   if (found === null) return wrong;
