@@ -91,7 +91,7 @@ const unitMs: ReadonlyMap<string, number> = new Map(
 function parseWait(text: string | undefined): number | undefined {
   if (text === undefined || text === "" || text === "0") return WAIT_MAX_MS;
   if (!/^(?:\d+(?:\.\d+)?(?:ns|us|µs|ms|s|m|h))+$/.test(text)) return undefined;
-  const parts = [...text.matchAll(/(\d+(?:\.\d+)?)(ns|us|µs|ms|s|m|h)/g)];
+  const parts = [...text.matchAll(/(\d+(?:\.\d+)?)(ns|us|µs|ms|s|m|h)/gy)];
   const total = parts.reduce(
     (sum, [, amount, unit]) => sum + Number(amount) * (unitMs.get(unit as string) as number),
     0,

@@ -25,7 +25,7 @@ function groupText(bytes: Uint8Array, at: number): string {
 /** Decodes base64 (RFC 4648, standard alphabet with padding). The result is undefined if the text is malformed. */
 export function fromBase64(text: string): Uint8Array | undefined {
   if (text.length % 4 !== 0 || !/^[A-Za-z0-9+/]*={0,2}$/.test(text)) return undefined;
-  const digits = text.replace(/=+$/, "");
+  const digits = text.replace(/(?<!=)=+$/, "");
   const bytes = new Uint8Array(Math.floor((digits.length * 3) / 4));
   let [group, bits, at] = [0, 0, 0];
   for (const digit of digits) {

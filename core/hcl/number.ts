@@ -304,7 +304,7 @@ function shortestDigits(value: BigFloat): [string, number] {
   const [low, mid, high] = bounds.map((text) => text.padStart(width, "0")) as [string, string, string];
   const digits = shortestBetween(low, mid, high, inclusive);
   const point = width - fractionLength - leadingZeros(digits);
-  return [digits.replace(/^0+/, "").replace(/0+$/, ""), point];
+  return [digits.replace(/^0+/, "").replace(/(?<!0)0+$/, ""), point];
 }
 
 /**

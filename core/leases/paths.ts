@@ -55,7 +55,7 @@ export function normalSecretPath(written: string): string {
  * request can begin with a namespace.
  */
 export function isLogin({ method, path }: SecretCall): boolean {
-  return method === "POST" && /(?:^|\/)auth\/.+\/login$/is.test(path);
+  return method === "POST" && /^(?=.*\/login$)(?:.*?\/)?auth\/.+\/login$/is.test(path);
 }
 
 export function mayLease({ kind }: SecretRequest, mount: EngineMount | undefined): boolean {

@@ -101,7 +101,9 @@ export function formatOffset(minutes: number, separator = ":"): string {
 
 export function formatRfc3339(time: Rfc3339Time): string {
   const { year, month, day, hour, minute, second } = readingOf(time);
-  const fraction = String(time.nanoseconds).padStart(9, "0").replace(/0+$/, "");
+  const fraction = String(time.nanoseconds)
+    .padStart(9, "0")
+    .replace(/(?<!0)0+$/, "");
   const date = `${String(year).padStart(4, "0")}-${two(month)}-${two(day)}`;
   const clock = `${two(hour)}:${two(minute)}:${two(second)}${fraction === "" ? "" : `.${fraction}`}`;
   return `${date}T${clock}${time.offsetMinutes === 0 ? "Z" : formatOffset(time.offsetMinutes)}`;

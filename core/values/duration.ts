@@ -63,6 +63,6 @@ function decimal(value: bigint, unit: bigint): string {
   const rest = (value % unit)
     .toString()
     .padStart(unit.toString().length - 1, "0")
-    .replace(/0+$/, "");
+    .replace(/(?<!0)0+$/, "");
   return rest === "" ? String(value / unit) : `${value / unit}.${rest}`;
 }

@@ -19,7 +19,7 @@ const UNITS: ReadonlyMap<string, number> = new Map(
 
 /** Reads a size such as `1M`, `512k` or `2 MiB`. The result is undefined if the text is not a size. */
 export function parseBytes(text: string): number | undefined {
-  const match = /^\s*(\d+(?:\.\d+)?)\s*([a-zA-Z]*)\s*$/.exec(text);
+  const match = /^\s*(\d+(?:\.\d+)?)\s*(?!\s)([a-zA-Z]*)\s*$/.exec(text);
   const unit = UNITS.get(match?.[2]?.toLowerCase() ?? "?");
   return match && unit !== undefined ? Math.floor(Number(match[1]) * unit) : undefined;
 }

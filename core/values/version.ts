@@ -13,7 +13,7 @@ export interface Version {
 }
 
 const loose =
-  /^v?(\d+(?:\.\d+)*)(?:-(\d+[0-9A-Za-z~-]*(?:\.[0-9A-Za-z~-]+)*)|(?:-?([A-Za-z~-]+[0-9A-Za-z~-]*(?:\.[0-9A-Za-z~-]+)*)))?(?:\+([0-9A-Za-z~-]+(?:\.[0-9A-Za-z~-]+)*))?$/;
+  /^v?(\d+(?:\.\d+)*)(?:-(\d[0-9A-Za-z~-]*(?:\.[0-9A-Za-z~-]+)*)|(?:-?([A-Za-z~-][0-9A-Za-z~-]*(?:\.[0-9A-Za-z~-]+)*)))?(?:\+([0-9A-Za-z~-]+(?:\.[0-9A-Za-z~-]+)*))?$/;
 const strict = /^v?(\d+\.\d+\.\d+)(?:-([0-9A-Za-z-]+(?:\.[0-9A-Za-z-]+)*))?(?:\+([0-9A-Za-z-]+(?:\.[0-9A-Za-z-]+)*))?$/;
 const TEXT_MAX = 256;
 
@@ -86,7 +86,7 @@ export function parseVersionConstraint(kind: "version" | "semver", text: string)
   if (text.length > TEXT_MAX) return undefined;
   const terms: Term[] = [];
   for (const part of text.split(",")) {
-    const match = /^\s*(=|!=|>=|<=|>|<|~>)?\s*(\S+)\s*$/.exec(part);
+    const match = /^\s*(?:(=|!=|>=|<=|>|<|~>)\s*)?(\S+)\s*$/.exec(part);
     if (match === null || (kind === "semver" && match[1] === "~>")) return undefined;
     const written = match[2] as string;
     const version = kind === "semver" ? (parseSemver(written) ?? parseShort(written)) : parseVersion(written);

@@ -19,7 +19,7 @@ export function formatTime(timeMs: number): string {
   const clock = `${pad(Math.floor(seconds / 3600))}:${pad(Math.floor(seconds / 60) % 60)}:${pad(seconds % 60)}`;
   const fraction = String(inDay % 1000)
     .padStart(3, "0")
-    .replace(/0+$/, "");
+    .replace(/(?<!0)0+$/, "");
   return `${String(year).padStart(4, "0")}-${pad(month)}-${pad(day)}T${clock}${fraction ? `.${fraction}` : ""}Z`;
 }
 

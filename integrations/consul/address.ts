@@ -108,7 +108,7 @@ function parse(text: string): string | undefined {
   try {
     const { protocol, host, pathname } = new URL(text);
     if (protocol !== "http:" && protocol !== "https:") return undefined;
-    return `${protocol}//${host}${pathname.replace(/\/+$/, "")}`;
+    return `${protocol}//${host}${pathname.replace(/(?<!\/)\/+$/, "")}`;
   } catch {
     return undefined;
   }

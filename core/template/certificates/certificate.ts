@@ -191,7 +191,7 @@ function keyId(publicKey: Uint8Array): Uint8Array {
 
 /** Returns the encoded subject of a certificate, or undefined if the certificate cannot be read. */
 export function subjectOf(certificatePem: string): Uint8Array | undefined {
-  const encoded = /-----BEGIN CERTIFICATE-----([\s\S]*?)-----END CERTIFICATE-----/.exec(certificatePem)?.[1];
+  const encoded = /-----BEGIN CERTIFICATE-----([^-]*)-----END CERTIFICATE-----/.exec(certificatePem)?.[1];
   const bytes = decodeBytes((encoded ?? "").replace(/\s+/g, ""), "base64");
   if (typeof bytes === "string") return undefined;
   const body = elements(elements(bytes)?.[0]?.content ?? Uint8Array.of())?.[0];

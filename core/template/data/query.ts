@@ -168,7 +168,7 @@ function parametersOf(args: readonly string[]): Readonly<Record<string, string>>
 }
 
 export function secretQuery(text: string, args: readonly string[]): DependencyOf<"secret"> {
-  const path = text.trim().replace(/^\/+|\/+$/g, "");
+  const path = text.trim().replace(/^\/+|(?<!\/)\/+$/g, "");
   if (path === "") throw new CallFault(`vault.read: invalid format: ${JSON.stringify(text)}`);
   const parameters = parametersOf(args);
   const name =
@@ -183,13 +183,13 @@ function parameterMark(parameters: Readonly<Record<string, string>>): string {
 }
 
 export function secretListQuery(text: string): DependencyOf<"secretList"> {
-  const path = text.trim().replace(/^\/+|\/+$/g, "");
+  const path = text.trim().replace(/^\/+|(?<!\/)\/+$/g, "");
   if (path === "") throw new CallFault(`vault.list: invalid format: ${JSON.stringify(text)}`);
   return { kind: "secretList", name: `vault.list(${path})`, path };
 }
 
 export function certificateQuery(text: string, args: readonly string[]): DependencyOf<"certificate"> {
-  const path = text.trim().replace(/^\/+|\/+$/g, "");
+  const path = text.trim().replace(/^\/+|(?<!\/)\/+$/g, "");
   const parameters = parametersOf(args) ?? {};
   const name = `vault.pki(${path} -> ${parameterMark(parameters)})`;
   return { kind: "certificate", name, path, parameters };

@@ -42,9 +42,8 @@ export function parseHandlebars(
     const message = error instanceof Error ? error.message : String(error);
     const line = Number(/on line (\d+)/.exec(message)?.[1] ?? lineOf(error) ?? 1);
     const place = { file, line, column: 1 };
-    return err("invalid", `${file}: parse: template: :${line}: ${message.replace(/\n[\s\S]*?\n(?=Expecting)/, " ")}`, {
-      place,
-    });
+    const withoutExcerpt = message.replace(/^([^\n]*)\n[\s\S]*?\n(?=Expecting)/, "$1 ");
+    return err("invalid", `${file}: parse: template: :${line}: ${withoutExcerpt}`, { place });
   }
 }
 
@@ -95,7 +94,7 @@ class HandlebarsProgram {
    * contain secrets.
    */
   #faultOf(error: Error): TemplateFault {
-    const unknown = /^"([\s\S]*?)" not defined in [\s\S]* - (\d+):(\d+)$/.exec(error.message);
+    const unknown = /^(?=[\s\S]* - \d+:\d+$)"([\s\S]*?)" not defined in [\s\S]* - (\d+):(\d+)$/.exec(error.message);
     if (unknown === null) {
       const line = lineOf(error) ?? 1;
       return new TemplateFault("execute", `template: :${line}: ${error.message}`, this.#positionOf(line));

@@ -26,7 +26,7 @@ function encodeBase(bytes: Uint8Array, alphabet: string, bits: number, groupSize
 /** Decodes bytes as in RFC 4648. If the input is invalid, returns the index of the first wrong character instead. */
 function decodeBase(encoded: string, alphabet: string, bits: number, groupSize: number): Uint8Array | number {
   const clean = encoded.replace(/[\r\n]/g, "");
-  const digits = clean.replace(/=+$/, "");
+  const digits = clean.replace(/(?<!=)=+$/, "");
   const wrong = Array.from(digits).findIndex((digit) => !alphabet.includes(digit));
   if (wrong !== -1) return wrong;
   if (clean.length % groupSize !== 0) return clean.length - (clean.length % groupSize);

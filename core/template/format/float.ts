@@ -12,7 +12,7 @@ function isMinus(value: number): boolean {
 /** Returns the shortest digits that read back as the same number. */
 function shortestDigits(value: number): DecimalDigits {
   const [mantissa = "0", exponent = "0"] = Math.abs(value).toExponential().split("e");
-  const digits = mantissa.replace(".", "").replace(/0+$/, "");
+  const digits = mantissa.replace(".", "").replace(/(?<!0)0+$/, "");
   return { isNegative: isMinus(value), digits, point: digits === "" ? 0 : Number(exponent) + 1 };
 }
 
@@ -77,7 +77,7 @@ function hexadecimal(value: number, precision: number, verb: string): string {
     }
   }
   const all = (mantissa & ((1n << 52n) - 1n)).toString(16).padStart(13, "0");
-  const fraction = precision < 0 ? all.replace(/0+$/, "") : all.slice(0, precision).padEnd(precision, "0");
+  const fraction = precision < 0 ? all.replace(/(?<!0)0+$/, "") : all.slice(0, precision).padEnd(precision, "0");
   const lead = mantissa === 0n ? "0" : "1";
   const exponentText = String(Math.abs(exponent)).padStart(2, "0");
   const text = `${sign}0x${lead}${fraction === "" ? "" : `.${fraction}`}p${exponent < 0 ? "-" : "+"}${exponentText}`;

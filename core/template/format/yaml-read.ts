@@ -38,7 +38,7 @@ export function plainScalar(text: string): Value {
     return intOf("int", based[1] === "-" ? -magnitude : magnitude);
   }
   if (/^[+-]?\d+$/.test(digits)) return integer(digits);
-  if (/^[+-]?(\d+\.?\d*|\.\d+)([eE][+-]?\d+)?$/.test(digits)) return Number(digits);
+  if (/^[+-]?(\d+(?:\.\d*)?|\.\d+)([eE][+-]?\d+)?$/.test(digits)) return Number(digits);
   return text;
 }
 
@@ -60,7 +60,7 @@ export function readYaml(text: string): Value {
 function wording(code: string, message: string): string {
   if (code === "BAD_INDENT" || code === "MISSING_CHAR" || message.includes("Flow sequence"))
     return "did not find expected ',' or ']'";
-  return (message.split("\n")[0] ?? "").replace(/ at line .*$/, "");
+  return (message.split("\n")[0] ?? "").replace(/ at line .*/, "");
 }
 
 class YamlReader {

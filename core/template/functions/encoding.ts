@@ -80,7 +80,7 @@ function parseBool(source: string): boolean {
   );
 }
 
-const floatForm = /^[-+]?(?:\d+\.?\d*|\.\d+)(?:[eE][-+]?\d+)?$/;
+const floatForm = /^[-+]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][-+]?\d+)?$/;
 
 export function floatOf(source: string): number | undefined {
   if (floatForm.test(source)) return Number(source);

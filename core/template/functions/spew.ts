@@ -46,7 +46,7 @@ function format(pattern: string, args: readonly Value[]): string {
 }
 
 function verbAt(pattern: string, index: number): string | undefined {
-  return pattern.match(/%[-+# 0]*[0-9]*(?:\.[0-9]+)?[a-zA-Z]/g)?.[index];
+  return pattern.match(/%[-+# 0]*(?:[1-9][0-9]*)?(?:\.[0-9]+)?[a-zA-Z]/g)?.[index];
 }
 
 function print(session: Session, made: string): string {

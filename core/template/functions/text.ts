@@ -47,7 +47,7 @@ export function trimSet(value: string, cutset: string, ends: "both" | "left" | "
 }
 
 export function trimSpace(value: string): string {
-  return value.replace(/^[\s\u0085]+|[\s\u0085]+$/g, "");
+  return value.replace(/^[\s\u0085]+|(?<![\s\u0085])[\s\u0085]+$/g, "");
 }
 
 /** Replaces all occurrences of a substring. An empty substring matches before, between and after the characters. */

@@ -28,7 +28,7 @@ function clean(path: string): string {
 
 function base(path: string): string {
   if (path === "") return ".";
-  const bare = path.replace(/\/+$/, "");
+  const bare = path.replace(/(?<!\/)\/+$/, "");
   return bare === "" ? "/" : bare.slice(bare.lastIndexOf("/") + 1);
 }
 

@@ -111,7 +111,7 @@ function orderTest(operator: string, parts: Parts): Test {
 }
 
 function termTest(term: string): Test {
-  const [, operator = "", rest = ""] = /^(!=|>=|=>|<=|=<|>|<|=|~>|~|\^)?\s*(.*)$/.exec(term) ?? [];
+  const [, operator = "", rest = ""] = /^(!=|>=|=>|<=|=<|>|<|=|~>|~|\^)?\s*(.*)$/s.exec(term) ?? [];
   const parts = partsOf(rest);
   if (parts === undefined) return refuse(`improper constraint: ${term}`);
   const test = operatorTest(operator, parts);
@@ -127,8 +127,8 @@ function operatorTest(operator: string, parts: Parts): Test {
 
 function satisfied(constraint: string, version: Version): boolean {
   return constraint.split("||").some((alternative) => {
-    const hyphen = alternative.replace(/(\S+)\s+-\s+(\S+)/g, ">=$1 <=$2");
-    const terms = hyphen.match(/(?:!=|>=|=>|<=|=<|>|<|=|~>|~|\^)?\s*[^\s,]+/g) ?? [];
+    const hyphen = alternative.replace(/(?<!\S)(\S+)\s+-\s+(\S+)/g, ">=$1 <=$2");
+    const terms = hyphen.match(/(?:(?:!=|>=|=>|<=|=<|>|<|=|~>|~|\^)\s*)?[^\s,]+/g) ?? [];
     if (terms.length === 0) return refuse(`improper constraint: ${constraint}`);
     return terms.every((term) => termTest(term.trim())(version));
   });

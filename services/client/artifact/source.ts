@@ -20,7 +20,7 @@ const SOURCE_LENGTH_MAX = 8192;
 
 const shortForms: readonly (readonly [RegExp, string])[] = [
   [
-    /^(?:git::)?((?:github\.com|gitlab\.com|bitbucket\.org)\/[^/]+\/[^/]+?)(?:\.git)?(?:\/+(.*))?$/,
+    /^(?:git::)?((?:github\.com|gitlab\.com|bitbucket\.org)\/[^/]+\/[^/]+?)(?:\.git)?(?:\/+(?!\/)(.*))?$/,
     "git::https://$1.git//$2",
   ],
   [/^(?:git::)?([\w.-]+@[\w.-]+):\/?(.*)$/, "git::ssh://$1/$2"],

@@ -27,6 +27,8 @@ import { finishStart, isUnanswered, isUnstarted, startOnce } from "./start.ts";
 const TIDY_EVERY_MS = 2_000;
 const NAME_RETRY_MS = 200;
 const PAUSE_ATTEMPTS = 5;
+/** An error may quote a command of any length, so only its beginning is searched. */
+const ERROR_LENGTH_MAX = 8192;
 /** Matches start errors that a retry cannot fix: a missing program or user, or a pause container that has exited. */
 const FINAL =
   /executable file .*not found|unable to find user|exec: .*(?:no such file|permission denied)|cannot join network/i;
@@ -206,7 +208,8 @@ export class Containers {
   async #startTask(runId: string, record: RunRecord, watcher: RunWatcher, signal: AbortSignal): Promise<Started> {
     const recorded = this.#records.write("run", runId, record);
     const seen = recorded.ok ? await startOnce(this.#daemon, record.containerId, signal) : recorded;
-    if (!seen.ok) return FINAL.test(seen.failure.message) ? err("invalid", seen.failure.message) : seen;
+    if (!seen.ok)
+      return FINAL.test(seen.failure.message.slice(0, ERROR_LENGTH_MAX)) ? err("invalid", seen.failure.message) : seen;
     void this.#watch(runId, record, watcher, seen.value);
     return ok({ pid: seen.value.State.Pid });
   }

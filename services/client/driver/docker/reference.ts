@@ -22,7 +22,7 @@ export function parseReference(image: string): Result<ImageReference> {
       "invalid",
       `image ${JSON.stringify(image.slice(0, LENGTH_MAX))} must have the form [REGISTRY/]NAME[:TAG][@DIGEST]`,
     );
-  const hasRegistry = /^(?:localhost|[^/]*[.:][^/]*)\//.test(repository);
+  const hasRegistry = /^(?:localhost|[^/.:]*[.:][^/]*)\//.test(repository);
   return ok({
     full: digest === undefined ? `${repository}:${tag}` : `${repository}@${digest}`,
     repository,

@@ -25,7 +25,7 @@ export interface Credentials {
 }
 
 export function credentialsOf(headers: IncomingHttpHeaders): Credentials {
-  const token = headers["x-nomad-token"]?.toString() || /^bearer +(.*)$/i.exec(headers.authorization ?? "")?.[1];
+  const token = headers["x-nomad-token"]?.toString() || /^bearer +(.*)$/is.exec(headers.authorization ?? "")?.[1];
   return { token: token ?? "", isFromTask: headers["x-drover-task-api"] !== undefined };
 }
 

@@ -81,7 +81,8 @@ class Search {
     this.#truncations.set(name, false);
     this.#index = Math.max(this.#index, this.#indexOf(context));
     // The indexes of UUIDs compare whole bytes.
-    const start = context.hasUuids && prefix.replaceAll("-", "").length % 2 === 1 ? prefix.replace(/.-*$/, "") : prefix;
+    const start =
+      context.hasUuids && prefix.replaceAll("-", "").length % 2 === 1 ? prefix.replace(/[^-]-*$/, "") : prefix;
     const held = store.hold();
     try {
       let endMs = performance.now() + SLICE_MS;
