@@ -19,6 +19,7 @@ export interface AllocationsOptions {
   readonly region: RegionMemory;
   readonly report: (report: AllocReport) => void;
   readonly forget: (allocId: string) => void;
+  readonly hasToldEnd: (allocId: string) => boolean;
   readonly keepLogs: (allocId: string) => Promise<void>;
   /** Called once the state of every task that was taken over from an earlier agent is known. */
   readonly recovered: () => void;
@@ -67,9 +68,16 @@ export class Allocations {
   /** The ids of the finished allocations that can be removed. The one that ended first is first. */
   get endedIds(): readonly string[] {
     const { disks } = this.#options.environment;
-    return [...this.#ended.keys()].filter(
-      (id) => !disks.isHeld(id) && !this.#destroying.has(id) && !this.#waiting.has(id),
-    );
+    return [...this.#ended.keys()].filter((id) => !disks.isHeld(id) && this.#isRemovable(id));
+  }
+
+  /**
+   * Whether a finished allocation may be removed now. A waiting replacement needs its data. The servers must know of its
+   * end, because they would otherwise list it as running, and this node would start it again.
+   */
+  #isRemovable(allocId: string): boolean {
+    if (this.#destroying.has(allocId) || this.#waiting.has(allocId)) return false;
+    return this.#unwanted.has(allocId) || this.#options.hasToldEnd(allocId);
   }
 
   get isQuiet(): boolean {
@@ -203,12 +211,10 @@ export class Allocations {
     this.#options.store.close();
   }
 
-  /** Removes the files and the state of a finished allocation. Returns false if there is no such allocation. */
+  /** Removes the files and the state of a finished allocation. Returns false if there is none, or it must stay. */
   async destroy(allocId: string): Promise<boolean> {
     const runner = this.#runners.get(allocId);
-    if (runner === undefined || !runner.isDone || this.#destroying.has(allocId)) return false;
-    // A replacement still needs its data.
-    if (this.#waiting.has(allocId)) return false;
+    if (runner === undefined || !runner.isDone || !this.#isRemovable(allocId)) return false;
     this.#destroying.add(allocId);
     const undone = await runner.undoHooks();
     if (!undone.ok) {
@@ -219,6 +225,8 @@ export class Allocations {
     runner.detach();
     await this.#options.keepLogs(allocId);
     await this.#removeFiles(allocId);
+    // A batch that arrived before the servers knew of the end may still list the allocation as running.
+    await this.#applied;
     this.#options.store.remove(allocId);
     this.#runners.delete(allocId);
     this.#ended.delete(allocId);

@@ -135,6 +135,7 @@ export class ClientNode {
       region: this.#region,
       report: (report) => this.#reporter.report(report),
       forget: (allocId) => this.#reporter.forget(allocId),
+      hasToldEnd: (allocId) => this.#reporter.hasToldEnd(allocId),
       keepLogs: (allocId) => this.logs.keep(allocId),
       recovered: () => this.#settle(),
     });

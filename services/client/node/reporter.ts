@@ -1,5 +1,5 @@
 import { type Clock, type FailureCode, type Logger, retryClass, type TimerHandle, type Timers } from "#core/base";
-import { AllocNetworkStatus } from "#core/model";
+import { AllocNetworkStatus, hasEnded } from "#core/model";
 import { empty } from "#core/schema";
 import type { AllocReport } from "#client/alloc";
 import type { AllocationUpdate, ServerLink } from "#client/link";
@@ -26,6 +26,8 @@ export class StatusReporter {
   readonly #waiting = new Map<string, AllocationUpdate>();
   readonly #told = new Map<string, string>();
   readonly #toldServices = new Map<string, string>();
+  /** The allocations whose final status the servers have answered. */
+  readonly #toldEnds = new Set<string>();
   #timer: TimerHandle | undefined;
   #sending: Promise<void> | undefined;
   #onConfirmed: (() => void) | undefined;
@@ -58,7 +60,13 @@ export class StatusReporter {
     return services;
   }
 
+  /** Whether the servers have accepted the final status of an allocation, or have refused it for good. */
+  hasToldEnd(allocId: string): boolean {
+    return this.#toldEnds.has(allocId);
+  }
+
   forget(allocId: string): void {
+    this.#toldEnds.delete(allocId);
     this.#told.delete(allocId);
     this.#toldServices.delete(allocId);
     this.#waiting.delete(allocId);
@@ -143,6 +151,7 @@ export class StatusReporter {
       return true;
     }
     this.#batchMax = BATCH_MAX;
+    for (const { id, clientStatus } of batch) if (hasEnded(clientStatus) && this.#told.has(id)) this.#toldEnds.add(id);
     if (onConfirmed && onConfirmed === this.#onConfirmed && this.#waiting.size === 0) {
       this.#onConfirmed = undefined;
       onConfirmed();

@@ -95,6 +95,24 @@ test("the oldest finished allocations are removed if there are too many", async 
   expect(client.allocations.size).toBe(0);
 });
 
+test("a finished allocation is not removed before the servers know of its end", async () => {
+  const servers = new RememberingServers();
+  const client = await open(servers, { garbage: { ...defaultGarbage, maxAllocs: 0 } });
+  await eventually("ready", () => servers.statuses.includes("ready"));
+  servers.isAway = true;
+  servers.place(allocationOf(newId(1), jobOf("job", "batch", [shellTask("main", "true")])));
+  const runner = await eventually("it begins", () => client.allocations.get(newId(1)));
+  await eventually("it has ended", () => runner.isDone);
+  expect([await client.garbage.collect(), await client.garbage.collectAll()]).toEqual([0, 0]);
+  expect((await client.commands.collect(newId(1))).ok).toBe(false);
+  servers.isAway = false;
+  servers.list();
+  await reached(servers, newId(1), "complete");
+  expect(client.allocations.get(newId(1))).toBe(runner);
+  await eventually("it can be removed", () => client.allocations.endedIds.length === 1);
+  expect(await client.garbage.collect()).toBe(1);
+});
+
 test("folders that their owner may not change are removed too", () => {
   const folder = mkdtempSync(join(tmpdir(), "drover-locked-"));
   const tasks = join(import.meta.dirname, "../../../dist/services/client/task/mod.js");
