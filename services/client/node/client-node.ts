@@ -408,6 +408,7 @@ export class ClientNode {
       const applied = this.allocations.apply(batch);
       void applied.then(() => {
         this.#contact.reached();
+        this.#presence.allocationsChanged();
         if (batch.isFull) this.#listed();
       });
     });

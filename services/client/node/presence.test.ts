@@ -67,6 +67,19 @@ test("a node sends heartbeats more often if an allocation has a short stop_on_cl
   expect(calls.filter((call) => call.includes("heartbeat")).length).toBeGreaterThanOrEqual(10);
 });
 
+test("a node sends a heartbeat at once when a stop_on_client_after appears or gets shorter", async () => {
+  presence.start();
+  await time.pass(100);
+  const beats: number[] = [];
+  for (const next of [undefined, 5_000, 5_000, 3_000, 8_000]) {
+    [limitMs, calls] = [next, []];
+    presence.allocationsChanged();
+    await time.pass(10);
+    beats.push(calls.length);
+  }
+  expect(beats).toEqual([0, 1, 0, 1, 0]);
+});
+
 test("a node tries less and less often to reach a server that does not answer", async () => {
   answers = Array.from({ length: 8 }, () => err("unavailable", "away"));
   presence.start();

@@ -45,6 +45,8 @@ export class Presence {
   /** Increases with every change of the node, so that a change during a registration is not lost. */
   #wanted = 0;
   #underway = false;
+  /** The limit of silence that the time of the next heartbeat allows for. */
+  #plannedLimitMs = Infinity;
   #leaseEnd = { monotonicMs: Infinity, wallMs: Infinity };
 
   constructor(options: PresenceOptions) {
@@ -77,6 +79,17 @@ export class Presence {
   changed(): void {
     this.#wanted++;
     this.#isRegistered = false;
+    this.#soon(0);
+  }
+
+  /**
+   * Call this when the allocations have changed. If one of them tolerates less silence than those before, the planned
+   * heartbeat may come too late for it, so one is sent at once.
+   */
+  allocationsChanged(): void {
+    const limitMs = this.#options.silenceLimitMs() ?? Infinity;
+    if (limitMs >= this.#plannedLimitMs) return;
+    this.#plannedLimitMs = limitMs;
     this.#soon(0);
   }
 
@@ -149,10 +162,8 @@ export class Presence {
 
   /** Returns a random time well before the deadline, so that not all nodes send their heartbeats at once. */
   #nextMs(lease: Lease): number {
-    const ttlMs = Math.max(
-      TTL_MIN_MS,
-      Math.min(lease.heartbeatTtlMs, (this.#options.silenceLimitMs() ?? Infinity) / 2),
-    );
+    this.#plannedLimitMs = this.#options.silenceLimitMs() ?? Infinity;
+    const ttlMs = Math.max(TTL_MIN_MS, Math.min(lease.heartbeatTtlMs, this.#plannedLimitMs / 2));
     return ttlMs / 2 + this.#options.random.below(Math.ceil(ttlMs / 3));
   }
 }
