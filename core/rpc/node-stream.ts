@@ -141,6 +141,8 @@ const allocationPushFields = {
   removed: list(6, text),
   /** The id of the region's state that the batch comes from. It is empty until that state has an id. */
   regionId: text(7),
+  /** The index of the latest restore of a snapshot, or 0 if there was none. Only a complete list has it. */
+  restoreIndex: int(8, { nullable: true }),
 };
 /** Carries a batch of allocation changes, or a part of it. */
 export interface AllocationPush extends InferFields<typeof allocationPushFields> {}

@@ -9,6 +9,7 @@ export interface AllocationChanges {
   readonly index: number;
   readonly isFull: boolean;
   readonly regionId: string;
+  readonly restoreIndex?: number | undefined;
   readonly changed: readonly Allocation[];
   readonly removed: readonly string[];
 }
@@ -18,6 +19,7 @@ export interface PushedChanges {
   readonly index: number;
   readonly isFull: boolean;
   readonly regionId: string;
+  readonly restoreIndex?: number | undefined;
   readonly changed: readonly { readonly job: Job; readonly allocation: Omit<PushedAllocation, "job"> }[];
   readonly removed: readonly string[];
 }
@@ -100,6 +102,7 @@ export function splitPush(batch: PushedChanges, partBytes = PART_BYTES): Allocat
     index: batch.index,
     isFull: batch.isFull,
     regionId: batch.regionId,
+    restoreIndex: batch.restoreIndex ?? null,
     goesOn: at < parts.length - 1,
     jobs,
     changed,
@@ -129,6 +132,7 @@ export class PushReader {
     index,
     isFull,
     regionId,
+    restoreIndex,
     goesOn,
     jobs,
     changed,
@@ -151,7 +155,7 @@ export class PushReader {
     const batch = { index, isFull, regionId, changed: this.#changed, removed: this.#removed };
     this.#changed = [];
     this.#removed = [];
-    return ok(batch);
+    return ok(restoreIndex === null ? batch : { ...batch, restoreIndex });
   }
 }
 

@@ -56,6 +56,8 @@ export interface AllocationBatch {
   readonly isFull: boolean;
   /** The id of the region's state. If it has changed, the region has lost its state, or it is another region. */
   readonly regionId: string;
+  /** The index of the latest restore of a snapshot, or 0. Only a complete list has it, and older servers leave it out. */
+  readonly restoreIndex?: number | undefined;
   /** New or changed allocations, each with its job. */
   readonly changed: readonly Allocation[];
   /** The ids of allocations that the servers no longer have. */

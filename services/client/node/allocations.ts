@@ -186,10 +186,12 @@ export class Allocations {
     else this.#options.report(report);
   }
 
-  #endedBy({ isFull, changed, regionId }: AllocationBatch): readonly string[] {
-    if (!isFull) return [];
-    const listed = new Set(changed.map((allocation) => allocation.id));
-    return this.#options.region.ended(listed, [...this.#runners.keys()], regionId);
+  #endedBy(batch: AllocationBatch): readonly string[] {
+    if (!batch.isFull) return [];
+    const listed = new Set(batch.changed.map((allocation) => allocation.id));
+    let seenIndex = 0;
+    for (const { allocation } of this.all) seenIndex = Math.max(seenIndex, allocation.allocModifyIndex);
+    return this.#options.region.ended(listed, [...this.#runners.keys()], batch, seenIndex);
   }
 
   /** Sends the data of an ended allocation to its replacement on another node. */

@@ -2,8 +2,12 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { onTestFinished, test, expect } from "vitest";
+import type { AllocationBatch } from "#client/link";
+import { orThrow } from "#core/base";
 import { MemoryLogger } from "#test/clients";
 import { RegionMemory } from "./region-memory.ts";
+
+const first = { regionId: "first", index: 10, restoreIndex: 0 };
 
 test("a state that could not be written is written with the next list, and the error is logged once", () => {
   const parent = mkdtempSync(join(tmpdir(), "drover-region-"));
@@ -12,10 +16,35 @@ test("a state that could not be written is written with the next list, and the e
   const logger = new MemoryLogger();
   const opened = RegionMemory.open(folder, logger);
   if (!opened.ok) throw new Error(opened.failure.message);
-  opened.value.ended(new Set(), [], "first");
-  opened.value.ended(new Set(), [], "first");
+  opened.value.ended(new Set(), [], first, 0);
+  opened.value.ended(new Set(), [], first, 0);
   expect(logger.lines).toEqual([expect.stringContaining("the state of the region cannot be written")]);
   mkdirSync(folder);
-  opened.value.ended(new Set(), [], "first");
+  opened.value.ended(new Set(), [], first, 0);
   expect(existsSync(join(folder, "region.json"))).toBe(true);
+});
+
+/** Returns the allocations that end when a restarted agent meets servers that do not know its node. */
+function endedAfter(before: Partial<AllocationBatch>, after: Partial<AllocationBatch>): readonly string[] {
+  const folder = mkdtempSync(join(tmpdir(), "drover-region-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const open = (): RegionMemory => orThrow(RegionMemory.open(folder, new MemoryLogger()));
+  open().ended(new Set(), [], { ...first, ...before }, 0);
+  const memory = open();
+  memory.met({ heartbeatTtlMs: 1000, known: false });
+  return memory.ended(new Set(), ["a"], { ...first, index: 30, ...after }, 20);
+}
+
+test("the allocations of a node end if its region has removed it", () => {
+  expect(endedAfter({}, {})).toEqual(["a"]);
+  expect(endedAfter({ restoreIndex: 5 }, { restoreIndex: 5 })).toEqual(["a"]);
+});
+
+test.each([
+  ["has another id", {}, { regionId: "second" }],
+  ["was restored from a snapshot", {}, { restoreIndex: 25 }],
+  ["runs on an old copy of its data", {}, { index: 20 }],
+  ["does not tell of its restores", { restoreIndex: undefined }, { restoreIndex: undefined }],
+])("an unknown node keeps its allocations if the region %s", (_, before, after) => {
+  expect(endedAfter(before, after)).toEqual([]);
 });

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { type Logger, ok, type Result } from "#core/base";
-import type { Lease } from "#client/link";
+import type { AllocationBatch, Lease } from "#client/link";
 import { readOrSetAside, writeChecked } from "#client/state";
 
 const VERSIONS = { current: 1, oldest: 1 };
@@ -8,8 +8,13 @@ const VERSIONS = { current: 1, oldest: 1 };
 interface Stored {
   /** Empty until a server has sent it. */
   readonly regionId: string;
+  /** The index of the region's latest restore, as of its last complete list. */
+  readonly restoreIndex?: number | undefined;
   readonly forgotten: readonly string[];
 }
+
+/** Describes the state of the region from which a complete list comes. */
+type ListedState = Pick<AllocationBatch, "regionId" | "index" | "restoreIndex">;
 
 /**
  * Remembers the region of this node. It is used to distinguish allocations that the region has ended from those that it
@@ -20,6 +25,7 @@ export class RegionMemory {
   readonly #logger: Logger;
   readonly #forgotten: Set<string>;
   #regionId: string;
+  #restoreIndex: number | undefined;
   /** True if the servers that answered last did not know this node. */
   #isStrange = false;
   /** True if the last attempt to write the file failed. The next list from the region leads to another attempt. */
@@ -30,6 +36,7 @@ export class RegionMemory {
     this.#path = path;
     this.#logger = logger;
     this.#regionId = stored.regionId;
+    this.#restoreIndex = stored.restoreIndex;
     this.#forgotten = new Set(stored.forgotten);
   }
 
@@ -58,21 +65,39 @@ export class RegionMemory {
    * Compares the complete list from the region with the allocations on this node. Returns those that the region has
    * ended. If the region has lost its state, the allocations that it does not list were forgotten, and they continue to
    * run. The list itself contains the id of the region's state, because it can arrive before the answer to the registration.
+   * `seenIndex` is the highest index that the allocations on this node contain.
    */
-  ended(listed: ReadonlySet<string>, here: readonly string[], regionId: string): readonly string[] {
+  ended(
+    listed: ReadonlySet<string>,
+    here: readonly string[],
+    state: ListedState,
+    seenIndex: number,
+  ): readonly string[] {
+    const { regionId, restoreIndex } = state;
     const unlisted = here.filter((id) => !listed.has(id) && !this.#forgotten.has(id));
     const found = [...this.#forgotten].filter((id) => listed.has(id));
     const isOther = this.#regionId !== "" && regionId !== this.#regionId;
-    const lost = this.#isStrange || isOther ? unlisted : [];
+    const lost = isOther || (this.#isStrange && !this.#hasOnlyAdvanced(state, seenIndex)) ? unlisted : [];
     this.#isStrange = false;
     for (const id of found) this.#forgotten.delete(id);
     for (const id of lost) this.#forgotten.add(id);
     const isNewId = regionId !== "" && regionId !== this.#regionId;
     if (isNewId) this.#regionId = regionId;
-    if (isNewId || this.#isUnsaved || found.length + lost.length > 0) this.#save();
+    const isNewRestore = restoreIndex !== this.#restoreIndex;
+    this.#restoreIndex = restoreIndex;
+    if (isNewId || isNewRestore || this.#isUnsaved || found.length + lost.length > 0) this.#save();
     if (lost.length > 0) this.#logLoss();
     if (found.length + lost.length > 0) this.onChange();
     return lost.length > 0 ? [] : unlisted;
+  }
+
+  /**
+   * Whether the region still has the state that this node saw last, with later changes. If such a region does not know the
+   * node, it has removed the node on purpose. The answer is false if something is unknown.
+   */
+  #hasOnlyAdvanced({ regionId, index, restoreIndex }: ListedState, seenIndex: number): boolean {
+    const isSameHistory = regionId === this.#regionId && restoreIndex === this.#restoreIndex;
+    return isSameHistory && restoreIndex !== undefined && index > seenIndex;
   }
 
   /** Call this when the files of an allocation have been removed. */
@@ -83,7 +108,11 @@ export class RegionMemory {
   }
 
   #save(): void {
-    const stored: Stored = { regionId: this.#regionId, forgotten: [...this.#forgotten] };
+    const stored: Stored = {
+      regionId: this.#regionId,
+      restoreIndex: this.#restoreIndex,
+      forgotten: [...this.#forgotten],
+    };
     const written = writeChecked(this.#path, VERSIONS.current, stored);
     if (!written.ok && !this.#isUnsaved)
       this.#logger.log("error", `the state of the region cannot be written: ${written.failure.message}`, {
@@ -95,7 +124,7 @@ export class RegionMemory {
   #logLoss(): void {
     this.#logger.log(
       "error",
-      `the region does not know ${allocations(this.#forgotten.size)} of this node: its servers have lost their state, or the node was removed from it. Their tasks keep running, and their files are kept`,
+      `the region does not know ${allocations(this.#forgotten.size)} of this node: its servers have lost their state, or have gone back to an older one. Their tasks keep running, and their files are kept`,
       {
         hint: "restore the data directory of the servers; or register the jobs again, stop this agent, and end the old tasks with `drover agent stop-tasks`",
       },

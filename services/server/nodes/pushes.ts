@@ -136,7 +136,8 @@ export class Pushes {
     const store = this.#ports.store();
     const jobs = new Map<Job, Job>();
     const changed = store.allocations.ofNode(store.nodes.slotOf(nodeId)).map((slot) => pushed(store, slot, jobs));
-    return { index: store.lastIndex, isFull: true, regionId: store.regionId, changed, removed: [] };
+    const { lastIndex: index, regionId, restoration } = store;
+    return { index, isFull: true, regionId, restoreIndex: restoration.index, changed, removed: [] };
   }
 }
 
