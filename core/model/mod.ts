@@ -181,7 +181,7 @@ export {
   type ParameterizedJobConfigDraft,
   type PeriodicConfigDraft,
 } from "./job.ts";
-export { isSystemJob } from "./job-types.ts";
+export { isBatchJob, isSystemJob } from "./job-types.ts";
 export { isParameterized, isParent, isScheduled, nextPeriodicLaunchMs, PeriodicLaunch } from "./periodic-launch.ts";
 export {
   JobChildrenSummary,

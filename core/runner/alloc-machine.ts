@@ -94,7 +94,10 @@ export class AllocMachine {
   statusOfLost(): DescribedStatus {
     const status = this.status();
     if (status.status !== "complete" || !this.#isStopping) return status;
-    return { status: "lost", description: "The tasks were stopped because the node was disconnected" };
+    return {
+      status: "lost",
+      description: "The tasks were stopped because the node was disconnected, or before a snapshot was restored",
+    };
   }
 
   snapshot(): AllocSnapshot {

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { err, type Logger, ok, type Result } from "#core/base";
-import { type Allocation, hasEnded, type TaskGroup } from "#core/model";
+import { type Allocation, type ClientStatus, hasEnded, isBatchJob, type TaskGroup } from "#core/model";
 import type { NodeAnswer, SendDisk } from "#core/rpc";
 import { type AllocEnvironment, type AllocReport, AllocRunner, type AllocStore, undoAbandoned } from "#client/alloc";
 import { allocPlaces, handOnData, isDiskFull, removeTree } from "#client/task";
@@ -253,10 +253,7 @@ export class Allocations {
   #update(runner: AllocRunner, sent: Allocation): void {
     // The servers no longer send a job that was purged, but its tasks must still be stopped according to its settings.
     const job = sent.job ?? runner.allocation.job;
-    // The servers may not know yet that this node has given the allocation up.
-    const clientStatus =
-      runner.isWanted || hasEnded(sent.clientStatus) ? sent.clientStatus : runner.allocation.clientStatus;
-    const allocation = { ...sent, job, clientStatus };
+    const allocation = { ...sent, job, clientStatus: statusAfter(runner, sent) };
     if (desiredStateKey(allocation) === desiredStateKey(runner.allocation)) return;
     this.#options.store.writeAllocation(allocation);
     runner.update(allocation);
@@ -371,6 +368,17 @@ export class Allocations {
     if (runner.isDone) return void this.destroy(allocId);
     runner.stop(false);
   }
+}
+
+/**
+ * Returns the status to store when the servers send an allocation again. After a restore, they may want batch work that
+ * they had stopped. It counts as lost then, because `complete` would tell them that the work is done.
+ */
+function statusAfter({ allocation, isStopping, isWanted }: AllocRunner, sent: Allocation): ClientStatus {
+  const isWantedAgain = allocation.desiredStatus !== "run" && sent.desiredStatus === "run";
+  if (isWantedAgain && isStopping && allocation.job && isBatchJob(allocation.job)) return "lost";
+  // The servers may not know yet that this node has given the allocation up.
+  return isWanted || hasEnded(sent.clientStatus) ? sent.clientStatus : allocation.clientStatus;
 }
 
 function groupIn({ job, taskGroup }: Allocation): TaskGroup | undefined {

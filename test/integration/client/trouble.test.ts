@@ -128,6 +128,25 @@ test("folders that their owner may not change are removed too", () => {
   rmSync(folder, { recursive: true });
 });
 
+test.each([
+  ["killed", "exec sleep 900", "running", "lost"],
+  ["finished", "true", "complete", "complete"],
+] as const)("a restored region learns the truth about a %s batch task", async (_, script, before, after) => {
+  const servers = new RememberingServers();
+  const client = await open(servers);
+  const job = jobOf("job", "batch", [shellTask("main", script)]);
+  const allocation = allocationOf(newId(1), job, { clientStatus: "running" });
+  servers.place(allocation);
+  await reached(servers, newId(1), before);
+  servers.stop(allocation);
+  await eventually("it is stopped", () => client.allocations.get(newId(1))?.isWanted === false);
+  await reached(servers, newId(1), "complete");
+  servers.updates.clear();
+  servers.place(allocation);
+  servers.list();
+  expect((await eventually("it is reported again", () => servers.updates.get(newId(1)))).clientStatus).toBe(after);
+});
+
 test("a running allocation is never removed", async () => {
   const servers = new RememberingServers();
   const client = await open(servers, { garbage: { ...defaultGarbage, maxAllocs: 0 } });
