@@ -1,6 +1,6 @@
-import { hasSameSpec, healthyCanaries } from "#core/fsm";
+import { healthyCanaries } from "#core/fsm";
 import { type Deployment, type DeploymentState, isCanarying, isDeploymentActive } from "#core/model";
-import { isBroken, nextAttemptAt, type Store } from "#core/store";
+import { hasSameSpec, isBroken, nextAttemptAt, type Store } from "#core/store";
 
 /** The next thing that should happen to a deployment. */
 export type Step =

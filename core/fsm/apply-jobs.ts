@@ -1,14 +1,13 @@
 import { err, ok, type Result } from "#core/base";
 import { DesiredTransition, isParent, type Job, type JobSummary, type TaskGroup } from "#core/model";
 import { empty } from "#core/schema";
-import { rowKey, type Store } from "#core/store";
+import { hasSameSpec, rowKey, type Store } from "#core/store";
 import { putEvaluation } from "./apply-evaluations.ts";
 import { isBuiltInPool } from "./apply-pools.ts";
 import { countChild, countOrphans, followSchedule } from "./children.ts";
 import type { JobDeregister, JobRegister } from "./commands.ts";
 import type { Applying, Outcome } from "./outcome.ts";
 import { cancelDeployment, STOPPED, SUPERSEDED } from "./put-deployment.ts";
-import { hasSameSpec } from "./spec.ts";
 import { emptySummary, withGroups } from "./summary.ts";
 
 /** Stores a new version of a job, unless the job is unchanged, and the evaluation that will schedule it. */

@@ -26,5 +26,4 @@ export { encodeEntry } from "./entry.ts";
 export type { Outcome } from "./outcome.ts";
 export { type PersistedState, persist, persistForBackup, restore, SnapshotReader } from "./snapshot.ts";
 export { stateHash } from "./state-hash.ts";
-export { hasSameSpec } from "./spec.ts";
 export { type Applied, encodeCommand, entryTypeOf, knownEntryTypes, StateMachine } from "./state-machine.ts";

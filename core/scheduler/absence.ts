@@ -1,4 +1,4 @@
-import type { Job, TaskGroup } from "#core/model";
+import type { TaskGroup } from "#core/model";
 import { absenceEndMs, absenceRules, readAllocation, type Store } from "#core/store";
 
 /**
@@ -23,12 +23,13 @@ export function isReplacedWhileAbsent({ allocations }: Store, slot: number): boo
 }
 
 export interface ReunionOptions {
-  readonly job: Job;
   readonly group: TaskGroup;
   readonly nowMs: number;
   /** Whether an allocation runs an earlier version of the job and cannot be updated in place. */
   readonly isOutdated: (slot: number) => boolean;
   readonly isCanary: (slot: number) => boolean;
+  /** Whether an allocation has completed work that the job asks for. */
+  readonly isDone: (slot: number) => boolean;
 }
 
 export interface Reunion {
@@ -56,7 +57,7 @@ export function reunite(
 ): Reunion {
   const { allocations } = store;
   const { columns } = allocations;
-  const isDone = (slot: number): boolean => options.job.type === "batch" && allocations.clientAt(slot) === "complete";
+  const { isDone } = options;
   const originals = slots.filter(
     (slot) =>
       columns.isReplaced.get(slot) === 1 &&
@@ -86,10 +87,10 @@ export function reunite(
 /** Whether an allocation whose node has come back stays instead of its replacement. */
 function isPreferred(store: Store, original: number, replacement: number, options: ReunionOptions): boolean {
   const { allocations } = store;
-  const { job, group, nowMs, isOutdated } = options;
+  const { group, nowMs, isOutdated, isDone } = options;
   // Work that is done must not be done again, whichever of the two has done it.
-  if (job.type === "batch" && allocations.clientAt(replacement) === "complete") return false;
-  if (job.type === "batch" && allocations.clientAt(original) === "complete") return true;
+  if (isDone(replacement)) return false;
+  if (isDone(original)) return true;
   if (isOutdated(original) && !isOutdated(replacement)) return false;
   if (allocations.clientAt(replacement) === "failed" || whereaboutsOf(store, replacement, nowMs) !== "here")
     return true;

@@ -46,6 +46,8 @@ export interface GroupPlan {
 /** The context that is shared by the reconciliation of all groups of a job. */
 export interface Circumstances extends Moment {
   readonly residence: Residence;
+  /** Whether an allocation has completed work that the job asks for. */
+  readonly isDone: (slot: number) => boolean;
 }
 
 /**
@@ -63,8 +65,8 @@ export function reconcileGroup(
   const kindOf = kindFinder(job, group);
   const isStep = (slot: number): boolean => kindOf(store.allocations.jobAt(slot)) === "destructive";
   const isCanary = (slot: number): boolean => rollout?.canaries.has(slot) ?? false;
-  const holders = slots.filter((slot) => holdsName(store, job, slot));
-  const reunion = reunite(store, slots, holders, { job, group, nowMs: moment.nowMs, isOutdated: isStep, isCanary });
+  const holders = holdersAmong(store, job, slots, moment);
+  const reunion = reunite(store, slots, holders, { ...moment, group, isOutdated: isStep, isCanary });
   const kept = keptAfter(holders, reunion);
   const broken = findBroken(store, kept, moment, rollout);
   const departures = new Departures(store, broken, moment.nowMs);
@@ -277,6 +279,22 @@ function planCanaries(
     moving,
     isWanted,
   };
+}
+
+/**
+ * Returns the allocations that occupy the names of a group. A finished one gives up its name if the job now asks for other
+ * work. It never takes the name back from a later version, even if the versions that showed the change have been deleted.
+ */
+function holdersAmong(store: Store, job: Job, slots: readonly number[], { isDone }: Circumstances): number[] {
+  const { allocations } = store;
+  const holders = slots.filter(
+    (slot) => holdsName(store, job, slot) && (!isFinished(store, job, slot) || isDone(slot)),
+  );
+  const isEarlier = (slot: number): boolean => isDone(slot) && !isSameVersion(allocations.jobAt(slot), job);
+  if (!holders.some(isEarlier)) return holders;
+  const nameOf = (slot: number): number => allocations.columns.nameIndex.get(slot);
+  const newest = new Map(holders.toSorted(byNameIndex(store)).map((slot) => [nameOf(slot), slot]));
+  return holders.filter((slot) => !isEarlier(slot) || newest.get(nameOf(slot)) === slot);
 }
 
 /**

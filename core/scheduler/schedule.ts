@@ -13,7 +13,7 @@ import {
   type RescheduleTracker,
   type TaskGroup,
 } from "#core/model";
-import { type Store, UsageChanges } from "#core/store";
+import { finishedWorkFinder, type Store, UsageChanges } from "#core/store";
 import { annotationsOf, desiredUpdates, stopCounts } from "./annotations.ts";
 import { batchesOf, type PlaceBatch } from "./batches.ts";
 import { canStay } from "./can-stay.ts";
@@ -282,7 +282,8 @@ class Scheduling {
 
   *#planGroups(nodes: readonly number[]): Steps<(GroupPlan | SystemGroupPlan)[]> {
     const [store, job, rollout] = [this.#store, this.#job, this.#rollout];
-    const moment = { evalId: this.#evaluation.id, nowMs: this.#input.nowMs, residence: this.#residence };
+    const isDone = finishedWorkFinder(store, job);
+    const moment = { evalId: this.#evaluation.id, nowMs: this.#input.nowMs, residence: this.#residence, isDone };
     const candidates = isSystemJob(job) ? new Set(nodes) : undefined;
     const plans: GroupPlan[] = [];
     for (const group of job.taskGroups ?? []) {

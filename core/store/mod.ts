@@ -39,3 +39,5 @@ export { diskSources, isDiskAwaited, isDiskMoving } from "./disks.ts";
 export { isMigrating, transitionAt } from "./transition.ts";
 export { DEFAULT_HOST_NETWORK, hostNetworkAddresses, type NodeAddresses } from "./node-addresses.ts";
 export { noRestoration, type Restoration } from "./restoration.ts";
+export { hasSameSpec } from "./spec.ts";
+export { finishedWorkFinder } from "./finished-work.ts";

@@ -1,12 +1,12 @@
 import { deepStrictEqual, equal, fail } from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { jobDiff } from "#core/diff";
-import { hasSameSpec } from "#core/fsm";
 import { diagnosticLine, formatHcl } from "#core/hcl";
 import { parseJobFile, readApiJob, serverForm, validateJob } from "#core/jobspec";
 import { Job, type JobDraft, NodeResources } from "#core/model";
 import { empty } from "#core/schema";
 import { encodeJson, encodeJsonDraft } from "#core/wire";
+import { hasSameSpec } from "#core/store";
 import { type RegionBook, regionBook, sampleNode } from "#test/support";
 import { files } from "./job-calls.ts";
 

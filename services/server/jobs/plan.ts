@@ -1,9 +1,8 @@
 import { type Clock, type Random, uuidFrom } from "#core/base";
-import { hasSameSpec } from "#core/fsm";
 import { warningText } from "#core/jobspec";
 import { type Evaluation, type Job, type JobPlanResponse, newEvaluation, nextPeriodicLaunchMs } from "#core/model";
 import { blockedEvaluation, quotaEffects, scheduleInSteps } from "#core/scheduler";
-import type { Store } from "#core/store";
+import { hasSameSpec, type Store } from "#core/store";
 import { explainPlan } from "#core/why";
 import { inTurns } from "#server/worker";
 

@@ -37,14 +37,18 @@ function byCount(needs: Needs, allocs: readonly ModelAlloc[], staying: ModelAllo
   const { job, group } = needs;
   const leaves = (alloc: ModelAlloc): boolean =>
     isLost(alloc) || (alloc.status === "failed" && alloc.group.reschedules);
-  const remaining = allocs.filter((alloc) => !leaves(alloc)).sort((one, other) => one.nameIndex - other.nameIndex);
+  // Every version in the model differs in more than its counts, so it repeats the work that earlier ones have finished.
+  const isPast = (alloc: ModelAlloc): boolean => alloc.status === "complete" && alloc.job !== job;
+  const remaining = allocs
+    .filter((alloc) => !leaves(alloc) && !isPast(alloc))
+    .sort((one, other) => one.nameIndex - other.nameIndex);
   const [wanted, surplus] = [remaining.slice(0, group.count), remaining.slice(group.count)];
   // The allocations of a batch job that have ended are the record of its work.
   needs.stop.push(...allocs.filter(leaves), ...surplus.filter((alloc) => job.type === "service" || isRunning(alloc)));
   for (let nameIndex = 0; wanted.length + needs.missing.length < group.count; nameIndex++)
     if (!wanted.some((alloc) => alloc.nameIndex === nameIndex)) needs.missing.push({ nameIndex });
   staying.push(...wanted.filter((alloc) => alloc.job === job && isRunning(alloc)));
-  for (const alloc of wanted.filter((each) => each.job !== job && each.status !== "complete")) {
+  for (const alloc of wanted.filter((each) => each.job !== job)) {
     if (canContinue(alloc, needs) && isApart(needs, alloc.node, staying)) {
       needs.inPlace.push(alloc);
       staying.push(alloc);

@@ -1,0 +1,32 @@
+import { isSameVersion, type Job } from "#core/model";
+import { hasSameSpec } from "./spec.ts";
+import type { Store } from "./store.ts";
+
+/**
+ * Returns a function that says whether an allocation has completed work that `job` asks for, which must not be done again.
+ * Each version of a sysbatch job is new work. So is each version of a batch job, unless only its counts have changed.
+ */
+export function finishedWorkFinder(store: Store, job: Job): (slot: number) => boolean {
+  const { allocations } = store;
+  const known = new Map<Job, boolean>();
+  return (slot) => {
+    if (allocations.clientAt(slot) !== "complete" || allocations.desiredAt(slot) !== "run") return false;
+    const before = allocations.jobAt(slot);
+    if (job.type !== "batch") return job.type === "sysbatch" && isSameVersion(before, job);
+    const isSameWork = known.get(before) ?? (isSameVersion(before, job) || wasOnlyScaled(store, before, job));
+    known.set(before, isSameWork);
+    return isSameWork;
+  };
+}
+
+/** The versions in between are compared too, so that a job runs again after a stop or a revert. */
+function wasOnlyScaled(store: Store, before: Job, job: Job): boolean {
+  if (before.createIndex !== job.createIndex) return false;
+  const later = store.versionsOf(job.namespace, job.id).filter(({ version }) => version > before.version);
+  const wanted = withoutCounts(job);
+  return [before, ...later].every((version) => hasSameSpec(withoutCounts(version), wanted));
+}
+
+function withoutCounts(job: Job): Job {
+  return { ...job, taskGroups: job.taskGroups?.map((group) => ({ ...group, count: 0 })) ?? null };
+}
