@@ -3,6 +3,7 @@ import {
   type Evaluation,
   type EvaluationTrigger,
   hasEnded,
+  isBatchJob,
   isDeploymentActive,
   isDeploymentOf,
   isEvaluationOver,
@@ -10,7 +11,7 @@ import {
   type Job,
   type Node,
 } from "#core/model";
-import { isBroken, isDiskAwaited, rowKey, type Store } from "#core/store";
+import { finishedWorkFinder, isBroken, isDiskAwaited, rowKey, type Store } from "#core/store";
 
 /** The minimum age at which finished rows may be removed. A forced collection uses zero. */
 export interface GarbageRules {
@@ -143,12 +144,16 @@ function isCollectableJob(store: Store, job: Job, rules: GarbageRules, nowMs: nu
   if (counts && (counts.liveAllocations > 0 || counts.openEvaluations > 0)) return false;
   if (store.versionsOf(job.namespace, job.id).some((version) => version.versionTag !== null)) return false;
   const evaluations = store.evaluationsOf(job.namespace, job.id);
-  return evaluations.every((evaluation) => evaluation.modifyTimeMs <= nowMs - rules.evaluationAgeMs);
+  // Every change of a node evaluates all sysbatch jobs. In a busy region, such a job would never be old enough.
+  const isIdle = ({ id, triggeredBy }: Evaluation): boolean =>
+    triggeredBy === "node-update" && store.allocations.ofEvaluation(id).length === 0;
+  return evaluations.every((each) => each.modifyTimeMs <= nowMs - rules.evaluationAgeMs || isIdle(each));
 }
 
 /**
  * The evaluations of a batch job that is not dead are kept, because their allocations are the record of the work that
- * is already done. Failed allocations that nothing has replaced are kept too. Without them, the job would seem to lack
+ * is already done. A dead job can still be evaluated, so its finished work is kept as long as the job, except on nodes
+ * that a sysbatch job has lost for good. Failed allocations that nothing has replaced are kept too. Without them, the job would seem to lack
  * allocations, and would get new ones although its `reschedule` block allows no further attempt. A node deletes the
  * files of a removed allocation, so one whose ephemeral disk has yet to migrate is kept as well.
  */
@@ -159,12 +164,15 @@ function isCollectableEvaluation(
   rules: GarbageRules,
   nowMs: number,
 ): boolean {
-  const isBatch = evaluation.type === "batch" || evaluation.type === "sysbatch";
+  const isBatch = isBatchJob(evaluation);
   const ageMs = isBatch ? rules.batchEvaluationAgeMs : rules.evaluationAgeMs;
   if (!isEvaluationOver(evaluation) || evaluation.modifyTimeMs > nowMs - ageMs) return false;
   const job = store.job(evaluation.namespace, evaluation.jobId);
   if (isBatch && job && !job.stop && job.status !== "dead") return false;
+  const isDone = job && !job.stop ? finishedWorkFinder(store, job) : () => false;
+  const hasNode = (slot: number): boolean => store.nodes.at(store.allocations.columns.node.get(slot)) !== undefined;
   const isNeeded = (slot: number): boolean =>
+    (isDone(slot) && (job?.type === "batch" || hasNode(slot))) ||
     store.allocations.isLiveAt(slot) ||
     isDiskAwaited(store, slot) ||
     (job !== undefined && !job.stop && isBroken(store, slot));
@@ -183,7 +191,10 @@ function isCollectableDeployment(store: Store, deployment: Deployment, rules: Ga
   return store.allocations.deployments.find(deployment.id) === undefined;
 }
 
-/** A node may be removed if no allocations on it would remain. */
+/**
+ * A node may be removed if no allocations on it would remain. The finished work of sysbatch jobs does not count, because
+ * it would keep every node that such a job has ever seen.
+ */
 function isCollectableNode(
   store: Store,
   node: Node,
@@ -192,6 +203,9 @@ function isCollectableNode(
   leaving: ReadonlySet<string>,
 ): boolean {
   if (node.status !== "down" || node.statusUpdatedAt * 1000 > nowMs - rules.nodeAgeMs) return false;
-  const slots = store.allocations.ofNode(store.nodes.slotOf(node.id));
-  return slots.every((slot) => leaving.has(store.allocations.idAt(slot)));
+  const { allocations } = store;
+  const isPassed = (slot: number): boolean =>
+    allocations.jobAt(slot).type === "sysbatch" && allocations.clientAt(slot) === "complete";
+  const slots = allocations.ofNode(store.nodes.slotOf(node.id));
+  return slots.every((slot) => leaving.has(allocations.idAt(slot)) || isPassed(slot));
 }

@@ -2,7 +2,7 @@ import type { Clock, Result, Timers } from "#core/base";
 import { ok, slicesOf, slicesWithin } from "#core/base";
 import type { Command } from "#core/fsm";
 import { findGarbage, type Garbage, type GarbageRules } from "#core/pipeline";
-import type { Store } from "#core/store";
+import { rowKey, type Store } from "#core/store";
 
 /** The time for which the search works in one turn of the event loop. */
 const SLICE_MS = 5;
@@ -25,7 +25,7 @@ export interface GarbagePorts {
 
 /** Finds rows that are finished and old enough, and removes them with log entries of limited size. */
 export async function collectGarbage(ports: GarbagePorts, rules: GarbageRules): Promise<Result<unknown>> {
-  for (const payload of entriesOf(await search(ports, rules))) {
+  for (const payload of entriesOf(await search(ports, rules), ports)) {
     const written = await ports.propose({ name: "reap", payload });
     if (!written.ok) return written;
   }
@@ -33,16 +33,31 @@ export async function collectGarbage(ports: GarbagePorts, rules: GarbageRules): 
 }
 
 /**
- * Allocations are removed before the rows that they belong to. If the leader stops in between, the next search still
- * finds the remaining ones through their evaluations.
+ * Jobs are removed first, because a batch job without its allocations would run again. A job that has changed since the
+ * search stays, and so do its rows. Allocations are removed before their evaluations. If the leader stops in between, the
+ * next search still finds the remaining ones through their evaluations. Each entry must be applied before the next is read.
  */
-function* entriesOf({ allocationIds, evaluationIds, jobs, nodeIds, deploymentIds }: Garbage): Generator<Garbage> {
+function* entriesOf(garbage: Garbage, { store }: GarbagePorts): Generator<Garbage> {
+  const { allocationIds, evaluationIds, jobs, nodeIds, deploymentIds } = garbage;
   const nothing: Garbage = { allocationIds: [], evaluationIds: [], jobs: [], nodeIds: [], deploymentIds: [] };
-  for (const part of slicesOf(allocationIds, IDS_PER_ENTRY)) yield { ...nothing, allocationIds: part };
-  for (const part of slicesOf(evaluationIds, IDS_PER_ENTRY)) yield { ...nothing, evaluationIds: part };
   const charactersOf = ({ namespace, id }: Garbage["jobs"][number]): number =>
     namespace.length + id.length + JOB_CHARACTERS;
-  for (const part of slicesWithin(jobs, charactersOf, JOB_CHARACTERS_PER_ENTRY)) yield { ...nothing, jobs: part };
+  const staying = new Set<string>();
+  for (const part of slicesWithin(jobs, charactersOf, JOB_CHARACTERS_PER_ENTRY)) {
+    yield { ...nothing, jobs: part };
+    for (const { namespace, id } of part) if (store().job(namespace, id)) staying.add(rowKey(namespace, id));
+  }
+  const mayGo = (evalId: string): boolean => {
+    const evaluation = store().evaluations.get(evalId);
+    return !evaluation || !staying.has(rowKey(evaluation.namespace, evaluation.jobId));
+  };
+  const mayAllocationGo = (id: string): boolean => {
+    const slot = store().allocations.slotOf(id);
+    return slot === undefined || mayGo(store().allocations.evaluationAt(slot));
+  };
+  for (const part of slicesOf(allocationIds, IDS_PER_ENTRY))
+    yield { ...nothing, allocationIds: part.filter(mayAllocationGo) };
+  for (const part of slicesOf(evaluationIds, IDS_PER_ENTRY)) yield { ...nothing, evaluationIds: part.filter(mayGo) };
   for (const part of slicesOf(nodeIds, IDS_PER_ENTRY)) yield { ...nothing, nodeIds: part };
   for (const part of slicesOf(deploymentIds, IDS_PER_ENTRY)) yield { ...nothing, deploymentIds: part };
 }

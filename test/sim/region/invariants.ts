@@ -37,10 +37,7 @@ export class Invariants {
     }
   }
 
-  /**
-   * Returns whether all instances of a batch job have succeeded. The store alone cannot tell, because an interrupted
-   * garbage collection leaves a finished job without its allocations.
-   */
+  /** Returns whether all instances of a batch job have succeeded. */
   hasSucceeded(job: Job): boolean {
     const names = Array.from({ length: onlyGroup(job).count }, (_, index) => `${job.id}[${index}]`);
     return names.every((name) => this.#succeeded.has(name));

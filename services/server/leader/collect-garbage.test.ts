@@ -1,0 +1,92 @@
+import { expect, test } from "vitest";
+import { err, ok, type Result } from "#core/base";
+import type { Command } from "#core/fsm";
+import type { Evaluation } from "#core/model";
+import { ManualTime } from "#test/clients";
+import { type RegionBook, regionBook, sampleEvaluation, sampleJob, sampleNode } from "#test/support";
+import { collectGarbage } from "./collect-garbage.ts";
+
+const HOUR_MS = 3_600_000;
+const rules = {
+  evaluationAgeMs: HOUR_MS,
+  batchEvaluationAgeMs: HOUR_MS,
+  jobAgeMs: HOUR_MS,
+  nodeAgeMs: HOUR_MS,
+  deploymentAgeMs: HOUR_MS,
+};
+const types = ["batch", "sysbatch"];
+
+function evaluate(book: RegionBook, known: Partial<Evaluation>): void {
+  const evaluation = sampleEvaluation({ status: "complete", ...known });
+  book.run(evaluation);
+  book.apply({ name: "evaluationUpdate", payload: { evaluations: [evaluation] } });
+}
+
+function finished(type: string): RegionBook {
+  const book = regionBook([sampleNode(1)], [sampleJob({ type })]);
+  evaluate(book, { type });
+  book.report("complete", book.slots());
+  return book;
+}
+
+function tag({ store }: RegionBook): void {
+  const versionTag = { name: "kept", description: "", taggedTimeMs: 0 };
+  store.putJob({ ...store.job("default", "web")!, versionTag });
+}
+
+const laterMs = (book: RegionBook): number => book.nowMs() + 2 * HOUR_MS;
+
+/** Collects garbage two hours later. `mayWrite` is asked before each entry. */
+function collect(book: RegionBook, mayWrite = (): boolean => true): Promise<Result<unknown>> {
+  const propose = (command: Command): Promise<Result<unknown>> => {
+    if (!mayWrite()) return Promise.resolve(err("no_leader", "No cluster leader"));
+    book.apply(command);
+    return Promise.resolve(ok(undefined));
+  };
+  const clock = { nowMs: () => laterMs(book), monotonicMs: () => 0 };
+  return collectGarbage({ store: () => book.store, propose, clock, timers: new ManualTime() }, rules);
+}
+
+test.each(types)("a %s job that is kept for its tag keeps its finished work", async (type) => {
+  const book = finished(type);
+  tag(book);
+  await collect(book);
+  expect([book.slots().length, book.decide({ type }).placed]).toEqual([1, []]);
+});
+
+test.each(types)("a %s job does not run again if the leader dies while it collects the job", async (type) => {
+  const book = finished(type);
+  let entries = 0;
+  await collect(book, () => ++entries === 1);
+  expect(book.decide({ type }).placed).toEqual([]);
+  await collect(book);
+  expect([book.store.jobs.size, book.store.evaluations.size, book.slots()]).toEqual([0, 0, []]);
+});
+
+test("a batch job that is scaled while it is collected keeps its finished work", async () => {
+  const book = finished("batch");
+  const job = sampleJob({ type: "batch" });
+  await collect(book, () => {
+    book.register({ ...job, taskGroups: job.taskGroups!.map((group) => ({ ...group, count: 2 })) });
+    return true;
+  });
+  expect([book.slots().length, book.store.evaluations.size]).toEqual([1, 1]);
+});
+
+test("changes of nodes that place nothing do not keep a finished sysbatch job", async () => {
+  const book = finished("sysbatch");
+  const evaluation = sampleEvaluation({ id: sampleNode(9).id, type: "sysbatch", triggeredBy: "node-update" });
+  book.store.putEvaluation({ ...evaluation, status: "complete", modifyTimeMs: laterMs(book) });
+  await collect(book);
+  expect([book.store.jobs.size, book.store.evaluations.size, book.slots()]).toEqual([0, 0, []]);
+});
+
+test("a sysbatch job that is kept does not keep the nodes that are gone, or its work on them", async () => {
+  const book = finished("sysbatch");
+  tag(book);
+  book.store.putNode(sampleNode(1, { status: "down", statusUpdatedAt: 1 }));
+  await collect(book);
+  expect([book.store.nodes.size, book.slots().length]).toEqual([0, 1]);
+  await collect(book);
+  expect([book.store.jobs.size, book.slots()]).toEqual([1, []]);
+});
