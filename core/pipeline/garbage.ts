@@ -153,9 +153,11 @@ function isCollectableJob(store: Store, job: Job, rules: GarbageRules, nowMs: nu
 /**
  * The evaluations of a batch job that is not dead are kept, because their allocations are the record of the work that
  * is already done. A dead job can still be evaluated, so its finished work is kept as long as the job, except on nodes
- * that a sysbatch job has lost for good. Failed allocations that nothing has replaced are kept too. Without them, the job would seem to lack
- * allocations, and would get new ones although its `reschedule` block allows no further attempt. A node deletes the
- * files of a removed allocation, so one whose ephemeral disk has yet to migrate is kept as well.
+ * that a sysbatch job has lost for good.
+ *
+ * Failed allocations that nothing has replaced are kept too. Without them, the job would seem to lack allocations, and
+ * would get new ones although its `reschedule` block allows no further attempt. A node deletes the files of a removed
+ * allocation, so one whose ephemeral disk has yet to migrate is kept as well.
  */
 function isCollectableEvaluation(
   store: Store,
