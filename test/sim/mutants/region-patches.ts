@@ -36,7 +36,7 @@ export const regionMutants: readonly (Mutant & { readonly witness: RegionWitness
     file: "core/pipeline/broker.js",
     from: "holder !== undefined && holder !== evaluation.id",
     to: "false",
-    witness: { region: 42 },
+    witness: { region: 50 },
   },
   {
     name: "repeatsFinishedWork",
@@ -108,7 +108,7 @@ export const regionMutants: readonly (Mutant & { readonly witness: RegionWitness
     file: "services/server/consensus/replication.js",
     from: "replaceStore(restored.value.store)",
     to: "undefined",
-    witness: { region: 2 },
+    witness: { region: 3 },
   },
   {
     name: "snapshotSeesLaterWrites",
