@@ -1,4 +1,4 @@
-import { utf8Encode } from "#core/base";
+import { utf8Encode, utf8Decode } from "#core/base";
 
 /**
  * Go strings hold bytes, JavaScript strings hold UTF-16. A byte that is not part of valid UTF-8 is stored as the lone
@@ -54,7 +54,7 @@ function decodeLoosely(bytes: Uint8Array): string {
   for (let at = 0; at < bytes.length; ) {
     const size = sequenceSize(bytes, at);
     const code = bytes[at] as number;
-    text += size === 0 ? String.fromCharCode(0xdc00 + code) : new TextDecoder().decode(bytes.subarray(at, at + size));
+    text += size === 0 ? String.fromCharCode(0xdc00 + code) : utf8Decode(bytes.subarray(at, at + size));
     at += Math.max(1, size);
   }
   return text;
