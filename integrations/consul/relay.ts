@@ -151,8 +151,8 @@ export class Relay {
   #refused(): void {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs - this.#refusedMs < REFUSAL_WINDOW_MS) return;
+    this.#limit = Math.max(0, Math.min(this.#allowed, this.#blockingCount) - SPARE);
     this.#refusedMs = nowMs;
-    this.#limit = Math.max(0, Math.min(this.#limit, this.#blockingCount) - SPARE);
   }
 
   #pause(delayMs: number): Promise<void> {
