@@ -4,7 +4,7 @@ export const command: Command = {
   path: ["var", "init"],
   summary: "Create an example variable specification file",
   usage: "[options] <filename>",
-  help: "Writes an example file for `var put`, which only you can read. The default name is spec.nv.hcl.",
+  help: "Writes an example file for `var put`. Only you can read the file. The default name is spec.nv.hcl.",
   usesApi: false,
   flags: [
     { name: "out", type: "text", value: "format", help: "The format of the file: hcl or json. The default is hcl." },
