@@ -47,6 +47,6 @@ function hasNewChecks(before: TaskGroup, after: TaskGroup): boolean {
 /** Returns everything that decides whether the services of a group pass their checks. */
 function checksOf({ services, tasks }: TaskGroup): unknown[] {
   const all = [...(services ?? []), ...(tasks ?? []).flatMap((task) => task.services ?? [])];
-  const native = all.filter(({ provider, checks }) => provider === "nomad" && (checks ?? []).length > 0);
-  return native.map(({ name, portLabel, checks }) => [name, portLabel, checks]);
+  const checked = all.filter(({ checks }) => (checks ?? []).length > 0);
+  return checked.map(({ name, portLabel, checks }) => [name, portLabel, checks]);
 }

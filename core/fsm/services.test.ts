@@ -129,10 +129,10 @@ test("an instance can be removed by hand once", () => {
   });
 });
 
-test("allocations that continue under a version with other checks must prove again that they are healthy", () => {
+test.each(["nomad", "consul"])("an in-place update of %s checks resets the health of allocations", (provider) => {
   const jobWith = (path: string, known: Partial<Job> = {}): Job => {
     const check = empty(ServiceCheck, { name: "alive", type: "http", path });
-    const services = [empty(Service, { name: "web", provider: "nomad", checks: [check] })];
+    const services = [empty(Service, { name: "web", provider, checks: [check] })];
     const update = empty(UpdateStrategy, { maxParallel: 1, healthCheck: "checks" });
     return sampleJob({ taskGroups: [sampleGroup({ services, update })], ...known });
   };
