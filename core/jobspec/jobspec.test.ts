@@ -11,6 +11,10 @@ function problems(text: string, variables: string[] = []): string {
   return parseJobFile(text, { file: "web.hcl", variables }).diagnostics.map(renderDiagnostic).join("\n");
 }
 
+test("a local may refer to another local and to all of them", () => {
+  expect(problems('locals {\n  a = 1\n  b = [local.a, keys(local)]\n}\njob "x" {}')).not.toContain("Circular");
+});
+
 test("every mistake in a job file is reported with its place and a suggestion", () => {
   const text = [
     'job "web" {',

@@ -79,6 +79,7 @@ class LocalOrder {
       this.single.push(name);
       open.delete(name);
       for (const user of users.get(name) ?? []) {
+        if (!open.has(user)) continue;
         const left = (open.get(user) ?? 0) - 1;
         open.set(user, left);
         if (left === 0) ready.push(user);
