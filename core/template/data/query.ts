@@ -58,11 +58,12 @@ function scopeOf(groups: Readonly<Record<string, string | undefined>>, source: s
   };
 }
 
-function withScope(name: string, { datacenter, namespace, partition, peer }: Scope): string {
+function withScope(name: string, { datacenter, namespace, partition, peer, samenessGroup }: Scope): string {
   const parts = [name, datacenter === "" ? "" : `@${datacenter}`];
   if (namespace !== "") parts.push(`@ns=${namespace}`);
   if (partition !== "") parts.push(`@partition=${partition}`);
   if (peer !== "") parts.push(`@peer=${peer}`);
+  if (samenessGroup !== "") parts.push(`@sameness-group=${samenessGroup}`);
   return parts.join("");
 }
 
