@@ -54,7 +54,7 @@ const artifactKeys = {
   decompression_size_limit: { kind: "bytes" },
   disable_artifact_inspection: { kind: "bool" },
   disable_filesystem_isolation: { kind: "bool" },
-  filesystem_isolation_extra_paths: { kind: "text" },
+  filesystem_isolation_extra_paths: { kind: "list" },
   set_environment_variables: { kind: "text" },
 } as const satisfies Keys;
 
@@ -194,8 +194,8 @@ const telemetryKeys = {
 const uiKeys = {
   enabled: { kind: "bool" },
   content_security_policy: { kind: "any" },
-  consul: { kind: "text" },
-  vault: { kind: "text" },
+  consul: { kind: "any" },
+  vault: { kind: "any" },
   label: { kind: "any" },
   show_cli_hints: { kind: "bool" },
 } as const satisfies Keys;
