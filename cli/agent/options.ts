@@ -1,3 +1,4 @@
+import { isIPv6 } from "node:net";
 import type { AgentSettings } from "#core/config";
 import { parseBytes } from "#core/values";
 import type { HostNames } from "#core/api";
@@ -144,6 +145,7 @@ function serverAddresses({ client }: AgentSettings): string[] {
 }
 
 export function withRpcPort(address: string): string {
+  if (isIPv6(address)) return `[${address}]:${DEFAULT_PORTS.rpc}`;
   return /:\d+$/.test(address) ? address : `${address}:${DEFAULT_PORTS.rpc}`;
 }
 
