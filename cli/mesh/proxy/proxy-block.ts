@@ -39,6 +39,10 @@ export function parseProxyBlock(text: string): Result<ProxyBlock> {
   } catch (error) {
     return err("invalid", `-proxy: ${failureOf(error).message}`, { field: "-proxy" });
   }
+  if (typeof block !== "object" || block === null || Array.isArray(block))
+    return err("invalid", "-proxy: the file must contain a JSON object", { field: "-proxy" });
+  if (!Array.isArray(block["Upstreams"] ?? []))
+    return err("invalid", "-proxy: Upstreams must be a list", { field: "-proxy" });
   const upstreams = listOf(block["Upstreams"]);
   const paths = listOf((block["Expose"] as Opaque | undefined)?.["Paths"]);
   const wrong =
