@@ -20,8 +20,11 @@ export function commonText(place: Pick<Place, "job" | "node">, obstacle: Obstacl
     case "cpu":
     case "memory":
     case "disk": {
-      const { noun } = resources[obstacle.kind];
-      return isTooSmall(obstacle) ? `the node is too small: too little ${noun}` : `too little ${noun} is free`;
+      const [lack, verb] =
+        obstacle.kind === "cores"
+          ? ["too few processor cores", "are"]
+          : [`too little ${resources[obstacle.kind].noun}`, "is"];
+      return isTooSmall(obstacle) ? `the node is too small: ${lack}` : `${lack} ${verb} free`;
     }
     case "constraint":
       return clipped(`constraint ${constraintText(obstacle.constraint)}`);
@@ -100,7 +103,7 @@ function shortageMessage(shortage: Shortage): string {
   const { unit, noun } = resources[shortage.kind];
   const amount = (value: number): string => `${Math.ceil(value)}${unit}`;
   if (!isTooSmall(shortage)) return `needs ${amount(shortage.missing)} more ${noun}`;
-  return `needs ${amount(shortage.needed)} of ${noun}, but the node has only ${amount(shortage.total)}`;
+  return `needs ${amount(shortage.needed)}${unit && " of"} ${noun}, but the node has only ${amount(shortage.total)}`;
 }
 
 function remedyOf(place: Place, obstacle: Exclude<Obstacle, { kind: "volume" | "busy-volume" }>): string {

@@ -12,7 +12,7 @@ export const command: Command = {
     { name: "H", type: "list", value: "header", help: "Adds a header, written as name: value." },
     { name: "dryrun", type: "bool", help: "Prints the request as a curl command and does not send it." },
     { name: "filter", type: "text", value: "expression", help: "Adds a filter to the query." },
-    { name: "verbose", type: "bool", help: "Prints the status line and the headers to the error output." },
+    { name: "verbose", type: "bool", help: "Prints the status of the response to the error output." },
   ],
   run,
 };

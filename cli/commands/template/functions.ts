@@ -16,7 +16,8 @@ async function run(context: Context): Promise<number> {
   const wanted = args[0] ?? "";
   const found = templateFunctions.filter(({ name }) => name.toLowerCase().includes(wanted.toLowerCase()));
   if (wantsFormatted(context)) return showFormatted(context, JSON.stringify(found.map(entry)));
-  if (found.length === 0) return fail(context, "", { code: "not_found", message: `no function is called ${wanted}` });
+  if (found.length === 0)
+    return fail(context, "", { code: "not_found", message: `no function has ${wanted} in its name` });
   const width = Math.min(40, Math.max(...found.map((one) => usage(one).length)));
   io.out(found.map((one) => `${usage(one).padEnd(width)}  ${one.summary}\n`).join(""));
   return 0;

@@ -16,8 +16,8 @@ export type FileValue = string | number | boolean | readonly string[] | Readonly
 
 const wanted: Readonly<Record<Kind, string>> = {
   text: 'a string, such as "30s"',
-  texts: 'a list of texts, such as ["a", "b"]',
-  map: 'a map of texts, such as { name = "value" }',
+  texts: 'a list of strings, such as ["a", "b"]',
+  map: 'a map of strings, such as { name = "value" }',
   number: "a number",
   percent: "a percentage, such as 10",
   percents: "a list of numbers, such as [5, 25, 50, 100]",

@@ -101,7 +101,7 @@ test.each([
   ['canary "api" {\n check "a" {\n web {}\n }\n}', "web needs url."],
   [
     'canary "api" {\n check "a" {\n command { args = "ls" }\n }\n}',
-    'args must be a list of texts, such as ["a", "b"].',
+    'args must be a list of strings, such as ["a", "b"].',
   ],
   ['canary "api" {\n check "a" {\n timeout = "5"\n web { url = "http://a/" }\n }\n}', "timeout must be a duration"],
   ['canary "api" {\n testers {}\n}', "testers needs a header or a cookie."],

@@ -123,7 +123,7 @@ test("functions lists the available functions", () => {
     "safeTree string  like tree, but the template waits until there is at least one key\n",
   );
   expect(drover(["functions", "-t", "{{range .}}{{.Name}} {{.Kind}}{{end}}", "safeTree"], {})).toBe("safeTree data\n");
-  expect(drover(["functions", "nope"], {})).toBe("no function is called nope\nexit 1\n");
+  expect(drover(["functions", "nope"], {})).toBe("no function has nope in its name\nexit 1\n");
 });
 
 test("render reads a data file", () => {
