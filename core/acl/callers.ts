@@ -20,7 +20,7 @@ interface Combination {
 
 /** Finds the permissions of callers who have proved who they are. Every change of the store applies at once. */
 export class Callers {
-  /** Rows never change, so entries that are keyed by a row disappear when it is replaced. */
+  /** Caches the parsed rules of each policy. An update replaces the policy object, so no entry can become stale. */
   readonly #rules = new WeakMap<AclPolicy, Rules>();
   #ofToken = new WeakMap<StoredAclToken, Caller>();
   readonly #combinations = new Map<string, Combination>();

@@ -58,8 +58,8 @@ export interface CanaryState {
   /** The requests to stable in earlier steps for each caller, by its ID. */
   readonly callerReferences: Readonly<Record<string, ErrorCount>>;
   /**
-   * The outcome of the rollout and its reason. They are known from the phases `stranded`, `withdrawing` and `settling`
-   * on.
+   * The outcome of the rollout and its reason. They are set when the rollout enters the phase `stranded`,
+   * `withdrawing` or `settling`.
    */
   readonly ending: { readonly outcome: CanaryOutcome; readonly reason: string } | undefined;
 }

@@ -68,16 +68,16 @@ export function withStates(
 }
 
 /**
- * Returns the time by which a group must make progress if it has made some just now. It is rounded up, because the
- * state stores only whole milliseconds.
+ * Returns the new progress deadline of a group that has made progress at `timeMs`. It is rounded up, because the state
+ * stores only whole milliseconds.
  */
 export function progressDeadlineMs({ progressDeadlineNs }: DeploymentState, timeMs: number): number {
   return progressDeadlineNs === 0 ? 0 : timeMs + Math.ceil(progressDeadlineNs / 1e6);
 }
 
 /**
- * Whether a group only waits for a promotion or for other groups. Its deadline may have passed long ago, so it gets a new one
- * when it needs another allocation.
+ * Whether a group has all the healthy allocations that it needs, and only waits for a promotion or for other groups.
+ * The deadline of such a group may have passed long ago, so it gets a new deadline when it loses a healthy allocation.
  */
 export function isSatisfied(state: DeploymentState): boolean {
   return state.healthyAllocs >= (isCanarying(state) ? state.desiredCanaries : state.desiredTotal);

@@ -10,9 +10,9 @@ export interface Formatted {
 }
 
 /**
- * Formats a text. Each level is indented by two columns, tokens are separated by one space, and the equals signs and
- * trailing comments of neighbouring lines are aligned. Comments, blank lines, strings and heredocs stay as they are.
- * Formatting a text twice changes nothing more. JSON is left as it is.
+ * Formats HCL source. Each level is indented by two columns, tokens are separated by one space, and the equals signs
+ * and trailing comments of neighbouring lines are aligned. Comments, blank lines, strings and heredocs stay as they
+ * are. Formatting is idempotent. JSON is left as it is.
  */
 export function formatHcl(text: string, file: string): Formatted {
   const { source, diagnostics, body } = parseHcl(text, file);

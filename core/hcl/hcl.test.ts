@@ -12,7 +12,7 @@ import {
   renderDiagnostic,
 } from "./mod.ts";
 
-/** Computes all arguments of a text. If there are mistakes, it returns them as the command line shows them. */
+/** Evaluates all arguments in HCL source. If there are errors, it returns them as the command line shows them. */
 function evaluated(text: string, keepsUnknownReferences = false): Record<string, Plain> | string {
   const { body, source, diagnostics } = parseHcl(text, "test.hcl");
   if (diagnostics.length > 0) return diagnostics.map(renderDiagnostic).join("\n");
@@ -122,7 +122,7 @@ test("one run finds all mistakes of a file and underlines each in its line", () 
   `);
 });
 
-test("a mistake of evaluation is reported once, with its place", () => {
+test("an evaluation error is reported once, with its location", () => {
   expect(evaluated('a = nope\nb = "x" + 1\nc = upper("x")\nd = { name = 1 }.nam + 1\n')).toMatchInlineSnapshot(`
     "Error: Variables not allowed
 

@@ -45,7 +45,7 @@ export const JobScalingEvents: Struct<JobScalingEvents, DraftFields<typeof jobSc
 );
 
 const scalingRequestFields = {
-  /** Names the group as `Group`, and may repeat the job as `Job`. */
+  /** The key `Group` holds the name of the group. The optional key `Job` repeats the ID of the job. */
   target: map(1, text),
   count: int(2, { nullable: true }),
   message: text(3),

@@ -96,5 +96,8 @@ export const NamespaceServices: Struct<NamespaceServices, DraftFields<typeof nam
   namespaceServicesFields,
 );
 
-/** The detail that marks the event about a Consul check that keeps an allocation from becoming healthy. It names the check. */
+/**
+ * A key in the details of a task event. Its value is the name of the Consul check that keeps the allocation from
+ * becoming healthy.
+ */
 export const FAILING_CHECK_DETAIL = "consul_check";

@@ -3,7 +3,7 @@ import { type ChangeSet, type JobCounts, rowKey, type Store } from "#core/store"
 import { QuotaWaiters } from "./quota-waiters.ts";
 import { NewRoom, type RoomGain } from "./room.ts";
 
-/** `BlockedEvaluations` remembers when an allocation last ended for at most this many jobs. */
+/** The maximum number of jobs for which `BlockedEvaluations` remembers when an allocation last ended. */
 const JOBS_MAX = 1000;
 
 /** The consequences of adding an evaluation to the blocked ones. */

@@ -103,13 +103,13 @@ export class Server {
     this.emit({ type: "send", term: this.term, index: this.log.lastIndex, epoch: this.writes.epoch, message });
   }
 
-  /** Sends a message once everything written so far is durable. Use it for promises about entries. */
+  /** Sends a message once everything written so far is durable. Use it for messages that describe the log. */
   sendAfterWrites(message: Message): void {
     this.saveHardState();
     this.#sendAfter(this.writes.epoch, message);
   }
 
-  /** Sends a message once the term and the vote are durable. Use it for promises that do not involve entries. */
+  /** Sends a message once the term and the vote are durable. Use it for messages that do not describe the log. */
   sendAfterHardState(message: Message): void {
     this.saveHardState();
     this.#sendAfter(this.writes.hardStateEpoch, message);

@@ -31,7 +31,7 @@ interface Machine {
 /** A region with nodes that may go away and come back. */
 class FragileRegion extends ManualLeader {
   readonly machines: readonly Machine[];
-  /** Whether reconnecting nodes become ready before they learn that the servers had marked them as unreachable. */
+  /** Whether reconnecting nodes become ready before they report the state of their allocations. */
   areReportsLate = false;
 
   private constructor(nodes: number) {
@@ -184,7 +184,7 @@ const disconnect = (known: Partial<DisconnectStrategy>): Partial<TaskGroup> => (
   disconnect: empty(DisconnectStrategy, { replace: true, reconcile: "best_score", ...known }),
 });
 
-/** Runs a job on the first of two nodes. Then both accept allocations. */
+/** Runs a job on the first of two nodes, and then makes the second node eligible too. */
 async function onFirst(job: Partial<Job>, group: Partial<TaskGroup>): Promise<FragileRegion> {
   const region = await FragileRegion.of(2);
   await region.open(2, false);
@@ -212,7 +212,7 @@ describe.each(cells)("a $type job with replace = $replace and reconcile = $recon
     expect(region.real()).toEqual([1, isSystem ? 1 : 0]);
   });
 
-  test("runs once after its node was away for a minute", async () => {
+  test("has no duplicate after its node was away for a minute", async () => {
     const region = await onFirst({ type }, group);
     region.cut(1);
     await region.pass(60);
@@ -263,7 +263,7 @@ test.each(cuts)(
 const waiting = (known: Partial<DisconnectStrategy> = {}): Partial<TaskGroup> =>
   disconnect({ lostAfterNs: 300 * SECOND_NS, ...known });
 
-test("a plan says how many allocations become unknown, and how many take their place again", async () => {
+test("a plan says how many allocations become unknown, and how many reconnect", async () => {
   const region = await onFirst({}, waiting({ reconcile: "keep_original" }));
   await region.away(1, 60);
   const updates = region.store
@@ -274,7 +274,7 @@ test("a plan says how many allocations become unknown, and how many take their p
   expect([sum("disconnect"), sum("reconnect")]).toEqual([1, 1]);
 });
 
-test("one of two allocations is stopped even if the node is ready before it reports the original", async () => {
+test("either the original or its replacement is stopped, even if the node is ready before it reports", async () => {
   for (const reconcile of ["keep_original", "keep_replacement"]) {
     const region = await onFirst({}, waiting({ reconcile }));
     region.areReportsLate = true;
@@ -328,7 +328,7 @@ describe("an allocation whose node is away", () => {
     expect(region.status(1)).toBe("down");
   });
 
-  test("is lost soon if its time is over when a new leader begins", async () => {
+  test("is lost soon after a new leader takes over, if lost_after has already passed", async () => {
     const region = await onFirst({}, waiting({ replace: false }));
     region.cut(1);
     await region.pass(100);
@@ -416,7 +416,7 @@ const steps = (canary: number): Partial<TaskGroup> => ({
   }),
 });
 
-test("the replacement of an absent allocation counts for the rollout instead of it", async () => {
+test("a rollout counts the replacement of a disconnected allocation, and not the original", async () => {
   const region = await onFirst({}, { ...waiting({ reconcile: "keep_original" }), ...steps(0), count: 2 });
   const counts = (): unknown => region.store.latestDeployment("default", "web")?.taskGroups?.["web"];
   region.cut(1);

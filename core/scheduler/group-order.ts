@@ -7,9 +7,9 @@ import { filterInSteps, type Steps } from "./steps.ts";
 import { hasStickyDisk } from "./sticky.ts";
 
 /**
- * Orders the groups for their placement. An update frees the room of all groups at once, and a group that can run anywhere must
- * not take the only place of another. So groups with host volumes come first, then those with sticky disks, and in an update
- * the others follow by the number of nodes that suit them.
+ * Returns the groups in the order in which they are placed. An update frees the resources of all groups at once, so a
+ * group that can run anywhere could take the only node that suits another. To prevent that, groups with host volumes
+ * come first, then those with sticky disks. In an update, ties go to the group with the fewest suitable nodes.
  */
 export function* placingOrder<T extends GroupPlan>(
   store: Store,

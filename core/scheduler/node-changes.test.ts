@@ -3,7 +3,7 @@ import { NetworkResource, NodeReservedResources, Port } from "#core/model";
 import { empty } from "#core/schema";
 import { regionBook, sampleGroup, sampleJob, sampleNode, sampleTask } from "#test/support";
 
-test.each([0, 1])("an unhealthy driver on node %i does not decide for a node that is otherwise the same", (broken) => {
+test.each([0, 1])("an unhealthy driver on node %i does not rule out an otherwise identical node", (broken) => {
   const drivers = {
     raw_exec: { attributes: null, detected: true, healthy: false, healthDescription: "", updateTimeMs: 0 },
   };

@@ -6,7 +6,7 @@ import { ScoreHeap } from "./score-heap.ts";
 import { SpreadRanking } from "./spread-ranking.ts";
 
 const TOP_SCORES = 5;
-/** If every node has a class of its own, checking this many takes about a millisecond. */
+/** The number of nodes that one step checks. That takes about a millisecond if every node has a class of its own. */
 const NODES_PER_STEP = 200;
 
 /** A node that was chosen for an allocation, with the ports and resources that were reserved on it. */
@@ -83,8 +83,8 @@ export class Placer {
   #placeOnBest(penalties: ReadonlySet<number>): Found | undefined {
     while (this.#heap.size > 0) {
       const node = this.#heap.bestSlot();
-      // The node may have been removed or filled since it was scored, or too many allocations may share its property
-      // now.
+      // The node may have been removed or filled since it was scored, or a `distinct_property` constraint may rule
+      // it out by now.
       const refusal = this.#fit.refuseNow(node);
       if (refusal) {
         this.#drop(node, refusal);

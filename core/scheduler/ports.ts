@@ -81,7 +81,8 @@ function mappingOf({ label, to, ignoreCollision }: Port, hostIp: string, value: 
 function findStatic(search: Search, port: Port, network: NetworkResource): AllocatedPortMapping | undefined {
   const name = hostNetworkOn(search.node, port.hostNetwork);
   const all = name === DEFAULT_HOST_NETWORK ? search.addresses.all : hostNetworkAddresses(search.node, name);
-  // A mapped port may answer on all addresses of the node, so a second address does not make room for another one.
+  // A port that is mapped into the group's own network may answer on all addresses of the node. It could not be mapped
+  // again on a second address, so only the first address is tried.
   const usable = isOwnNetwork(network) ? all.slice(0, 1) : all;
   return usable.map((hostIp) => mappingOf(port, hostIp, port.value)).find((mapping) => isFree(search, mapping));
 }

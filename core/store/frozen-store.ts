@@ -37,7 +37,7 @@ export interface FrozenAllocations {
   readonly idWords: FrozenColumn;
   readonly columns: FrozenAllocationColumns;
   readonly bytes: FrozenBytes;
-  /** The shared values keep their numbers while the view exists. */
+  /** The values that columns refer to by number. They are not copied, because the numbers stay valid for the view. */
   readonly table: Pick<AllocationTable, "versions" | "evaluations" | "deployments" | "metrics">;
 }
 

@@ -3,8 +3,8 @@ import { daysFromCivil, daysInMonth, weekdayOf } from "./calendar.ts";
 
 /**
  * A cron expression: `[second] minute hour day month weekday [year]`. Fields may contain lists, ranges, steps and
- * names, and the day fields also `L`, `W` and `#`. Macros such as `@hourly` work too. If the seconds are left out, they
- * are 0. If the year is left out, every year up to 2099 matches.
+ * names, and the day fields also `L`, `W` and `#`. Macros such as `@hourly` work too. Only an expression with all seven
+ * fields sets the second; otherwise it is 0. If the year is left out, every year up to 2099 matches.
  */
 export interface CronExpression {
   readonly seconds: readonly number[];
@@ -140,8 +140,8 @@ function nearestWorkday(year: number, month: number, wanted: number): number {
 }
 
 /**
- * Parses the day-of-month field. Its entries are collected in sets, so that a long list does not slow down the test of
- * a day.
+ * Parses the day-of-month field. Its entries are collected in sets, so that matching a date stays fast even if the
+ * list is long.
  */
 function dayOfMonth(text: string): DayTest {
   const spec: FieldSpec = { name: "day-of-month", low: 1, high: 31 };

@@ -84,7 +84,7 @@ describe("volumes from the configuration", () => {
     expect(book.slots()).toHaveLength(2);
   });
 
-  test("with per_alloc, spreads and distinct properties do not look at every node for every instance", () => {
+  test("spreads and distinct properties do not visit every node for each instance of a per_alloc group", () => {
     const count = 200;
     const book = regionBook(Array.from({ length: count }, (_, at) => nodeWith(at + 1, `data[${at}]`)));
     const spreads = [{ attribute: "${node.datacenter}", weight: 50, spreadTarget: null }];
@@ -103,7 +103,7 @@ describe("volumes from the configuration", () => {
 });
 
 describe("a single writer", () => {
-  test("keeps out writers of any priority until it ends, but neither readers nor its own next version", () => {
+  test("blocks other writers of any priority while it runs, but admits readers and its own next version", () => {
     const book = regionBook([nodeWith(1, "data")]);
     const preemptionConfig = { ...defaultSchedulerConfiguration().preemptionConfig, serviceSchedulerEnabled: true };
     const configuration = { ...defaultSchedulerConfiguration(), preemptionConfig };

@@ -1,4 +1,4 @@
-/** Runs the checks of limits inside a virtual machine that has control groups of version 2. */
+/** Runs the resource limit checks inside a virtual machine with cgroup v2. */
 import { hierarchies } from "#client/cgroup";
 import { DriverHarness } from "./harness.ts";
 import { limitChecks } from "./limits.ts";

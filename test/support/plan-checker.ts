@@ -12,8 +12,8 @@ export function soundPlan(store: Store, decision: Decision): Decision {
 }
 
 /**
- * Checks a plan against the rules that every plan must keep, and returns those that it breaks. It adds up the allocations
- * itself, so that it shares no sum with the scheduler.
+ * Checks a plan against the rules that every plan must keep, and returns those that it breaks. The checker adds up the
+ * allocations itself, so that it does not inherit a mistake in the scheduler's totals.
  */
 export function planFaults(store: Store, decision: Decision): string[] {
   const { job } = decision;

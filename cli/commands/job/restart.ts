@@ -182,7 +182,7 @@ class Restart {
   }
 }
 
-/** Whether a task has been restarted, and is now running or has completed successfully. */
+/** Whether a task has been restarted, and is now running or has already exited. */
 function isBack({ taskStates }: Allocation, task: string, restarts: number): boolean {
   const state = taskStates?.[task];
   return state !== undefined && state.restarts > restarts && state.state !== "pending";

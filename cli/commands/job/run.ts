@@ -98,7 +98,8 @@ async function register(context: Context, read: ReadJob, checkIndex: number | un
 
 /**
  * Checks whether the job actually runs, and returns the exit code. This is needed because an evaluation also succeeds
- * if it had nothing to do. Scripts that use the compatible name expect success in any case.
+ * if it had nothing to do. The check is skipped if the program was invoked as `nomad`, because scripts written for
+ * Nomad expect exit code 0 here.
  */
 async function confirmRunning(context: Context, job: JobDraft): Promise<number> {
   if (context.program === product.compatibleName) return 0;
@@ -127,7 +128,10 @@ function explainNowhere(context: Context, id: string, namespace: string): number
   return EXIT_NOT_PLACED;
 }
 
-/** An unchanged job has no new deployment. If the last one has failed, the job is not rolled out completely. */
+/**
+ * Reports an error if the latest deployment of the job has failed. Registering an unchanged job starts no new
+ * deployment, so the rollout remains incomplete.
+ */
 async function explainFailedDeployment(context: Context, id: string, namespace: string): Promise<number> {
   const latest = await untilAnswered(context, () => latestDeployment(context, id, namespace));
   if (!latest.ok) return fail(context, "Error retrieving deployments: ", latest.failure);

@@ -85,7 +85,7 @@ export function testersFrom(block: Block, context: BodyContext): Tester[] {
   return testers;
 }
 
-/** Reads a block `mirror { percent = 10 }` and returns the number as the option `-mirror` would have it. */
+/** Reads a block `mirror { percent = 10 }` and returns the percentage as a string, like the option `-mirror`. */
 export function mirrorFrom(block: Block, context: BodyContext): string {
   const { values } = readBlock(block, { kinds: { percent: "percent" }, required: ["percent"] }, context);
   return textOf(values, "percent");

@@ -115,7 +115,8 @@ function appliedPercent(held: readonly HeldResource[], { service, from, to }: Me
   const route = held.find(({ kind, name }) => kind === "route" && name === service);
   if (!route) return undefined;
   const shares = routedShares(route.config);
-  // Before the first splitter, requests go to the instances of both versions. That is not a share of 0.
+  // Until the first splitter is applied, the route names neither version and requests go to both. The share is then
+  // undefined, not 0.
   return shares.get(to) ?? (shares.has(from) ? 0 : undefined);
 }
 

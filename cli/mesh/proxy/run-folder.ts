@@ -97,13 +97,13 @@ export class RunFolder {
     return join(this.path, "envoy.log");
   }
 
-  /** Returns the process that runs the proxy, or undefined if it has ended. */
+  /** Returns the process that runs the proxy, or undefined if it has exited. */
   liveOwner(): ProcessIdentity | undefined {
     const owner = this.read()?.owner;
     return owner && isSame(owner) ? owner : undefined;
   }
 
-  /** Returns the proxy's Envoy if it is still running, even if the process that started it has ended. */
+  /** Returns the proxy's Envoy if it is still running, even if the process that started it has exited. */
   leftEnvoy(): ProcessIdentity | undefined {
     const envoy = this.read()?.envoy;
     return envoy && isSame(envoy) ? envoy : undefined;

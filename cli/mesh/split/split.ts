@@ -33,8 +33,8 @@ export interface SplitRequest {
    */
   readonly needsAll?: boolean;
   /**
-   * Called after the entries are read and before anything is written. If a canary starts after this check, it finds
-   * that the entries have changed.
+   * Lets the caller refuse the split while a canary is under way. It is called after the entries are read, so a canary
+   * that starts later is detected too: the canary and the split then conflict when they write the entries.
    */
   readonly mayWrite?: () => Promise<Result<void>>;
 }

@@ -148,8 +148,8 @@ function printable(value: Value): Value {
 }
 
 export const builtins: readonly TemplateFunction[] = [
-  // The code of `and` and `or` is never called. Both dialects choose the argument themselves, so that Go templates do
-  // not evaluate the arguments after it.
+  // The code of `and` and `or` is never called. The evaluators of both dialects implement them directly, because in Go
+  // templates they short-circuit.
   declare(
     "and",
     "value; value...",

@@ -70,8 +70,8 @@ export class FieldReader {
 
   /**
    * Returns the text of a field inside the current field, which is itself a message. The result is empty if the field
-   * is absent. Reading stops at the first match, because the description of a node has over 500 extensions after its
-   * ID.
+   * is absent. Reading stops at the first match, because Envoy's `Node` message lists over 500 extensions after the ID
+   * that the caller wants.
    */
   innerText(wanted: number): string {
     const inner = new FieldReader(this.#bytes, this.#from, this.#to);

@@ -31,7 +31,7 @@ interface Followed {
   readonly stop: AbortController;
   verdict?: CheckVerdict;
   result?: ListedCheck | undefined;
-  /** The time since which the check has run without being good enough for a rollout. */
+  /** The time at which the results of the check began to block a rollout. */
   blockingSinceMs?: number | undefined;
 }
 
@@ -144,7 +144,10 @@ export class ConsulServices {
     this.#hooks.changed();
   }
 
-  /** An allocation gets only one such event, so that its checks cannot push the other events out. */
+  /**
+   * Adds an event that names a check that keeps failing. An allocation gets only one such event, so that its checks
+   * cannot push the other events out.
+   */
   #nameFailingCheck(): void {
     if (this.#hasNamedCheck || !this.#hooks.awaitsHealth()) return;
     const nowMs = this.#environment.clock.monotonicMs();

@@ -13,7 +13,7 @@ import type { ConsulApi } from "./contract.ts";
 
 const workload = { allocId: "alloc", task: "main", service: "" };
 
-/** Runs the rounds of a cluster on a manual clock. */
+/** Starts a `ConsulCluster` on a manual clock. `answers` overrides methods of the fake Consul API. */
 function start(answers: Partial<ConsulApi>, hasAcls = () => true, isConfigured = true) {
   const [time, logger] = [new ManualTime(), new MemoryLogger()];
   const api: Partial<ConsulApi> = {
@@ -217,7 +217,7 @@ test("a token is checked at once if Consul denies a watch or a registration", as
   cluster.registry.claim(small, claimOf(small, 1));
   await time.pass(200);
   const own = cluster.logins.request({ allocId: small, task: "", service: "web-0" }).login?.secret;
-  // The first check belongs to the login.
+  // The token is checked once as part of the login, and once more after the denial.
   expect(checked.filter((token) => token === own)).toHaveLength(2);
 });
 

@@ -135,7 +135,8 @@ export class Registry {
     if (all.ok) this.#listed = this.#ownOf(all.value);
     else if (all.failure.code !== "denied") return all;
     const wanted = this.#wanted();
-    // The new status of a check reaches the catalogue only if the token of its service is still valid.
+    // If the status of a check has changed, have the token of its service verified. The new status reaches the
+    // catalogue only if that token is still valid.
     for (const [id, service] of this.#listed)
       if (statusesOf(service) !== statusesOf(before.get(id) ?? service))
         this.#ports.logins.doubt(wanted.get(id)?.workload);
@@ -143,7 +144,8 @@ export class Registry {
     if (!removed.ok) return all.ok ? removed : all;
     const registered = await this.#turns.registrations.take(this.#registrations(api, wanted));
     const reported = await this.#turns.results.take(this.#results(api, wanted));
-    // One job can provoke such a failure, so only the list in the next round decides whether Consul is unavailable.
+    // A single job can make these requests fail, so a failure does not prove that Consul is unavailable. Start another
+    // round, whose request for the list of services decides that.
     if (!registered.ok || !reported.ok) this.#ports.wake();
     return all;
   }

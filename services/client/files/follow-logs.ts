@@ -80,8 +80,8 @@ function nextAfter(place: LogPlace, index: number): Position | undefined {
 
 /**
  * Finds the file and the position at which to begin. The offset counts over all existing files, from the first byte or
- * back from the last. An offset of 0 from the end means the beginning of the newest file: compatible commands ask for that
- * when they follow a log.
+ * back from the last. An offset of 0 from the end means the beginning of the newest file, because Nomad's command line
+ * expects that when it follows a log.
  */
 async function firstPosition(folder: string, prefix: string, request: StreamRequest): Promise<Position | undefined> {
   const files = await Promise.all(

@@ -9,7 +9,7 @@ import { DEPTH_MAX, entry, SMALL_BYTES, tooLarge, treesOf } from "./entries.ts";
 const FRAME_BYTES = 128 * 1024;
 
 type Frames = AsyncGenerator<AnswerFrame>;
-/** The inodes of the files with several names that have been sent. */
+/** The inode numbers of the hard-linked files that have already been sent. */
 type Sent = Set<string>;
 
 /** Reads the data of an allocation. It never follows a link, even if a leftover process swaps files in the meantime. */
@@ -38,7 +38,7 @@ async function* readFolder(folder: Pinned, sent: Sent, depth: number): Frames {
 async function* readEntry(folder: Pinned, name: string, sent: Sent, depth: number): Frames {
   const path = join(folder.path, name);
   const stats = lstatSync(path, { throwIfNoEntry: false });
-  // A name that is not valid UTF-8 cannot be found again.
+  // The lookup fails for a name that is not valid UTF-8, because decoding it to a string has changed it.
   if (stats === undefined) return yield entry("skipped", name);
   if (stats.isSymbolicLink()) return yield entry("symlink", name, stats, readlinkSync(path));
   using found = orThrow(pinInside(folder.path, name));

@@ -72,8 +72,9 @@ export class Allocations {
   }
 
   /**
-   * Whether a finished allocation may be removed now. A waiting replacement needs its data. The servers must know of its
-   * end, because they would otherwise list it as running, and this node would start it again.
+   * Whether a finished allocation may be removed now. It must stay while a waiting replacement needs its data. It must
+   * also stay until the servers know that it has ended. Otherwise they would list it as running, and this node would
+   * start it again.
    */
   #isRemovable(allocId: string): boolean {
     if (this.#destroying.has(allocId) || this.#waiting.has(allocId)) return false;
@@ -108,7 +109,8 @@ export class Allocations {
     }
     for (const runner of fresh) this.#begin(runner);
     for (const allocId of ended) this.#options.store.remove(allocId);
-    // The servers may send such an allocation again, and its hooks must not run while they are undone.
+    // Batches wait for this cleanup. The servers may send an abandoned allocation again, and its hooks must not run
+    // while they are being undone.
     this.#applied = this.#removeAbandoned(ended);
     return ok(undefined);
   }
@@ -371,8 +373,9 @@ export class Allocations {
 }
 
 /**
- * Returns the status to store when the servers send an allocation again. After a restore, they may want batch work that
- * they had stopped. It counts as lost then, because `complete` would tell them that the work is done.
+ * Returns the status to store when the servers send an allocation again. After a snapshot is restored, the servers may
+ * again want to run a batch allocation that they had already stopped. It then counts as lost, because `complete` would
+ * tell them that the work is done.
  */
 function statusAfter({ allocation, isStopping, isWanted }: AllocRunner, sent: Allocation): ClientStatus {
   const isWantedAgain = allocation.desiredStatus !== "run" && sent.desiredStatus === "run";

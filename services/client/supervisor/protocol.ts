@@ -2,8 +2,9 @@ import { err, type FailureCode, ok, type Result } from "#core/base";
 
 /**
  * The protocol between agent and supervisor on a Unix socket. Each frame consists of a big-endian 32-bit length and
- * JSON of that length. An agent replaces the supervisor of another release as soon as that has no runs. It replaces one
- * whose protocol is too old at once, and the new one takes over the runs. Version 1 knew no containers.
+ * JSON of that length. If the supervisor belongs to another release, the agent replaces it as soon as it has no runs.
+ * If its protocol is too old, the agent replaces it at once, and the new supervisor takes over the runs. Version 1 did
+ * not support containers.
  */
 export const PROTOCOL_VERSION = 2;
 export const PROTOCOL_OLDEST = 2;

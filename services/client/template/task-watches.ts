@@ -21,7 +21,7 @@ export type OnExpiry = (text: string) => void;
 export interface SourceCondition {
   /** The reason why the value cannot be read at the moment. */
   readonly problem?: Failure | undefined;
-  /** Whether the value is read without a token from a Consul that has ACLs, which then hides entries without an error. */
+  /** Whether the value is read without a token although Consul has ACLs. Consul then silently hides entries. */
   readonly isAnonymous?: boolean;
   readonly leaseEvent?: TemplateSource["leaseEvent"] | undefined;
   readonly leaseEventTimeMs?: number | undefined;

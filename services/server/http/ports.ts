@@ -59,7 +59,7 @@ export interface HttpPorts {
   readonly jobs: Jobs;
   readonly admissionPolicies: AdmissionPolicies;
   readonly backups: Backups;
-  /** Whether the state is removed when the agent ends. */
+  /** Whether the state is removed when the agent exits. */
   readonly isTemporary: boolean;
   readonly keyring: Keyring;
   readonly membership: Membership;
@@ -92,9 +92,9 @@ export interface HttpPorts {
   readonly hostNames: HostNames;
   /** The setting `limits.http_max_conns_per_client`. 0 means that there is no limit. */
   readonly connectionsPerAddress: number;
-  /** The number of queries of each caller that wait for a change. */
+  /** Limits the number of blocking queries that each caller has waiting. */
   readonly parked: CallerQuota;
-  /** The characters of the lists that are being made or sent for each caller. */
+  /** Limits, for each caller, the total length in characters of the list responses that are being built or sent. */
   readonly listLengths: CallerQuota;
   /** Shares the time of the event loop between long lists. */
   readonly yieldQueue: YieldQueue;

@@ -30,7 +30,7 @@ export class Deployments {
     this.#ports = ports;
   }
 
-  /** Ends a deployment. If its job asks for that, the last stable version runs again. */
+  /** Marks a deployment as failed. With `auto_revert`, the job goes back to its last stable version. */
   async fail(id: string): Promise<Result<DeploymentUpdated>> {
     const found = this.#find(id, "fail");
     if (!found.ok) return found;
@@ -75,7 +75,7 @@ export class Deployments {
     });
   }
 
-  /** Does nothing, because only deployments in several regions wait for each other. */
+  /** Does nothing. Only a multi-region deployment can be blocked, and Drover does not have those. */
   unblock(id: string): Result<DeploymentUpdated> {
     const found = this.#ports.store().deployments.get(id);
     return found ? ok({ index: 0, evalId: "", revertedJobVersion: null }) : notFound();

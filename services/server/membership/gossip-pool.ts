@@ -145,7 +145,8 @@ export class GossipPool {
       case "stream-reply":
       case "joined":
         return;
-      // Servers send no events or queries, and one that leaves waits for the leader instead of gossip.
+      // Servers send no events or queries. They ignore `left`, because a leaving server waits until the leader has
+      // removed it.
       case "user-event":
       case "query":
       case "query-response":

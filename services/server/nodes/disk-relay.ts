@@ -9,7 +9,10 @@ interface DiskRelayPorts {
   readonly ask: (nodeId: string, nodeRequest: Partial<OpenRequest>, signal: AbortSignal) => Promise<Result<NodeAnswer>>;
 }
 
-/** Passes the data of an ended allocation to the node of its replacement. Nodes may be unable to reach each other. */
+/**
+ * Passes the data of an ended allocation to the node of its replacement. The data goes through a server, because nodes
+ * may be unable to reach each other.
+ */
 export class DiskRelay {
   readonly #ports: DiskRelayPorts;
 

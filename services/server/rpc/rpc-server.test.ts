@@ -61,7 +61,7 @@ function statusOf(stream: ClientHttp2Stream): Promise<string> {
 test("one address cannot take the connections of all others (CVE-2020-7218)", async () => {
   const port = await serve(() => undefined, 2);
   const sockets: Socket[] = [];
-  /** Whether the server speaks, or closes the connection at once. */
+  /** Connects, and returns true if the server sends data or false if it closes the connection. */
   const isTaken = (localAddress: string): Promise<boolean> =>
     new Promise((resolve) => {
       const socket = connect({ port, host: "127.0.0.1", localAddress });
@@ -95,7 +95,7 @@ test("one connection cannot fill the memory with unfinished messages, and others
   expect((await answer).toString("latin1")).toBe("\0\0\0\0\x03xxx");
 });
 
-test("servers are still served when nodes have used up their memory", async () => {
+test("other servers can still call when the memory budget for nodes is used up", async () => {
   const port = await serve((stream) => {
     for (let bytes = 2 ** 30; bytes >= 1; bytes /= 2) stream.memory.take(bytes);
     stream.write(Buffer.from("taken"));

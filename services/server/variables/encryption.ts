@@ -29,7 +29,10 @@ export async function decryptVariable(cipher: Cipher, stored: StoredVariable): P
   return err(code === "not_found" ? "corrupt" : code, `${contextOf(stored)} cannot be decrypted: ${message}`, { hint });
 }
 
-/** Encrypts all variables of a key with the active key. A variable that changes meanwhile is read again if it still has the old key. */
+/**
+ * Re-encrypts with the active key every variable that is encrypted with `keyId`. If a variable changes in the meantime
+ * and still uses the old key, a later batch picks it up again.
+ */
 export async function reencryptVariables(
   { store, cipher, propose }: VariablePorts,
   keyId: string,

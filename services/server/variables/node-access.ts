@@ -5,7 +5,10 @@ import type { Store } from "#core/store";
 /** An allocation that was told to stop still counts, because its poststop tasks may need variables. */
 const UNFINISHED: ReadonlySet<ClientStatus> = new Set(["pending", "running", "unknown"]);
 
-/** Lets a node read only in the namespaces of its unfinished allocations. Other callers have no credentials to check. */
+/**
+ * Lets a node read only in the namespaces of its unfinished allocations. `credentials` is undefined if the caller is
+ * not a node, and then the check passes.
+ */
 export function checkNodeAccess(
   { nodes, allocations }: Store,
   credentials: string | undefined,

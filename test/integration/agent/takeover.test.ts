@@ -116,7 +116,7 @@ class Trial {
       try {
         process.kill(this.supervisorPid(), "SIGKILL");
       } catch {
-        // The supervisor ended together with its last task.
+        // The supervisor exited together with its last task.
       }
     }
     killStrays(this.folder);

@@ -1,6 +1,7 @@
 /**
  * The tests' own model of https://developer.hashicorp.com/nomad/docs/other-specifications/acl-policy. It must not import
- * core/acl. A grant is a capability in a namespace, such as `read-job`, or names its block, such as `node:read`.
+ * core/acl. A grant is either a namespace capability, such as `read-job`, or a capability prefixed with the name of its
+ * policy block, such as `node:read`.
  */
 export const words = (text: string): string[] => text.split(/\s+/).filter(Boolean);
 

@@ -107,7 +107,10 @@ export async function createLastingObjects(region: Region): Promise<ReadonlyMap<
   );
 }
 
-/** Creates an object for one request. All objects of a request have the same name, and `other` returns one of them. */
+/**
+ * Creates an object for one request, and returns its id. All objects of a request have the same name. `other` returns
+ * the id of the request's object of another kind, which it creates if necessary.
+ */
 type Maker = (region: Region, name: string, other: (kind: string) => Promise<string>) => Promise<string>;
 
 /** Returns a maker of objects that are known by their names. */

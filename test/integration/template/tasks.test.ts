@@ -94,7 +94,7 @@ describe.concurrent("the templates of a task", () => {
     await job.reports("the environment files of the task are together longer than");
   });
 
-  test("signal it when a file changes, and stay as they are with once", async () => {
+  test("signal it when a file changes, and are not rendered again if `once` is set", async () => {
     const blocks = [
       INPUT,
       { ...COPY, ChangeMode: "signal", ChangeSignal: "SIGUSR1" },
@@ -199,7 +199,7 @@ test("a restarted agent restarts only the task whose template changed while the 
   expect([same.read(), same.read("main/local/time")]).toEqual(["one\n", rendered]);
 });
 
-test("a client without a server follows services, also after its server was restarted", async ({ onTestFinished }) => {
+test("a client-only agent follows services, even after the server was restarted", async ({ onTestFinished }) => {
   const client = await startAgent("two", CLIENT.replace("client {", `client {\nservers = ["127.0.0.1:${ports.rpc}"]`));
   onTestFinished(() => client.kill());
   const EmbeddedTmpl = `${count("cache")}{{ range nomadServices }}{{ .Name }}{{ .Tags }}{{ end }}`;

@@ -50,8 +50,8 @@ export interface Swarm {
   readonly enabled: readonly FaultKind[];
   readonly actions: readonly Action[];
   /**
-   * The end of the phase with faults. With `endsWhenCounting`, it ends as soon as enough has happened for the seed to
-   * count.
+   * The end of the phase with faults. With `endsWhenCounting`, it ends as soon as the seed counts as a valid test,
+   * which takes a minimum of events, writes and faults (see docs/simulator.md).
    */
   readonly hostileMs: number;
   readonly endsWhenCounting: boolean;

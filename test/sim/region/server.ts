@@ -27,7 +27,7 @@ import { GOSSIP_PORT, gossipPortOf, RPC_PORT, SimulatedPeers } from "./sockets.t
 import { LogThread, SnapshotFiles, Storage } from "./storage.ts";
 
 const RESTART_MS = 1000;
-/** With these limits, a short absence needs a snapshot, and a snapshot needs several messages. */
+/** With these limits, a server needs a snapshot even after a short absence, and a snapshot takes several messages. */
 const smallLimits = {
   trailingEntries: 4,
   snapshotChunkBytes: 4096,

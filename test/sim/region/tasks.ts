@@ -33,7 +33,7 @@ export class TaskProcess {
   }
 }
 
-/** The parts of an allocation that stay on the node when its agent ends. */
+/** The parts of an allocation that stay on the node when its agent exits. */
 export interface KeptAllocation {
   allocation: Allocation;
   progress?: AllocSnapshot;

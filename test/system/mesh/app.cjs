@@ -24,10 +24,10 @@ const server = createServer((request, answer) => {
   }
   if (request.url === "/seen") return void answer.end(JSON.stringify({ count, mirrored }));
   if (/-shadow(?::|$)/.test(request.headers.host ?? "")) mirrored++;
-  // Errors are spread evenly, so that even a small sample has the intended error rate.
   const { errorRate, delayMs, failsFor, hangs } = behaviour;
   // The sidecar names the calling service in this header.
   const caller = /URI=[^;,]*\/svc\/([^;,]+)/.exec(request.headers["x-forwarded-client-cert"] ?? "")?.[1];
+  // Errors are spread evenly, so that even a small sample has the intended error rate.
   const fails = Math.floor((count + 1) * errorRate) > Math.floor(count * errorRate) || caller === failsFor;
   count++;
   if (hangs) return void held.push(answer);

@@ -66,7 +66,7 @@ async function compare(consul: ConsulProcess, trustDomain: string, defaultAllow:
   const ask = (): Promise<boolean[]> =>
     Promise.all(pairs.map(({ source, destination }) => authorized(consul, trustDomain, source, destination)));
   let answers = await ask();
-  // The agent answers from a cache that is updated a moment later, so a different answer is requested again.
+  // The agent answers from a cache that is updated a moment later, so ask again while its answers differ from ours.
   for (let left = 20; left > 0 && answers.some((answer, at) => answer !== decided[at]); left--) {
     await new Promise((resolve) => setTimeout(resolve, 100));
     answers = await ask();

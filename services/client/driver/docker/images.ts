@@ -7,7 +7,10 @@ import type { Records } from "./records.ts";
 import { type ImageReference, parseReference } from "./reference.ts";
 import type { Launch, Setup } from "./setup.ts";
 
-/** All loaded images share this reference, so that none is removed while an archive that may contain it is being loaded. */
+/**
+ * The placeholder reference of every image that comes from an archive. A run holds it while its archive is loading.
+ * That protects all such images from removal, because the archive may contain any of them.
+ */
 const FROM_ARCHIVE = "(archive)";
 
 /** Fetches images, and removes those that this node has fetched once nothing has used them for a while. */

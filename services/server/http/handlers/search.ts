@@ -80,7 +80,7 @@ class Search {
     const store = this.#ports.state.store();
     this.#truncations.set(name, false);
     this.#index = Math.max(this.#index, this.#indexOf(context));
-    // The indexes of UUIDs compare whole bytes.
+    // UUIDs are indexed by whole bytes, so a prefix with an odd number of digits is looked up without its last digit.
     const start =
       context.hasUuids && prefix.replaceAll("-", "").length % 2 === 1 ? prefix.replace(/[^-]-*$/, "") : prefix;
     const held = store.hold();
