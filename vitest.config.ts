@@ -7,7 +7,9 @@ import { defineConfig, type TestProjectInlineConfiguration } from "vitest/config
 const SLOW_TESTS =
   "test/{fuzz/{hostile,job-file},sim/{exit-codes,node-versions,mutants/mutants,raft/seeds,region/region,scheduler/seeds,gossip/gossip-seeds}}.test.ts";
 
-/** This test runs alone, because it measures processor time, which grows when the same physical core has other work. */
+/**
+ * This test runs alone, because it measures processor time, which other work on the same physical core would inflate.
+ */
 const TIMED_TEST = "test/integration/jobs/hostile.test.ts";
 
 const conditions = ["source", "node", "import", "module", "default"];

@@ -11,12 +11,15 @@ import { cpuSeconds, report } from "./ratio.ts";
 const JOBS = 10;
 const CONNECTIONS = 8;
 const REQUESTS_PER_CONNECTION = 10;
-/** Many short rounds expose both agents to the same disturbances. */
+/** The two agents take turns in many short rounds, so that other load on the machine affects both alike. */
 const ROUNDS = 101;
 const WARM_UP_ROUNDS = 30;
 const CHECKS = 1_000_000;
 
-/** The rule for `default` is the least specific glob, so every check has to try all others first. */
+/**
+ * Twenty policies with one glob each. Only the least specific glob, `d*`, matches the namespaces that are checked, so
+ * every check has to try all the others first.
+ */
 const policies = Array.from(
   { length: 20 },
   (_, at) => `namespace "${at === 0 ? "d" : `t${at}-`}*" { policy = "read" }`,
@@ -27,6 +30,7 @@ interface Target {
   readonly token: string;
 }
 
+/** Measures the cost of access control, both for a whole list request and for a single permission check. */
 export async function access(): Promise<boolean> {
   const folder = mkdtempSync(join(tmpdir(), "drover-bench-access-"));
   const agents: AgentProcess[] = [];

@@ -69,7 +69,7 @@ export function entryWrites(consensus: Consensus): Write {
   return () => consensus.proposeEntry(entry);
 }
 
-/** Returns the number of writes per second with this many clients. */
+/** Returns the number of writes per second with `outstanding` concurrent clients. */
 export async function writeRate(write: Write, outstanding: number, sliceMs: number): Promise<number> {
   const beganMs = performance.now();
   let entries = 0;

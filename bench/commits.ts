@@ -1,8 +1,8 @@
 /**
- * Compares the entries that consensus commits per second with those that a simple log writes per second. Consensus has
- * one voter, and both have the same number of clients. They take turns of half a second on the disk of this checkout.
- * Entries have 256 bytes, and the state machine does nothing. A second figure shows how much encoding and applying
- * commands adds; it has no goal.
+ * Compares the commit rate of a single Raft voter with the write rate of a simple log. Both have the same number of
+ * clients, and they run alternately for half a second each, on the disk that holds this checkout. Entries have 256
+ * bytes, and the state machine does nothing. A second figure shows how much encoding and applying commands adds; it has
+ * no goal.
  */
 import { join } from "node:path";
 import { StateMachine } from "#core/fsm";

@@ -2,8 +2,8 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:
 import { resolve } from "node:path";
 
 /**
- * Runs `work` with a temporary folder. It is on the disk of the checkout, because /tmp may be in memory. If the benchmark
- * is interrupted or crashes, the servers that it has started are killed, and the folder is removed all the same.
+ * Runs `work` with a temporary folder. The folder is inside the checkout, because /tmp may be in memory. If the
+ * benchmark is interrupted or crashes, the servers that it has started are killed, and the folder is still removed.
  */
 export async function withDataFolder<T>(work: (folder: string) => Promise<T>): Promise<T> {
   mkdirSync("dist/bench-data", { recursive: true });

@@ -63,7 +63,10 @@ async function changes(region: TemplateRegion): Promise<boolean[]> {
   ];
 }
 
-/** The time begins before the write is sent, so it includes Consul's own commit. */
+/**
+ * Writes `value` to Consul, and returns the time until the rendered file contains it, minus the quiet period. The time
+ * includes Consul's own commit.
+ */
 async function delayMs(region: TemplateRegion, job: WatchedJob, value: string): Promise<number> {
   await pause(QUIET_MS);
   const watcher = watch(join(job.folder, "main/local"));
@@ -96,7 +99,7 @@ async function manySecrets(region: TemplateRegion, vault: VaultProcess, peak: ()
   return report({ name: "most connections to Vault at the same time", values: [peak()], atMost: 16 });
 }
 
-/** Passes connections on, and counts how many are open at the same time. */
+/** Forwards connections to `target`, and counts how many are open at the same time. */
 async function countingProxy(target: string): Promise<{ address: string; peak: () => number }> {
   let [open, peak] = [0, 0];
   const server = createServer({ noDelay: true }, (socket) => {

@@ -1,7 +1,7 @@
 /**
  * Compares the commits per second through the log's worker with those of a simple log, with the same number of entries
- * in progress. Both take turns, and the median of the ratios counts. The goals are 0.4 with 1 entry, and 0.6 with 64
- * and 512. This needs a real disk: if /tmp is in memory, set TMPDIR to a folder on a disk.
+ * in progress. The two run alternately, and the result is the median of the ratios. The goals are 0.4 with 1 entry, and
+ * 0.6 with 64 and 512. This needs a real disk: if /tmp is in memory, set TMPDIR to a folder on a disk.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -14,7 +14,7 @@ const SLICE_MS = 500;
 const PAIRS = 9;
 const identity = { clusterId: "bench", serverId: "bench", incarnation: 1 };
 
-/** Keeps `outstanding` batches of one entry in progress. */
+/** Writes to the real log through its worker, and keeps `outstanding` entries in flight. */
 class WorkerLog {
   #log: LogHandle | undefined = undefined;
   #index = 0;

@@ -35,8 +35,8 @@ if (!(scale > 0 && scale <= 1)) {
 const benches = new Map<string, () => Promise<boolean>>(
   Object.entries({
     "c2m-core": () => c2mCore({ jobs: 2000, nodes: 6100, goals: c2mGoals }),
-    // CI runs this on a machine that is busy with other work, so only processor times have goals. Compiling the code
-    // takes the same time in a run of any length, so without a warm-up it would count twenty times as much here.
+    // CI runs this on a machine that is busy with other work, so only processor times have goals. The run needs a
+    // warm-up because JIT compilation is a fixed cost, which would weigh twenty times as much as in the full run.
     "c2m-core-short": () => c2mCore({ jobs: 100, nodes: 305, warmUpJobs: 20, goals: { cpuMs: 0.1, turnMs: 100 } }),
     c2m: () => c2m(scale),
     "c2m-short": () => c2m(1 / 50),

@@ -34,7 +34,8 @@ export type Report =
 
 /**
  * Returns the encoded description of a node without its id. It makes the first request 61 kB long, like that of Envoy
- * 1.40. All proxies share one encoding, because the benchmark measures the control plane, not this process.
+ * 1.40. It is encoded only once for all proxies, so that this process takes little processor time away from the control
+ * plane.
  */
 function realNode(): Buffer {
   const extensions = Array.from({ length: EXTENSIONS }, (_, at) => ({
@@ -74,7 +75,10 @@ class Fleet {
     await Promise.all(Array.from({ length: width }, lane));
   }
 
-  /** Counts the bytes of a response. Everything that arrives after all proxies are configured belongs to the change. */
+  /**
+   * Counts the bytes of a response. Only responses that arrive after all proxies are configured count, because they
+   * carry the endpoint change that the benchmark measures.
+   */
   count(bytes: number): void {
     if (this.#configured < this.order.streams) return;
     this.#changedBytes += bytes;

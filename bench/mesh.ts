@@ -29,8 +29,8 @@ const UPSTREAMS_EACH = 10;
 const LIMIT_MS = 60_000;
 
 /**
- * Changes one endpoint, and measures how much is encoded and sent, and when the last proxy has it. Then lets all
- * proxies connect again at the same time.
+ * Changes one endpoint, and measures how much is encoded and sent, and when the last proxy has it. Then measures
+ * thousands of proxies that connect at the same time.
  */
 export async function mesh(): Promise<boolean> {
   const isChangeMet = await oneChange();
@@ -98,7 +98,7 @@ async function reconnects(): Promise<boolean> {
   return met.every(Boolean);
 }
 
-/** A server, and the process with its clients. */
+/** The control plane, and the child process that simulates its proxies. */
 class World implements Disposable {
   readonly ads: AdsServer;
   readonly encoder = new Encoder();
@@ -205,8 +205,8 @@ function encodeOne(
 }
 
 /**
- * The size of the shortest possible response with this resource: its content, its name, its version, and twice the name
- * of its type.
+ * The size of the shortest possible response with this resource: its content, its name, its version, and its type URL,
+ * which appears twice.
  */
 function neededBytes({ name, version, bytes }: EncodedResource): number {
   const type = "type.googleapis.com/envoy.config.endpoint.v3.ClusterLoadAssignment";

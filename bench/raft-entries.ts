@@ -1,7 +1,7 @@
 /**
  * Measures the cost of the Raft protocol itself: three servers in one process, without a disk and a network. The result
- * is the number of entries per second of processor time with 1, 64 and 4,096 entries in progress. With 64 it must be at
- * least 5 times as high as with 1, and with 4,096 at least as high as with 64.
+ * is the number of entries per second of processor time with 1, 64 and 4,096 entries in progress. With 64 the rate must
+ * be at least 5 times as high as with 1, and with 4,096 at least as high as with 64.
  */
 import { assert, Prng } from "#core/base";
 import {
@@ -85,7 +85,7 @@ class Trio {
   }
 }
 
-/** Returns the entries per second of processor time with this many entries in progress. */
+/** Returns the entries per second of processor time with `outstanding` entries in progress. */
 export function measureEntries(outstanding: number, forSeconds: number): number {
   const trio = new Trio();
   const before = trio.committed;

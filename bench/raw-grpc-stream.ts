@@ -10,7 +10,7 @@ const FRAME_BYTES_MAX = 16_384;
 const WINDOW_BYTES = 65_535;
 const WINDOW_MAX = 2 ** 31 - 1;
 const STREAM = 1;
-const AGAIN_MS = 100;
+const RETRY_MS = 100;
 const frame = { data: 0, headers: 1, settings: 4, ping: 6, windowUpdate: 8 } as const;
 const END_HEADERS = 4;
 const ACKNOWLEDGED = 1;
@@ -36,9 +36,10 @@ export class RawGrpcStream {
     const socket = createConnection({ path: socketPath });
     socket.on("data", (bytes: Buffer) => this.#read(bytes));
     socket.on("error", (error: NodeJS.ErrnoException) => {
-      // Too many connections are waiting to be accepted. Envoy tries again too, but later.
+      // EAGAIN means that the server's accept queue is full. A real Envoy also retries then, though after a longer
+      // delay.
       if (error.code !== "EAGAIN") throw error;
-      setTimeout(() => (this.#socket = this.#connect(socketPath, path)), AGAIN_MS);
+      setTimeout(() => (this.#socket = this.#connect(socketPath, path)), RETRY_MS);
     });
     socket.once("connect", () => {
       socket.write(preface(path));

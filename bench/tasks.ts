@@ -23,7 +23,10 @@ export async function tasks(): Promise<boolean> {
   return [await containerStart(), await shortTasks(), await taskMemory()].every(Boolean);
 }
 
-/** Compares a job of two containers with two `docker run`. Both are timed until dockerd records the second start. */
+/**
+ * Compares the start of a job of two containers with two `docker run` commands. Both are timed until dockerd records
+ * the second start.
+ */
 async function containerStart(): Promise<boolean> {
   if (!ContainerDaemon.isAvailable("docker")) {
     process.stdout.write(
@@ -97,7 +100,10 @@ function taskMemory(): Promise<boolean> {
   });
 }
 
-/** Adds up the proportional memory of the supervisor, and of the agent and the shells, whose command lines contain `folder`. */
+/**
+ * Adds up the proportional set size (PSS) of the supervisor, the agent and the shells. The agent and the shells are
+ * recognized by `folder` in their command lines.
+ */
 function ownMemoryMib(folder: string): number {
   const supervisor = readFileSync(supervisorPlaces(join(folder, "state/supervisor")).self, "utf8");
   const supervisorPid = /"pid":(\d+)/.exec(supervisor)?.[1];
@@ -107,7 +113,7 @@ function ownMemoryMib(folder: string): number {
       if (pid === supervisorPid || readFileSync(`/proc/${pid}/cmdline`, "latin1").includes(folder))
         sumKib += Number(/Pss:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/smaps_rollup`, "utf8"))?.[1]);
     } catch {
-      // The process has ended in the meantime.
+      // The process has exited in the meantime.
     }
   }
   return sumKib / 1024;

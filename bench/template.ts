@@ -5,7 +5,7 @@ import { spreadOf } from "./ratio.ts";
 
 const RUNS = 20;
 const WARM_UPS = 3;
-/** The number of renderings in one measurement, so that it takes several milliseconds. */
+/** The number of renderings in one measurement. It is high enough for a measurement to take several milliseconds. */
 const REPEATS = 200;
 const LOOP_REPEATS = 5;
 const SERVICES = 50;
@@ -33,7 +33,10 @@ const instances = Array.from({ length: SERVICES }, (_, index) => ({
 const keys = Object.fromEntries(Array.from({ length: KEYS }, (_, index) => [`app/k${index}`, `value ${index}`]));
 const filler = Array.from({ length: 200 - KEYS - 3 }, (_, index) => `setting_${index} = ${index * 7}`).join("\n");
 
-/** Returns the median ratio of two pieces of work. They take turns, so that a busy machine slows down both. */
+/**
+ * Returns the median ratio between the running times of two functions. They take turns, so that a busy machine slows
+ * down both.
+ */
 function ratio(mine: () => void, other: () => void): number {
   for (let warm = 0; warm < WARM_UPS; warm++) {
     mine();

@@ -35,7 +35,7 @@ function usage(table, program) {
   );
 }
 
-/** The commands of a subgroup with its own summary share one row. */
+/** Returns a command's row in the help of a group. The commands of a subgroup with its own summary share one row. */
 function rowOf(table, prefix, name, entry) {
   const rest = name.slice(prefix.length);
   const word = rest.split(" ")[0];

@@ -1,6 +1,6 @@
 "use strict";
-// Runs `npm start`, which leads from a fresh clone to a running job. This file uses only old syntax, so that an old
-// version of Node can read it and report that it needs a newer one.
+// Runs `npm start`, which takes a fresh clone all the way to a running job. This file uses only old syntax, so that an
+// old version of Node can parse it and report that Drover needs a newer one.
 var version = process.versions.node.split(".").map(Number);
 if (version[0] < 20 || (version[0] === 20 && version[1] < 19)) {
   process.stderr.write(

@@ -1,6 +1,6 @@
 /**
- * The whole platform that `core` may see. The project compiles with `types: []` and without the DOM,
- * so timers, process, fetch and node:* do not type-check here. The callers of `core` do the input and output.
+ * Declares the only platform APIs that `core` may use. `core` compiles with `types: []` and without the DOM, so timers,
+ * process, fetch and node:* do not type-check here. The callers of `core` do the input and output.
  */
 
 interface AbortSignal {

@@ -46,7 +46,7 @@ export const c2mGoals: C2mGoals = { cpuMs: 0.1, residentKib: 0.6, lastToFirst: 0
 export interface C2mRun {
   readonly jobs: number;
   readonly nodes: number;
-  /** The number of jobs that run before the measurement begins, so that Node has compiled the code. */
+  /** The number of jobs that run before the measurement begins, to warm up the JIT compiler. */
   readonly warmUpJobs?: number;
   readonly goals: C2mGoals;
 }

@@ -27,7 +27,7 @@ export class CpuParts {
     await this.#session.post("Profiler.start");
   }
 
-  /** Returns the share of each part in all samples that were not idle. */
+  /** Returns each part's share of the non-idle samples. */
   async stop(): Promise<ReadonlyMap<string, number>> {
     const { profile } = await this.#session.post("Profiler.stop");
     this.#session.disconnect();

@@ -33,7 +33,7 @@ interface Run {
   readonly pids: readonly number[];
 }
 
-/** `scale` multiplies the numbers of jobs and nodes. */
+/** Runs the challenge. `scale` multiplies the numbers of jobs and nodes. */
 export function c2m(scale: number): Promise<boolean> {
   const [jobs, nodes] = [Math.ceil(JOBS * scale), Math.ceil((Math.ceil(JOBS * scale) * NODES) / JOBS)];
   return withServers(CONFIG, async (servers) => {
@@ -59,7 +59,7 @@ async function measure(run: Run): Promise<boolean> {
   report({ name: "messages from and to nodes per allocation", values: [messages / count] });
   return [
     report({ name: `seconds until ${count} allocations run on ${nodes} nodes`, values: [seconds], atMost: 1334 }),
-    // Unlike the time, this goal is equally hard at every scale and on a busy machine.
+    // Unlike the goal for the elapsed time, this one is equally hard at every scale and on a busy machine.
     report({ name: "CPU ms per allocation in all processes", values: [sum(cpuMs) / count], atMost: 1.2 }),
     report({ name: "peak resident GiB of all processes", values: [sum(peaksMib) / 1024], atMost: 6 }),
     // A real node abandons its stream if a call takes longer than this limit.
@@ -107,7 +107,7 @@ async function awaitReports({ servers, crowd: { totals }, jobs, pids }: Run, met
     const cpu = meter().map((usedMs) => Math.round(usedMs / 1000));
     const usage = `CPU ${cpu.join(" + ")} s, peak memory ${pids.map(peakMibOf).map(Math.round).join(" + ")} MiB`;
     process.stdout.write(`        ${Math.round((nowMs - beganMs) / 1000)} s: ${reported} running, ${usage}\n`);
-    // A report may have been written although its confirmation was lost with the stream.
+    // If a stream was lost, some confirmations never arrive although their reports were written, so ask a server.
     if (totals.lostStreams > 0 && (await hasAll(servers[0], jobs))) return;
   }
 }

@@ -19,7 +19,7 @@ export class SimulatedNodes {
   readonly #nodes: Nodes;
   readonly #random = new Prng(7);
   readonly #heartbeats = new Map<string, NodeJS.Timeout>();
-  /** Reports are written in order, so all are written when this one is. */
+  /** Resolves when the latest report is written. Reports are written in order, so it covers the earlier ones too. */
   #lastReport: Promise<void> | undefined;
 
   constructor(nodes: Nodes) {

@@ -1,4 +1,7 @@
-/** One of the three processes of `commits.ts`. It answers each order of its parent with the entries written per second. */
+/**
+ * One of the three processes of `commits.ts`. For each `Order` from its parent, it writes for half a second and replies
+ * with the number of entries per second.
+ */
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { orThrow } from "#core/base";

@@ -42,7 +42,7 @@ function startMember(folder: string, number: number, clientUrl: string, peerUrls
     `--listen-peer-urls=${peerUrls[number]}`,
     `--initial-advertise-peer-urls=${peerUrls[number]}`,
     `--initial-cluster=${peerUrls.map((url, other) => `member-${other}=${url}`).join()}`,
-    // Under this load, etcd would spend time on a warning for every request that takes more than 100 ms.
+    // Warnings are turned off, because under this load etcd would waste time logging every request over 100 ms.
     "--logger=zap",
     "--log-level=error",
   ];

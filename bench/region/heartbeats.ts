@@ -8,7 +8,7 @@ const NODES = 10_000;
 const HEARTBEAT_MS = 10_000;
 const ROUNDS = 5;
 const ROUND_MS = 4000;
-/** By default, so many nodes would be told to send a heartbeat only every 200 s. */
+/** Raises the limit on heartbeats. With the default limit, each of 10,000 nodes would send one only every 200 s. */
 const CONFIG = `server {
   max_heartbeats_per_second = 1000
   raft_multiplier = 5

@@ -18,9 +18,9 @@ const CLIENTS = 1000;
 const VALUE = randomBytes(768).toString("base64");
 const PAIRS = 9;
 const SLICE_MS = 1000;
-/** The number of writes before the measurement, during which Node compiles the code of the servers. */
+/** The number of writes before the measurement, to warm up the JIT compiler in the servers. */
 const WARM_UP_WRITES = 20_000;
-/** Followers finish their work in this pause, so that it does not slow the other system down. */
+/** The pause after each slice. It lets followers catch up, so that they do not slow down the other system's slice. */
 const PAUSE_MS = 200;
 
 interface System {
@@ -84,7 +84,7 @@ async function slice(system: System, durationMs: number): Promise<Slice> {
 
 async function warmUp(pids: readonly number[], open: () => Promise<Writer>): Promise<System> {
   const clients: Writer[] = [];
-  // A thousand connections at once would overflow the queue of the listening socket.
+  // Connect in batches, because a thousand connections at once would overflow the server's accept queue.
   while (clients.length < CLIENTS)
     clients.push(...(await Promise.all(Array.from({ length: 100 }, () => open().then(writeOnce)))));
   const system = { pids, clients, confirmed: CLIENTS };

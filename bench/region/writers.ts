@@ -75,7 +75,9 @@ const PUT_HEADERS = [
   ["content-type", "application/grpc"],
   ["te", "trailers"],
 ];
-/** The first request adds the headers to the table of the connection, and later ones refer to it (RFC 7541, section 6). */
+/**
+ * The first request adds the headers to the connection's HPACK table, and later ones refer to it (RFC 7541, section 6).
+ */
 const FIRST_HEADERS = Buffer.from(
   PUT_HEADERS.flatMap((texts) => [0x40, ...texts.flatMap((text) => [text.length, ...Buffer.from(text)])]),
 );
@@ -124,7 +126,7 @@ function frame(type: number, flags: number, stream: number, payload: Buffer): Bu
   return bytes;
 }
 
-/** Encodes an ASCII string of less than 16 KiB as a field of Protocol Buffers. */
+/** Encodes an ASCII string of less than 16 KiB as a protobuf field. */
 function field(number: number, text: string): string {
   return String.fromCharCode((number << 3) | 2, 0x80 | (text.length & 0x7f), text.length >> 7) + text;
 }

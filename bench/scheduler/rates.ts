@@ -7,7 +7,7 @@ import { decide, fillerOf, jobOf, NODE_SIZE, nodeOf, regionOf, run, spreadOver, 
 import { scanSeconds } from "./table-scan.ts";
 
 const RUNS = 9;
-/** The first runs are not counted, because the compiler is still at work during them. */
+/** The first runs are not counted, because the JIT compiler is still warming up. */
 const WARM_UP_RUNS = 3;
 const NODE_COUNTS = [500, 1000, 5000, 10_000];
 const RACK_COUNTS = [25, 50, 75];

@@ -52,7 +52,7 @@ export function jobOf(count: number, size: number, known: Partial<Job> = {}): Jo
   return sampleJob({ constraints, taskGroups: [sampleGroup({ count, tasks, networks })], ...known });
 }
 
-/** Creates a low-priority job of 1000 allocations without ports, which are quick to write. */
+/** Creates a low-priority job of 1000 allocations. They have no ports, which makes them quick to write. */
 export function fillerOf(number: number, size: number): Job {
   const job = jobOf(1000, size, { id: `filler-${number}`, priority: 20 });
   return { ...job, taskGroups: (job.taskGroups ?? []).map((group) => ({ ...group, networks: null })) };

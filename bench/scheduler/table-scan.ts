@@ -7,8 +7,8 @@ const [NODE_CPU, NODE_MEMORY, TASK_CPU, TASK_MEMORY] = [4000, 8192, 50, 30];
 const powers = Float64Array.from({ length: TABLE_SIZE + 1 }, (_, index) => 10 ** (index / TABLE_SIZE));
 
 /**
- * Returns the processor time of one placement in the baseline, which scores 10,000 nodes in typed arrays with a table
- * for 10^x, and does nothing else: it knows no constraints, ports or metrics.
+ * Returns the processor time of one placement by a minimal scheduler that serves as the baseline. It scores 10,000
+ * nodes in typed arrays, with a lookup table for 10^x, and ignores constraints, ports and metrics.
  */
 export function scanSeconds(): number {
   const [cpu, memory] = [new Float64Array(NODES), new Float64Array(NODES)];

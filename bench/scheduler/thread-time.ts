@@ -7,7 +7,7 @@ const buffer = Buffer.alloc(128);
 
 /**
  * Returns the processor time of the main thread so far. It includes pauses for garbage collection, but neither other
- * programs nor the threads of the compiler. Without Linux, all threads of the process count.
+ * programs nor the threads of the JIT compiler. On systems other than Linux, all threads of the process count.
  */
 export function threadMs(): number {
   // This call also makes the kernel bring the file up to date.

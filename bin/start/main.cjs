@@ -105,7 +105,7 @@ async function leave(agent, folder, force) {
 }
 
 async function main(argv) {
-  // Writing to a closed terminal causes an error. Without these listeners, it would end the script before the cleanup.
+  // Ignore errors from writing to a closed terminal, which would otherwise crash the script before it has cleaned up.
   for (const stream of [process.stdout, process.stderr]) stream.on("error", () => {});
   const signal = { name: undefined };
   const force = { now: false };
@@ -127,7 +127,7 @@ async function main(argv) {
   try {
     const ports = readArguments(argv);
     steps.spin();
-    // After Ctrl-C, this waits until npm and the compiler have ended. They report a failure then, which is expected.
+    // After Ctrl-C, this waits until npm and the compiler have exited. Their failure is then expected, and ignored.
     await prepare(ports, interrupted.signal).catch((error) => {
       if (signal.name === undefined) throw error;
     });

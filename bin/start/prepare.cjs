@@ -29,8 +29,8 @@ function filesBelow(path) {
 }
 
 /**
- * Returns a hash that changes when a source file changes. It covers names, sizes and times, because reading a thousand
- * files would delay each start.
+ * Returns a hash that changes when a source file changes. It covers only names, sizes and modification times, because
+ * reading the contents of a thousand files would delay each start.
  */
 function fingerprint() {
   const hash = createHash("sha256");
@@ -49,11 +49,12 @@ const OUTPUT_MAX = 100_000;
 /** After SIGTERM, npm has this much time to remove incomplete packages. */
 const END_MS = 2000;
 
+/** An expected failure. `npm start` prints its message without a stack trace. */
 class Trouble extends Error {}
 
 /**
- * Runs a program and waits until it has ended. It has its own process group, because npm starts further processes. If
- * `signal` aborts, the whole group is ended first, and the promise is rejected after that.
+ * Runs a program and waits until it has exited. The program gets its own process group, because npm starts further
+ * processes. If `signal` aborts, the whole group is killed before the promise is rejected.
  */
 function run(command, args, { what, advice, signal }) {
   if (signal.aborted) return Promise.reject(new Trouble(`${what} was interrupted`));
@@ -85,7 +86,7 @@ function signalGroup(child, name) {
   try {
     process.kill(-child.pid, name);
   } catch {
-    // The group has just ended.
+    // All processes of the group have already exited.
   }
 }
 

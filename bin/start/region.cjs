@@ -9,7 +9,7 @@ const { root, Trouble } = require("./prepare.cjs");
 const WAIT_MS = 30_000;
 const POLL_MS = 50;
 
-/** Returns the environment without the settings of Drover and Nomad, because they may lead to a real cluster. */
+/** Returns the environment without the settings of Drover and Nomad, because they may point to a real cluster. */
 function ownEnvironment() {
   return Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(NOMAD|DROVER)_/.test(name)));
 }
@@ -52,7 +52,7 @@ function call(port, path, method = "GET") {
 
 const pause = (delayMs) => new Promise((resolve) => setTimeout(resolve, delayMs));
 
-/** Calls `look` until it returns a value. Fails if that takes too long or the agent has ended. */
+/** Calls `look` until it returns a value. Fails if that takes too long or the agent has exited. */
 async function until(what, agent, look) {
   const deadline = Date.now() + WAIT_MS;
   for (;;) {
@@ -72,7 +72,7 @@ function nodeReady(port, agent) {
 }
 
 /**
- * Runs a command of the command line. If `signal` aborts, the command is killed, because `npm start` must leave nothing
+ * Runs `bin/drover` with `args`. If `signal` aborts, the command is killed, because `npm start` must leave nothing
  * running.
  */
 function runCommand(port, args, signal) {

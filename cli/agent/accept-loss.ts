@@ -59,7 +59,7 @@ class Acceptance {
       rmSync(folder, { recursive: true });
       return ok(copy);
     }
-    // The log may have lost the latest term, but the term cannot be older than that of the snapshot.
+    // The log may have lost the record of the latest term, so use the snapshot's term if that is higher.
     const term = Math.max(recovery.hardState.term, snapshot.term);
     const accepted = { ...recovery, hardState: { ...recovery.hardState, term, mustReach: 0 } };
     const nowMs = systemClock.nowMs();

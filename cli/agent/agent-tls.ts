@@ -39,7 +39,10 @@ export class AgentTls {
     this.#files = files;
   }
 
-  /** Reads the files again for new connections. After a failure, the previous certificates stay in use. */
+  /**
+   * Reloads the certificate files, which affects only new connections. If that fails, the previous certificates stay in
+   * use.
+   */
   reload(): Result<void> {
     const files = readTlsFiles(this.#options, this.#clock.nowMs());
     if (!files.ok) return files;
@@ -73,7 +76,7 @@ export class AgentTls {
     return raw !== undefined && hasRole(new X509Certificate(raw), role, this.#options.region);
   }
 
-  /** Returns the options for a connection that only a server of this region can accept. */
+  /** Returns the TLS options for an outgoing connection. They require the peer to be a server of this region. */
   toServer(): ReturnType<LinkTls["toServer"]> {
     const { region } = this.#options;
     const servername = `server.${region}.${product.name}`;
@@ -89,9 +92,9 @@ export class AgentTls {
   }
 
   /**
-   * Makes a listener complete a TLS handshake before its connection handlers run. An HTTPS server would not do, because
-   * the API also serves tunnels and tasks, whose connections do not come through its port and have no handshake of
-   * their own.
+   * Makes a listener complete a TLS handshake before its connection handlers run. An ordinary HTTPS server would demand
+   * a handshake on every connection. But the API also serves connections from tunnels and tasks, which do not come
+   * through its port and have no handshake of their own.
    */
   #secure(listener: Server, options: TlsOptions, isWelcome: (socket: Socket) => boolean): void {
     const handlers = listener.listeners("connection");

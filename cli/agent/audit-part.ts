@@ -9,7 +9,7 @@ const ROTATE_BYTES = 64 * 1024 * 1024;
 const ROTATE_MS = 24 * 60 * 60_000;
 const KEPT_FILES = 30;
 
-/** The result is undefined if the audit log is not enabled. */
+/** Opens the audit log. The result is undefined if it is not enabled. */
 export async function openAudit(
   { audit }: AgentSettings,
   directory: DataDirectory,

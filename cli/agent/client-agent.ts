@@ -17,7 +17,7 @@ import { readMetrics } from "./metrics.ts";
 import { discoverServers } from "./consul-discovery.ts";
 import { startConsul } from "./consul-part.ts";
 
-/** Starts an agent without a server. It is a node of the servers that its configuration names. */
+/** Starts an agent without a server. Its node joins the servers that the configuration names. */
 export async function startClientAgent(
   options: AgentOptions,
   directory: DataDirectory,
@@ -94,7 +94,10 @@ function useConsul(options: AgentOptions, machine: Machine, link: RpcLink, httpP
   });
 }
 
-/** The file is read for every registration, so a refused node can be given a token without a restart. */
+/**
+ * Reads the introduction token from its file. This happens for every registration, so a refused node can be given a
+ * token without a restart.
+ */
 function storedIntroduction({ clientState }: DataDirectory, logger: Logger): string {
   try {
     return readFileSync(join(clientState, "intro_token.jwt"), "utf8").trim();

@@ -47,11 +47,11 @@ export async function openClient(
 }
 
 /**
- * Returns the options for shutting down the client. With `-dev`, the tasks end and all files are removed. Otherwise the
- * tasks keep running, and the next agent takes them over.
+ * Returns the options for shutting down the client. With `-dev`, the tasks are stopped and all files are removed.
+ * Otherwise the tasks keep running, and the next agent takes them over.
  */
 export function leaveOptions({ isDev, dataDir, settings }: AgentOptions, hurry: AbortSignal): LeaveOptions {
-  // If the state directory is configured separately, the command needs the configuration file to find it.
+  // If the state directory is configured separately, `agent stop-tasks` needs the configuration file to find it.
   const where = settings.client?.state_dir === undefined ? `-data-dir ${shellWord(dataDir)}` : "-config FILE";
   return {
     stopCommand: `drover agent stop-tasks ${where}`,
@@ -63,7 +63,10 @@ export function leaveOptions({ isDev, dataDir, settings }: AgentOptions, hurry: 
   };
 }
 
-/** Ends the tasks that an agent with these settings has left running. Returns their number, and what remains elsewhere. */
+/**
+ * Stops the tasks that an agent with these settings has left running. Returns their number, and a description of what
+ * may remain in Consul and Vault.
+ */
 export async function stopTasksOf(
   settings: AgentSettings,
   dataDir: string | undefined,
@@ -130,7 +133,10 @@ function clientConfig(options: AgentOptions, directory: DataDirectory): ClientCo
   };
 }
 
-/** Nomad has some drivers as separate programs, and names their blocks `nomad-driver-NAME`. */
+/**
+ * Returns the `plugin` settings by driver name. The prefix `nomad-driver-` is dropped: Nomad uses it for drivers that
+ * are separate programs.
+ */
 function pluginsOf({ settings, isDev }: AgentOptions): ClientConfig["plugins"] {
   const blocks = Object.entries(settings.plugin ?? {});
   const plugins = Object.fromEntries(

@@ -109,7 +109,7 @@ function membershipOf(
   return new Membership({ ...ports, options: own, consensus, peers, pool, file, gossipKeys, isDiskFull });
 }
 
-/** Tools read these tags from the list of members, so they have the same names as in Nomad. */
+/** Returns this server's gossip tags. They have the same names as in Nomad, because external tools read them. */
 function tagsOf({ settings, datacenter, region }: AgentOptions, id: string, address: string): Record<string, string> {
   const { bootstrapExpect, isNonVoter } = clusterSettings(settings);
   const { host, port } = splitAddress(address);

@@ -62,8 +62,8 @@ export function refuseClusterSettings(settings: AgentSettings): Result<never> | 
 }
 
 /**
- * Returns the address under which others reach a port. A server that listens on all interfaces picks one of the
- * machine's addresses.
+ * Returns the address to advertise for a port. A server that listens on all interfaces advertises one of the machine's
+ * addresses, or the loopback address if it has no peers.
  */
 export function advertised(configured: string | undefined, bound: string, port: number, hasPeers: boolean): string {
   const chosen = splitAddress(configured || bound, port);

@@ -119,8 +119,8 @@ function portOf(
   const bound = settings.addresses?.[tag] ?? bindAddress;
   const address = advertised(settings.advertise?.[tag], bound, ports[tag], true);
   const checked = block.checks_use_advertise ? address : joinAddress(isAny(bound) ? "127.0.0.1" : bound, ports[tag]);
-  // If the API demands client certificates, Consul has none to show, so its check can only open a TCP connection.
+  // If the API demands client certificates, Consul has none to present, so its check can only open a TCP connection.
   const secure = settings.tls?.verify_https_client ? "tcp" : "https";
-  const ofHttp = settings.tls?.http ? secure : "http";
-  return { tag, advertised: address, checked, protocol: tag === "http" ? ofHttp : "tcp" };
+  const httpProtocol = settings.tls?.http ? secure : "http";
+  return { tag, advertised: address, checked, protocol: tag === "http" ? httpProtocol : "tcp" };
 }

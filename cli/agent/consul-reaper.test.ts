@@ -40,7 +40,7 @@ test("a failure is logged once, and again if it returns after a success", async 
   expect(warnings).toHaveLength(2);
 });
 
-test("lost nodes whose requests time out do not delay another one", async () => {
+test("lost nodes whose lookups in Consul time out do not delay the lookup of another node", async () => {
   const asked = new Set<string>();
   const { time, lose } = start(async ({ name }) => {
     asked.add(name);

@@ -7,13 +7,16 @@ import type { Machine } from "./machine.ts";
 
 /** The interval at which the leader looks for the services of lost nodes. */
 const REAP_INTERVAL_MS = 3_000;
-/** The number of rounds for which a node stays watched after it was found clean. They take two minutes. */
+/**
+ * The number of rounds (two minutes in total) for which a node stays watched after it was found clean, that is, without
+ * services of Drover.
+ */
 const CLEAN_ROUNDS_MAX = 40;
-/** The number of nodes without a watch that one round looks at. */
+/** The maximum number of unwatched nodes that one round polls. */
 const SWEPT_PER_ROUND_MAX = 3;
 
 interface Watched {
-  /** Undefined once the node has been clean for long enough. It is then only swept. */
+  /** Undefined once the node has been clean for long enough. It is then only polled by `#sweep`. */
   watch: Disposable | undefined;
   cleanRounds: number;
   isBeingSwept?: boolean;
@@ -27,8 +30,9 @@ interface Watched {
 }
 
 /**
- * Removes the services of lost nodes from the catalogue while this server leads. It watches these nodes for a while, because
- * a Consul agent that has survived puts its services back about once a minute. After that, it sweeps them at a fixed rate.
+ * Removes the services of lost nodes from the catalogue while this server leads. It watches these nodes for a while,
+ * because the Consul agent of a lost node may still run, and then puts the services back about once a minute. After
+ * that, it only polls ("sweeps") the nodes at a fixed rate.
  */
 export class ConsulReaper {
   readonly #cluster: ConsulCluster;
@@ -54,7 +58,10 @@ export class ConsulReaper {
     }
   }
 
-  /** No node waits for another, because each one in an unreachable datacenter would add a timeout to the round. */
+  /**
+   * Starts the checks that are due, without waiting for them. If they ran in sequence, each node in an unreachable
+   * datacenter would delay the round by a timeout.
+   */
   #round(api: ConsulApi): void {
     const { leadership, store } = this.#consensus;
     const nodes = leadership.isEstablished ? this.#lost.update(store) : new Map<string, CatalogueNode>();
@@ -67,7 +74,7 @@ export class ConsulReaper {
       const known = this.#watched.get(key);
       if (!known) this.#watched.set(key, { watch: this.#watch(api, key, node), isSuspect: true, cleanRounds: 0 });
       else if (known.isSuspect) {
-        // The attempt sets this again when it ends, so that slow attempts do not pile up.
+        // Clear the flag while the attempt runs, so that slow attempts do not pile up. `#reap` sets it again if needed.
         known.isSuspect = false;
         known.watch ??= this.#watch(api, key, node);
         this.#reapSoon(api, key, node);
@@ -83,7 +90,7 @@ export class ConsulReaper {
     return api.watchCatalogue(node, () => this.#reapSoon(api, key, node));
   }
 
-  /** A node that is swept moves to the end of the map, so that all nodes take turns. */
+  /** Polls a few of the unwatched nodes. Each then moves to the end of the map, so that all nodes take turns. */
   #sweep(api: ConsulApi, nodes: ReadonlyMap<string, CatalogueNode>): void {
     const due = [...this.#watched].filter(([, { watch, isBeingSwept }]) => !watch && !isBeingSwept);
     for (const [key, watched] of due.slice(0, SWEPT_PER_ROUND_MAX)) {
@@ -105,7 +112,8 @@ export class ConsulReaper {
     if (!watched) return;
     const { problem } = watched;
     watched.isBeingSwept = false;
-    // A failed sweep says nothing about the node, so an outage of Consul does not bring all watches back.
+    // A failed sweep does not make an unwatched node suspect. Otherwise an outage of Consul would bring all watches
+    // back.
     watched.isSuspect = found.ok ? found.value === "services" : watched.watch !== undefined;
     if (watched.isSuspect) watched.cleanRounds = 0;
     if (found.ok && found.value === "unknown") watched.cleanRounds = CLEAN_ROUNDS_MAX;
@@ -114,7 +122,7 @@ export class ConsulReaper {
     this.#machine.logger.log("warn", `cannot remove the services of the lost node ${key}: ${found.failure.message}`);
   }
 
-  /** Returns whether the node had services of Drover, had none, or is unknown to Consul. */
+  /** Removes the node's ghosts. Returns whether the node had services of Drover, had none, or is unknown to Consul. */
   async #removeGhosts(api: ConsulApi, node: CatalogueNode): Promise<Result<"services" | "clean" | "unknown">> {
     const services = await api.catalogue(node);
     if (!services.ok) return services;
@@ -122,7 +130,8 @@ export class ConsulReaper {
     const own = services.value.filter(nodeIdOf);
     for (const service of own) {
       if (!this.#consensus.leadership.isEstablished || !this.#lost.isGhost(this.#consensus.store, service)) continue;
-      // A node may share the Consul agent of this server, which then forgets the service for good.
+      // If the lost node shared this server's Consul agent, deregister the service there too, so that the Consul agent
+      // does not put it back.
       if (node.name === this.#cluster.facts?.nodeName)
         await api.deregister(service.ID, { namespace: service.Namespace });
       const removed = await api.removeFromCatalogue(node, service);

@@ -55,7 +55,10 @@ const fileSettings = new Map<string | undefined, "token_file" | "ca_file" | "cer
   ["CONSUL_CLIENT_KEY", "key_file"],
 ]);
 
-/** Lets a failure about a file name the setting that the user wrote, instead of the variable that it was translated to. */
+/**
+ * Rewrites a failure about a file, so that it names the user's setting in the `consul` block instead of the
+ * corresponding environment variable.
+ */
 export function withSettingName(reason: Failure, block: ConsulBlock): Failure {
   const key = fileSettings.get(reason.field);
   if (key === undefined || block[key] === undefined) return reason;

@@ -16,9 +16,9 @@ const LOCK_NAME = /^lock\.(\d+)$/;
  *
  * A lock is a symbolic link whose target names the holder, because the system creates a link together with its target
  * atomically. Locks are numbered, and the highest number is the valid one. If the holder is dead, a process creates the
- * lock with the next number instead of replacing the old file. Of several processes that start at the same time, only
- * one can therefore succeed. The highest lock is never removed, because a slower process uses it to notice that its
- * own, lower number came too late.
+ * lock with the next number instead of replacing the old file. If several processes start at the same time, only one
+ * can therefore succeed. The highest lock is never removed: a slow process may still create a lock with a lower number,
+ * and must then see that it has lost.
  */
 export function lockDataDirectory(root: string): Result<void> {
   const folder = statSync(root).ino;

@@ -34,7 +34,7 @@ test("the folder of a killed agent is removed", async () => {
   expect(existsSync(root)).toBe(false);
 });
 
-test("a symbolic link to such a folder is not followed", async () => {
+test("a symbolic link to the folder of a killed agent is not followed", async () => {
   const target = leftover(join(temporary, "precious"));
   symlinkSync(target, join(temporary, `${DEV_PREFIX}link`));
   await reapDeadDevRuns(realTimers, new MemoryLogger());

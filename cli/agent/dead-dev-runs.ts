@@ -7,8 +7,8 @@ import { isPrivate } from "#client/supervisor";
 import { DEV_PREFIX } from "./data-directory.ts";
 
 /**
- * Ends the tasks of `-dev` agents that were killed, and removes their folders. The folders of running agents are left
- * alone. So are those of other users, because their contents could make an agent that runs as root end any process and
+ * Stops the tasks of `-dev` agents that were killed, and removes their folders. The folders of running agents are left
+ * alone. So are those of other users, because their contents could make an agent that runs as root kill any process and
  * remove any file.
  */
 export async function reapDeadDevRuns(timers: Timers, logger: Logger): Promise<void> {

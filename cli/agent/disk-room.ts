@@ -1,8 +1,8 @@
 import { err, type Logger, type Result } from "#core/base";
 
 /**
- * Refuses writes of users while the disk of the data directory is full. The server itself continues to record changes
- * of running jobs, in the space that the log reserves for this.
+ * Refuses users' writes while the disk of the data directory is full. The server itself continues to record changes of
+ * running jobs, in the space that the log reserves for this.
  */
 export class DiskRoom {
   readonly #folder: string;

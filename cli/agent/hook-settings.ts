@@ -14,7 +14,7 @@ export function templateSettings({ template = {} }: ClientSettings): TemplateSet
   };
 }
 
-/** Downloads always get the variables with which they find programs and trusted certificates. */
+/** The environment variables that downloads always inherit. They need them to find programs and CA certificates. */
 const DOWNLOAD_VARIABLES = ["PATH", "SSL_CERT_FILE", "SSL_CERT_DIR", "NODE_EXTRA_CA_CERTS"];
 
 export function artifactSettings({ artifact = {} }: ClientSettings, isDev: boolean): ArtifactSettings {

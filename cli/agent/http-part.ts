@@ -106,7 +106,8 @@ function eventBroker(
   const broker = new EventBroker(clock, Math.max(0, server.event_buffer_size ?? 100));
   consensus.onApplied((changes) => broker.changed(changes, consensus.store));
   consensus.onRestored(() => broker.stateReplaced());
-  // A former leader may be cut off, and would then miss events and the deletion of tokens.
+  // End the streams when this server loses leadership. It may be cut off from the others, and would then miss both new
+  // events and the deletion of a subscriber's token.
   let wasLeader = false;
   consensus.onLeadership(({ isLeader }) => {
     if (wasLeader && !isLeader) broker.endStreams("this server is no longer the leader");
@@ -149,7 +150,7 @@ function healthOf(server: ServerPart, client: ClientNode | undefined): ReturnTyp
   return client ? { server: part, client: { ok: true, message: "ok" } } : { server: part };
 }
 
-/** Asks the client in this process, or a node that is connected to this server. */
+/** Returns the port through which the API sends requests to nodes, either in this process or over RPC. */
 function clientsPort(
   server: ServerPart,
   streams: NodeStreams,
@@ -157,7 +158,7 @@ function clientsPort(
   timers: Timers,
 ): ClientsPort {
   const ownNodeId = (): string | undefined => client()?.node.id;
-  // The connection to a node that has stopped responding breaks only some time after the node counts as down.
+  // A node that is down counts as disconnected, although its connection may take a while longer to break.
   const isDown = (nodeId: string): boolean => server.consensus.store.nodes.get(nodeId)?.status === "down";
   const isConnected = (nodeId: string): boolean => ownNodeId() === nodeId || (streams.holds(nodeId) && !isDown(nodeId));
   return {

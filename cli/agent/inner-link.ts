@@ -20,14 +20,15 @@ interface Parts {
 }
 
 /**
- * Connects the client inside a server agent. It calls its server directly as long as that is the only one. Otherwise it
- * connects like any other client, and so also works while its own server finds no leader.
+ * Connects the client inside a server agent. The client calls its server directly as long as the region has no other
+ * server. Otherwise it connects like any other client, and so also works while its own server finds no leader.
  */
 export function openInnerLink(
   { region, server, disks, client }: Parts,
   { timers, random, logger, rpcTls }: Machine,
 ): InnerLink {
-  // After a restore, the node has to receive all its allocations again. It may have to register first.
+  // Restarts the in-process watch, because the node has to receive all its allocations again after a snapshot is
+  // restored. If the snapshot does not contain the node, the watch restarts again once the node has registered.
   const watchAgain = (): void => void (link.current === remote || link.moveTo(link.current));
   const link: MovableLink = new MovableLink(inProcessLink(server, disks, watchAgain));
   const remote = new RpcLink({

@@ -11,7 +11,7 @@ test.each([
   ["needs key_name and mount_path", { transit: {} }],
   ["must be a URL", { transit: { ...transit, address: "vault:8200" } }],
   ["cannot load the certificates", { transit: { ...transit, tls_ca_cert: "/nonexistent.pem" } }],
-])("refuses to start instead of falling back to the disk: %s", async (message, keyring) => {
+])("refuses to start instead of falling back to a key on disk: %s", async (message, keyring) => {
   const opened = await openKeyWrapper({ keyring }, "", { timers: new ManualTime(), logger: new MemoryLogger() });
   expect(!opened.ok && opened.failure.message).toContain(message);
 });

@@ -21,7 +21,7 @@ export function identityOptions({ server = {}, acl, vault }: AgentSettings, regi
     issuer: server.oidc_issuer || undefined,
     vault: vaultIdentities(vault),
     introduction: {
-      // A node receives the jobs and secrets of every team, so strangers must not be able to register one.
+      // With access control, the default is strict, because a node can receive the jobs and secrets of every team.
       enforcement: introduction.enforcement ?? (acl?.enabled ? "strict" : "warn"),
       defaultTtlMs: introduction.default_identity_ttl ?? 5 * MINUTE,
       maxTtlMs: introduction.max_identity_ttl ?? 30 * MINUTE,

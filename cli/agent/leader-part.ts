@@ -26,8 +26,9 @@ type Ports = Pick<Machine, "clock" | "timers" | "random" | "logger"> & {
 };
 
 /**
- * Creates the duties, the workers and the plan applier anew for each term. Work that outlasts its term keeps the store
- * with which it began, and can write nothing, even if this server leads again by then.
+ * Runs the parts that only the leader needs: its duties, the workers and the plan applier. They are created anew for
+ * each term. Work that outlasts its term keeps the store with which it began, and can write nothing, even if this
+ * server leads again by then.
  */
 export class LeaderPart {
   readonly #options: LeaderOptions;
@@ -52,7 +53,7 @@ export class LeaderPart {
     this.#term?.leader.lead(true);
   }
 
-  /** Must be called before anything else looks at the resources of nodes. */
+  /** Passes on the changes of an applied entry. Must be called before anything else looks at the resources of nodes. */
   changed(changes: ChangeSet): void {
     this.#term?.applier.applied(changes);
     this.#term?.leader.changed(changes);

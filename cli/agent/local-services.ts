@@ -10,7 +10,10 @@ interface Remembered {
   readonly instances: readonly ServiceRegistration[];
 }
 
-/** The services in the state of this server. Programs ask for the same ones again and again, so they are decoded only once. */
+/**
+ * Looks up services in this server's state for DNS. The decoded instances are cached, because programs ask for the same
+ * services again and again.
+ */
 export class LocalServices {
   readonly #known = new Map<string, Remembered>();
 

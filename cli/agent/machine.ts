@@ -15,9 +15,9 @@ export interface Machine {
   readonly logger: Logger;
   readonly consul: AgentConsul;
   readonly outages: Outages;
-  /** Each is set only if the `tls` block turns TLS on for that protocol. */
+  /** `httpTls` and `rpcTls` are each set only if the `tls` block turns TLS on for that protocol. */
   readonly httpTls?: AgentTls | undefined;
   readonly rpcTls?: AgentTls | undefined;
-  /** Ends the process because the state can no longer be trusted. */
+  /** Exits the process. It is called when the state can no longer be trusted. */
   readonly stop: (reason: Failure) => void;
 }

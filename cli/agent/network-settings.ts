@@ -13,7 +13,8 @@ export function networkConfig(client: ClientSettings): NetworkConfig {
     bridgeSubnet: client.bridge_network_subnet ?? defaultNetwork.bridgeSubnet,
     bridgeSubnetIpv6: client.bridge_network_subnet_ipv6 ?? defaultNetwork.bridgeSubnetIpv6,
     hasHairpin: client.bridge_network_hairpin_mode ?? defaultNetwork.hasHairpin,
-    // With host networks, another allocation may have the same port on another address.
+    // If host networks are configured, ports are not mapped on all addresses, because another allocation may have the
+    // same port on another address.
     mapsAllAddresses: hostNetworksOf(client).length === 0 && client.bind_wildcard_default_host_network !== false,
   };
 }

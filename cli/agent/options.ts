@@ -43,7 +43,7 @@ export interface AgentOptions {
   readonly region: string;
   readonly datacenter: string;
   readonly nodeName: string;
-  /** Empty with `-dev` unless it is set. The agent then creates a temporary folder and removes it at the end. */
+  /** Empty with `-dev` unless it is set. The agent then creates a temporary folder and removes it on exit. */
   readonly dataDir: string;
   readonly bindAddress: string;
   readonly rpcAddress: string;
@@ -71,8 +71,8 @@ export interface AgentOptions {
 const DEFAULT_PORTS = { http: 4646, rpc: 4647, serf: 4648 };
 const CONNECTIONS_PER_ADDRESS = 200;
 /**
- * The default limit is half of all connections that a server accepts. Thousands of nodes, each with two connections,
- * may share an address behind a NAT.
+ * The default limit of RPC connections per address, which is half of all connections that a server accepts. It is so
+ * high because thousands of nodes, each with two connections, may share an address behind a NAT.
  */
 const RPC_CONNECTIONS_PER_ADDRESS = 8192;
 const LOOPBACK = "127.0.0.1";
@@ -138,7 +138,7 @@ function withFlags(files: AgentSettings, flags: AgentFlags): AgentSettings {
   };
 }
 
-/** Adds the default port to addresses without one. */
+/** Returns the configured server addresses, with the default port added to those that have none. */
 function serverAddresses({ client }: AgentSettings): string[] {
   const named = [...(client?.servers ?? []), ...(client?.server_join?.retry_join ?? [])];
   return named.map(withRpcPort);
@@ -163,7 +163,10 @@ function portsOf(settings: AgentSettings, flags: AgentFlags): AgentOptions["port
   };
 }
 
-/** With `-dev`, the port follows from that of the HTTP API. Otherwise, the agent answers DNS only if it is configured. */
+/**
+ * Returns the DNS port, or undefined if DNS is off. Without `ports.dns`, DNS is on only with `-dev`, on a port that is
+ * derived from the HTTP port.
+ */
 function dnsPortOf({ ports }: AgentSettings, devHttpPort: number): number | undefined {
   if (ports?.dns !== undefined) return ports.dns === DNS_OFF ? undefined : ports.dns;
   const port = devHttpPort + DNS_AFTER_HTTP;

@@ -7,7 +7,7 @@ import { RemoteServices } from "./remote-services.ts";
 
 const instance = (address: string) => empty(ServiceRegistration, { address });
 
-test("a service is asked for once a second, and the last answer stays while no server answers", async () => {
+test("a service is fetched at most once a second, and the last result is kept while no server answers", async () => {
   const time = new ManualTime();
   let answer: Result<readonly ServiceRegistration[]> = err("unavailable", "away");
   const asked: string[] = [];

@@ -168,7 +168,7 @@ export class SelfReport {
 
 function raftStats(server: ServerPart): Record<string, string> {
   const status = server.consensus.status();
-  const voters = status.configuration.members.map(({ id, address }) => `${id}@${address}`);
+  const servers = status.configuration.members.map(({ id, address }) => `${id}@${address}`);
   return {
     applied_index: String(status.appliedIndex),
     commit_index: String(status.commitIndex),
@@ -178,10 +178,10 @@ function raftStats(server: ServerPart): Record<string, string> {
     last_log_term: String(status.lastTerm),
     last_snapshot_index: String(status.snapshotIndex),
     last_snapshot_term: String(status.snapshotTerm),
-    latest_configuration: voters.join(","),
+    latest_configuration: servers.join(","),
     latest_configuration_index: String(status.configurationIndex),
     logstore_backend: "wal",
-    num_peers: String(Math.max(0, voters.length - 1)),
+    num_peers: String(Math.max(0, servers.length - 1)),
     protocol_version: "3",
     protocol_version_max: "3",
     protocol_version_min: "0",

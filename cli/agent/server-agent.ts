@@ -103,7 +103,7 @@ async function startParts(
   consensus.start();
   const joined = await server.membership.start();
   if (!joined.ok) return joined;
-  // Only a single server waits for its election here. One with peers might have to wait for them for a long time.
+  // Wait for the election only if this is the only server. With peers, it could take a long time until they are up.
   if (server.membership.servers().length === 1) await established(server, machine);
   const client = await startClient(options, directory, parts, rpc.value.disks, machine);
   if (!client.ok) return client;
@@ -133,7 +133,7 @@ function useConsul(
   });
 }
 
-/** A DNS query carries no token, so it gets what the anonymous policy allows. */
+/** Returns the service lookup for DNS. A DNS query carries no token, so it sees what the anonymous policy allows. */
 function instancesForDns({ settings }: AgentOptions, { consensus }: ServerPart): FindInstances {
   const [services, callers] = [new LocalServices(), new Callers()];
   let isCurrent = false;
@@ -167,13 +167,14 @@ async function startClient(
   const client = await openClient(options, directory, parts.link.link, { readApi, ownApi }, machine);
   if (!client.ok) return client;
   parts.client = client.value;
-  // The first root key is written while the client examines the machine. The node should not appear without it.
+  // The leader writes the first root key while the client examines the machine. Wait for the key, so that the node does
+  // not register before it exists.
   if (parts.server.consensus.leadership.isEstablished) await firstKeyWritten(parts.server.keyring, machine.timers);
   client.value.start();
   return ok(undefined);
 }
 
-/** Waits until there is a leader, because until then a client would only be told to try again. */
+/** Waits a limited time for this server to become the leader. Until then, its client would only be told to retry. */
 function established(server: ServerPart, { timers }: Machine): Promise<void> {
   return new Promise((resolve) => {
     if (server.consensus.leadership.isEstablished) return resolve();

@@ -23,8 +23,8 @@ export function connectInProcess(server: { connected(socket: Duplex): void }, re
 }
 
 /**
- * Creates one end of an in-memory connection. A write waits for the reader, because a task that does not read a large
- * answer would otherwise fill the memory.
+ * Creates one end of an in-memory connection. A write waits for the reader, because a large response would otherwise
+ * pile up in memory if a task does not read it.
  */
 function socketTo(peer: () => Duplex): Duplex {
   const deliver = (chunk: Buffer | null, done: () => void): void =>
@@ -67,7 +67,10 @@ function get(
   });
 }
 
-/** Status 404 comes with an index if the object is missing, and without one if the server does not know the route. */
+/**
+ * Converts a response to a result. Status 404 comes with an index if the object is missing, and without one if the
+ * server does not know the route.
+ */
 function resultOf({ statusCode: status, headers }: IncomingMessage, text: string, index: number): Result<ApiAnswer> {
   if (status === 404 && index > 0) return ok({ text: "null", index });
   const hint = headers["x-drover-hint"]?.toString();

@@ -29,7 +29,7 @@ export function inProcessLink(
 
 /**
  * Delivers the allocations of a node. They are encoded as messages here too, so that this client gets exactly the same
- * as those on other machines.
+ * data as clients on other machines.
  */
 function watch(nodes: Nodes, nodeId: string, secretId: string, onBatch: (batch: AllocationBatch) => void): Disposable {
   const reader = new PushReader();

@@ -8,7 +8,10 @@ import { TaskApi } from "#client/http";
 import { until } from "#test/support";
 import { connectInProcess } from "./server-api.ts";
 
-/** Returns a function that sends bytes as a task of a job. The requests arrive at `listener`. */
+/**
+ * Returns a function that connects to the Task API as a task of `job`, and sends `bytes`. The requests arrive at
+ * `listener`.
+ */
 function taskApi(listener: RequestListener): (job: string, bytes: string) => Duplex {
   const server = createServer(listener);
   const api = new TaskApi(() => connectInProcess({ connected: (socket) => server.emit("connection", socket) }));
@@ -37,7 +40,7 @@ test("a job with too many open requests does not block other jobs, and recovers 
   expect(await ask("greedy")).toContain(" 200 ");
 });
 
-test("a large answer waits until the task reads it", async () => {
+test("a large response is sent only as fast as the task reads it", async () => {
   const chunk = Buffer.alloc(65_536);
   let sent = 0;
   const file = new Readable({ read: () => void file.push(sent++ < 100 ? chunk : null) });

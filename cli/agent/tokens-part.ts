@@ -37,7 +37,10 @@ export function openTokens(
   return tokens;
 }
 
-/** The failures go to callers without a token, so they contain neither the full path nor the content of the file. */
+/**
+ * Reads the index with which an operator allows another ACL bootstrap, or 0 if there is no such file. Failures are
+ * shown to callers without a token, so they contain neither the full path nor the content of the file.
+ */
 async function readResetIndex(dataDir: string): Promise<Result<number>> {
   try {
     const content = (await readFile(join(dataDir, RESET_FILE), "utf8")).trim();

@@ -3,7 +3,8 @@ import type { Store } from "#core/store";
 
 /**
  * A simple page until there is a web UI. It shows the agent, the number of jobs and nodes, and the commands for more
- * information. The page needs no token, so it gets no store while access control is on.
+ * information. Anybody can open the page without a token, so with access control `store` is undefined and the numbers
+ * are left out.
  */
 export function uiPage(
   file: string,

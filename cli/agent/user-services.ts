@@ -74,7 +74,7 @@ export function createUserServices(
       limits: jobLimits(settings),
     }),
     deployments: new Deployments(common),
-    // These changes are allowed on a full disk too, because they may move work away from this machine.
+    // Changes to nodes are allowed on a full disk too, because they may move work away from this machine.
     nodeChanges: new NodeChanges({ store, propose, nodeEvaluations }),
     nodePools: new NodePools({ propose: proposeUnlessFull, region }),
     namespaces: new Namespaces({ store, propose: proposeUnlessFull }, region),

@@ -5,7 +5,10 @@ import { type ClientsPort, textOf } from "#server/http";
 import { HostVolumes } from "#server/volumes";
 import type { Machine, ServerPart } from "./server-part.ts";
 
-/** A node may have to wait a minute for an earlier run of the plugin, and another minute for the new one. */
+/**
+ * The time limit for a node's answer. The node may have to wait a minute for an earlier run of the volume plugin, and
+ * another minute for the new one.
+ */
 const ANSWER_TIMEOUT_MS = 150_000;
 
 export function openVolumes({ consensus }: ServerPart, clients: ClientsPort, machine: Machine): HostVolumes {

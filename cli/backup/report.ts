@@ -7,7 +7,7 @@ export interface BackupReport {
   readonly Meta: ArchiveContent["meta"];
   readonly StateHash: string;
   readonly WrappingKeys: readonly string[];
-  /** The number and the bytes of the rows of each type. The largest type comes first. */
+  /** The number of rows of each type, and their total size in bytes. The largest type comes first. */
   readonly Stats: readonly { readonly Name: string; readonly Count: number; readonly Sum: number }[];
 }
 

@@ -3,8 +3,8 @@ import { build, type Plugin } from "rolldown";
 
 const FOLDER = "bundle";
 /**
- * Packages, Node's own modules and the generated messages of Envoy are loaded from their usual places. The exception is
- * `yaml`, which is bundled because every command that reads HCL would otherwise load its 72 files.
+ * Matches the imports that are not bundled: packages, Node's own modules and the generated messages of Envoy. The
+ * exception is `yaml`, which is bundled because every command that reads HCL would otherwise load its 72 files.
  */
 const EXTERNAL = /^(?!yaml$)(?:[^./#]|#envoy\/)/;
 
@@ -12,7 +12,8 @@ const EXTERNAL = /^(?!yaml$)(?:[^./#]|#envoy\/)/;
  * Merges compiled modules into fewer files, because Node spends most of its startup time on finding and linking
  * modules. Returns the file that replaces each of `modules`. All paths are relative to `dist`.
  *
- * File names depend on the content, and earlier files stay, so that a running agent can still load its own version.
+ * File names contain a hash of the content, and the files of earlier builds are kept, so that an agent that is still
+ * running can load the modules of its own build.
  */
 export async function bundle(dist: string, modules: readonly string[]): Promise<ReadonlyMap<string, string>> {
   const { output } = await build({
@@ -33,7 +34,10 @@ export async function bundle(dist: string, modules: readonly string[]): Promise<
   );
 }
 
-/** Modules locate their worker threads and helper programs through `import.meta.url`, so bundling must preserve it. */
+/**
+ * Makes `import.meta.url` refer to a module's location before bundling. Modules use it to find their worker threads and
+ * helper programs.
+ */
 function originalLocations(dist: string): Plugin {
   const address = "import.meta.url";
   const handler = (code: string, path: string): string =>

@@ -14,7 +14,7 @@ const dist = join(dirname(fileURLToPath(import.meta.url)), "../..");
 const folder = join(dist, "cli/commands");
 const SHELL = "cli/shell/mod.js";
 
-/** The descriptions that the help shows for the first words of commands. */
+/** The summaries that the help shows for groups of commands. */
 const groups: Readonly<Record<string, string>> = {
   acl: "Interact with ACL policies and tokens",
   "acl auth-method": "Interact with ACL auth methods",
@@ -86,7 +86,7 @@ const entries = (await Promise.all(filesBelow(folder).sort().map(entriesOf))).fl
 const shared = new Set(
   entries.map(([name]) => name.split(" ")).flatMap(([first = "", second]) => (second ? [first] : [])),
 );
-/** A word that is a command too, such as `agent`, has its own summary. */
+/** Whether a name is a command. A group that is also a command, such as `agent`, needs no entry in `groups`. */
 const isCommand = (name: string): boolean => entries.some(([path]) => path === name);
 const unnamed = [...shared].filter((name) => !Object.hasOwn(groups, name) && !isCommand(name));
 if (unnamed.length > 0) throw new Error(`cli/build/main.ts: groups has no summary for ${unnamed.join(", ")}`);

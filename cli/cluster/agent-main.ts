@@ -1,4 +1,7 @@
-/** The program of an agent in a local cluster: the ordinary agent, whose network the cluster can cut. */
+/**
+ * The entry point of an agent in a local cluster. It runs the ordinary agent, but lets the parent process cut its
+ * network.
+ */
 import { createRequire } from "node:module";
 import { installNetworkSwitch } from "./network-switch.ts";
 

@@ -30,7 +30,7 @@ export class ClusterAgent {
     const log = openSync(this.logPath, "a");
     const child = fork(new URL("./agent-main.js", import.meta.url), ["agent", "-config", this.#configPath], {
       stdio: ["ignore", log, log, "ipc"],
-      // Ctrl-C must reach only the cluster, which then ends the agents and their tasks in order.
+      // Ctrl-C must reach only the cluster's own process, which then stops the agents and their tasks in order.
       detached: true,
     });
     closeSync(log);

@@ -24,7 +24,7 @@ async function answer(socket: Socket, act: Act): Promise<void> {
   socket.end(JSON.stringify(await act(...(JSON.parse(request) as Parameters<Act>))));
 }
 
-/** Resolves with a sentence that says what has happened. */
+/** Sends an action to the running cluster. Resolves with a sentence that describes the result. */
 export async function sendAction(folder: string, action: Action, name: string): Promise<Result<string>> {
   try {
     const socket = connect(privatePath(folder, SOCKET)).end(JSON.stringify([action, name]));

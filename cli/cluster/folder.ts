@@ -7,7 +7,7 @@ import { privatePath } from "./layout.ts";
 
 const WRITABLE_FOR_OTHERS = 0o022;
 
-/** Creates the folder of a cluster, after removing what a killed one has left there. */
+/** Creates the folder of a cluster, after removing what a killed cluster has left there. */
 export async function createFolder(folder: string): Promise<Result<void>> {
   const found = lstatSync(folder, { throwIfNoEntry: false });
   const hint = "choose another port with -http-port";
@@ -23,7 +23,7 @@ export async function createFolder(folder: string): Promise<Result<void>> {
   return ok(undefined);
 }
 
-/** Ends the tasks of a cluster whose agents no longer run, and removes all its files. */
+/** Stops the tasks of a cluster whose agents no longer run, and removes all its files. */
 export async function removeFolder(folder: string): Promise<void> {
   const { reapLeftovers } = await import("#client/node");
   const logger = createLogger({ level: "error", json: false, descriptor: 2, nowMs: () => systemClock.nowMs() });

@@ -19,12 +19,18 @@ export interface AgentPlan {
   readonly ports: { readonly http: number; readonly rpc: number; readonly serf: number };
 }
 
-/** The folder follows from the port, so that commands in another terminal can find the cluster. */
+/**
+ * Returns the folder of a cluster. Its name is derived from the port, so that commands in another terminal can find the
+ * cluster.
+ */
 export function clusterFolder(httpPort: number): string {
   return join(tmpdir(), `drover-cluster-${process.getuid?.() ?? 0}-${httpPort}`);
 }
 
-/** Secrets are in a folder that only the owner may enter. Tasks of other users must be able to traverse its parent. */
+/**
+ * Returns a path in the subfolder for secrets, which only the owner may enter. The cluster's folder itself cannot be
+ * private, because tasks that run as other users must be able to traverse it.
+ */
 export function privatePath(folder: string, name = ""): string {
   return join(folder, "private", name);
 }

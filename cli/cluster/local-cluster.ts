@@ -83,7 +83,7 @@ export class LocalCluster {
       if (done.ok) tell(done.value);
       return done;
     });
-    // The commands that only send an action to a cluster do not need to load this.
+    // The module is imported on demand, because the commands that only send an action to a cluster do not need it.
     (await import("./certificates.ts")).writeCertificates(this.#folder);
     const agents = await planAgents(this.#options, httpPort);
     const plan = { folder: this.#folder, agents, gossipKey: randomBytes(32).toString("base64") };
@@ -101,7 +101,7 @@ export class LocalCluster {
     const api = new ApiClient(new HttpTransport({ address: servers[0]?.address ?? "", token: this.token, tls }));
     await this.#repeat("the servers have elected no leader", async () => {
       const created = await api.call("acl.bootstrap", { body: JSON.stringify({ BootstrapSecret: this.token }) });
-      // An earlier attempt may have succeeded without an answer.
+      // An earlier attempt may have succeeded although its response was lost. In that case, the token already works.
       return created.ok ? created : api.call("acl.token.self");
     });
     return api;
@@ -166,7 +166,10 @@ export class LocalCluster {
   }
 }
 
-/** The failure quotes the end of the agent's log, because the file is about to be removed. */
+/**
+ * Returns the error for an agent that could not start. It quotes the end of the agent's log, because the file is about
+ * to be removed.
+ */
 function startFailureOf({ plan, logPath }: ClusterAgent): FailureError {
   const lines = readFileSync(logPath, "utf8").trimEnd().split("\n").slice(-LOG_LINES);
   return new FailureError(failure("unavailable", `${plan.name} could not start:\n${lines.join("\n")}`));

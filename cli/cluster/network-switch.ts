@@ -32,7 +32,7 @@ export function installNetworkSwitch(): (ports: readonly number[]) => void {
   };
 }
 
-/** Lets a method run only if `isAllowed` agrees. */
+/** Patches a method, so that it runs only if `isAllowed` returns true. */
 function intercept<T>(prototype: T, name: keyof T, isAllowed: (self: T, call: unknown[]) => boolean): void {
   const original = prototype[name] as (...call: unknown[]) => unknown;
   prototype[name] = function (this: T, ...call: unknown[]) {
@@ -40,7 +40,7 @@ function intercept<T>(prototype: T, name: keyof T, isAllowed: (self: T, call: un
   } as T[keyof T];
 }
 
-/** `connect` takes a port or options. Node itself passes them inside an array. */
+/** Finds the port in the arguments of `connect`, which takes a port or options. Node itself wraps them in an array. */
 function portOf(call: unknown[]): number {
   const [target] = call.flat();
   return Number(typeof target === "object" ? (target as { readonly port?: unknown }).port : target);

@@ -29,8 +29,9 @@ export interface ConnectedConsul {
 
 /**
  * Connects to the Consul agent that the flags or the environment name, and asks for its version and settings. Processes
- * on one machine share their connections to Consul: with `mayRelay`, this process passes on the requests of the others
- * if no process does so yet. Short-lived commands omit `mayRelay`, and use a relay only if one already exists.
+ * on one machine share their connections to Consul: one of them acts as a relay for the others. With `mayRelay`, this
+ * process becomes the relay if there is none yet. Short-lived commands omit `mayRelay`, and use a relay only if one
+ * already exists.
  */
 export async function connectConsul(
   flags: AddressFlags,

@@ -1,4 +1,7 @@
-/** Loads the code of proxies and gateways on demand, because loading it takes longer than running other mesh commands. */
+/**
+ * Loads the code for proxies and gateways on demand. The other mesh commands do not need it, and loading it would take
+ * longer than they take to run.
+ */
 export function loadProxies(): Promise<typeof import("./proxies.ts")> {
   return import("./proxies.ts");
 }

@@ -8,7 +8,7 @@ const levels: readonly LogLevel[] = ["trace", "debug", "info", "warn", "error"];
 const UNWRITTEN_MAX = 1024 * 1024;
 
 export interface LoggerOptions {
-  /** Less severe messages than this are not written. */
+  /** Messages below this level are not written. */
   readonly level: LogLevel;
   readonly json: boolean;
   /** The file descriptor to write to. 1 is the standard output. */
@@ -50,7 +50,7 @@ function timeOf({ nowMs }: LoggerOptions): string {
   return new Date(nowMs()).toISOString();
 }
 
-/** Writes a line and ignores errors, because a closed terminal must not end the agent. */
+/** Writes a line and ignores errors, because a closed terminal must not crash the agent. */
 function write(descriptor: number, line: string): void {
   try {
     writeSync(descriptor, line);
@@ -67,7 +67,7 @@ function printed(value: unknown): string {
 /** Writes JSON with the field names that Nomad uses, because log collectors expect them. */
 function jsonLogger(options: LoggerOptions): Logger {
   const destination = pino.destination({ dest: options.descriptor, sync: true, maxLength: UNWRITTEN_MAX });
-  // A full disk must not end the agent, and there is no other place to report the error.
+  // Ignore write errors. A full disk must not crash the agent, and there is no other place to report the error.
   destination.on("error", () => {});
   const root = pino(
     {

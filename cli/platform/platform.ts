@@ -9,7 +9,8 @@ export const systemClock: Clock = {
 
 export const systemTimers: Timers = {
   after(delayMs, run) {
-    // setTimeout accepts at most 31 bits. A longer wait ends early, and its owner checks the time and waits again.
+    // The delay of setTimeout must fit in 31 bits. A longer timer fires early, so its owner has to check the time and
+    // wait again.
     const handle = setTimeout(run, Math.min(delayMs, 2 ** 31 - 1));
     return { cancel: () => clearTimeout(handle) };
   },

@@ -44,7 +44,7 @@ test("many nodes are counted by class, and the best five are shown", () => {
   `);
 });
 
-test("a wait ends with a command or at a time", () => {
+test("each reason for waiting is shown with its remedy, and with its end time if it has one", () => {
   const summary = "The job waits for its schedule.";
   const wait = empty(JobWait, { message: summary, remedy: "Launch it now.", untilMs: nowMs + 90_000 });
   const other = empty(JobWait, { message: "The schedulers are paused.", remedy: "Let them continue." });

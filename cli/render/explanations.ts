@@ -4,11 +4,15 @@ import { columns } from "./columns.ts";
 import { ago, timestamp } from "./times.ts";
 
 /**
- * The maximum number of nodes that are shown for a group. The best ones are chosen, and the others are only counted.
+ * The maximum number of nodes that are shown for a group. The nodes that come closest to fitting are chosen, and the
+ * others are only counted.
  */
 const NODES_SHOWN = 5;
 
-/** Explains why a job does not run completely. If the question was about a single node, lists all its obstacles. */
+/**
+ * Explains why a job is not fully running. If the user asked about a single node, all obstacles on that node are
+ * listed.
+ */
 export function explanationText(
   { summary, waits, groups, omittedGroups }: JobExplanation,
   isOneNode: boolean,
@@ -36,7 +40,7 @@ function nodeText({ group, nodes }: GroupExplanation): string {
   return [title, ...obstacles.map(({ message, remedy }) => `* ${message}\n  ${remedy}`)].join("\n");
 }
 
-/** Names the nodes that are the closest to taking an allocation of the group, and what keeps them from it. */
+/** Lists the nodes that come closest to fitting an allocation of the group, each with its first obstacle. */
 export function obstaclesText({ group, unplaced, examined, nodes, obstacles }: GroupExplanation): string {
   const missing = unplaced === 0 ? "" : ` (${unplaced} without a place)`;
   const title = `Task Group ${JSON.stringify(group)}${missing}`;

@@ -12,7 +12,7 @@ const unhealthy = { type: "Alloc Unhealthy" } as const;
 const crashed = { type: "Terminated", exitCode: 3 } as const;
 const stopped = [{ type: "Killing" }, { type: "Terminated", exitCode: 130, signal: 2 }] as const;
 
-test("a canary that was stopped is explained by its health, not by the signal that stopped it", () => {
+test("the reason shown for a stopped canary is that it was unhealthy, not the signal that stopped it", () => {
   expect(lastTrouble({ web: stateAfter(started, unhealthy, ...stopped) })?.event).toMatchObject(unhealthy);
 });
 

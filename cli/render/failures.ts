@@ -31,7 +31,10 @@ function latest(states: TaskStates, select: (events: readonly TaskEvent[]) => Ta
   return found.toSorted((left, right) => left.event.timeMs - right.event.timeMs).at(-1);
 }
 
-/** Leaves out the exits that Drover caused by stopping the task, because they would hide the reason for the stop. */
+/**
+ * Returns the failures of a task, except for exits that Drover caused by stopping it. Those exits would hide the reason
+ * for the stop.
+ */
 function ownFailures(events: readonly TaskEvent[]): TaskEvent[] {
   const wasStopped = (at: number): boolean =>
     events.slice(0, at).findLast(({ type }) => type === "Killing" || type === "Started")?.type === "Killing";

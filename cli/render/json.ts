@@ -13,7 +13,8 @@ export async function answerText(
   const parsed = parseJson(text);
   if (!parsed.ok) return err("bad_request", parsed.failure.message);
   if (template === undefined) return ok(indentJson(encodeValue(parsed.value)));
-  // Few commands get a template, and loading the template language takes longer than the rest of a command.
+  // The template language is loaded on demand, because `-t` is rarely used and loading takes longer than the rest of a
+  // command.
   const { renderTemplate } = await import("#core/template");
   const rendered = renderTemplate(template, parsed.value, typeName);
   if (rendered.ok) return rendered;

@@ -1,7 +1,7 @@
 import type { QuotaAmounts, QuotaEffect, QuotaSpec, QuotaUsage } from "#core/model";
 import { columns } from "./columns.ts";
 
-/** The limits of a region or node pool. The usage is unknown for other regions. */
+/** The limits and usage of a region or node pool. The usage is known only for the region that answered. */
 interface Scope {
   readonly region: string;
   readonly pool: string;

@@ -8,7 +8,7 @@ test.each([
   ["stop", "lost", true],
   ["stop", "complete", false],
 ] as const)(
-  "an allocation that should %s and is %s has a future attempt: %s",
+  "with desired status %s and client status %s, a future reschedule is listed: %s",
   (desiredStatus, clientStatus, isListed) => {
     const evaluation = empty(Evaluation, { id: "later", status: "pending", waitUntilMs: 5000 });
     const alloc = empty(AllocListStub, { desiredStatus, clientStatus, followupEvalId: evaluation.id });

@@ -13,7 +13,8 @@ export function futureReschedules(
   const pending = new Map(evaluations.filter(({ status }) => status === "pending").map((each) => [each.id, each]));
   const next = new Map<string, Evaluation>();
   for (const { taskGroup, followupEvalId, nextAllocation, desiredStatus, clientStatus } of allocs) {
-    // A failed rollout stops its canaries for good, although their evaluations may still wait.
+    // A stopped allocation is not replaced unless it was lost, even if its follow-up evaluation is still pending. The
+    // canaries of a failed rollout are an example.
     if (desiredStatus === "stop" && clientStatus !== "lost") continue;
     const evaluation = nextAllocation === "" ? pending.get(followupEvalId) : undefined;
     if (evaluation && evaluation.waitUntilMs < (next.get(taskGroup)?.waitUntilMs ?? Infinity))

@@ -23,7 +23,7 @@ export function ago(thenMs: number, nowMs: number): string {
   return `${parts.join("")} ${isPast ? "ago" : "from now"}`;
 }
 
-/** Formats a time as `2006-01-02T15:04:05Z`, or with the offset of the local time zone. */
+/** Formats a time in the local time zone, such as `2006-01-02T15:04:05+01:00`. For UTC, the offset is `Z`. */
 export function timestamp(timeMs: number): string {
   const date = new Date(timeMs);
   const offset = -date.getTimezoneOffset();

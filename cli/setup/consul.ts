@@ -47,7 +47,10 @@ function hintFor({ code, message }: Failure): string | undefined {
     : undefined;
 }
 
-/** Consul chooses the ids of most objects, so an existing object is recognised by the fields in `identity`. */
+/**
+ * Describes one of Consul's ACL objects. Consul chooses the ids of most objects, so an existing object is recognised by
+ * the fields in `identity`.
+ */
 function aclObject(transport: Transport, kind: keyof typeof listPaths, identity: Fields, content: object): Resource {
   const call = <T>(method: "GET" | "PUT" | "DELETE", path: string, body?: object) =>
     callExisting<T>(transport, { method, path: `/acl/${path}`, body, needs: "acl:write" });

@@ -6,7 +6,7 @@ interface Named {
   readonly description: string;
 }
 
-/** Chooses the exact match, or else the only one, among the rows whose names begin with `prefix`. */
+/** Chooses among `rows`, whose names all begin with `prefix`. It returns the only row, or else the exact match. */
 export function chooseByName<T extends Named>(kind: string, prefix: string, rows: readonly T[]): Result<T> {
   const chosen = rows.length === 1 ? rows[0] : rows.find(({ name }) => name === prefix);
   if (chosen) return ok(chosen);

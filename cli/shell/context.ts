@@ -49,7 +49,7 @@ export interface Context {
 
 /**
  * Prints a failure to the error stream and returns the exit code. A hint follows on a line of its own. If the program
- * runs under the name `nomad`, the hint is left out, because scripts compare the output.
+ * runs under the name `nomad`, the hint is left out, because scripts may rely on Nomad's exact output.
  */
 export function fail(context: Context, prefix: string, reason: Failure): number {
   context.io.err(`${prefix}${reason.message}\n`);
@@ -58,14 +58,14 @@ export function fail(context: Context, prefix: string, reason: Failure): number 
 }
 
 /**
- * Prints advice to the error stream. If the program runs under the name `nomad`, it prints nothing, because scripts compare
- * the output.
+ * Prints advice to the error stream. If the program runs under the name `nomad`, it prints nothing, because scripts may
+ * rely on Nomad's exact output.
  */
 export function hint({ program, io }: Context, text: string): void {
   if (program !== product.compatibleName) io.err(`hint: ${text}\n`);
 }
 
-/** Reports that the command was called in a wrong way, and returns the exit code. */
+/** Reports that the command was called incorrectly, and returns the exit code. */
 export function failUsage(context: Context, message: string): number {
   context.io.err(`${message}\nFor additional help try '${context.program} ${context.command} -help'\n`);
   const isLate = context.args.some((argument) => argument.startsWith("-") && argument !== "-");
@@ -74,8 +74,8 @@ export function failUsage(context: Context, message: string): number {
 }
 
 /**
- * Names the page of the web UI on the error stream, unless hints are turned off. It does so only if the program runs
- * under the name `nomad`, because Drover's web UI has no such pages yet.
+ * Prints a link to a page of the web UI to the error stream, as Nomad does, unless hints are turned off. Drover's web
+ * UI has no such pages yet, so the link is printed only for compatibility, if the program runs under the name `nomad`.
  */
 export async function uiHint(context: Context, what: string, path: string, end = ""): Promise<void> {
   if (context.program !== product.compatibleName) return;

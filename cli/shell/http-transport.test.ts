@@ -4,8 +4,8 @@ import { type AddressInfo, createServer, type Server, type Socket } from "node:n
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { HttpTransport } from "./http-transport.ts";
 
-/** This server accepts connections and never answers, like an agent whose process is suspended. */
 const sockets = new Set<Socket>();
+/** This server accepts connections and never answers, like an agent whose process is suspended. */
 const server: Server = createServer((socket) => void sockets.add(socket.on("error", () => undefined)));
 let transport: HttpTransport;
 
@@ -46,7 +46,7 @@ test("a request that follows a log waits until it is aborted", async () => {
   expect(await followed).toBe("ended");
 });
 
-test("an agent without TLS that is called over https is told apart from one that is down", async () => {
+test("calling an agent without TLS over https gives a hint to use http", async () => {
   const plain = createHttpServer();
   plain.listen(0, "127.0.0.1");
   await once(plain, "listening");

@@ -11,7 +11,7 @@ import { loadTls, tlsHint, type TlsOptions, type TlsSettings } from "./tls.ts";
 import { connectToSocket } from "./unix-socket.ts";
 
 const CONNECT_TIMEOUT_MS = 10_000;
-/** TCP keep-alive detects that the machine of a silent agent has disappeared. */
+/** The idle time before TCP sends keep-alive probes, which detect that the agent's machine has gone away. */
 const KEEP_ALIVE_MS = 15_000;
 
 export interface TransportOptions {
@@ -107,7 +107,8 @@ export class HttpTransport implements ApiTransport {
     const headers = {
       ...(this.#token !== "" && { "X-Nomad-Token": this.#token }),
       ...(request.body !== undefined && { "Content-Type": "application/json" }),
-      // Node adds no length to a DELETE request, so its body would be read as the next request.
+      // Node does not add this header to a DELETE request. Without it, the agent would read the body as the next
+      // request.
       ...(request.body !== undefined && { "Content-Length": Buffer.byteLength(request.body) }),
       ...request.headers,
     };
@@ -162,7 +163,7 @@ export class HttpTransport implements ApiTransport {
     return ok({ start: isPlain ? httpRequest : (httpsRequest as typeof httpRequest), options });
   }
 
-  /** Describes the error in the words of Nomad's API client, because scripts look for them. */
+  /** Describes the error in the words of Nomad's API client, because scripts match on that wording. */
   #unreachable(request: ApiRequest, error: Error): Result<never> {
     const method = request.method.charAt(0) + request.method.slice(1).toLowerCase();
     const host = URL.canParse(this.#address) ? new URL(this.#address).host : this.#address;

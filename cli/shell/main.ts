@@ -18,7 +18,8 @@ export async function runProcess(command: Command, argv: readonly string[], prog
       isTerminal: process.stdout.isTTY,
     },
   });
-  // A long-running command has closed everything by now. A forgotten timer must not keep its process alive.
+  // A command that handles signals is long-running, and has closed everything by now. Exit explicitly, so that a
+  // forgotten timer cannot keep the process alive.
   if (command.handlesSignals) process.exit(code);
   process.exitCode = code;
 }

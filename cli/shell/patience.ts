@@ -1,6 +1,9 @@
-/** An agent answers every ordinary request of a command within this time. */
+/** The timeout for ordinary requests. */
 const SILENCE_MS = 30_000;
-/** An agent answers a blocking query after at most five minutes. If many queries wait, it can take a little longer. */
+/**
+ * The timeout for requests that may block. An agent answers a blocking query within five minutes, or a little later if
+ * many queries are waiting.
+ */
 const BLOCKING_MS = 360_000;
 
 /** The timeouts for a silent agent: one for ordinary requests, and one for those that may block. */

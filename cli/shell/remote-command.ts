@@ -7,8 +7,8 @@ import { Escapes } from "./escapes.ts";
 import type { Flag } from "./flags.ts";
 
 /**
- * The interval of heartbeats. While the socket is paused for slow output, it answers no pings, so only heartbeats show
- * the agent that the caller is still there.
+ * The interval of heartbeats. The socket is paused while output is being written, and then answers no pings. If writing
+ * is slow, only heartbeats show the agent that the caller is still there.
  */
 const HEARTBEAT_MS = 10_000;
 const EXIT_INTERRUPTED = 130;
@@ -65,7 +65,10 @@ class RemoteCommand {
     this.#socket = socket;
   }
 
-  /** In raw mode, keys such as Ctrl-C reach the remote terminal, which turns them into signals there. */
+  /**
+   * Reports the size of the local terminal and switches it to raw mode. Keys such as Ctrl-C then reach the remote
+   * terminal, which turns them into signals.
+   */
   shareTerminal(escapes: Escapes | undefined): void {
     const { stdin, stdout } = process;
     const sendSize = (): void => this.#send({ tty_size: { height: stdout.rows || 24, width: stdout.columns || 80 } });
@@ -108,7 +111,8 @@ class RemoteCommand {
       process.stderr.write("\r\nConnection closed\r\n");
       return this.#end(ok(0));
     }
-    // A keyboard is always read, so that the escape sequence works even if the connection hangs.
+    // Pause the input until these bytes are sent, unless escape sequences are enabled. Those must work even if the
+    // connection hangs.
     if (!this.#escapes) process.stdin.pause();
     this.#send({ stdin: { data: bytes.toString("base64") } }, () => process.stdin.resume());
   }

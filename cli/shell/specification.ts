@@ -4,7 +4,10 @@ import { decodeJson, parseJson } from "#core/wire";
 import type { Context } from "./context.ts";
 import { readInput } from "./text-file.ts";
 
-/** Reads a file or, for `-`, the standard input. With `-json` it has the form of the API, and otherwise `parse` reads it. */
+/**
+ * Reads a specification from a file or, for `-`, from the standard input. With `-json`, the content is decoded as the
+ * API's JSON. Otherwise it is passed to `parse`.
+ */
 export async function readSpecification<T>(
   context: Context,
   path: string,

@@ -33,7 +33,7 @@ export const unknownCaller: Caller = {
   permissions: new Permissions(compileRules([])),
 };
 
-/** Nomad's clients compare the message, so the reason goes into the hint. */
+/** Returns a denial. Nomad's clients rely on the exact message, so the reason goes into the hint. */
 export function permissionDenied(hint: string): Failure {
   return failure("denied", "Permission denied", { hint });
 }

@@ -18,7 +18,10 @@ interface Combination {
   readonly policyNames: readonly string[];
 }
 
-/** Finds the permissions of callers who have proved who they are. Every change of the store applies at once. */
+/**
+ * Finds the permissions of authenticated callers. Results are cached, but every change in the store takes effect at
+ * once.
+ */
 export class Callers {
   /** Caches the parsed rules of each policy. An update replaces the policy object, so no entry can become stale. */
   readonly #rules = new WeakMap<AclPolicy, Rules>();
@@ -84,7 +87,8 @@ export class Callers {
   }
 
   #combine({ restoration }: Store, named: readonly (AclPolicy | undefined)[]): Combination {
-    // The snapshot of another cluster can contain different rules under the same name and index.
+    // Clear the cache after a restore, because a snapshot from another cluster can contain different rules under the
+    // same name and index.
     if (restoration.index !== this.#restoreIndex) this.#forget();
     this.#restoreIndex = restoration.index;
     const policies = named.filter((policy) => policy !== undefined);
@@ -99,7 +103,10 @@ export class Callers {
     return combination;
   }
 
-  /** A stored policy that cannot be read may contain denials, so it fails the request instead of being skipped. */
+  /**
+   * Returns the parsed rules of a policy. Throws if they cannot be parsed, because skipping the policy could drop a
+   * denial.
+   */
   #rulesOf(policy: AclPolicy): Rules {
     const rules = this.#rules.get(policy) ?? orThrow(parseRules(policy.rules));
     this.#rules.set(policy, rules);

@@ -95,7 +95,7 @@ type Expansions = Readonly<Record<string, readonly string[]>>;
 
 /** The words that one kind of block accepts. */
 export interface Vocabulary {
-  /** The form of the label. Blocks without one apply to the whole region. */
+  /** The form of the label. Blocks without a label apply to the whole region. */
   readonly label?: { readonly form: RegExp; readonly advice: string };
   /** The capabilities for which each value of `policy` stands. */
   readonly policies?: Expansions;

@@ -3,7 +3,7 @@ import type { Job, TaskGroup } from "#core/model";
 import { type Caller, lacking } from "./caller.ts";
 import type { Permissions } from "./permissions.ts";
 
-/** Refuses a job that would use something which its submitter may not use. */
+/** Refuses a job if its submitter may not use its node pool or volumes, or may not register its CSI plugins. */
 export function refuseJobContent(caller: Caller, job: Job): Failure | undefined {
   const { permissions } = caller;
   if (permissions.isManagement) return undefined;

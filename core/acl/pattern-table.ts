@@ -49,8 +49,8 @@ function globOf([pattern, capabilities]: readonly [string, Capabilities]): Glob 
 }
 
 /**
- * The result must not depend on the order of the policies, so on a tie a denial wins, and after that the pattern that
- * sorts first.
+ * Orders globs by their number of fixed characters, the most first. On a tie, a denial wins, and after that the pattern
+ * that sorts first, so the order of the policies never matters.
  */
 function byPrecedence(left: Glob, right: Glob): number {
   return (
@@ -60,7 +60,10 @@ function byPrecedence(left: Glob, right: Glob): number {
   );
 }
 
-/** Unlike a regular expression, this never backtracks, however many asterisks the pattern has. */
+/**
+ * Matches a name against a glob. Unlike a regular expression, this never backtracks, however many asterisks the pattern
+ * has.
+ */
 function matches({ prefix, inner, suffix, fixedLength }: Glob, name: string): boolean {
   if (name.length < fixedLength || !name.startsWith(prefix) || !name.endsWith(suffix)) return false;
   let from = prefix.length;

@@ -63,14 +63,14 @@ describe("permissions", () => {
     );
   });
 
-  test("to write in a namespace include neither its variables nor the node", () => {
+  test("to write in a namespace include neither its variables nor alloc-node-exec", () => {
     const permissions = permissionsOf('namespace "a" { policy = "write" }');
     expect(permissions.inNamespace("a", "alloc-exec")).toBe(true);
     expect(permissions.inNamespace("a", "alloc-node-exec")).toBe(false);
     expect(permissions.onVariable("a", "x", "list")).toBe(false);
   });
 
-  test("of a task to its own variables yield to a denial (CVE-2023-1296)", () => {
+  test("of a task for its own variables are overridden by a denial (CVE-2023-1296)", () => {
     const implicit = { namespaces: ["a"], paths: ["nomad/jobs/web"] };
     const mayRead = (...policies: string[]): boolean =>
       new Permissions(grantsOf(policies), "", implicit).onVariable("a", "nomad/jobs/web", "read");

@@ -14,7 +14,7 @@ import type { Rules } from "./rules.ts";
 export interface Grants {
   readonly namespaces: PatternTable;
   readonly variables: PatternTable;
-  /** The namespaces in which some path of variables is not denied. */
+  /** The namespaces in which a rule grants access to at least one variable path. */
   readonly variableNamespaces: PatternTable;
   readonly nodePools: PatternTable;
   readonly hostVolumes: PatternTable;
@@ -63,7 +63,7 @@ function variableKey(namespace: string, path: string): string {
 /** Answers what a caller may do. */
 export class Permissions {
   static readonly management = new Permissions(compileRules([]), "management");
-  /** Changes whenever an answer may change. */
+  /** Identifies the inputs of these permissions. It changes whenever the result of a check may change. */
   readonly version: string;
   readonly #grants: Grants;
   readonly #implicit: ImplicitReads | undefined;
@@ -87,7 +87,10 @@ export class Permissions {
     return capability === "read-services" && this.#isHome(namespace) && !this.#denies(namespace);
   }
 
-  /** Looks only at the rules, so the answer does not reveal which namespaces exist. */
+  /**
+   * Says whether the caller has the capability in any namespace. It looks only at the rules, so the answer does not
+   * reveal which namespaces exist.
+   */
   inAnyNamespace(capability: NamespaceCapability): boolean {
     if (this.isManagement || this.#grants.namespaces.anywhere.has(capability)) return true;
     return capability === "read-services" && this.#implicit !== undefined;
@@ -122,8 +125,8 @@ export class Permissions {
   }
 
   /**
-   * Says whether the caller's jobs may run in a pool. That needs no rule, but a denial forbids it. The pool `all`
-   * includes every node, so a denial of any pool forbids it too.
+   * Says whether the caller's jobs may run in a pool. They may, unless a rule denies the pool. The pool `all` includes
+   * every node, so it counts as denied if any pool is.
    */
   mayRunIn(pool: string): boolean {
     const { nodePools } = this.#grants;

@@ -24,7 +24,7 @@ export interface Rule {
   /** A name or a glob. It is empty in a rule for the whole region. */
   readonly label: string;
   readonly policy: string;
-  /** The written capabilities, those of `policy`, and those that they imply. */
+  /** The capabilities that the rule lists or that its `policy` stands for, plus all that these imply. */
   readonly capabilities: readonly string[];
   /** The rules for the variables of a namespace. */
   readonly paths: Rules;
@@ -114,7 +114,7 @@ function checkWords(rule: Rule, spanOf: (field: string) => Span, { diagnostics }
     });
 }
 
-/** Nomad's errors show a namespace rule in the syntax of Go. */
+/** Formats a rule as Nomad's error messages show it. They print a namespace rule in Go syntax. */
 function compatibleForm({ kind, label, policy, capabilities }: Rule): string {
   const quoted = (word: string): string => JSON.stringify(word);
   if (kind !== "namespace") return quoted(label || policy);

@@ -48,7 +48,7 @@ function truthOf(evaluate: () => ReturnType<ReturnType<typeof plan>>): Result<bo
   }
 }
 
-/** Lists the uses of variables that an expression does not define. Throws if it calls an unknown function. */
+/** Lists the references to free variables in an expression. Throws if the expression calls an unknown function. */
 function referencesIn(expression: Expression | undefined): Reference[] {
   if (expression === undefined) return [];
   const { case: kind, value } = expression.exprKind;
@@ -73,7 +73,10 @@ function referenceOf({ exprKind: { case: kind, value } }: Expression): Reference
   return owner && [...owner, value.field];
 }
 
-/** In a call such as `strings.quote(x)`, the first word belongs to the name of the function and is not a variable. */
+/**
+ * Returns the expression on which a function is called, if any, and throws if the function is unknown. A call such as
+ * `strings.quote(x)` has no receiver, because `strings` is part of the function's name.
+ */
 function receiverOf(name: string, target: Expression | undefined): Expression | undefined {
   if (target?.exprKind.case === "identExpr" && environment.funcs.find(`${target.exprKind.value.name}.${name}`))
     return undefined;

@@ -15,7 +15,10 @@ const variableTypes = new Map<string, Struct>([
 /** A variable and the fields that are selected from it, as in `task.Resources.CPU`. */
 export type Reference = readonly [variable: string, ...fields: string[]];
 
-/** Describes the first field that does not exist. The check ends at a map or list, whose content depends on the job. */
+/**
+ * Describes the first field that does not exist. Fields inside a map or list are not checked, because their content
+ * depends on the job.
+ */
 export function unknownField([variable, ...names]: Reference): string | undefined {
   const noun = variableTypes.get(variable);
   return noun && unknownFieldIn(noun, variable, names);

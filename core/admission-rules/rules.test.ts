@@ -24,7 +24,7 @@ function violations(text: string, task: Partial<Task> = {}): Violation[] {
   return violationsOf(orThrow(readAdmissionRules(text, "p.hcl")), new RuleInput(change, prod, requester));
 }
 
-test("the example admits a container that interpolates only what no rule reads", () => {
+test("the example policy allows interpolation in settings that no rule reads", () => {
   expect(violations(examplePolicy, { config: { image, args: ["${NOMAD_PORT_http}"], privileged: "false" } })).toEqual(
     [],
   );
@@ -107,7 +107,7 @@ test.each([
   expect(() => violations(text)).toThrow(message);
 });
 
-test("the part of a violation can be read from its text, whatever the names contain", () => {
+test("the group, task and block are parsed from a violation's text, whatever characters the names contain", () => {
   const part = { group: 'a", task "b": \n', task: "c\\", block: "config.image" };
   const line = violationText({ rule: "r", message: 'See rule "s": no.', ...part });
   expect(withPlaces(`\t* ${line}`, JSON.stringify)).toBe(`\t* ${JSON.stringify(part)}: ${line}`);

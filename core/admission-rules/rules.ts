@@ -82,7 +82,10 @@ class RuleReader {
     return require && { name, each, when, require, message, at, allowsInterpolation };
   }
 
-  /** HCL 1 lets the last of several values win, which would silently drop a condition. */
+  /**
+   * Reports missing and repeated arguments. In HCL 1 the last of several values wins, which would silently drop a
+   * condition.
+   */
   #checkArguments(): void {
     const { body } = this.#block;
     const members = body.kind === "json" ? body.objects.flatMap((object) => object.members) : [];

@@ -20,7 +20,9 @@ class Unreadable {
     this.reason = reason;
   }
 
-  /** CEL refuses objects of unknown classes, and quotes them in its error. */
+  /**
+   * Returns the string that appears in CEL's error message. CEL refuses objects of unknown classes, and quotes them.
+   */
   toString(): string {
     return `that ${this.reason}`;
   }
@@ -48,7 +50,10 @@ export class View {
     this.#allowsInterpolation = allowsInterpolation;
   }
 
-  /** Fields have the names of the API. All fields are present, and lists and maps are never null. */
+  /**
+   * Converts an object. Its fields get the names that they have in the API. All fields are present, and lists and maps
+   * are never null.
+   */
   of(noun: Struct, value: object | null | undefined): CelInput {
     if (value === null || value === undefined) return null;
     const seen = this.#known.get(value) ?? this.#struct(noun, value);
@@ -77,7 +82,7 @@ export class View {
 
   /**
    * Reads the settings as the driver will, so that a rule and the driver cannot disagree about `privileged = "1"`. An
-   * unknown key hides all settings, because the driver will refuse the whole block.
+   * unknown key makes all settings unreadable, because the driver will refuse the whole block.
    */
   #config({ driver, config }: Task): Seen {
     const [declared, written] = [taskSettings.get(driver), config ?? {}];

@@ -1,6 +1,9 @@
 import type { Job } from "#core/model";
 
-/** Planning, validating and starting a job count as `register`. `launch` is the forced launch of a periodic job. */
+/**
+ * The operations that admission policies check. Planning, validating and starting a job count as `register`. `launch`
+ * is the forced launch of a periodic job.
+ */
 export const jobOperations = ["register", "revert", "scale", "dispatch", "launch"] as const;
 
 export interface JobChange {

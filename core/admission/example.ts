@@ -1,4 +1,4 @@
-/** `policy init` writes this policy. The tests try to evade it. */
+/** The example policy that `policy init` writes. Tests check that a job cannot evade its rules. */
 export const examplePolicy = `# Try it:   drover policy test example.policy.hcl JOB_FILE
 # Apply it: drover policy apply containers -level soft-mandatory example.policy.hcl
 

@@ -41,7 +41,7 @@ describe("the Host of a request", () => {
     "1.2.3",
     "[evil",
     "a:b:c",
-  ])("is refused if a foreign page could control where it points: %s", (host) =>
+  ])("is refused if an attacker could make the name resolve to this agent: %s", (host) =>
     expect(answer({ host })).toBe("http_api_allowed_hosts"),
   );
 });

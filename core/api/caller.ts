@@ -32,7 +32,10 @@ export function callerHeaders(
   };
 }
 
-/** A GET can change state: any page may open a WebSocket, and Nomad's API starts garbage collection with GET. */
+/**
+ * Whether the endpoint can change state. The method alone does not tell, because opening a WebSocket is a GET request,
+ * and Nomad's API also starts garbage collection with GET.
+ */
 function isWriteRoute(method: string, url: string): boolean {
   const route = routeOf(method, url.split("?", 1)[0] ?? "");
   return route.kind === "endpoint" && ["write", "websocket"].includes(endpoints[route.name].kind);
@@ -57,7 +60,7 @@ const READING = new Set(["GET", "HEAD", "OPTIONS"]);
  * Browsers state the origin of a page. A request that changes something must not have a foreign origin. That is not
  * enough, because a page can make its own host name point to this agent (DNS rebinding), and then its requests count as
  * same-origin. Therefore the agent must also know the host name of the request. Programs send no `Origin` header, so
- * the first rule does not affect them.
+ * the check of the origin does not affect them.
  */
 export function refuseCaller(caller: CallerHeaders, names: HostNames): Failure | undefined {
   const { method, host, origin, site } = caller;
@@ -74,8 +77,9 @@ export function refuseCaller(caller: CallerHeaders, names: HostNames): Failure |
 }
 
 /**
- * Refuses cross-site reads, except when the user follows a link. The page cannot see the responses, but each blocking
- * query holds a connection, and with host names such as `a1.localhost` it could exhaust the connection limit.
+ * Refuses cross-site reads, except when the user follows a link. A foreign page cannot see the responses, but it could
+ * exhaust the connection limit with blocking queries. Browsers limit connections only per host name, and the page can
+ * use many names, such as `a1.localhost`.
  */
 function refuseReader(
   { site, destination }: CallerHeaders,

@@ -23,7 +23,9 @@ export interface ApiTransport {
 
 type Query = Readonly<Record<string, string | number | boolean | undefined>>;
 
-/** Calls endpoints by name. The transport is passed in, because the command line, tests and web UI have their own. */
+/**
+ * Calls endpoints by name. The transport is passed in, because the command line, tests and web UI each have their own.
+ */
 export class ApiClient {
   readonly #transport: ApiTransport;
   readonly #common: Query;
@@ -99,7 +101,7 @@ function codeOfStatus(status: number): Failure["code"] {
   return status === 501 ? "not_built" : "internal";
 }
 
-/** Drops parameters that are undefined. Otherwise they would replace the common ones. */
+/** Drops parameters that are undefined. Otherwise they would override the parameters in `common`. */
 function given(query: Query = {}): Query {
   return Object.fromEntries(Object.entries(query).filter(([, value]) => value !== undefined));
 }

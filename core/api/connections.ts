@@ -11,7 +11,7 @@ export interface CallerSocket {
   once(event: "close", listener: () => void): unknown;
 }
 
-/** Counts the open connections of each address and refuses those beyond a limit. */
+/** Counts the open connections from each address and refuses those beyond a limit. */
 export class Connections {
   readonly #quota: CallerQuota;
   readonly #max: number;

@@ -28,7 +28,8 @@ export const keyringEndpoints = {
     query: { force: { type: "bool", help: "remove the key even if it is in use" } },
     help: "removes a root key",
   },
-  // Without TLS, a caller who knows a gossip key can join as a server and read every token.
+  // Listing and installing gossip keys needs a management token. Without TLS, a caller who knows such a key can join as
+  // a server and read every token.
   "agent.keyring.list": {
     methods: [...READ, ...WRITE],
     path: "/v1/agent/keyring/list",

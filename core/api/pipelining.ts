@@ -3,15 +3,19 @@ import type { CallerSocket } from "./connections.ts";
 /** A connection is closed if more requests than this wait behind an unanswered one. */
 const PIPELINED_REQUESTS_MAX = 16;
 
-/** Node gives a response its socket when the earlier responses of the connection have been sent. */
+/**
+ * The part of Node's `ServerResponse` that is used here. Node assigns its socket only when the earlier responses on the
+ * connection have been sent.
+ */
 interface QueuedResponse {
   readonly socket: unknown;
   once(event: "socket", listener: () => void): unknown;
 }
 
 /**
- * Starts the requests of a connection one after the other. Node would start thousands at once, which defeats the limit on
- * connections. It also never closes their responses when the caller hangs up, so nothing would release what they hold.
+ * Starts the requests of a connection one after the other. Node would start thousands of pipelined requests at once,
+ * which defeats the limit on connections. It also never closes queued responses when the caller hangs up, so the
+ * resources of those requests would leak.
  */
 export class Pipelining {
   readonly #waiting = new WeakMap<CallerSocket, number>();
@@ -21,7 +25,8 @@ export class Pipelining {
     if (this.#count(socket, 1) > PIPELINED_REQUESTS_MAX) return void socket.destroy();
     response.once("socket", () => {
       this.#count(socket, -1);
-      // Node flushes the response right after this event, and would finish a complete one twice.
+      // Start in a microtask, because Node flushes the response right after this event. If the response were already
+      // complete by then, Node would finish it twice.
       void Promise.resolve().then(start);
     });
   }

@@ -6,14 +6,14 @@ const named = (method: string, path: string) => {
   return route.kind === "endpoint" ? `${route.name} ${JSON.stringify(route.params)}` : route.kind;
 };
 
-test("an id may contain slashes and words that are also suffixes", () => {
+test("an id may contain slashes, and words that also end routes, such as summary", () => {
   expect(named("GET", "/v1/job/batch/dispatch-1-2")).toBe('job.read {"id":"batch/dispatch-1-2"}');
   expect(named("GET", "/v1/job/a/allocations")).toBe('job.allocations {"id":"a"}');
   expect(named("GET", "/v1/job/a/summary/allocations")).toBe('job.allocations {"id":"a/summary"}');
   expect(named("GET", "/v1/job/ghost/horoscope")).toBe('job.read {"id":"ghost/horoscope"}');
 });
 
-test("an escaped id is never taken for a part of the path", () => {
+test("an escaped slash in an id is never treated as a path separator", () => {
   expect(named("DELETE", "/v1/job/a%2Fallocations")).toBe('job.deregister {"id":"a/allocations"}');
   expect(named("GET", "/v1/job/a%2Fplan/allocations")).toBe('job.allocations {"id":"a/plan"}');
   expect(named("GET", "/v1/job/a%0Ab%25")).toBe('job.read {"id":"a\\nb%"}');
@@ -46,7 +46,7 @@ test("no path makes the router throw", () => {
 
 const options = (query: Record<string, string>) => parseQueryOptions((name) => query[name]);
 
-test("common query parameters are parsed as the compatible server parses them", () => {
+test("common query parameters are parsed as Nomad parses them", () => {
   expect(options({ index: "7", wait: "1m30s", stale: "" })).toMatchObject({
     value: { minIndex: 7, waitMs: 90_000, allowStale: true },
   });

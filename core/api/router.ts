@@ -3,7 +3,7 @@ import { type EndpointName, endpoints, enterpriseRoutes } from "./endpoints.ts";
 
 export type PathParams = Readonly<Record<string, string>>;
 
-/** The meaning of a method and a path. */
+/** The result of routing a request by its method and path. */
 export type Route =
   | { readonly kind: "endpoint"; readonly name: EndpointName; readonly params: PathParams }
   | { readonly kind: "wrong-method" | "unknown" | "enterprise" };
@@ -59,8 +59,8 @@ function match(method: string, path: string): Route {
 }
 
 /**
- * Returns the beginning of a path, such as `/v1/jo`, by which patterns are grouped so that a request is compared with
- * only a few. The beginning is too short to contain a parameter.
+ * Returns a short prefix of a path, such as `/v1/jo`. Patterns are grouped by this prefix, so that a request is
+ * compared with only a few of them. The prefix is too short to contain a parameter.
  */
 function sectionOf(path: string): string {
   return path.startsWith("/v1/") ? path.slice(0, "/v1/jo".length) : "";

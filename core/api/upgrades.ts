@@ -4,9 +4,10 @@ interface UpgradeHead {
 }
 
 /**
- * Changes a subclass of Node's `IncomingMessage` so that only WebSockets count as upgrades. A server that listens for
- * upgrades would otherwise lose the requests that merely offer one, as Java's HTTP client does with `Upgrade: h2c`.
- * Node 20 has no option for this, but it reads the property `upgrade`, which this function overrides.
+ * Changes a subclass of Node's `IncomingMessage` so that only WebSockets count as upgrades. Otherwise an ordinary
+ * request that merely offers an upgrade, as Java's HTTP client does with `Upgrade: h2c`, would go to the server's
+ * `upgrade` listener instead of its request handler. Node 20 has no option for this, but it reads the property
+ * `upgrade`, which this function overrides.
  */
 export function upgradingOnlyWebSockets<T extends { readonly prototype: UpgradeHead }>(message: T): T {
   const offering = new WeakSet<UpgradeHead>();

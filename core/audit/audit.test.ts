@@ -50,7 +50,7 @@ test.each([
   expect(problems([first, second, third], linkOf(third))).toEqual([]);
 });
 
-test("denials beyond the budget are counted, however many senders there are", () => {
+test("denials beyond the budget are only counted, and at most ten senders are named", () => {
   const budget = new DenialBudget({ each: 2, all: 3 });
   expect(["a", "a", "a", "b", "b"].map((sender) => budget.admits(sender, 0))).toEqual([true, true, false, true, false]);
   for (let sender = 0; sender < 1000; sender += 1) budget.suppress(`s${sender}`);

@@ -4,7 +4,7 @@ import { matchesGlob } from "#core/base";
 export interface AuditEvent {
   /** `received` is written before an action, and one of the others after it. */
   readonly event: "received" | "succeeded" | "failed" | "denied";
-  /** The sequence number of the line `received` that belongs to the same request. */
+  /** The sequence number of the `received` line that belongs to the same request. */
   readonly received?: number | undefined;
   readonly action: string;
   readonly method: string;

@@ -9,7 +9,7 @@ interface ChainReport {
   readonly problems: readonly string[];
   readonly firstSequence: number;
   readonly last: ChainLink;
-  /** Counts the events that, according to the log itself, have no line. */
+  /** The number of events that the log itself reports as lost or suppressed. */
   readonly omitted: number;
 }
 

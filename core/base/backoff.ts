@@ -6,8 +6,8 @@ interface Backoff {
 }
 
 /**
- * Returns a pause that doubles with each earlier failure. It is shortened by up to half at random, which keeps the nodes of
- * a region from asking at the same moment.
+ * Returns a delay that doubles with each earlier failure. It is shortened by up to half at random, which keeps the
+ * nodes of a region from retrying at the same moment.
  */
 export function backoffMs({ firstMs, longestMs }: Backoff, earlierFailures: number, random: Random): number {
   return Math.min(firstMs * 2 ** earlierFailures, longestMs) * (1 - random.fraction() / 2);

@@ -37,7 +37,7 @@ describe("crc32c", () => {
   });
 });
 
-test("an own member is found under any name, and an inherited one is not", () => {
+test("ownMember finds own properties, even __proto__, but no inherited ones", () => {
   const parsed = JSON.parse('{"__proto__":1,"a":2}') as Record<string, number>;
   expect(["__proto__", "a", "constructor"].map((name) => ownMember(parsed, name))).toEqual([1, 2, undefined]);
   expect([ownMember(null, "a"), ownMember(undefined, "a")]).toEqual([undefined, undefined]);

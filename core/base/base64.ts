@@ -11,7 +11,10 @@ export function toBase64(bytes: Uint8Array): string {
   return pieces.join("");
 }
 
-/** This must be a multiple of three, so that only the last piece has padding. */
+/**
+ * The number of bytes that are encoded in one piece. It must be a multiple of three, so that only the last piece has
+ * padding.
+ */
 const PIECE_BYTES = 3072;
 
 function groupText(bytes: Uint8Array, at: number): string {

@@ -1,6 +1,9 @@
 import { assert } from "./assert.ts";
 
-/** A first-in, first-out queue with a fixed capacity. If it is full, it refuses items and the caller decides. */
+/**
+ * A first-in, first-out queue with a fixed capacity. If it is full, it refuses items and the caller decides what to do
+ * with them.
+ */
 export class BoundedQueue<T> {
   readonly #capacity: number;
   readonly #slots: (T | undefined)[];

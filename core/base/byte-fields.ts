@@ -67,7 +67,10 @@ export class FixedWidthWriter {
     this.#view.setUint32(at, value, true);
   }
 
-  /** Reserves `count` bytes and returns their offset. This may replace `#bytes` and `#view`, so call it first. */
+  /**
+   * Reserves `count` bytes and returns their offset. This may replace `#bytes` and `#view`, so call it before you use
+   * either.
+   */
   #room(count: number): number {
     const at = this.length;
     this.length += count;
@@ -129,7 +132,10 @@ export class FixedWidthReader {
     return 0;
   }
 
-  /** Refuses malformed UTF-8. Its replacement characters are longer, so the text could not be written again. */
+  /**
+   * Reads a string, and treats malformed UTF-8 as invalid. Decoding it would insert replacement characters of three
+   * bytes each, so the string might be too long to be written again.
+   */
   text(): string {
     const length = this.u8();
     const at = this.#take(length);

@@ -1,7 +1,10 @@
 import { assert } from "./assert.ts";
 
 const encoder = new TextEncoder();
-/** `ignoreBOM` keeps a leading byte order mark. By default it is dropped, so two different ids could decode alike. */
+/**
+ * `ignoreBOM` keeps a leading byte order mark. By default it is dropped, so two different ids could decode to the same
+ * string.
+ */
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 export function utf8Encode(text: string): Uint8Array {

@@ -29,7 +29,7 @@ export interface Random {
 
 /**
  * Asks whether the code should take a rare but allowed path now, such as sending a short batch or skipping a heartbeat.
- * Only simulations answer yes, so that tests meet these paths often. The idea is FoundationDB's BUGGIFY
+ * Only simulations answer yes, so that tests exercise these paths often. The idea is FoundationDB's BUGGIFY
  * (https://apple.github.io/foundationdb/testing.html).
  */
 export type Buggify = (site: string) => boolean;

@@ -81,8 +81,8 @@ const LOW = 3;
 const HIGH = 4;
 
 /**
- * Builds the function `crc32c(seed, start, end)`. It runs the algorithm of crc32c.ts on addresses. The tables lie one
- * after another from address 0.
+ * Builds the function `crc32c(seed, start, end)`. It implements the algorithm of crc32c.ts, but `start` and `end` are
+ * memory addresses. The tables are stored consecutively from address 0.
  */
 function crc32cModule(): Uint8Array<ArrayBuffer> {
   const invert = code(get(CRC), i32(-1), op.i32Xor);
@@ -98,7 +98,7 @@ function hasBytes(count: number): Code {
 
 /**
  * Processes sixteen bytes. The look-ups that do not depend on the previous checksum come first, so that the processor
- * does not have to wait for it.
+ * can begin them before that checksum is ready.
  */
 function step(): Code {
   const independent = Array.from({ length: SLICES - 4 }, (_, offset) => lookUpData(offset + 4));
@@ -126,7 +126,7 @@ function lookUp(slice: number, place: Code): Code {
   return code(place, load32(slice * TABLE_BYTES));
 }
 
-/** Looks up the contribution of byte 4 to 15 of the step. */
+/** Looks up the table entry for one byte of the step. `byte` is between 4 and 15. */
 function lookUpData(byte: number): Code {
   const word = byte < 8 ? LOW : HIGH;
   const place = byte % 8 === 0 ? code(get(word), op.i32Wrap, lowByteTimesFour) : shiftedByte(word, byte % 8);
@@ -145,7 +145,7 @@ function byteOfCrc(byte: number): Code {
   return code(get(CRC), i32(8 * byte - 2), op.i32Shr, i32(0x3fc), op.i32And);
 }
 
-/** Combines the values in pairs. A chain would make each step wait for the one before. */
+/** XORs the values as a balanced tree. In a chain, each operation would have to wait for the one before. */
 function xorAll(values: readonly Code[]): Code {
   if (values.length === 1) return values[0] as Code;
   const middle = values.length >> 1;

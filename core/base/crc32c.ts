@@ -5,7 +5,10 @@ const SLICES = 16;
 /** The compiled version in crc32c-memory.ts uses these tables too. */
 export const crc32cTables = buildTables();
 
-/** The tables are signed, like the results of JavaScript's bit operations. That avoids a conversion at each look-up. */
+/**
+ * Builds the look-up tables. Their entries are signed, like the results of JavaScript's bit operations. That avoids a
+ * conversion at each look-up.
+ */
 function buildTables(): readonly Int32Array[] {
   const slices = Array.from({ length: SLICES }, () => new Int32Array(256));
   const first = slices[0] as Int32Array;
@@ -49,8 +52,8 @@ const [t0, t1, t2, t3, t4, t5, t6, t7, t8, t9, t10, t11, t12, t13, t14, t15] = c
  * Computes the CRC-32C of `bytes` from `start` up to `end`. To continue a checksum, pass the previous result as `seed`.
  * Any other 32-bit seed also works, for example to make the checksum depend on where the data is stored.
  *
- * The loop takes sixteen bytes a step. It extends the "slicing-by-8" algorithm of Kounavis and Berry (2005) to twice
- * the width.
+ * The loop processes sixteen bytes in each iteration. It extends the "slicing-by-8" algorithm of Kounavis and Berry
+ * (2005) to twice the width.
  */
 export function crc32c(bytes: Uint8Array, seed = 0, start = 0, end = bytes.length): number {
   let crc = ~seed;

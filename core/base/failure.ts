@@ -1,4 +1,4 @@
-/** The kinds of operating errors. Agents send each other these codes, so nobody has to interpret messages. */
+/** The kinds of operational errors. Agents send each other these codes, so nobody has to interpret messages. */
 export const failureCodes = [
   "invalid",
   "bad_request",
@@ -24,14 +24,14 @@ export const failureCodes = [
 
 export type FailureCode = (typeof failureCodes)[number];
 
-/** A position in a text that the user wrote. Lines and columns count from 1. */
+/** A position in a file that the user wrote. Lines and columns count from 1. */
 export interface Place {
   readonly file: string;
   readonly line: number;
   readonly column: number;
 }
 
-/** An operating error, returned as a value instead of thrown. `message` is the text that Nomad's API shows. */
+/** An operational error, returned as a value instead of thrown. `message` is the text that Nomad's API shows. */
 export interface Failure {
   readonly code: FailureCode;
   readonly message: string;
@@ -39,7 +39,7 @@ export interface Failure {
   /** Names the field of the input that is wrong, spelt as in the input. */
   readonly field?: string | undefined;
   readonly place?: Place | undefined;
-  /** Says what the user can do. It is shown as `hint: …` and is never part of a compatible response body. */
+  /** Says what the user can do. It is shown as `hint: …` and is never part of a response body of Nomad's API. */
   readonly hint?: string | undefined;
 }
 
@@ -59,10 +59,10 @@ export function failure(code: FailureCode, message: string, extra?: FailureExtra
   return { code, message, ...extra };
 }
 
-/** Tools for Nomad recognize this text, and repeat their request. */
+/** The failure for a region without a leader. Tools for Nomad recognize its message and retry their request. */
 export const noLeader = err("no_leader", "No cluster leader");
 
-/** Carries a `Failure` through a rejected promise or out of a deep parser. `failureOf` takes it out again. */
+/** Carries a `Failure` through a rejected promise or out of deeply nested parser calls. `failureOf` unwraps it. */
 export class FailureError extends Error {
   override readonly name = "FailureError";
   readonly failure: Failure;

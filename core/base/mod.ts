@@ -1,5 +1,5 @@
 /**
- * The foundation of all other modules: assertions, failures as values, interfaces for what callers hand in (clock,
+ * The foundation of all other modules: assertions, failures as values, interfaces for injected dependencies (clock,
  * random numbers, logger), and a few containers. It imports no other module.
  */
 export { assert, unreachable } from "./assert.ts";

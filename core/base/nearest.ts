@@ -13,7 +13,8 @@ export function nearest(wrong: string, known: Iterable<string>): string | undefi
   for (const name of known) {
     if (name.length > MAX_NAME_LENGTH) continue;
     const folded = fold(name);
-    // The distance is at least the difference in length. This check spares most names the costly comparison.
+    // The distance is at least the difference in length. Checking that first avoids the costly comparison for most
+    // names.
     if (Math.abs(folded.length - wanted.length) >= bestDistance) continue;
     const distance = editDistance(wanted, folded);
     if (distance < bestDistance) {

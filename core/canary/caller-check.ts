@@ -7,8 +7,8 @@ import type { CallerTally, Tally } from "./window.ts";
 import { slower, tooManyErrors } from "./wording.ts";
 
 /**
- * A caller's own error rate against the stable version is the baseline once it has sent this many requests. Until then,
- * the baseline is the rate of all callers.
+ * Once a caller has sent this many requests to the stable version, the error rate of those requests is its baseline.
+ * Until then, the baseline is the rate of all callers.
  */
 const OWN_REQUESTS_MIN = 100;
 
@@ -21,8 +21,8 @@ export interface FailingCaller {
 /**
  * Finds the callers for which the new version fails, even if it works for all others. A small caller that gets only
  * errors would not show in the sum of many callers, so each caller is compared with the answers that the stable version
- * gave to that same caller. The more callers there are, the more evidence each test needs; otherwise a good version
- * would be rolled back more often, only because more tests are made.
+ * gave to that same caller. The more callers there are, the more evidence each test needs; otherwise the number of
+ * tests alone would make it more likely that a good version is rolled back.
  */
 export function failingCallers(
   callers: readonly CallerTally[],

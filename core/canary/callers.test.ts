@@ -57,7 +57,7 @@ describe("requests without an answer", () => {
     });
   });
 
-  test("count as failures after a minute if stable is slow, whenever the readings come", () => {
+  test("count as failures after a minute even if stable is slow and the readings are not on whole seconds", () => {
     const window = new Window(emptyTally);
     const slow = (count: number): VersionReading => ({ ...version(count), latencies: [[8000, 100, count]] });
     for (let at = 0; at <= 120; at++) {
@@ -82,7 +82,7 @@ describe("several callers", () => {
     });
   });
 
-  test("a caller that gets as many errors from stable does not count against the new version", () => {
+  test("a caller with the same error rate for both versions does not count against the new one", () => {
     const found = check(60, (second) => [
       reading("admin", version(second * 10, second * 3), version(second * 190, second * 57)),
       reading("web", version(second * 400), version(second * 400)),

@@ -3,7 +3,7 @@ import { Canary, parseState, startState } from "./mod.ts";
 import { fresh, plan, World } from "./transcript.ts";
 
 describe("a rollout", () => {
-  test("promotes a version as good as stable, one step at a time, each after an error rate of 1 % is excluded", () => {
+  test("promotes a version that is as good as stable, and passes each step once 1 % of errors is ruled out", () => {
     expect(new World().run(200).text).toMatchInlineSnapshot(`
       "
          0 s begun from v1 to v2 in steps of 5, 50, 100 %
@@ -29,7 +29,7 @@ describe("a rollout", () => {
     `);
   });
 
-  test("sends all requests back to stable at the first check that is sure of 5 % errors", () => {
+  test("rolls back a version with 5 % errors at the first conclusive check", () => {
     const world = new World();
     world.v2.failsEvery = 20;
     expect(world.run(200).text).toMatchInlineSnapshot(`
@@ -250,7 +250,7 @@ describe("a rollout is rolled back at once", () => {
 describe("while stable has no healthy endpoint", () => {
   const last = { steps: [100], maxHoldMs: 20_000 };
 
-  test("a failed rollout keeps its shares, also in another process, and returns to stable once that is possible", () => {
+  test("a failed rollout keeps its shares, even after a takeover, and returns to stable once stable recovers", () => {
     const world = new World(last).run(10);
     world.v2.failsEvery = 20;
     world.set({ stable: { ...world.reading.stable, healthy: 0 } }).run(30);
@@ -280,7 +280,7 @@ describe("while stable has no healthy endpoint", () => {
 });
 
 describe("while Consul is unreachable", () => {
-  test("the 30 s in which callers must apply new shares do not run; they start when Consul answers again", () => {
+  test("the 30 s deadline for applying new shares is suspended, and restarts when Consul answers again", () => {
     const world = new World().run(47).loseConsul(30);
     world.ignoresShares = true;
     world.run(29);
@@ -294,7 +294,7 @@ describe("while Consul is unreachable", () => {
     `);
   });
 
-  test("again and again, a step waits until max-hold at most, but a rollback waits as long as it takes", () => {
+  test("repeatedly, a step waits at most max-hold for its shares, but a rollback waits without that limit", () => {
     const world = new World().run(47);
     world.ignoresShares = true;
     world.loseConsul(25).run(20).loseConsul(10).run(20);
@@ -350,7 +350,7 @@ describe("while Consul is unreachable", () => {
 });
 
 describe("commands", () => {
-  test("a pause keeps the shares, its requests are not judged, and it does not count towards max-hold", () => {
+  test("a pause keeps the shares and does not count towards max-hold, and requests during it are not judged", () => {
     const world = new World().run(12).command("pause").run(100).command("pause").command("resume").run(15);
     expect(world.command("abort").run(5).text).toMatchInlineSnapshot(`
       "

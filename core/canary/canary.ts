@@ -10,7 +10,7 @@ import { isOnlyNewServing, troubleOf } from "./trouble.ts";
 import { checkStep, type StepCheck } from "./verdict.ts";
 import { addTallies, type CallerReading, emptyTally, sumOf, type Tally, Window } from "./window.ts";
 
-/** The callers' proxies have this long to apply new shares, not counting the time while Consul does not answer. */
+/** The callers' proxies have this long to apply new shares, not counting the time in which Consul is unreachable. */
 const APPLY_MS = 30_000;
 /**
  * While a canary waits for approval, its counts start again from zero after this time, so that old requests do not hide
@@ -23,9 +23,9 @@ const GUARD_WINDOW_MS = 3_600_000;
 const REFERENCE_REQUESTS_MAX = 5_000;
 
 /**
- * One rollout. The caller passes in events with the current time and carries out the returned effects in order.
- * `state` is all that another process needs to continue the rollout; store it before carrying out the effects, so that
- * a decision survives the process that made it.
+ * One rollout. The owner of this object passes in events with the current time and carries out the returned effects in
+ * order. `state` is all that another process needs to continue the rollout; store it before carrying out the effects,
+ * so that a decision survives the process that made it.
  */
 export class Canary {
   #state: CanaryState;
@@ -108,7 +108,7 @@ export class Canary {
   }
 
   #begin(): void {
-    // The callers get the full time to apply the shares, also when another process has taken over.
+    // The callers get the full time to apply the shares, even when another process has taken over.
     this.#state = { ...this.#state, phaseSinceMs: this.#nowMs };
     const { phase, plan } = this.#state;
     if (phase === "starting") {
@@ -160,8 +160,8 @@ export class Canary {
   }
 
   /**
-   * Whether the callers took too long to apply the shares. Their time starts again whenever Consul becomes reachable,
-   * but a step waits no longer than `maxHoldMs` in total. A rollback waits without that limit.
+   * Whether the callers took too long to apply the shares. The deadline restarts whenever Consul becomes reachable, but
+   * a step waits no longer than `maxHoldMs` in total. A rollback waits without that limit.
    */
   get #isLate(): boolean {
     const { phase, phaseSinceMs, plan } = this.#state;
@@ -282,7 +282,8 @@ export class Canary {
   }
 
   /**
-   * Removes the testers' routes before the splitter and the subsets change, because the routes refer to the subsets.
+   * Starts the clean-up after a promotion. The routes for testers and mirroring are removed first, because they refer
+   * to the subsets that the clean-up changes.
    */
   #settle(): void {
     this.#setRoutes();
@@ -365,7 +366,10 @@ export class Canary {
     if (this.#callers.length > 0 && !this.#isStranded) this.#enter("withdrawing");
   }
 
-  /** Whether stable could not answer the requests that the new version gets now. */
+  /**
+   * Whether a rollback would make requests fail, because the new version gets traffic and stable has no healthy
+   * endpoint.
+   */
   get #isStranded(): boolean {
     return this.wantedPercent > 0 && isOnlyNewServing(this.#callers);
   }

@@ -8,7 +8,7 @@ import type { CallerReading } from "./window.ts";
 export type CanaryCommand = "pause" | "resume" | "skip" | "approve" | "abort";
 
 export type CanaryEvent =
-  /** The first event of every process: when a rollout starts, and when another process takes it over. */
+  /** The first event that a `Canary` receives, whether it starts a rollout or takes one over from another process. */
   | { readonly type: "begin" }
   | { readonly type: "observed"; readonly callers: readonly CallerReading[] }
   /** Consul answers again after an interruption, during which nothing was observed. */
@@ -23,7 +23,7 @@ export type CanaryEffect =
   | { readonly type: "weights"; readonly canaryPercent: number }
   /** Whether requests of testers go to the new version, and whether other requests are mirrored to it. */
   | { readonly type: "routes"; readonly testers: boolean; readonly mirror: boolean }
-  /** Start a run of a further check and report its end as `checked`. */
+  /** Start a run of a further check and report its outcome with the event `checked`. */
   | ({ readonly type: "check" } & CheckRun)
   | { readonly type: "settle" }
   | { readonly type: "notice"; readonly notice: Notice }

@@ -50,7 +50,7 @@ describe("a further check", () => {
     expect(lines(world).at(-1)).toBe("19 s ended rolled-back: the check constructor: exit code 1");
   });
 
-  test("may fail as often as it allows in the whole rollout, and its last run in a step must pass", () => {
+  test("may fail failedChecks times in the whole rollout, but its last run in each step must pass", () => {
     const world = new World({ steps, checks: [{ ...smoke, intervalMs: 4_000, failedChecks: 1 }] });
     world.outcomes.set("smoke", { verdict: "fail", reason: "exit code 1" });
     world.run(12);
@@ -128,7 +128,7 @@ describe("a step that needs an approval", () => {
     `);
   });
 
-  test("waits with all requests at stable if it is the first one, also after another process takes over", () => {
+  test("leaves all traffic on stable while it waits if it is the first step, even after a takeover", () => {
     const world = new World({ steps, gates: [50] }).run(5).replaceController(20).run(5);
     expect(world.command("approve").run(3).text).toMatchInlineSnapshot(`
       "
@@ -271,7 +271,7 @@ test("rules for testers are read, and malformed ones are refused", () => {
     expect(parseTester(text).ok).toBe(false);
 });
 
-test("a webhook is tried again after growing pauses, but not if it answers that the request is wrong", () => {
+test("a webhook is retried with growing delays, but not after a permanent client error such as 404", () => {
   expect([1, 2, 3, 4].map((tries) => retryDelayMs(hook, tries, 503))).toEqual([500, 1000, 2000, undefined]);
   expect([retryDelayMs(hook, 1, 404), retryDelayMs(hook, 1, 429), retryDelayMs(hook, 1, undefined)]).toEqual([
     undefined,

@@ -7,8 +7,8 @@ export interface Forecast {
   readonly percent: number;
   readonly canaryPerSecond: number;
   /**
-   * The average number of requests to the new version until the step passes, and until it fails if the version is
-   * exactly at the bad rate.
+   * The average number of requests to the new version until the step passes. `requestsToFail` is the average number
+   * until the step fails, if the version's error rate is exactly the bad rate.
    */
   readonly requestsToPass: number;
   readonly requestsToFail: number;

@@ -10,7 +10,7 @@ export interface FurtherCheck {
    * whichever is shorter.
    */
   readonly timeoutMs?: number;
-  /** The number of runs that may fail in the whole rollout; one more failure rolls it back. */
+  /** The number of runs that may fail in the whole rollout; one more failure causes a rollback. */
   readonly failedChecks: number;
   readonly source: CheckSource;
 }

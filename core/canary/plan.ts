@@ -13,7 +13,7 @@ export interface CanaryPlan extends CanaryExtras {
   readonly intervalMs: number;
   /** The time at the beginning of each step in which nothing is measured. */
   readonly warmUpMs: number;
-  /** The number of checks that may fail in the whole rollout; one more failure rolls it back. */
+  /** The number of checks that may fail in the whole rollout; one more failure causes a rollback. */
   readonly failedChecks: number;
   /** The longest time that a step may stay inconclusive before the rollout is rolled back. */
   readonly maxHoldMs: number;

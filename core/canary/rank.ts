@@ -8,11 +8,14 @@ import { countOf, type Histogram, quantileOf } from "./histogram.ts";
  * to callers is found.
  */
 
-/** The new version may take 1.4 times as long as stable. That is the geometric mean of the factors 1 and 2. */
+/**
+ * The new version may take 1.4 times as long as stable. That is the geometric mean of 1 (as fast as stable) and 2
+ * (twice as slow).
+ */
 const TOLERATED_RATIO = 1.4;
 /**
- * The new version may also take this much longer, whatever stable takes: bins are one millisecond wide, and on a busy
- * machine latencies vary by a millisecond or two.
+ * A fixed tolerance that is added on top of `TOLERATED_RATIO`. It is needed because bins are one millisecond wide, and
+ * on a busy machine latencies vary by a millisecond or two.
  */
 const TOLERATED_MS = 2;
 /**

@@ -11,15 +11,15 @@
  */
 export const ERROR_RISK = 0.0025;
 /**
- * The error rate that counts as bad if the plan gives no limit. It is higher if stable itself has more than half of
- * this rate.
+ * The error rate that counts as bad if the plan gives no limit. If stable's own error rate is more than half of this,
+ * twice stable's rate applies instead.
  */
 const BAD_RATE = 0.01;
 /** A new version that fails this many times as often as stable is bad. */
 const BAD_RATIO = 2;
 /**
- * The good rate is at least this share of the bad rate. With a good rate near zero, a single error would be enough to
- * fail.
+ * The good rate is at least this fraction of the bad rate. With a good rate near zero, a single error would be enough
+ * to fail a version.
  */
 const GOOD_SHARE = 0.1;
 /**
@@ -32,8 +32,8 @@ export interface RateBounds {
   readonly good: number;
   readonly bad: number;
   /**
-   * The good rate if stable's real error rate is one standard error above the observed one. A version fails only if its
-   * errors are also too many for this rate.
+   * The value that `good` would have if stable's real error rate were one standard error above the observed one. A
+   * version fails only if its errors are also too many for this rate.
    */
   readonly goodAtMost: number;
 }

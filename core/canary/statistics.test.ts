@@ -32,7 +32,7 @@ test.each([
   expect(sequentialTest(errors, completed, usual).verdict).toBe(verdict);
 });
 
-test("telling 1 % from 0.1 % takes 885 requests on average to pass, and 424 to fail", () => {
+test("on average, an error rate of 0.1 % passes after 885 requests, and one of 1 % fails after 424", () => {
   expect([expectedSamples(0.001, usual), expectedSamples(0.01, usual)]).toEqual([885, 424]);
 });
 

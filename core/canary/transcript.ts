@@ -82,8 +82,8 @@ export class World {
   }
 
   /**
-   * Lets Consul be unreachable for a number of seconds. Callers keep sending requests by the shares that they have, and
-   * the rollout observes nothing.
+   * Makes Consul unreachable for a number of seconds. Callers keep splitting requests by the shares that they last
+   * applied, and the rollout observes nothing.
    */
   loseConsul(seconds: number): this {
     this.lines.push(`${this.#clock} > Consul is away for ${seconds} s`);

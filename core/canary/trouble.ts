@@ -17,8 +17,9 @@ export function troubleOf(callers: readonly CallerReading[], isReached: boolean)
 }
 
 /**
- * Whether only the new version can answer requests, so that a return to stable would lose all of them. One caller that
- * still sees healthy endpoints of stable is enough to return: another one may have an outdated configuration.
+ * Whether only the new version can answer requests, so that a rollback would make all of them fail. If even one caller
+ * still sees a healthy endpoint of stable, the result is false, because the other callers may have an outdated
+ * configuration.
  */
 export function isOnlyNewServing(callers: readonly CallerReading[]): boolean {
   const known = callers.filter(({ stable }) => stable.healthy !== undefined);

@@ -33,7 +33,10 @@ export interface Samples {
 }
 
 const CALLERS_SHOWN = 3;
-/** If stable gave at least this many answers in the window, its latencies from earlier steps are left out. */
+/**
+ * If stable gave at least this many answers in the window, only those latencies are compared. Otherwise its latencies
+ * from earlier steps are added.
+ */
 const STABLE_ENOUGH = 20;
 /**
  * The bounds for the share of answers that are slower than `maxP99Ms`. A share of 2 % breaks the limit; a share of

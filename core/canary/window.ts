@@ -56,8 +56,8 @@ export interface CallerTally {
 }
 
 /**
- * A request counts as unanswered after ten times the 99th percentile of stable's latencies, but not before five
- * seconds, because a machine may be busy, and at the latest after a minute.
+ * A request counts as unanswered after the "normal time", which is ten times the 99th percentile of stable's latencies.
+ * That time is at least five seconds, because a machine may be busy, and at most a minute.
  */
 const NORMAL_RATIO = 10;
 const NORMAL_MIN_MS = 5_000;
@@ -150,7 +150,7 @@ class VersionCount {
     this.answered = addTallies(this.answered, added);
     this.#last = reading;
     this.#lastMs = nowMs;
-    // At least one of the kept starts must be older than the longest normal time, so that overdue requests are found.
+    // Keep one entry that is at least `NORMAL_MAX_MS` old, because `tally` needs it to find overdue requests.
     const oldest = this.#starts.findLastIndex(({ atMs }) => nowMs - atMs >= NORMAL_MAX_MS);
     this.#starts = [...this.#starts.slice(Math.max(0, oldest)), { atMs: nowMs, started: reading.started }];
     return true;

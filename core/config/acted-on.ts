@@ -270,7 +270,7 @@ const actedOn = new Set([
 
 /** Returns one warning for each key that was set and has no effect. */
 export function inertKeys(keys: readonly SetKey[]): string[] {
-  // An entry without a label stands for the blocks with any label.
+  // An entry of `actedOn` without a label, such as `keyring`, covers all blocks of that type, whatever their labels.
   const inert = keys.filter(({ path }) => !actedOn.has(path) && !actedOn.has(path.replace(/ ".*/, "")));
   const seen = new Map(inert.map((key) => [key.path, key]));
   return [...seen.values()].map(({ path, file, line }) => `${file}:${line}: ${path} has no effect in this version`);

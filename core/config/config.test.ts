@@ -91,7 +91,7 @@ test("sizes may have a unit", () => {
   ]).toEqual([1000, 1_000_000, 2_097_152, undefined, undefined]);
 });
 
-test.each(["options =", "options"])("the lists of fingerprinters in `%s { … }` are reported", (start) => {
+test.each(["options =", "options"])("fingerprinter lists in `%s { … }` are reported as having no effect", (start) => {
   const { keys } = read(`client {\n  ${start} {\n "fingerprint.denylist" = "cpu"\n "driver.denylist" = "java"\n}\n}\n`);
   expect(inertKeys(keys)).toEqual([
     'agent.hcl:2: client.options["fingerprint.denylist"] has no effect in this version',

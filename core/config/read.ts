@@ -21,7 +21,7 @@ import type { Key, Keys, Tree } from "./key.ts";
 import { agentKeys } from "./keys.ts";
 import { mergeLabelled } from "./merge.ts";
 
-/** A key that was set, and where. The agent needs the place to warn about keys without an effect. */
+/** A key that was set, and where. The agent needs the location to warn about keys without an effect. */
 export interface SetKey {
   readonly path: string;
   readonly file: string;

@@ -3,9 +3,9 @@ import type { ListedCheck } from "./registration.ts";
 
 /** The meaning of a check's status for rollouts and restarts. Times come from a monotonic clock. */
 export interface CheckVerdict {
-  /** The time since which the status is good enough for a rollout. */
+  /** The time at which the check began to count as healthy for a rollout. */
   readonly passingSinceMs: number | undefined;
-  /** The time since which the status counts towards a restart. */
+  /** The time at which the check's failures began to count towards a restart. */
   readonly failingSinceMs: number | undefined;
   readonly isRestartDue: boolean;
 }
@@ -14,7 +14,7 @@ interface Observation {
   /** Undefined while Consul is unavailable or lacks the check. The check then neither passes nor restarts tasks. */
   readonly result: ListedCheck | undefined;
   readonly nowMs: number;
-  /** The time for which the tasks have been running. Undefined if one does not run. */
+  /** The time for which the tasks have been running. Undefined if any of them is not running. */
   readonly upMs: number | undefined;
 }
 
@@ -32,7 +32,8 @@ export function judgeCheck(
   const isPassing = status === "passing" || (status === "warning" && onUpdate === "ignore_warnings");
   const passingSinceMs = isPassing ? (before?.passingSinceMs ?? nowMs) : undefined;
   const isFailing = status === "critical" || (status === "warning" && check.restartsOnWarning);
-  // After a restart of Consul, a check is critical and has no output until it has run.
+  // After a restart of Consul, a check is critical and has no output until it has run. That must not count as a
+  // failure.
   if (!restart || !result?.Output || !isFailing || upMs === undefined || upMs < restart.graceMs)
     return { passingSinceMs, failingSinceMs: undefined, isRestartDue: false };
   const sinceMs = before?.failingSinceMs ?? nowMs;

@@ -42,7 +42,7 @@ test("with enable_tag_override, tags set by others stay until the job changes", 
   expect(repairOf({ ...open, Tags: ["b"] }, changed, by)?.Tags).toEqual(["b"]);
 });
 
-test("a job can neither disown its service nor pose as a server", () => {
+test("a job can neither forge the owner of its service nor pose as a server", () => {
   const hostile = listed({
     ID: "_drover-task-x-rpc",
     Meta: { "drover-agent": "two", "drover-node": "n2", "drover-region": "eu" },
@@ -85,7 +85,7 @@ test.each([
   expect(dueAtMs).toBe(expected);
 });
 
-test("a job may use neither the names of Consul and the agents nor an invalid one", () => {
+test("a service name is refused if it is invalid, or reserved for Consul or the agents", () => {
   const names = ["consul", "Consul", "NOMAD", "web:x", "a.b", "", "a".repeat(64), "web-1", "nomad-ui"];
   expect(names.filter((name) => !serviceNameRefusal(name, ["nomad"]))).toEqual(["web-1", "nomad-ui"]);
 });

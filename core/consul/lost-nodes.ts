@@ -12,7 +12,10 @@ export interface CatalogueNode {
   readonly datacenter?: string | undefined;
 }
 
-/** Tracks the lost nodes, which cannot remove their own services from one Consul cluster. */
+/**
+ * Tracks lost nodes for one Consul cluster, so that the leader can remove their services. A lost node cannot do that
+ * itself.
+ */
 export class LostNodes {
   readonly #cluster: string;
   readonly #places = new Map<string, CatalogueNode>();
@@ -21,7 +24,7 @@ export class LostNodes {
     this.#cluster = cluster;
   }
 
-  /** Returns the Consul nodes of all nodes that are down, disconnected or purged, under a key that identifies them. */
+  /** Returns the Consul nodes of all nodes that are down, disconnected or purged, keyed by `datacenter/name`. */
   update(store: Store): Map<string, CatalogueNode> {
     const nameKey = `unique.${consulAttribute(this.#cluster, "name")}`;
     const datacenterKey = consulAttribute(this.#cluster, "datacenter");

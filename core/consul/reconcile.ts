@@ -6,8 +6,8 @@ const REVISION = "drover-revision";
 const LOGIN = "drover-login";
 
 /**
- * Identifies the Drover agent that registers a service, because several may share a Consul agent. A match of either
- * field is enough: an agent that has lost its state keeps its name, and a renamed agent keeps its node id.
+ * Identifies the Drover agent that registers a service, because several Drover agents may share a Consul agent. A match
+ * of either field is enough: an agent that has lost its state keeps its name, and a renamed agent keeps its node id.
  */
 export interface Registrant {
   readonly agent: string;
@@ -33,8 +33,8 @@ export function allocIdOf(serviceId: string): string | undefined {
 }
 
 /**
- * Returns the registration to send, or undefined if Consul has the service as it is wanted. Consul updates its catalogue
- * with the token of the registration, so a new token also needs a new registration.
+ * Returns the registration to send, or undefined if the service in Consul already matches `wanted`. The Consul agent
+ * syncs a service to the catalogue with the token that registered it, so a new token also requires a new registration.
  */
 export function repairOf(
   wanted: Registration,
@@ -48,7 +48,8 @@ export function repairOf(
     [LOGIN]: checksum(by.accessorId),
   };
   const keepsTags = wanted["EnableTagOverride"] === true && listed?.Meta?.[REVISION] === marks[REVISION];
-  // Checks keep their status, so that a promoted canary is never critical.
+  // Pass on the current status of each check. Otherwise registering a service again, for example when a canary is
+  // promoted, would reset its checks to critical.
   const statuses = new Map(listed?.Checks?.map(({ CheckID, Status }) => [CheckID, { Status }]));
   const registration = {
     ...wanted,

@@ -1,7 +1,10 @@
 /** These types use the field names of https://developer.hashicorp.com/consul/api-docs/agent/service. */
 import { crc32c, utf8Encode } from "#core/base";
 
-/** Nomad removes unknown services whose ids begin with `_nomad`, so Drover needs a prefix of its own. */
+/**
+ * The prefix of the ids of Drover's services. It cannot be `_nomad`, because a Nomad agent that shares the Consul agent
+ * would remove them as unknown.
+ */
 export const ID_PREFIX = "_drover-";
 
 export interface RegisteredCheck {
@@ -45,7 +48,10 @@ export function withoutEmpty(fields: object): Record<string, unknown> {
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => Boolean(value)));
 }
 
-/** A changed check gets a new id, so that it does not inherit the status of the old one. */
+/**
+ * Builds a check whose id contains a checksum of its definition. A changed check therefore gets a new id, and does not
+ * inherit the status of the old one.
+ */
 export function registeredCheck(serviceId: string, fields: object, script?: object): RegisteredCheck {
   const given = withoutEmpty(fields);
   return { ...given, CheckID: `${serviceId}-check-${checksum([given, script])}` };

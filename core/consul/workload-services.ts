@@ -47,7 +47,10 @@ interface Source extends OfferedFrom {
   readonly text: (written: string) => string;
 }
 
-/** Returns the services that belong in Consul now. Throws if one names a port that the allocation does not have. */
+/**
+ * Returns the services of an allocation that should be registered in Consul now. Throws if one of them names a port
+ * that the allocation does not have.
+ */
 export function workloadServices(from: OfferedFrom): WorkloadService[] {
   return consulServicesOf(from.group)
     .filter(({ task }) => (task ? from.serving.tasks.includes(task.name) : from.serving.group))
@@ -55,8 +58,8 @@ export function workloadServices(from: OfferedFrom): WorkloadService[] {
 }
 
 /**
- * Says why a job may not register a service under this name, which has been interpolated. Consul compares names without
- * regard to case.
+ * Says why a job may not register a service under this name, or returns undefined if it may. The name must already be
+ * interpolated. Case is ignored, as it is in Consul.
  */
 export function serviceNameRefusal(name: string, agentNames: readonly string[]): Failure | undefined {
   const refusal = (reason: string): Failure =>

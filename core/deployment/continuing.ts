@@ -18,7 +18,7 @@ export function deploymentEvaluation(job: Job, deploymentId: string, origin: Eva
 
 /**
  * Creates evaluations for jobs whose rollout can continue because an allocation became healthy, or that must replace an
- * unhealthy one. They are written in the same log entry as the reports, so that a crash cannot separate the two.
+ * unhealthy one. They are written in the same log entry as the nodes' reports, so that a crash cannot separate the two.
  */
 export function continuingEvaluations(
   store: Store,
@@ -51,7 +51,8 @@ function continuedBy({ allocations, deployments }: Store, allocId: string, isHea
 function getsMore(allocations: Store["allocations"], deployment: Deployment, group: string): boolean {
   const state = deploymentStateOf(deployment, group);
   if (!state || isCanarying(state)) return false;
-  // An allocation of a system job still counts as placed while its node is away, although the total leaves the node out.
+  // Subtract the allocations on disconnected nodes. In a system job they still count as placed, although `desiredTotal`
+  // leaves their nodes out.
   const counts = allocations.countsOf(deployment.namespace, deployment.jobId)?.groups.get(group);
   return state.placedAllocs - (counts?.of("run", "unknown") ?? 0) < state.desiredTotal;
 }

@@ -165,7 +165,7 @@ describe("a rolling update", () => {
   });
 });
 
-test("lost instances return in their old version even if room for them comes much later", () => {
+test("lost instances are replaced in their old version, even if capacity only becomes available much later", () => {
   const world = new RolloutWorld(1);
   world.register(web("one", 2, { canary: 1 }));
   world.pass(11).takeTranscript();
@@ -204,7 +204,7 @@ describe("canaries", () => {
     `);
   });
 
-  test("promote themselves with auto_promote, also if there are as many canaries as instances (blue/green)", () => {
+  test("promote themselves with auto_promote, even if there are as many canaries as instances (blue/green)", () => {
     const world = running(3, { canary: 3 });
     world.register(web("two", 3, { canary: 3, autoPromote: true }));
     expect(world.pass(60).takeTranscript()).toMatchInlineSnapshot(`
@@ -228,7 +228,7 @@ describe("canaries", () => {
     `);
   });
 
-  test("are still known to a server that has only a snapshot of the state", () => {
+  test("can still be promoted after the server restarts from a snapshot", () => {
     const world = running(2, { canary: 1 });
     world.register(web("two", 2, { canary: 1 }));
     world.pass(15).restart();
@@ -276,7 +276,7 @@ describe("an unhealthy instance", () => {
     world.fate = (version) => (version === 1 && left-- > 0 ? { failsAfter: 2 } : { healthyAfter: 10 });
   }
 
-  test("is replaced, and the rollout continues when the replacement is healthy, also under a new leader", () => {
+  test("is replaced, and the rollout continues when the replacement is healthy, even under a new leader", () => {
     const world = running(2);
     firstFail(world, 2);
     world.register(replacing(web("two", 2), { unlimited: true }));
@@ -350,7 +350,7 @@ describe("an unhealthy instance", () => {
     `);
   });
 
-  test("is replaced by another canary if it is one", () => {
+  test("that is a canary is replaced by another canary", () => {
     const world = running(2, { canary: 1 });
     firstFail(world, 1);
     world.register(replacing(web("two", 2, { canary: 1, autoPromote: true }), { unlimited: true }));

@@ -11,7 +11,7 @@ function web(text: string, update: Partial<UpdateStrategy> = {}): Job {
   return sampleJob({ taskGroups: [sampleGroup({ count: 2, tasks, update: strategy })] });
 }
 
-/** Lets a more important system job take all nodes for a while. */
+/** Runs a system job of higher priority that fills all nodes, and purges it after `seconds`. */
 function interrupt(world: RolloutWorld, seconds: number): void {
   const tasks = [sampleTask({ resources: empty(Resources, { cpu: 10, memoryMb: 8000 }) })];
   const job = sampleJob({ id: "urgent", type: "system", priority: 90, taskGroups: [sampleGroup({ count: 1, tasks })] });
@@ -23,7 +23,7 @@ function interrupt(world: RolloutWorld, seconds: number): void {
 }
 
 describe("instances that a more important job evicts", () => {
-  test("come back when it has ended, and the rollout continues", () => {
+  test("come back when that job is stopped, and the rollout continues", () => {
     const world = new RolloutWorld(3);
     world.register(web("one"));
     world.pass(15);
@@ -42,7 +42,7 @@ describe("instances that a more important job evicts", () => {
     `);
   });
 
-  test("come back in their old version if the new one waits for its promotion, together with the canary", () => {
+  test("come back as the old version plus a canary, if the new version still awaits promotion", () => {
     const world = new RolloutWorld(3);
     world.register(web("one", { canary: 1 }));
     world.pass(15);

@@ -1,7 +1,7 @@
 /**
  * Decides what happens to the rollout of a new job version: whether it is complete, must be promoted, or has failed,
- * and which version the job returns to. The time is handed in, and everything else is read from the state, so that any
- * server can continue.
+ * and which version the job returns to. The caller passes in the time, and everything else is read from the state, so
+ * any server that becomes the leader can continue a rollout.
  */
 export { continuingEvaluations, deploymentEvaluation } from "./continuing.ts";
 export { failing } from "./next-step.ts";

@@ -11,8 +11,9 @@ export type Step =
   | { readonly kind: "fail"; readonly reason: string };
 
 /**
- * The progress of one group. Only `needs progress` has a deadline. A person decides how long a promotion takes, and the
- * old allocations beside promoted canaries are stopped by the next evaluation.
+ * The progress of one group. The progress deadline applies only to `needs progress`. A promotion may take as long as
+ * the operator likes, and `awaits stops` ends when the next evaluation stops the old allocations that promoted canaries
+ * have replaced.
  */
 type Progress = "needs progress" | "awaits promotion" | "awaits stops" | "complete";
 
@@ -42,7 +43,8 @@ function progressOf(store: Store, { namespace, jobId }: Deployment, group: strin
   if (isCanarying(state))
     return healthyCanaries(store, state).length >= state.desiredCanaries ? "awaits promotion" : "needs progress";
   if (state.healthyAllocs < state.desiredTotal) return "needs progress";
-  // System job canaries replace old allocations directly, and ineligible nodes keep theirs, so no stops are pending.
+  // A system job has no stops to wait for: its canaries replace old allocations directly, and the old allocations on
+  // ineligible nodes keep running.
   if (store.job(namespace, jobId)?.type === "system") return "complete";
   const counts = store.allocations.countsOf(namespace, jobId)?.groups.get(group);
   // The deployment does not wait for allocations on disconnected nodes. Their replacements are counted instead.
@@ -51,8 +53,9 @@ function progressOf(store: Store, { namespace, jobId }: Deployment, group: strin
 }
 
 /**
- * Whether a group has an unhealthy allocation that will not be replaced, because no attempt is left. Without a progress
- * deadline, the first unhealthy allocation decides, because nothing else would ever end the deployment.
+ * Whether a group has an unhealthy allocation that will not be replaced, because no reschedule attempt is left. If the
+ * group has no progress deadline, any unhealthy allocation is enough, because nothing else would ever end the
+ * deployment.
  */
 function hasHopelessGroup(store: Store, { id, namespace, jobId, taskGroups }: Deployment): boolean {
   const troubled = new Map(Object.entries(taskGroups ?? {}).filter(([, state]) => state.unhealthyAllocs > 0));

@@ -135,7 +135,7 @@ describe("the rollout of a system job", () => {
     `);
   });
 
-  test("leaves nodes that the new version excludes, but stops nothing if no node suits it", () => {
+  test("stops allocations on nodes that the new version excludes, unless it excludes all nodes", () => {
     const world = running(2);
     world.register(daemon("one", {}, notOn(sampleNode(1).name)));
     world.pass(5).register({ ...daemon("one"), datacenters: ["nowhere"] });
@@ -148,7 +148,7 @@ describe("the rollout of a system job", () => {
     `);
   });
 
-  test("passes over a node that has no room, and then fails at the deadline", () => {
+  test("skips a node that has no room, and then fails at the deadline", () => {
     const world = running(3);
     fillFirstNode(world);
     world.pass(10).takeTranscript();
@@ -178,7 +178,7 @@ describe("the rollout of a system job", () => {
 
   test("reaches 5,000 nodes", { timeout: 120_000 }, () => {
     const world = new RolloutWorld(5000);
-    // Reports about the first version would only take time.
+    // Allocations of the first version do not report their health, which keeps the test fast.
     world.fate = (version) => (version === 0 ? {} : { healthyAfter: 10 });
     world.register(daemon("one", { maxParallel: 0 }));
     world.pass(10).takeTranscript();
@@ -196,7 +196,7 @@ describe("the rollout of a system job", () => {
 });
 
 describe("the canaries of a system job", () => {
-  test("are a percentage of the nodes, and a lost one is replaced long after the deadline", () => {
+  test("run on a percentage of the nodes, and a lost canary is replaced even long after the progress deadline", () => {
     const world = running(6);
     world.register(daemon("two", { maxParallel: 3, canary: 25 }));
     world.pass(100).addNode(7);
@@ -217,7 +217,7 @@ describe("the canaries of a system job", () => {
     `);
   });
 
-  test("give their nodes back to the old version if they fail, and the failure is remembered", () => {
+  test("are replaced by the old version if they fail, and the failed deployment is not garbage collected", () => {
     const world = running(3);
     world.fate = (version) => (version === 1 ? { unhealthyAfter: 5 } : { healthyAfter: 10 });
     world.register(daemon("two", { canary: 10 }));

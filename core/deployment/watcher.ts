@@ -5,7 +5,7 @@ import type { ChangeSet, JobCounts, Store } from "#core/store";
 import { deploymentEvaluation } from "./continuing.ts";
 import { failing, nextStep, type Step } from "./next-step.ts";
 
-/** The time that nodes have to report to a new leader before it ends a deployment because of its deadline. */
+/** The time that nodes get to report to a new leader before a missed deadline can fail a deployment. */
 const GRACE_MS = 30_000;
 const RETRY_MS = 1000;
 /** The tolerance before a deadline counts as too far in the future. The clocks of servers differ a little. */
@@ -29,17 +29,21 @@ interface Due {
 }
 
 /**
- * Looks at a deployment when it or an allocation of its job has changed, and when its deadline comes. It keeps nothing
- * that the state does not contain, so that a new leader continues where the previous one stopped.
+ * Completes, promotes or fails deployments. It checks a deployment when the deployment or an allocation of its job has
+ * changed, and at its deadline. Everything it keeps is derived from the state, so a new leader can continue where the
+ * previous one stopped.
  */
 export class DeploymentWatcher {
   readonly #options: WatcherOptions;
   readonly #changed = new Set<string>();
   readonly #writing = new Set<string>();
   readonly #due = new Heap<Due>((left, right) => left.atMs < right.atMs);
-  /** The earliest time at which the heap contains each deployment. */
+  /** The time of the earliest entry in `#due` for each deployment. */
   readonly #dueMs = new Map<string, number>();
-  /** The deployments whose deadlines were set while the clock was wrong. They are reset before anything else is decided. */
+  /**
+   * The deployments whose deadlines were set while the clock was wrong. Their deadlines are reset before any other
+   * decision about them.
+   */
   readonly #misdated = new Set<string>();
   #graceEndMs: number;
 
@@ -62,7 +66,7 @@ export class DeploymentWatcher {
     }
   }
 
-  /** Gives all deployments more time, because nodes could not report in the meantime. */
+  /** Suspends all deadlines for `GRACE_MS`. Call it after a period in which this server could not receive reports. */
   postpone(nowMs: number): void {
     this.#graceEndMs = nowMs + GRACE_MS;
   }
@@ -150,7 +154,10 @@ export class DeploymentWatcher {
   }
 }
 
-/** Whether a deadline is further ahead than it can be, because the clock was ahead when it was set. */
+/**
+ * Whether a deadline lies further in the future than `progress_deadline` allows, which means that the clock was ahead
+ * when it was set.
+ */
 function isAhead(deployment: Deployment | undefined, nowMs: number): boolean {
   const states = Object.values(deployment?.taskGroups ?? {});
   return states.some((state) => state.requireProgressByMs > nowMs + state.progressDeadlineNs / 1e6 + AHEAD_MAX_MS);

@@ -6,7 +6,7 @@ const FORCES_DESTROY = "forces destroy";
 const FORCES_IN_PLACE = "forces in-place update";
 const FORCES_DESTRUCTIVE = "forces create/destroy update";
 
-/** Gives each count of the scheduler the name that Nomad's API uses. */
+/** Maps each of the scheduler's counts to its name in Nomad's API. */
 const updateNames: readonly (readonly [keyof DesiredUpdates, string])[] = [
   ["ignore", "ignore"],
   ["place", "create"],

@@ -10,7 +10,7 @@ export type Flat = ReadonlyMap<string, string>;
 const empty: Flat = new Map();
 
 export interface FlattenOptions {
-  /** These fields are left out because readers do not need them. Indexes are an example. */
+  /** These fields are left out of the diff. Indexes, for example, are of no interest to the user. */
   readonly omitted?: ReadonlySet<string>;
   /** These lists of strings are shown as one field. */
   readonly joined?: ReadonlySet<string>;

@@ -8,8 +8,9 @@ import { groupView, jobView, taskView } from "./views.ts";
 type Value = Readonly<Record<string, unknown>> | null;
 
 /**
- * Compares two versions of a job. `old` is null for a new job, and `current` is null for a job that is stopped. With
- * the annotations of the scheduler, each group and task says what its changes force.
+ * Compares two versions of a job. `old` is null for a new job, and `current` is null for a job that is stopped. If the
+ * scheduler's `annotations` are given, groups and tasks are marked with the effect of their changes, such as `forces
+ * create`.
  */
 export function jobDiff(old: Job | null, current: Job | null, annotations: PlanAnnotations | null): JobDiff {
   const { fields, objects } = changes(jobView, old, current);

@@ -35,7 +35,7 @@ test("a change is shown with the lines around it", () => {
   expect(unifiedDiff("x.hcl", "", "a\n")).toBe("--- x.hcl\n+++ x.hcl\n@@ -0,0 +1 @@\n+a\n");
 });
 
-test("both texts can be rebuilt from the changes, and the changes are as few as possible", () => {
+test("both texts can be rebuilt from the changes, and the number of changes is minimal", () => {
   const random = new Prng(3);
   const text = (): string[] => Array.from({ length: random.below(12) }, () => "abc".charAt(random.below(3)));
   for (let run = 0; run < 3000; run++) {

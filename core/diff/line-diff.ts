@@ -53,8 +53,9 @@ function changesBetween(before: readonly string[], after: readonly string[]): Li
 }
 
 /**
- * Runs the search of the algorithm. For each round, the result holds how far every diagonal had been followed before
- * it. The result is undefined if the texts differ in too many lines.
+ * Runs the forward search of Myers' algorithm, in which each round allows one more added or removed line. For each
+ * round, the result holds how far the previous round got on every diagonal. The result is undefined if the texts differ
+ * in too many lines.
  */
 function search(before: readonly string[], after: readonly string[]): Int32Array[] | undefined {
   const most = Math.min(before.length + after.length, DISTANCE_MAX);

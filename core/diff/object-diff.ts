@@ -39,7 +39,7 @@ export type Part =
 
 type Value = Readonly<Record<string, unknown>> | null;
 
-/** Says whether two values have the same content. */
+/** Whether two values are deeply equal. */
 export function isEqual(a: unknown, b: unknown): boolean {
   if (a === b) return true;
   if (typeof a !== "object" || typeof b !== "object" || a === null || b === null) return false;

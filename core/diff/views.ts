@@ -68,6 +68,7 @@ import {
 import type { Struct } from "#core/schema";
 import type { Part, View } from "./object-diff.ts";
 
+/** Creates a view. `omitted` and `shownNil` are lists of field names, separated by spaces. */
 function view(noun: Struct, name: string, parts: readonly Part[] = [], omitted = "", shownNil = ""): View {
   const set = (text: string): ReadonlySet<string> => new Set(text.split(" "));
   return { noun, name, parts, omitted: set(omitted), shownNil: set(shownNil) };

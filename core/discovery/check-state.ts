@@ -16,7 +16,7 @@ export interface CheckState {
   readonly beganAtMs: number;
   /** The time at which the check began to pass, or undefined while it is not passing. */
   readonly passingSinceMs: number | undefined;
-  /** Whether the service has answered once since it was started. */
+  /** Whether the check has passed at least once since the service was started. */
   readonly hasPassed: boolean;
   /** The number of failures in a row that count towards a restart. */
   readonly failures: number;
@@ -27,7 +27,7 @@ const STARTING_INTERVAL_MS = 1_000;
 
 /**
  * Returns the state before the first answer. `isTrusted` says that the service worked before this agent took it over.
- * It then counts as working until it has been checked, so that its callers do not lose it.
+ * Such a service counts as working until it has been checked, so that it stays in service discovery in the meantime.
  */
 export function newCheckState({ initialStatus }: Check, nowMs: number, isTrusted: boolean): CheckState {
   const status = isTrusted ? "success" : initialStatus;

@@ -67,7 +67,7 @@ test("a check probes the port of its service unless it names another", () => {
   });
 });
 
-test("check_restart concerns the task of the service, the named task, or all main tasks", () => {
+test("check_restart restarts the task of the service, the named task, or all main tasks", () => {
   const restart = httpCheck({ checkRestart: empty(CheckRestart, { limit: 3, graceNs: SECOND_NS }) });
   const ofTask = sampleTask({ services: [serviceWith(restart)] });
   const ofGroup = [serviceWith(restart, { ...restart, taskName: "db" }, httpCheck())];

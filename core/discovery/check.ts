@@ -29,7 +29,7 @@ export interface Check {
   readonly id: string;
   readonly name: string;
   readonly service: string;
-  /** The key of the service among those of the allocation. */
+  /** The key that identifies the service within its allocation. */
   readonly serviceKey: string;
   /** The task that the service belongs to. Undefined for a service of the group. */
   readonly task: ServiceOwner;

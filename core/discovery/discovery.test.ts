@@ -57,14 +57,14 @@ describe("an offered service", () => {
     ]);
   });
 
-  test("has other tags while it is a canary", () => {
+  test("has its canary tags, if any, while the allocation is a canary", () => {
     const services = [native({ tags: ["live"], canaryTags: ["trial"] }), native({ tags: ["live"] })];
     const canary = { deploymentStatus: empty(AllocDeploymentStatus, { canary: true }) };
     expect(offered({ services }, everything, canary).map(({ tags }) => tags)).toEqual([["trial"], ["live"]]);
     expect(offered({ services }, everything).map(({ tags }) => tags)).toEqual([["live"], ["live"]]);
   });
 
-  test("is missing while its part of the allocation does not answer, and if another provider registers it", () => {
+  test("is left out while its group or task is not serving, or if another provider registers it", () => {
     const services = [native({ name: "web" }), empty(Service, { name: "consul", provider: "consul" })];
     const tasks = [sampleTask({ services: [native({ name: "admin" })] })];
     const names = (serving: Serving) => offered({ services, tasks }, serving).map(({ name }) => name);

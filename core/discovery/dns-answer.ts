@@ -37,8 +37,8 @@ export function serviceAskedFor(name: string, domain: string): { namespace: stri
 }
 
 /**
- * Answers a question from the instances of the service that it concerns. Instances whose checks do not pass are left
- * out. The others come in a random order, because most programs use the first one.
+ * Answers a DNS question, given the instances of the service that it asks for. Instances whose checks do not pass are
+ * left out. The others are shuffled to spread the load, because most programs use the first record.
  */
 export function answerDns(
   { name, type }: DnsQuestion,

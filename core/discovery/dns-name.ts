@@ -1,4 +1,4 @@
-/** The meaning of a DNS name below the domain of the services. */
+/** The meaning of a DNS name within the domain that is used for service discovery. */
 export type DnsName =
   /** All instances of a service, or only those with a tag. The tag is empty if the name has none. */
   | { readonly kind: "service"; readonly namespace: string; readonly service: string; readonly tag: string }
@@ -65,7 +65,7 @@ function hexOfIpv4(text: string): string {
     .join("");
 }
 
-/** Returns the 32 digits of an IPv6 address, or undefined if the text is not one. */
+/** Returns the 32 hexadecimal digits of an IPv6 address, or undefined if the string is not an IPv6 address. */
 export function hexOfIpv6(text: string): string | undefined {
   const mapped = /^(.*:)(\d+\.\d+\.\d+\.\d+)$/.exec(text);
   if (mapped && isIpv4(mapped[2] as string)) {

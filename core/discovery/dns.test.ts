@@ -41,7 +41,7 @@ describe("an answer", () => {
     expect(ask("web.service.drover", "TXT", instances)).toEqual([]);
   });
 
-  test("names address and port of each instance in SRV records, whose names can be looked up", () => {
+  test("has an SRV record for each instance with a port, and the targets of the records can be resolved", () => {
     const instances = [
       instance("127.0.0.1", 8080),
       instance("fd00::1", 8081),

@@ -18,6 +18,7 @@ interface DriverAddress {
   readonly ports: Readonly<Record<string, number>>;
 }
 
+/** The inputs from which the services and checks of an allocation are derived. */
 export interface OfferedFrom {
   readonly allocation: Allocation;
   readonly group: TaskGroup;
@@ -33,8 +34,8 @@ export interface OfferedFrom {
 }
 
 /**
- * Returns the services that an allocation offers at this moment. Those of other providers are registered elsewhere.
- * Whether they pass their checks is not considered here.
+ * Returns the services that an allocation offers at this moment, whether or not they pass their checks. Services of
+ * other providers, such as Consul, are left out.
  */
 export function offeredServices(from: OfferedFrom): OfferedService[] {
   const { group, serving } = from;
@@ -53,7 +54,7 @@ export function nativeServices(services: readonly Service[] | null): readonly Se
   return (services ?? []).filter(({ provider }) => provider === "nomad");
 }
 
-/** Distinguishes a service from the others of its allocation. */
+/** Returns a key that identifies a service within its allocation. */
 export function serviceKey(
   { name, portLabel }: Service,
   owner: ServiceOwner,
@@ -62,7 +63,10 @@ export function serviceKey(
   return `${owner ?? `group-${group.name}`}-${resolve(name, owner)}-${resolve(portLabel, owner)}`;
 }
 
-/** Returns undefined if the service has a port or address that the allocation does not have. */
+/**
+ * Resolves the name, tags, address and port of a service. Returns undefined if the service refers to a port or address
+ * that the allocation does not have.
+ */
 function offer(service: Service, owner: ServiceOwner, from: OfferedFrom): OfferedService | undefined {
   const { allocation, resolve } = from;
   const of = (text: string): string => resolve(text, owner);

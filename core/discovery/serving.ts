@@ -12,9 +12,10 @@ export interface Serving {
 const NOTHING: Serving = { group: false, tasks: [] };
 
 /**
- * Decides which services answer. Those of a task answer while it runs. Those of the group answer from the time when all
- * main tasks have started, and also while one of them is restarted. All are withdrawn as soon as the allocation is told
- * to stop, so that callers can notice during its shutdown delay. Paused tasks do not count.
+ * Decides which services answer. A task's services answer while the task runs. The group's services answer once all
+ * main tasks have started, even while one of those tasks is restarted. Paused tasks are ignored. All services are
+ * withdrawn as soon as the allocation is told to stop, so that callers can switch to other instances during the
+ * shutdown delay.
  */
 export function servingNow(machine: Pick<AllocMachine, "isStopping" | "tasks">): Serving {
   const tasks = [...machine.tasks];

@@ -101,7 +101,7 @@ const migrate = (maxParallel: number): Partial<TaskGroup> => ({
   migrate: empty(MigrateStrategy, { maxParallel, healthCheck: "checks", healthyDeadlineNs: 300 * SECOND_NS }),
 });
 
-/** Lets a service run on the first node only, and then adds the second one. */
+/** Runs all instances of a service on the first of two nodes, and then makes the second node eligible too. */
 async function crowded(count: number, maxParallel: number): Promise<DrainRegion> {
   const region = await DrainRegion.of(2);
   await region.nodeChanges.setEligibility(sampleNode(2).id, "ineligible");
@@ -114,7 +114,7 @@ async function crowded(count: number, maxParallel: number): Promise<DrainRegion>
 }
 
 describe("a drain", () => {
-  test("moves as many allocations of a service as max_parallel says, and the next ones when those are healthy", async () => {
+  test("moves max_parallel allocations of a service, and more once their replacements are healthy", async () => {
     const region = await crowded(4, 2);
     await region.drain(3600);
     await region.pass(2);
@@ -185,7 +185,7 @@ describe("a drain", () => {
     expect(region.on("web")).toEqual([0, 3]);
   });
 
-  test("moves an important allocation to the place of another, which comes back when there is room again", async () => {
+  test("preempts an allocation of lower priority, which comes back when there is room again", async () => {
     const region = await DrainRegion.of(2);
     const known = defaultSchedulerConfiguration();
     const preemptionConfig = { ...known.preemptionConfig, serviceSchedulerEnabled: true };
@@ -213,7 +213,7 @@ describe("a drain", () => {
     expect(region.on("low")).toEqual([1, 0]);
   });
 
-  test("can be ended, and what has not moved stays", async () => {
+  test("can be canceled, and allocations that have not moved yet stay on the node", async () => {
     const region = await crowded(2, 1);
     await region.drain(3600);
     await region.pass(2);

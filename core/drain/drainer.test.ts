@@ -31,10 +31,10 @@ function movesPerTick(deadlineNs: number): number[] {
   });
 }
 
-test("a drain of many allocations spreads its nodes over several ticks", () => {
+test("a forced drain of many allocations handles only some of the nodes in each tick", () => {
   expect(movesPerTick(-1)).toEqual([5400, 600, 0]);
 });
 
-test("a drain of many allocations spreads its jobs over several ticks", () => {
+test("a gradual drain of many allocations handles only some of the jobs in each tick", () => {
   expect(movesPerTick(0)).toEqual([5, 1, 0]);
 });

@@ -4,11 +4,12 @@ import { newEvaluation } from "#core/model";
 import type { ChangeSet, JobCounts, Store } from "#core/store";
 import { movesOf, nodeStep } from "./next-moves.ts";
 
-/** All draining nodes are looked at again after this time, because some decisions depend only on the time. */
+/** The interval at which all draining nodes are checked even without a change, for example to notice deadlines. */
 const LOOK_AGAIN_MS = 5000;
 const RETRY_MS = 1000;
 /**
- * The maximum number of allocations that one log entry marks for migration. Applying an entry blocks the event loop.
+ * The maximum number of allocations that one log entry marks for migration. Entries are kept small, because applying
+ * one blocks the event loop.
  */
 const MOVES_PER_ENTRY = 250;
 /**
@@ -20,18 +21,18 @@ const ALLOCATIONS_PER_TICK_MAX = 5000;
 type DrainCommand = Extract<Command, { name: "drainCompletion" | "drainDeadline" | "allocationMigration" }>;
 
 /**
- * Moves the allocations away from draining nodes. It looks at a node or a job when something about it has changed, and
- * keeps nothing that the state does not contain.
+ * Moves the allocations away from draining nodes. It checks a node or a job when something about it has changed.
+ * Everything it keeps is derived from the state.
  */
 export class Drainer {
   readonly #random: Random;
   /** The ids of the draining nodes that have changed. */
   readonly #nodes = new Set<string>();
-  /** The services that have had allocations on draining nodes. */
+  /** The service jobs that have had allocations on draining nodes. */
   readonly #services = new Set<JobCounts>();
-  /** The services that have changed and must be looked at again. */
+  /** The service jobs that have changed and must be checked again. */
   readonly #jobs = new Set<JobCounts>();
-  /** The deadlines that must be corrected before anything else happens on their nodes, by the id of the node. */
+  /** The deadlines to correct after a jump of the clock, by node ID. The drain of a node waits for its correction. */
   readonly #misdated = new Map<string, { readonly fromMs: number; readonly toMs: number }>();
   #nextLookMs = 0;
   #isWriting = false;
@@ -63,7 +64,7 @@ export class Drainer {
     }
   }
 
-  /** Returns what must be written now. Call `written` when all of it was written. */
+  /** Returns the commands that must be written now. Call `written` once all these writes have finished. */
   tick(store: Store, nowMs: number): DrainCommand[] {
     const { draining } = store.nodes;
     if (draining.size === 0) this.#services.clear();
@@ -132,7 +133,7 @@ export class Drainer {
   }
 }
 
-/** Removes and returns the work of one tick. A set keeps its order of insertion, so nothing waits for ever. */
+/** Removes and returns as many items as one tick may handle. The oldest items come first, so that none starves. */
 function takeOldest<T>(waiting: Set<T>, allocationsOf: (item: T) => number): T[] {
   const taken: T[] = [];
   let allocations = 0;

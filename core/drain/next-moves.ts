@@ -7,12 +7,12 @@ export type NodeStep =
   | { readonly kind: "complete" }
   /** These allocations must leave at once. */
   | { readonly kind: "move"; readonly slots: readonly number[] }
-  /** The allocations leave as their jobs allow. */
+  /** These allocations leave at the pace that their jobs allow. */
   | { readonly kind: "wait"; readonly slots: readonly number[] };
 
 /**
- * Decides what happens on a draining node. After the deadline, everything leaves. Before it, system jobs leave last,
- * because the other jobs may need them, and batch jobs may finish.
+ * Decides what happens on a draining node. After the deadline, all allocations leave. Until then, batch jobs may run to
+ * completion, and system jobs leave last, because the other jobs may need them.
  */
 export function nodeStep(store: Store, node: Node, nowMs: number): NodeStep {
   const { allocations, nodes } = store;
@@ -69,8 +69,8 @@ export function movesOf(store: Store, { namespace, jobId }: JobCounts, nowMs: nu
 }
 
 /**
- * Adds an allocation to the state of its group. If it was placed before `undecidedSinceMs` and is running, it counts as
- * working even without a health report.
+ * Adds an allocation to the state of its group. A running allocation that was placed before `undecidedSinceMs` counts
+ * as working even without a health report.
  */
 function count(store: Store, slot: number, state: GroupState, undecidedSinceMs: number): void {
   const { allocations, nodes } = store;

@@ -49,7 +49,10 @@ const logging: Setting<{ readonly type: string; readonly config: Readonly<Record
 const textOrTexts: Setting<readonly string[]> = (value, path) =>
   texts()(typeof value === "string" ? [value] : value, path);
 
-/** The `config` block of a docker or podman task. Both drivers accept both spellings of a key. */
+/**
+ * The `config` block of a docker or podman task. Where Docker and Podman jobs name a key differently, such as
+ * `work_dir` and `working_dir`, both drivers accept both names.
+ */
 export const containerTask = {
   image: required(text()),
   load: text(),
@@ -120,7 +123,7 @@ export const containerTask = {
   isolation: setting.unsupported,
 };
 
-/** These are Docker's defaults without `net_raw`, with which a task could forge the packets of its neighbours. */
+/** Docker's default capabilities, except for `net_raw`, which would let a task forge its neighbours' packets. */
 export const usualCapabilities: readonly string[] =
   "audit_write chown dac_override fowner fsetid kill mknod net_bind_service setfcap setgid setpcap setuid sys_chroot".split(
     " ",

@@ -14,8 +14,8 @@ export const isolationPlugin = {
   default_pid_mode: setting.oneOf("private", "host"),
   default_ipc_mode: setting.oneOf("private", "host"),
   /**
-   * Host modes are off by default: in the node's PID namespace, a task can reach the files of all other tasks of its
-   * user through /proc.
+   * Whether tasks may ask for the mode `host`. This is off by default: in the node's PID namespace, a task can use
+   * /proc to reach the files of all other tasks that run as the same user.
    */
   allow_host_modes: setting.bool(),
   /** None of the default capabilities lets a task become root or open the files of other users. */

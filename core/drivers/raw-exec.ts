@@ -16,6 +16,6 @@ export const rawExecPlugin = {
   /** The driver is off by default, because its commands are not confined. */
   enabled: setting.bool(),
   denied_envvars: setting.texts(),
-  /** Without a control group, processes that leave the process group of their task outlive it. */
+  /** Runs tasks without a control group. A process that leaves its task's process group then outlives the task. */
   no_cgroups: setting.bool(),
 };

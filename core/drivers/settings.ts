@@ -32,7 +32,10 @@ export function unknownSetting(owner: string, declared: DeclaredSettings, key: s
   return `${owner} has no setting "${key}"${near === undefined ? "" : `; did you mean "${near}"?`}`;
 }
 
-/** Declares a setting by a conversion that returns undefined for wrong values. `expected` continues "KEY must be …". */
+/**
+ * Creates a setting from a function that converts a value, or returns undefined if the value is invalid. `expected`
+ * completes the error message "KEY must be …".
+ */
 function converted<T, F>(expected: string, fallback: F, convert: (value: unknown) => T | undefined): Setting<T | F> {
   return (value, path) => {
     if (value === undefined) return ok(fallback);
@@ -56,7 +59,10 @@ function isBody(value: unknown): value is Body {
   return typeof value === "object" && value !== null && !Array.isArray(value) && !(value instanceof ExactNumber);
 }
 
-/** A job may write `labels { … }`, which arrives as a list of objects, or `labels = { … }`, which arrives as an object. */
+/**
+ * Returns a value as a list of block bodies. A job may write `labels { … }`, which arrives as a list of objects, or
+ * `labels = { … }`, which arrives as an object.
+ */
 function asBodies(value: unknown): readonly Body[] | undefined {
   const bodies: unknown[] = Array.isArray(value) ? value : [value];
   return bodies.every(isBody) ? bodies : undefined;
@@ -132,7 +138,7 @@ const unsupported: Setting<undefined> = (value, path) =>
 
 const ignored: Setting<undefined> = () => ok(undefined);
 
-/** Names the keys of a block that are set and have no effect. */
+/** Returns the keys of a block that are set but have no effect. */
 export function ignoredSettings(declared: DeclaredSettings, body: Body): string[] {
   return Object.keys(body).filter((key) => ownMember(declared, key) === ignored);
 }

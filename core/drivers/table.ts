@@ -13,7 +13,7 @@ export const taskSettings: ReadonlyMap<string, DeclaredSettings> = new Map<strin
   ["qemu", qemuTask],
 ]);
 
-/** These drivers are part of this version. */
+/** The names of the drivers that are built into Drover. */
 export const builtInDrivers: readonly string[] = [...taskSettings.keys()];
 
 export interface SettingRefusal {
@@ -22,7 +22,10 @@ export interface SettingRefusal {
   readonly message: string;
 }
 
-/** Says what is wrong with the `config` block of a task. A missing key may be a misspelt one, so it is reported last. */
+/**
+ * Returns the errors in the `config` block of a task. Missing keys are reported only if there is no other error,
+ * because a misspelt key would otherwise be reported twice.
+ */
 export function refuseTaskSettings(driver: string, config: Readonly<Record<string, unknown>>): SettingRefusal[] {
   const declared = taskSettings.get(driver);
   if (declared === undefined) return [];

@@ -40,7 +40,7 @@ test("a subscriber resumes at its index, or at the oldest one that is kept", () 
   expect([0, 1, 4].map((from) => indexesOf(subscribe("Job:web", from)))).toEqual([[], [3, 4, 5], [4, 5]]);
 });
 
-test("large changes of allocations are copied only for subscribers, and leave no gap in a stream", () => {
+test("large allocation changes are recorded only while subscribed to, and a stream starts after the gap", () => {
   const { change, subscribe } = world();
   for (const allocations of [1, 1000, 1]) change(allocations);
   expect(indexesOf(subscribe("Job", 1))).toEqual([1, 2, 3]);
@@ -49,7 +49,7 @@ test("large changes of allocations are copied only for subscribers, and leave no
   expect(indexesOf(late)).toEqual([3, 4]);
 });
 
-test("only the subscriber who does not read is cut off", () => {
+test("a subscriber that does not read is cut off, and the others are not", () => {
   const { change, subscribe } = world();
   const [slow, quick] = [subscribe("Job", 0), subscribe("Job", 0)];
   for (let count = 0; count <= 20_000; count++) {
@@ -59,7 +59,7 @@ test("only the subscriber who does not read is cut off", () => {
   expect(slow.take()).toMatchObject({ failure: { code: "too_many" } });
 });
 
-test("one team cannot take all subscriptions, and a stranger can take none", () => {
+test("one owner cannot take all subscriptions, and an unknown caller may not subscribe to any topic", () => {
   const { subscribe } = world();
   for (let count = 0; count < 64; count++) subscribe("Job", 0, "red");
   expect(() => subscribe("Job", 0, "red")).toThrow("64 event streams");
@@ -82,7 +82,7 @@ test.each([
   expect(events.map(({ topic }) => topic)).toEqual(expected);
 });
 
-test("a snapshot ends the streams and the history, which would have a gap", () => {
+test("restoring a snapshot ends all streams and clears the history", () => {
   const { broker, change, subscribe } = world();
   const open = subscribe("Job", 0);
   change(0);

@@ -9,7 +9,8 @@ const SUBSCRIBERS_PER_OWNER_MAX = 64;
 /** The maximum number of events in the history, and of unread events per subscriber. */
 const EVENTS_MAX = 20_000;
 /**
- * While nobody subscribes to allocations, at most this many allocation changes per minute are copied for the history.
+ * The maximum number of allocation changes per minute that are added to the history while nobody subscribes to
+ * allocations. These events are expensive, because each holds a copy of its allocation.
  */
 const UNWATCHED_COPIES_MAX = 200;
 const MINUTE_MS = 60_000;
@@ -65,7 +66,7 @@ export class EventBroker {
   #allocationReaders = 0;
   #copiesLeft = 0;
   #refillMs = -Infinity;
-  /** The last index whose allocations were not copied. */
+  /** The index of the latest log entry whose allocation events were skipped. */
   #gapIndex = 0;
 
   constructor(clock: Pick<Clock, "monotonicMs">, batchesMax: number) {
@@ -86,7 +87,10 @@ export class EventBroker {
       this.#historyCount -= this.#history.shift()?.events.length ?? 0;
   }
 
-  /** With index 0, only later events are delivered. A stream may begin later than asked, but it never has a gap. */
+  /**
+   * Subscribes to the events from `index` on, or only to future events if `index` is 0. If the history is incomplete,
+   * the stream begins at a later index, so that it never has a gap.
+   */
   subscribe(interest: Interest, index: number, wake: () => void): Result<Subscription> {
     if (this.#subscriptions.size >= SUBSCRIBERS_MAX)
       return err("too_many", `this server already has ${SUBSCRIBERS_MAX} event streams`, {

@@ -25,11 +25,15 @@ import type { RegionEvent } from "./event.ts";
 type Change = ChangeSet["rows"][number];
 
 /**
- * Matches the empty fields that Nomad leaves out of events. It cannot match inside a string, where quotes are escaped.
+ * Matches the empty fields that Nomad leaves out of events. The pattern cannot match inside a JSON string, because
+ * quotes are escaped there.
  */
 const OMITTED_FIELDS = /,"(?:(?:Job|TaskStates|NetworkStatus)":null|ClientDescription":"")/g;
 
-/** As in Nomad, the type of most events names the log entry that caused them, and not the object. */
+/**
+ * The event type for each command. As in Nomad, the type of most events depends on the log entry that caused them, and
+ * not on the object that changed.
+ */
 const typeOfCommand: ReadonlyMap<string | undefined, string> = new Map<Command["name"], string>([
   ["jobRegister", "JobRegistered"],
   ["jobDispatch", "JobRegistered"],
@@ -51,14 +55,14 @@ const typeOfCommand: ReadonlyMap<string | undefined, string> = new Map<Command["
 
 interface Topic<T> {
   readonly topic: string;
-  /** The name of the object in the payload, if it is not that of the topic. */
+  /** The key of the object in the payload. It defaults to the name of the topic. */
   readonly member?: string;
   readonly find: (store: Store, change: Change) => T | undefined;
   readonly encode: (row: T) => string;
   readonly filterKeys?: (row: T) => readonly string[];
-  /** The type of the event if the log entry has none. */
+  /** The event type of a change whose command is not in `typeOfCommand`. */
   readonly changed: string;
-  /** The type of a deletion, and the field that names the object. Without them, deletions are not reported. */
+  /** The event type of a deletion, and the field that identifies the object. If unset, deletions are not reported. */
   readonly deleted?: readonly [type: string, field: string];
 }
 

@@ -10,7 +10,9 @@ export interface Interest {
   readonly topics: readonly { readonly topic: string; readonly key: string }[];
   readonly namespace: string;
   readonly permissions: Permissions;
-  /** Subscribers with the same owner share a limit. Those without one are limited only by the total. */
+  /**
+   * Subscribers with the same owner share a limit on their streams. Without an owner, only the overall limit applies.
+   */
   readonly owner?: string | undefined;
 }
 
@@ -48,8 +50,8 @@ export function forbiddenTopic({ topics, namespace, permissions }: Interest): st
 }
 
 /**
- * Returns a test for whether a subscriber wants an event and may read it. Permissions are checked for each event, so no
- * wildcard widens what a token may read (CVE-2025-0937).
+ * Returns a predicate for whether a subscriber wants an event and may read it. Permissions are checked for each event,
+ * so a wildcard cannot expose events that the token may not read (CVE-2025-0937).
  */
 export function eventFilter({ topics, namespace, permissions }: Interest): (event: RegionEvent) => boolean {
   const keysOfTopic = new Map<string, Set<string>>();

@@ -54,7 +54,7 @@ test("the settings that the disconnect block has replaced are ignored, and the e
   expect(missing[0]?.explanation).toContain("Set lost_after in a disconnect block");
 });
 
-test("a service cannot call itself a gateway", () => {
+test("a service with the kind mesh-gateway is refused", () => {
   const services = [empty(Service, { provider: "consul", kind: "mesh-gateway" })];
   const job = sampleJob({ taskGroups: [sampleGroup({ services, tasks: [sampleTask({ services })] })] });
   const refused = missingFeatures(job, () => true).filter(({ effect }) => effect === "fails");

@@ -9,7 +9,7 @@ import { type Row, rows } from "./rows.ts";
 export interface Missing {
   /** Names the feature as a job file spells it, such as `template`, `service.connect` or `driver`. */
   readonly block: string;
-  /** Adds the label or the value to the name, as in `volume "data"` or `driver = "docker"`. */
+  /** The name followed by its label or value, as in `volume "data"` or `driver = "docker"`. */
   readonly title: string;
   readonly effect: Row["effect"];
   /** Names the group and the task that contain the feature. Both are undefined for a feature of the job itself. */
@@ -33,7 +33,7 @@ interface Owner {
 
 /**
  * Lists the features that a job asks for and that this version lacks. A block that occurs several times in the same
- * group or task is listed once. `hasDriver` tells whether a node has a driver that is not part of this version.
+ * group or task is listed once. For a driver that is not built in, `hasDriver` tells whether some node has it.
  */
 export function missingFeatures(job: Job | JobDraft, hasDriver: (name: string) => boolean): Missing[] {
   return ownersIn(job).flatMap((owner) => [

@@ -3,13 +3,13 @@ import type { VolumeRequest } from "#core/model";
 /** A feature that a job may ask for and that this version lacks. */
 export interface Row {
   readonly in: "job" | "group" | "task";
-  /** Names the block or argument as a job file spells it. A dot leads into a nested block. */
+  /** Names the block or argument as a job file spells it. Nested blocks are separated by dots. */
   readonly block: string;
   /** Gives the path of field names from the job, group or task to the value. */
   readonly path: string;
   /**
-   * `fails` means that the job cannot work without the feature, so nothing of it may start. `ignored` means that the
-   * job runs and the block has no effect.
+   * `fails` means that the job cannot work without the feature, so none of its tasks may start. `ignored` means that
+   * the job runs and the block has no effect.
    */
   readonly effect: "fails" | "ignored";
   /**
@@ -23,7 +23,7 @@ export interface Row {
   readonly explanation?: string;
 }
 
-/** An old setting that Nomad silently ignores. */
+/** Describes an old setting that Nomad silently ignores. `name` is its successor in the `disconnect` block. */
 const replacedBy = (block: string, name: string) =>
   ({
     block,
@@ -31,7 +31,10 @@ const replacedBy = (block: string, name: string) =>
     explanation: `ignores this old setting. Set ${name} in a disconnect block instead`,
   }) as const;
 
-/** Consul would send the traffic of its mesh to a service that calls itself a gateway or proxy. */
+/**
+ * `service.kind` is refused, because Consul would send mesh traffic to any service that claims to be a gateway or
+ * proxy.
+ */
 const serviceKind = {
   block: "service.kind",
   path: "services.kind",

@@ -5,18 +5,21 @@ import { encodeValue, formatTime, wireName } from "#core/wire";
 import { type Expression, FilterFault, Parser, type Selector } from "./syntax.ts";
 
 const LENGTH_MAX = 8192;
-/** The step limit for one row. An expression may have hundreds of patterns, and a row is tested synchronously. */
+/**
+ * The maximum number of steps for testing one row. The test blocks the event loop, and an expression may have hundreds
+ * of patterns.
+ */
 const ROW_STEPS_MAX = 200_000;
 /** The maximum total size of the compiled patterns of an expression. Compiling more would take too long. */
 const PATTERNS_SIZE_MAX = 50_000;
-/** The work that equals one pattern step: characters compared, characters written as JSON, or items visited. */
+/** These constants convert other work into steps: characters compared, characters encoded as JSON, items visited. */
 const COMPARED_PER_STEP = 400;
 const ENCODED_PER_STEP = 10;
 const ITEMS_PER_STEP = 10;
 
 /** A compiled expression. */
 export interface Filter<T> {
-  /** The fields of the noun that it reads. */
+  /** The fields of the noun that the expression reads. */
   readonly fields: ReadonlySet<string>;
   /** Says whether the expression is true for a row. Fails if a pattern would take too long. */
   test(row: Partial<T>): Result<boolean>;
@@ -31,7 +34,7 @@ interface Selected {
   readonly read: Read;
 }
 
-/** Counts the work for one row. A step is one instruction of a pattern for one character of a string. */
+/** Limits the work of a filter. A step is one instruction of a pattern applied to one character of a string. */
 class Work {
   #stepsLeft = 0;
   #patternsSize = 0;
@@ -57,7 +60,7 @@ class Work {
   }
 }
 
-/** All parts of an expression share this while it is compiled. */
+/** The state that all parts of an expression share during compilation. */
 interface Context {
   readonly noun: Struct;
   /** Collects the fields that the expression reads. */
@@ -75,15 +78,15 @@ class FieldFault extends Error {
   }
 }
 
-/** The beginnings of the messages that Nomad's API has for lists. */
+/** The prefixes that Nomad's list endpoints put before filter errors. */
 const LIST_TITLES = {
   syntax: "failed to create result paginator: failed to read filter expression: ",
   field: "failed to read result page: ",
 };
 
 /**
- * Compiles an expression about a noun. Failures have the texts of Nomad's API. They begin with one of the `titles`,
- * whose defaults suit list endpoints.
+ * Compiles a filter expression for rows of the type `noun`. Error messages are those of Nomad's API. They begin with
+ * one of the prefixes in `titles`, whose defaults suit list endpoints.
  */
 export function compileFilter<T>(noun: Struct<T>, text: string, titles = LIST_TITLES): Result<Filter<T>> {
   if (text.length > LENGTH_MAX) return refused(`${titles.syntax}it has more than ${LENGTH_MAX} characters`);
@@ -268,7 +271,10 @@ function memberOf(value: unknown, key: string): unknown {
     : undefined;
 }
 
-/** Finds a part of a selector. Secrets cannot be selected, because a filter could guess them. */
+/**
+ * Resolves one part of a selector. Secret fields cannot be selected, because a caller could guess their values by
+ * trying filters.
+ */
 function member(type: FieldType, part: string): { readonly key: string; readonly type: FieldType } | undefined {
   if (type.kind === "map") return { key: part, type: type.of };
   if (type.kind === "any") return { key: part, type };

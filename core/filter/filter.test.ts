@@ -71,7 +71,7 @@ test("a value that is missing equals nothing, and is empty", () => {
 describe("an expression is refused", () => {
   const unreadable = "failed to create result paginator: failed to read filter expression: ";
 
-  test("with the place and what is possible there", () => {
+  test("with the position of the error and the tokens expected there", () => {
     expect(refusal('Type = "batch"')).toBe(
       `${unreadable}1:6 (5): no match found, expected: "!=", "==", "contains", "in", "is", "matches", "not" or [ \\t\\r\\n]`,
     );
@@ -98,7 +98,7 @@ describe("an expression is refused", () => {
     expect(refusal("Priority matches 5")).toContain("Priority is not a string");
   });
 
-  test("if its patterns are too large together", () => {
+  test("if the total size of its patterns is too large", () => {
     expect(refusal(manyTimes('Name matches ".{1000}"', 100))).toContain("the patterns are too large together");
   });
 
@@ -109,7 +109,7 @@ describe("an expression is refused", () => {
   });
 });
 
-describe("a row fails if it would take too long", () => {
+describe("testing a row fails if it would take too long", () => {
   const long = "a".repeat(10_000);
   const config = { args: Array.from({ length: 10_000 }, String) };
   const large = { taskGroups: [sampleGroup({ tasks: [sampleTask({ config })] })] };
@@ -125,7 +125,7 @@ describe("a row fails if it would take too long", () => {
     expect(result).toMatchObject({ ok: false, failure: { message: expect.stringContaining("takes too long") } });
   });
 
-  test("but not because of the rows before it", () => {
+  test("but the work for earlier rows does not count", () => {
     const filter = compileFilter(Job, 'Name matches "(a?){50}b"');
     const name = "a".repeat(500);
     for (let row = 0; row < 20; row++)

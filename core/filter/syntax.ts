@@ -141,7 +141,7 @@ export class Parser {
     return true;
   }
 
-  /** Takes a keyword and the space around it. A longer word that only begins with the keyword is not taken. */
+  /** Consumes a keyword and the space around it. A longer word that only begins with the keyword does not match. */
   #takeWord(word: string): boolean {
     const start = this.#at;
     this.#space();

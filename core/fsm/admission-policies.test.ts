@@ -6,7 +6,7 @@ import { logBook } from "#test/support";
 test.each([
   [100, 10],
   [8, 16 * 1024],
-])("a region holds %i admission policies of %i characters, which can still be replaced", (count, length) => {
+])("a region holds at most %i admission policies of %i characters, and replacing one still works", (count, length) => {
   const book = logBook();
   const put = (name: string, letter: string) =>
     book.apply({

@@ -19,7 +19,7 @@ const ROW_WITH_SERVICES = 6;
 
 const ID_WORDS = 4;
 
-/** The columns that a row contains unchanged. */
+/** The columns whose values are written to a row as they are. */
 const plainColumns = [
   "health",
   "isReplaced",
@@ -75,7 +75,10 @@ class AllocationEncoder {
     if (services.length > 0) writer.bytes(services);
   }
 
-  /** Begins the definition of a shared value, and returns true, if the snapshot does not contain it yet. */
+  /**
+   * If a shared value is not defined yet, writes the header of its definition and returns true. The caller then writes
+   * the value.
+   */
   #begin(kind: number, writer: ByteWriter, number: number): boolean {
     const defined = this.#defined[kind] as Set<number>;
     if (defined.has(number)) return false;

@@ -6,8 +6,8 @@ import type { Applying } from "./outcome.ts";
 const UNKNOWN = "alloc is unknown since its node is disconnected";
 
 /**
- * Marks allocations as unknown, because their node cannot be reached. Their tasks may still run. The time is recorded, because
- * the `disconnect` block of the group says how long this may last.
+ * Marks allocations as unknown, because their node cannot be reached. Their tasks may still run. The time is recorded,
+ * because the group's `disconnect` block limits how long an allocation may stay unknown.
  */
 export function applyAbsent(applying: Applying, slots: readonly number[]): void {
   const { store, timeMs } = applying;
@@ -37,7 +37,7 @@ export function applyResumed(applying: Applying, slots: readonly number[]): void
   }
 }
 
-/** Removes the note that an allocation is unknown, because its node has reported it again. */
+/** Clears the description that calls an allocation unknown, after its node has reported it again. */
 export function noteReturn(applying: Applying, slot: number): void {
   const { store } = applying;
   if (store.controlAt(slot).desiredDescription === UNKNOWN)
@@ -45,7 +45,10 @@ export function noteReturn(applying: Applying, slot: number): void {
   renewServices(applying, slot);
 }
 
-/** Marks the services of an allocation as changed, because they count as not ready while it is unknown. */
+/**
+ * Marks the services of an allocation as changed when it becomes unknown or returns. The services of an unknown
+ * allocation count as not ready, so their readers must be notified.
+ */
 function renewServices({ store, index }: Applying, slot: number): void {
   const services = servicesAt(store.allocations, slot).map((service) => ({ ...service, modifyIndex: index }));
   store.services.set(slot, services, index);

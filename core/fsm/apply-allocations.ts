@@ -24,8 +24,9 @@ import type { Applying, Outcome } from "./outcome.ts";
 const READY = nodeStatuses.indexOf("ready");
 
 /**
- * Writes the changes of a plan. Stops come first, because placements in the same plan may use the resources that they
- * free. If a placement comes too late, the evaluation stays open, so that a worker schedules the job again.
+ * Writes the changes of a plan. Stops come first, because placements in the same plan may use the resources that the
+ * stops free. If a placement is no longer possible, for example because its node is down, the evaluation stays open, so
+ * that a worker schedules the job again.
  */
 export function applyPlanResult(applying: Applying, plan: PlanResult): Result<Outcome> {
   if (plan.deployment) addDeployment(applying, plan.deployment);
@@ -116,7 +117,7 @@ function moveAll(applying: Applying, plan: PlanResult, job: Job): void {
   }
 }
 
-/** Writes the new allocations of a batch. Returns how many of them came too late. */
+/** Writes the new allocations of a batch. Returns how many were refused, for example because their node is down. */
 function placeBatch(applying: Applying, plan: PlanResult, job: Job, batch: PlacementBatch): number {
   const { store, timeMs } = applying;
   const { allocations } = store;
@@ -140,7 +141,7 @@ function placeBatch(applying: Applying, plan: PlanResult, job: Job, batch: Place
       continue;
     }
     const placement = placementOf(own);
-    // The new allocation may need a port of an evicted one, which must be free first.
+    // Evict first, because the new allocation may need a port that a preempted allocation holds.
     const evicted = evictAll(applying, placement?.preemptedAllocations ?? []);
     const slot = store.placeAllocation({
       id,
@@ -196,9 +197,7 @@ function linkPrevious(
   if (rescheduleTracker) forgetOldest(store, previous, rescheduleTracker);
 }
 
-/**
- * Stops allocations because a more important one takes their place. Returns the slots of those that were still live.
- */
+/** Evicts allocations that one of higher priority preempts. Returns the slots of those that were still live. */
 function evictAll(applying: Applying, ids: readonly string[]): number[] {
   const { store, timeMs } = applying;
   const { allocations } = store;
@@ -290,9 +289,10 @@ function isWorkRecovered({ allocations }: Store, slot: number, { clientStatus }:
 }
 
 /**
- * Returns the health that a report states or implies. A node reports no health for an allocation whose tasks could not
- * even start, or whose health is decided by hand, but a deployment must not wait for one that has failed. An allocation
- * that the servers have stopped gets no verdict, because its tasks exit whether it is healthy or not.
+ * Returns the health that a report states or implies. A failed allocation of a deployment is always unhealthy.
+ * Otherwise the deployment would wait for it, because a node reports no health if the tasks could not even start, or if
+ * health is set manually. An allocation that the servers have stopped gets no verdict, because its tasks exit whether
+ * it is healthy or not.
  */
 function healthOf({ allocations }: Store, slot: number, { clientStatus, isHealthy }: AllocationReport): boolean | null {
   if (allocations.desiredAt(slot) !== "run") return null;

@@ -64,7 +64,7 @@ function withNewDeadlines(deployment: Deployment, timeMs: number): Deployment["t
 
 const verbs: Partial<Record<DeploymentStatus, string>> = { failed: "fail", paused: "pause", running: "pause" };
 
-/** Finds a deployment that is still active. `what` completes the message for one that is over. */
+/** Finds a deployment that is still active. `what` names the refused action in the error for a terminal deployment. */
 function activeDeployment(store: Store, id: string, what: string): Result<Deployment> {
   const deployment = store.deployments.get(id);
   if (!deployment) return err("invalid", "deployment not found");
@@ -94,8 +94,8 @@ export function applyDeploymentStatus(applying: Applying, command: DeploymentSta
 }
 
 /**
- * Registers an earlier version of the job again. The same entry ends the deployment, so that a crash cannot leave one
- * without the other.
+ * Registers an earlier version of the job again. This happens in the log entry that ends the deployment, so that a
+ * crash cannot leave the deployment failed but the job not reverted.
  */
 function revert(
   applying: Applying,
@@ -169,7 +169,7 @@ function endCanary(applying: Applying, slot: number): void {
   announce(applying, slot);
 }
 
-/** Sets the health of allocations that somebody has judged by hand. */
+/** Sets the health of allocations that an operator has marked as healthy or unhealthy. */
 export function applyDeploymentHealth(applying: Applying, command: DeploymentHealth): Result<Outcome> {
   const { store } = applying;
   const found = activeDeployment(store, command.deploymentId, "set health of allocations for a");

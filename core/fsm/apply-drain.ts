@@ -41,7 +41,7 @@ function begin({ store, index, timeMs }: Applying, node: Node, { meta, accessorI
   });
 }
 
-/** Ends a drain before it is complete. Allocations that were chosen but not stopped yet stay on the node. */
+/** Cancels a drain. Allocations that are marked for migration but have not been stopped yet stay on the node. */
 function cancel({ store, index, timeMs }: Applying, node: Node, { meta, markEligible, accessorId }: NodeDrain): void {
   if (node.drainStrategy) keepAllocations(store, node.id);
   const { lastDrain } = node;

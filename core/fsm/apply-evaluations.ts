@@ -31,8 +31,8 @@ export function putEvaluations(applying: Applying, evaluations: readonly Evaluat
 }
 
 /**
- * Cancels a job's older blocked evaluations, which this completed one supersedes. Otherwise, the
- * job would be pending for ever.
+ * Cancels a job's older blocked evaluations, which the completed evaluation supersedes. If they stayed open, they would
+ * keep the job pending for ever.
  */
 function cancelBlocked({ store, index, timeMs }: Applying, { id, namespace, jobId, blockedEval }: Evaluation): void {
   if ((store.allocations.countsOf(namespace, jobId)?.blockedEvaluations ?? 0) === 0) return;

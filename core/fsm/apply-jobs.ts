@@ -21,7 +21,8 @@ export function applyJobRegister(applying: Applying, command: JobRegister): Resu
   const isUnchanged = existing !== undefined && hasSameSpec(existing, sent) && !existing.stop;
   const job = isUnchanged ? existing : nextVersion(wanted, existing, index, applying.timeMs);
   if (!isUnchanged) storeVersion(applying, command, job, existing);
-  // If the job is unchanged, the evaluation does not follow from a write of the job. The API shows this as index 0.
+  // The evaluation records the index of the job write that caused it. An unchanged job was not written, so the index is
+  // 0.
   putEvaluation(applying, command.evaluation, isUnchanged ? 0 : job.modifyIndex);
   applying.touchJob(job.namespace, job.id);
   return ok({ jobModifyIndex: job.jobModifyIndex });
@@ -47,7 +48,7 @@ function refuseByPlace({ namespaces, nodePools }: Store, { namespace, nodePool }
   return `job is in nonexistent node pool ${JSON.stringify(nodePool)}`;
 }
 
-/** Every registration brings new ids for scaling policies. A group keeps the one that its policy already has. */
+/** Keeps the ID of each group's existing scaling policy, instead of the new ID that every registration generates. */
 function keepPolicyIds(job: Job, existing: Job): Job {
   const known = new Map((existing.taskGroups ?? []).map(({ name, scaling }) => [name, scaling?.id]));
   const groups = job.taskGroups?.map((group) => {

@@ -23,7 +23,8 @@ function addRootKey(applying: Applying, { key, isFull }: RootKeyAdd): Result<Out
     return err("invalid", `the keyring is full: it holds ${ROOT_KEYS_MAX} keys`, {
       hint: "remove old keys with `drover operator root keyring remove`",
     });
-  // Retire prepublished keys. They would later replace the new key, although they may have leaked with the old one.
+  // Retire prepublished keys. Otherwise one of them would later replace the new key, and if the rotation is due to a
+  // leak, they may have leaked too.
   for (const waiting of earlier.filter(({ state }) => state === "prepublished"))
     change(applying, waiting.keyId, { state: "inactive", retireTimeMs: applying.timeMs });
   store.rootKeys.put({ ...key, state: "prepublished", createIndex: index, modifyIndex: index });
@@ -42,8 +43,8 @@ function activateRootKey(applying: Applying, { keyId }: RootKeyName): Result<Out
 }
 
 /**
- * Marks a key as inactive if no data uses it any more. This is checked again here, because a variable that was
- * encrypted before the rotation can reach the log after the leader's last scan.
+ * Marks a rekeying key as inactive if no data uses it any more. The leader has checked that already, but a variable
+ * that was encrypted before the rotation can reach the log after the leader's last scan.
  */
 function finishRekeying(applying: Applying, { keyId }: RootKeyName): Result<Outcome> {
   const { store } = applying;
@@ -59,7 +60,7 @@ function encryptedData(store: Store, keyId: string): string | undefined {
   return undefined;
 }
 
-/** A signing key is never replaced, because the tokens that it has signed would become invalid. */
+/** Adds a signing key to a root key that has none. Replacing one would invalidate the tokens that it has signed. */
 function addSigner(applying: Applying, { keyId, signer }: RootKeySigner): Result<Outcome> {
   return applying.store.rootKeys.get(keyId)?.signer ? ok({}) : change(applying, keyId, { signer });
 }

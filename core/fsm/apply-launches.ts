@@ -8,12 +8,12 @@ import type { Applying, Outcome } from "./outcome.ts";
 /** The maximum payload size of a dispatched job. */
 const PAYLOAD_BYTES_MAX = 16 * 1024;
 
-/** The maximum number of pending launches of one job. Further ones are skipped, because they would fill the state. */
+/** The maximum number of pending launches of one job. Further ones are skipped, so that they do not fill the state. */
 const PENDING_MAX = 100;
 
 /**
- * The id of a launch contains the second of its start. If that id exists already, the launch gets the next free second.
- * At most this many seconds are tried.
+ * The maximum number of IDs that are tried for a launch. The ID contains the launch time in seconds. If that ID is
+ * taken, the following seconds are tried.
  */
 const AHEAD_MAX = 60;
 
@@ -25,8 +25,8 @@ export function applyPeriodicLaunches(applying: Applying, { launches }: Periodic
 }
 
 /**
- * Launches a periodic job by its schedule. The same entry records that the launch is decided, so it can neither happen
- * twice nor be forgotten.
+ * Launches a periodic job according to its schedule. The same log entry records that this launch time has been handled,
+ * so the launch can neither happen twice nor be lost.
  */
 function launchOnce(applying: Applying, due: DueLaunch): Result<Outcome> {
   const { store, index, timeMs } = applying;
@@ -88,7 +88,7 @@ export function applyJobDispatch(applying: Applying, command: JobDispatch): Resu
   return ok({ child: createChild(applying, parent, { job, triggeredBy: "job-register", evaluationId }) });
 }
 
-/** Returns what the caller of a dispatch changes in the job. */
+/** Returns the fields of a dispatched job that depend on the dispatch request. */
 export function dispatchedFields(
   parent: Job,
   { payload, meta: given, priority }: Pick<JobDispatch, "payload" | "meta" | "priority">,

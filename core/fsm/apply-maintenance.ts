@@ -26,7 +26,7 @@ export function applyEvaluationsDelete(applying: Applying, { ids }: EvaluationsD
   return ok({});
 }
 
-/** Returns the summary of a job with the right counts, or undefined if it has them already. */
+/** Returns the summary of a job with corrected counts, or undefined if the counts are already correct. */
 export function repairedSummary(store: Store, { namespace, id }: SummarizedJob): JobSummary | undefined {
   const summary = store.summary(namespace, id);
   if (!summary) return undefined;

@@ -31,8 +31,8 @@ function choiceProblems(choice: Namespace["nodePoolConfiguration"]): string[] {
 }
 
 /**
- * Checks the choice of Vault or Consul clusters. Only "default" may be the default: the command line writes that name
- * into a job that names no cluster, so another default would have no effect.
+ * Checks which Vault or Consul clusters a namespace allows. Its default cluster must be the one named "default". Any
+ * other default would have no effect, because the command line writes "default" into a job that names no cluster.
  */
 function clusterProblems(choice: Namespace["vaultConfiguration"]): string[] {
   return (choice?.default || "default") === "default"

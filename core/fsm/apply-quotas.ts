@@ -18,7 +18,10 @@ function quotaPut({ store: { quotas }, index }: Applying, { spec, region }: Stor
   return ok({});
 }
 
-/** The refusal does not name the namespaces, because the caller may not be allowed to see them. */
+/**
+ * Deletes a quota unless a namespace uses it. The error does not name the namespaces, because the caller may not be
+ * allowed to see them.
+ */
 function quotaDelete({ store: { quotas } }: Applying, { name }: QuotaDelete): Result<Outcome> {
   const quota = quotas.named(name);
   if (!quota) return err("not_found", "Quota not found", { hint: "`drover quota list` lists the quotas" });

@@ -7,7 +7,7 @@ import type { Reap } from "./commands.ts";
 import type { Applying, Outcome } from "./outcome.ts";
 import { cancelDeployment, STOPPED } from "./put-deployment.ts";
 
-/** Removes garbage. Rows that are in use again since they were found are kept. */
+/** Deletes the rows that the garbage collector has selected, except those that have come into use again since. */
 export function applyReap(applying: Applying, reap: Reap): Result<Outcome> {
   const { store } = applying;
   for (const id of reap.allocationIds ?? []) reapAllocation(store, id);

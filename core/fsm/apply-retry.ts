@@ -6,7 +6,10 @@ import { putEvaluations } from "./apply-evaluations.ts";
 import type { EvaluationUpdate } from "./commands.ts";
 import type { Applying, Outcome } from "./outcome.ts";
 
-/** Stores evaluations, and lets them replace the failed allocations of their jobs at once, even if no attempt is left. */
+/**
+ * Stores evaluations, and marks the failed allocations of their jobs for immediate rescheduling, even if no reschedule
+ * attempt is left.
+ */
 export function applyForcedRetry(applying: Applying, { evaluations }: EvaluationUpdate): Result<Outcome> {
   const { store, timeMs } = applying;
   const slots = (evaluations ?? []).flatMap(({ namespace, jobId }) => store.allocations.ofJob(namespace, jobId));

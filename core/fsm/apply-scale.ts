@@ -19,8 +19,8 @@ import type { Applying, Outcome } from "./outcome.ts";
 const EVENTS_MAX = 20;
 
 /**
- * The maximum total size of the events that are kept for a job. They are one row, and a snapshot cannot contain a very
- * large row.
+ * The maximum total size of the events that are kept for a job. All events of a job are stored in one row, and a row
+ * must fit into one block of a snapshot.
  */
 const EVENTS_BYTES_MAX = 4 * 1024 * 1024;
 

@@ -11,7 +11,7 @@ function putMethod(applying: Applying, method: StoredAuthMethod): Result<Outcome
   return ok({});
 }
 
-/** The binding rules are deleted too, because a later method of the same name must not inherit them. */
+/** Deletes an auth method and its binding rules, so that a later method of the same name does not inherit them. */
 function deleteMethod({ store: { signIn } }: Applying, { name }: { readonly name: string }): Result<Outcome> {
   if (!signIn.methods.get(name))
     return err("invalid", "ACL auth method not found", { hint: "`drover acl auth-method list` shows the methods" });
@@ -20,7 +20,10 @@ function deleteMethod({ store: { signIn } }: Applying, { name }: { readonly name
   return ok({});
 }
 
-/** A method that has changed since the leader read it keeps its newer secrets. */
+/**
+ * Stores an auth method whose secrets the leader has encrypted with a new key. The write is skipped if the method has
+ * changed since the leader read it, because it would overwrite newer secrets.
+ */
 function reencryptMethod(applying: Applying, method: StoredAuthMethod): Result<Outcome> {
   const { signIn } = applying.store;
   const refusal = checkKey(applying, method);

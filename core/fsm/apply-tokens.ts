@@ -7,14 +7,16 @@ import type { AclBootstrap, TokensDelete, TokensReencrypt } from "./token-comman
 const TOKENS_MAX = 250_000;
 const POLICIES_MAX = 10_000;
 const ROLES_MAX = 10_000;
-/** The maximum number of one-time tokens per ACL token. Another one replaces the oldest. */
+/** The maximum number of one-time tokens per ACL token. At the limit, a new one replaces the oldest. */
 const ONE_TIME_SECRETS_MAX = 8;
 
 const KEY_IS_GONE = err("unavailable", "the key that encrypted the token was removed before the token was stored", {
   hint: "try again",
 });
 
-/** The limit for tokens does not apply here, because an operator needs this token to delete others. */
+/**
+ * Stores the bootstrap token. `TOKENS_MAX` does not apply, because an operator may need this token to delete others.
+ */
 function aclBootstrap(applying: Applying, { token, resetIndex }: AclBootstrap): Result<Outcome> {
   const allowed = checkBootstrap(applying.store, resetIndex);
   const added = allowed.ok ? addToken(applying, token) : allowed;

@@ -26,7 +26,10 @@ function variableChange(applying: Applying, change: VariableChange): Result<Outc
   return ok({ decision });
 }
 
-/** The variables keep their indexes, so that a rotation of the key neither fails a check-and-set nor wakes a template. */
+/**
+ * Stores variables that the leader has encrypted with a new key. They keep their indexes, so that a key rotation
+ * neither makes a check-and-set fail nor wakes a template.
+ */
 function variablesReencrypt({ store }: Applying, { variables }: VariablesReencrypt): Result<Outcome> {
   if (variables?.some((variable) => isKeyGone(store, variable))) return KEY_IS_GONE;
   for (const { namespace, path, modifyIndex, encrypted } of variables ?? []) {

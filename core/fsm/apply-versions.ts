@@ -17,8 +17,8 @@ export function applyJobStability(applying: Applying, command: JobStability): Re
 }
 
 /**
- * Tags a version of a job, or removes the tag. A tagged version is not deleted. Each tag belongs to only one version of
- * a job.
+ * Tags a version of a job, or removes the tag. A tagged version is never pruned. Each tag belongs to only one version
+ * of a job.
  */
 export function applyVersionTagging(applying: Applying, command: JobVersionTagging): Result<Outcome> {
   const { namespace, jobId, name } = command;

@@ -6,7 +6,7 @@ import { refuseVolume } from "./apply-quotas.ts";
 import type { Applying, Outcome } from "./outcome.ts";
 import type { VolumeKey, VolumePut } from "./volume-commands.ts";
 
-/** The maximum number of volumes on a node. Its registration lists them all, and must fit into a log entry. */
+/** The maximum number of volumes on a node. The node's registration lists them all, and must fit into a log entry. */
 export const NODE_VOLUMES_MAX = 500;
 const USERS_NAMED_MAX = 20;
 
@@ -49,7 +49,10 @@ function reserve(applying: Applying, { volume }: VolumePut): Result<Outcome> {
   return ok({});
 }
 
-/** Charges the new size to the quota before the node is asked, so that simultaneous requests cannot use the same space. */
+/**
+ * Charges the new size of a volume to its quota before the node is asked to enlarge the volume. That keeps concurrent
+ * requests from exceeding the quota together.
+ */
 function grow(applying: Applying, { volume }: VolumePut): Result<Outcome> {
   const known = applying.store.volumes.get(volume.namespace, volume.id);
   if (!known) return unknownVolume(volume.id);
@@ -118,7 +121,10 @@ export function settleVolumesOf(applying: Applying, nodeId: string): void {
     if (stateOf(applying.store, volume) !== volume.state) put(applying, volume);
 }
 
-/** Removes a node. Its volumes stay unless its configuration says otherwise, because the machine may return with its data. */
+/**
+ * Removes a node. Its volumes are kept, because the machine may return with their data, unless the node's configuration
+ * asks for their removal.
+ */
 export function removeNode(applying: Applying, nodeId: string): void {
   const { store } = applying;
   if (store.nodes.get(nodeId)?.gcVolumesOnNodeGc)
@@ -127,7 +133,10 @@ export function removeNode(applying: Applying, nodeId: string): void {
   settleVolumesOf(applying, nodeId);
 }
 
-/** Claims the sticky volumes of a new allocation. System jobs need no claims, because they never change their nodes. */
+/**
+ * Claims the sticky volumes of a new allocation. System jobs need no claims, because their allocations never move to
+ * another node.
+ */
 export function claimVolumes({ store, index }: Applying, slot: number): void {
   const { allocations, nodes, volumes } = store;
   const { job, group, hasVolumes } = allocations.versionAt(slot);
@@ -151,7 +160,7 @@ export function claimVolumes({ store, index }: Applying, slot: number): void {
   }
 }
 
-/** Derives the id of a claim from that of its first allocation, so that all servers choose the same. */
+/** Derives the id of a claim from the id of its first allocation, so that all servers compute the same id. */
 function claimId(allocId: string, position: number): string {
   const head = crc32c(utf8Encode(`${allocId} ${position}`));
   return head.toString(16).padStart(8, "0") + allocId.slice(8);

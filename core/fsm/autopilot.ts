@@ -15,7 +15,7 @@ function configure(
   { store, index }: Applying,
   { configuration, checkIndex }: InferFields<typeof fields>,
 ): Result<Outcome> {
-  // The settings of the configuration file count as written by the first log entry.
+  // Until settings are stored, those of the agent's configuration file apply, and their index counts as 1.
   const modifyIndex = store.autopilot.row?.modifyIndex ?? 1;
   if (checkIndex !== null && checkIndex !== modifyIndex)
     return err("conflict", `the autopilot configuration has index ${modifyIndex}, not ${checkIndex}`);

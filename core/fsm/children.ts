@@ -36,8 +36,8 @@ export function countOrphans(store: Store, { namespace, id }: Job): JobChildrenS
 }
 
 /**
- * Sets the time from which a periodic job's launches count after a registration. That is now if the job is new, was
- * stopped, or has a new schedule. Otherwise the time is unchanged, so that a launch that is due right now is not lost.
+ * Sets the time from which launches of a periodic job are due after it is registered. That time is now if the job is
+ * new, was stopped, or has a new schedule. Otherwise it is unchanged, so that a launch that is already due is not lost.
  */
 export function followSchedule({ store, index, timeMs }: Applying, job: Job, before: Job | undefined): void {
   const { namespace, id: jobId } = job;

@@ -82,7 +82,7 @@ const jobDeregisterFields = {
   purge: bool(3),
   evaluation: ref(4, () => Evaluation, { nullable: true }),
   noShutdownDelay: bool(5),
-  /** The number of versions to keep, or 0 in entries of earlier versions of Drover, which keep all. */
+  /** The number of job versions to keep. Entries written by older releases of Drover have 0, which keeps all. */
   trackedVersions: int(6),
 };
 export interface JobDeregister extends InferFields<typeof jobDeregisterFields> {}
@@ -159,7 +159,9 @@ const planResultFields = {
     12,
     ref.of(() => Postponement),
   ),
-  /** Evaluations for the jobs whose allocations are evicted by `placed`. They get the time of the entry. */
+  /**
+   * Evaluations for the jobs whose allocations are evicted by `placed`. Their timestamps are set from the log entry.
+   */
   preempted: list(
     13,
     ref.of(() => Evaluation),
@@ -168,7 +170,7 @@ const planResultFields = {
   absent: bytes(14),
   /** The ids of the reconnected allocations that are kept instead of their replacements, 16 bytes each. */
   resumed: bytes(15),
-  /** The deployment of a system job gets new targets when nodes come or go. */
+  /** The new target counts for the deployment of a system job. They change when nodes join or leave. */
   targets: list(
     16,
     ref.of(() => DeploymentTarget),
@@ -205,7 +207,10 @@ const nodeStatusUpdateFields = {
     4,
     ref.of(() => Evaluation),
   ),
-  /** The index of the state from which the leader chose the evaluations, or 0 if none should be added. */
+  /**
+   * The index of the state from which the leader chose `evaluations`. Applying the entry adds evaluations for
+   * allocations and system jobs that were written later. With 0, none are added.
+   */
   evaluatedIndex: int(5),
 };
 export interface NodeStatusUpdate extends InferFields<typeof nodeStatusUpdateFields> {}
@@ -308,11 +313,11 @@ export const RegionFound: Struct<RegionFound, DraftFields<typeof regionFoundFiel
 const dueLaunchFields = {
   namespace: text(1),
   jobId: text(2),
-  /** The time that the launch belongs to. It becomes a part of the id of the new job. */
+  /** The time for which the launch is scheduled. It becomes a part of the id of the new job. */
   launchMs: int(3),
   /**
-   * The time up to which all launches were decided when the leader found this one. If another leader has decided more
-   * since, the launch does not happen again.
+   * The job's `decidedUntilMs` when the leader found this launch due. If that value has changed since, for example
+   * under another leader, the launch is skipped, so that it cannot happen twice.
    */
   afterMs: int(4),
   evaluationId: text(5),
@@ -329,7 +334,7 @@ const periodicLaunchesFields = {
   ),
 };
 export interface PeriodicLaunches extends InferFields<typeof periodicLaunchesFields> {}
-/** Launches of periodic jobs. The new jobs follow from their parents, so they are not included. */
+/** Launches of periodic jobs. The new jobs are derived from their parents, so the entry does not contain them. */
 export const PeriodicLaunches: Struct<PeriodicLaunches, DraftFields<typeof periodicLaunchesFields>> = struct(
   "PeriodicLaunches",
   periodicLaunchesFields,

@@ -1,4 +1,4 @@
-/** These tests count work and retained values instead of measuring time, so that they also hold on a busy machine. */
+/** These tests count reads instead of measuring time, so that they also pass on a busy machine. */
 import { expect, test, vi } from "vitest";
 import { regionBook, sampleGroup, sampleJob, sampleNode } from "#test/support";
 

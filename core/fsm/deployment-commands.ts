@@ -30,7 +30,7 @@ export const DeploymentStatusChange: Struct<
 
 const deploymentPromotionFields = {
   deploymentId: text(1),
-  /** Promotes all groups, or only `groups`. */
+  /** If true, all groups are promoted. Otherwise only those in `groups` are. */
   all: bool(2),
   groups: list(3, text),
   evaluation: ref(4, () => Evaluation, { nullable: true }),
@@ -48,7 +48,7 @@ const deploymentHealthFields = {
   unhealthyIds: list(3, text),
   evaluation: ref(4, () => Evaluation, { nullable: true }),
 };
-/** Declares by hand whether allocations of a deployment are healthy. */
+/** Marks allocations of a deployment as healthy or unhealthy at an operator's request. */
 export interface DeploymentHealth extends InferFields<typeof deploymentHealthFields> {}
 export const DeploymentHealth: Struct<DeploymentHealth, DraftFields<typeof deploymentHealthFields>> = struct(
   "DeploymentHealth",

@@ -16,9 +16,9 @@ export class DeploymentCounts {
   readonly #deployments = new Map<string, Map<string, GroupChange>>();
 
   /**
-   * Adds an allocation to the counts (1), or subtracts it before it changes (-1). An allocation that the servers have
-   * stopped no longer counts as placed or healthy, because another one has to take its place. Neither does one that was
-   * replaced because its node cannot be reached. An unhealthy one remains counted.
+   * Adds an allocation to the counts (1), or subtracts it before it changes (-1). An allocation no longer counts as
+   * placed or healthy once the servers have stopped it, or have replaced it because its node cannot be reached. It
+   * still counts as unhealthy if it was.
    */
   count({ allocations }: Store, slot: number, change: 1 | -1): void {
     const id = allocations.deployments.at(allocations.columns.deployment.get(slot));
@@ -105,14 +105,15 @@ function changedGroups(
   return Object.entries(deployment.taskGroups ?? {}).flatMap(([name, state]) => {
     const change = groups.get(name);
     if (!change) return [];
-    // The scheduler recognises canaries by this list, even if the deployment ended before their plan was written.
+    // Record canaries even if the deployment ended before their plan was written, because the scheduler recognises them
+    // by this list.
     const placedCanaries =
       change.canaries.length > 0 ? [...(state.placedCanaries ?? []), ...change.canaries] : state.placedCanaries;
     if (!isActive) return change.canaries.length > 0 ? [[name, { ...state, placedCanaries }] as const] : [];
     const { placed, healthy, unhealthy } = change;
     if (placed === 0 && healthy === 0 && unhealthy === 0 && change.canaries.length === 0) return [];
-    // Only the first placement counts as progress. Otherwise, a group that always fails, or always takes its node down,
-    // would never miss its deadline.
+    // Only the first placement counts as progress. If replacements counted too, a group whose allocations keep failing,
+    // or keep crashing their nodes, would never miss its deadline.
     const isFirst = placed > 0 && state.placedAllocs === 0 && state.unhealthyAllocs === 0 && !hasLosses(name);
     const hasProgress = healthy > 0 || isFirst || (healthy < 0 && isSatisfied(state));
     const next: DeploymentState = {

@@ -3,7 +3,7 @@ import { commandTypes } from "./commands.ts";
 import { decodeEntry } from "./entry.ts";
 
 /**
- * Describes a log entry for people: the name of the command, and its payload as JSON. Secrets are replaced by
+ * Describes a log entry in readable form: the name of the command, and its payload as JSON. Secrets are replaced by
  * `<redacted>`. The payload of an unknown type is not shown, because it might contain secrets.
  */
 export function entryText(data: Uint8Array): string {

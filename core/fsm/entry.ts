@@ -1,7 +1,7 @@
 import { err, failureOf, FailureError, ok, type Result, utf8Decode } from "#core/base";
 import { ByteReader, ByteWriter, Slab } from "#core/wire";
 
-/** Servers may skip an entry of an unknown type if it has this flag. Without it, such an entry stops them. */
+/** A server may skip an entry of an unknown type if the entry has this flag. Without the flag, the server stops. */
 export const FLAG_IGNORABLE = 1;
 
 const ENVELOPE_VERSION = 1;

@@ -214,7 +214,7 @@ describe("a parameterized job", () => {
     expect(book.store.summary("default", "mail")?.children).toEqual({ pending: 2, running: 0, dead: 0 });
   });
 
-  test("shares its groups with the dispatched jobs, also in a snapshot and after it was read", () => {
+  test("shares its groups with the dispatched jobs, even in a snapshot and after a restore", () => {
     const book = logBook();
     const taskGroups = [sampleGroup({ meta: { text: "x".repeat(100_000) } })];
     register(book, { id: "mail", type: "batch", parameterizedJob, taskGroups }, { evaluation: null });
@@ -449,7 +449,7 @@ describe("a version of a job", () => {
     });
   });
 
-  test("does not pass its tag on to the next version, nor to the one that stopping creates", () => {
+  test("does not pass its tag on to the next version, whether an update or a stop creates it", () => {
     const book = logBook();
     register(book);
     tag(book, "golden");

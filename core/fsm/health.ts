@@ -27,8 +27,8 @@ export function forgetHealth({ store, index }: Applying, slot: number): void {
 }
 
 /**
- * Returns a function that says whether the rollout of a group has to wait for checks that its allocations have not
- * passed yet. Each earlier version of the group is compared only once.
+ * Returns a function that says whether a new version of a group has changed checks that its rollout must wait for. The
+ * function caches its result for each old version, so use it for one job update only.
  */
 export function newChecksFinder(): (before: TaskGroup, after: TaskGroup) => boolean {
   const known = new Map<TaskGroup, boolean>();

@@ -7,7 +7,7 @@ type TaskGroups = NonNullable<Job["taskGroups"]>;
 
 /**
  * Writes jobs for a snapshot. All jobs that were launched from the same parent share its groups, which are the largest
- * part of a job. They are written only once, and later jobs refer to them by a number.
+ * part of a job. The groups are written only once, and later jobs refer to them by a number.
  */
 export class JobRowWriter {
   readonly #numbers = new Map<TaskGroups, number>();

@@ -21,7 +21,7 @@ test("evaluations are deleted only while their processing is paused", () => {
   expect([...book.store.evaluations.sequence()]).toEqual([]);
 });
 
-test("a wrong summary gets the counts of the allocations that exist", () => {
+test("a wrong job summary is repaired by counting the existing allocations", () => {
   const book = regionBook([sampleNode(1)], [sampleJob({ taskGroups: [sampleGroup({ count: 3 })] })]);
   book.run();
   book.report("running", book.slots().slice(0, 1));

@@ -11,7 +11,7 @@ export const NamespacePut: Struct<NamespacePut, DraftFields<typeof namespacePutF
 
 const namespaceDeleteFields = {
   name: text(1),
-  /** Appears in the message if the namespace is still in use. */
+  /** The name of this region, for the error message if the namespace is still in use. */
   region: text(2),
 };
 export interface NamespaceDelete extends InferFields<typeof namespaceDeleteFields> {}

@@ -5,7 +5,7 @@ import { applyAll, regionBook, sampleJob, sampleNode } from "#test/support";
 
 const web = empty(Namespace, { name: "web", description: "public sites" });
 
-test("a namespace is created, changed and deleted, and a replay of the log gives the same", () => {
+test("a namespace is created, changed and deleted, and a replay of the log gives the same result", () => {
   const book = regionBook();
   const { index } = book.apply({ name: "namespacePut", payload: { namespace: web } }).changes;
   book.apply({ name: "namespacePut", payload: { namespace: { ...web, description: "all sites" } } });

@@ -24,7 +24,7 @@ const nodeEligibilityFields = {
   ),
   evaluatedIndex: int(4),
 };
-/** Decides whether a node accepts new allocations. */
+/** Sets whether a node accepts new allocations. */
 export interface NodeEligibilityChange extends InferFields<typeof nodeEligibilityFields> {}
 export const NodeEligibilityChange: Struct<NodeEligibilityChange, DraftFields<typeof nodeEligibilityFields>> = struct(
   "NodeEligibilityChange",

@@ -7,7 +7,7 @@ export interface Outcome {
   readonly jobModifyIndex?: number;
   /** The job that a launch or a dispatch has created, or that an earlier dispatch with the same token created. */
   readonly child?: Pick<Job, "id" | "createIndex">;
-  /** The number of placements in a plan that came too late, because their node or job no longer exists. */
+  /** The number of placements in a plan that were refused, for example because their node or job no longer exists. */
   readonly refusedPlacements?: number;
   readonly decision?: VariableDecision;
   /** The state that replaces the current one. */

@@ -21,7 +21,10 @@ const interrupted = err("conflict", "a change of leader has interrupted the rest
   hint: "restore the snapshot again",
 });
 
-/** Parts are decoded when they arrive, because decoding a large state at once would block all servers for seconds. */
+/**
+ * The reader of each restore in progress. It decodes the parts as they arrive, because decoding a large state at once
+ * would block all servers for seconds.
+ */
 const readers = new WeakMap<Restoration, SnapshotReader>();
 
 function addPart({ store }: Applying, { uploadId, position, data }: InferFields<typeof partFields>): Result<Outcome> {
@@ -51,13 +54,17 @@ function finish(applying: Applying, upload: Upload): Result<Outcome> {
   if (restoration.uploadId !== upload.uploadId) return interrupted;
   const read = readerOf(restoration).finish();
   cancel(applying, upload);
-  // Stop this server. Newer servers accept the snapshot, so merely refusing it would make the states diverge.
+  // The snapshot is too new for this server, so stop the server. Newer servers accept the snapshot, so merely refusing
+  // it would make the states diverge.
   if (!read.ok && read.failure.code === "not_built")
     throw new FailureError({ ...read.failure, hint: "start a newer version of Drover" });
   return read.ok ? ok({ restored: continuing(read.value, applying) }) : read;
 }
 
-/** Gives the restored state an index above those of both states, so that caches and blocking queries see a change. */
+/**
+ * Gives the restored state an index above both its own and that of the replaced state, so that caches and blocking
+ * queries see a change.
+ */
 function continuing(restored: Store, replaced: Applying): Store {
   const index = Math.max(replaced.index, restored.lastIndex + 1);
   const indexOffset = replaced.store.restoration.indexOffset + index - replaced.index;

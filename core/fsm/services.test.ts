@@ -29,7 +29,7 @@ const instancesIn = (store: Store, name = "web") => [
 const instances = ({ store }: RegionBook, name = "web") => instancesIn(store, name);
 
 describe("the services of an allocation", () => {
-  test("are registered with what follows from the allocation", () => {
+  test("are registered with the job, node and datacenter of the allocation", () => {
     const book = serving(1);
     const allocId = book.store.allocations.idAt(book.slots()[0] as number);
     expect(instances(book)).toEqual([
@@ -93,7 +93,7 @@ describe("the services of an allocation", () => {
     expect(instances(book)).toEqual([]);
   });
 
-  test("are in a snapshot", () => {
+  test("are restored from a snapshot", () => {
     const book = serving();
     const restored = restore(persist(book.store));
     if (!restored.ok) throw new Error(restored.failure.message);
@@ -119,7 +119,7 @@ test("a service has the tags of all its instances, and disappears with the last 
   expect([...book.store.services.all()]).toEqual([]);
 });
 
-test("an instance can be removed by hand once", () => {
+test("an instance can be deleted manually, and deleting it again fails", () => {
   const book = serving(1);
   const payload = { namespace: "default", name: "web", id: instances(book)[0]?.id ?? "" };
   expect(book.apply({ name: "serviceDelete", payload }).outcome.ok).toBe(true);

@@ -3,9 +3,7 @@ import { concatBytes, crc32c, failure, FailureError } from "#core/base";
 /** The header of a block: the length of the content, and the number of the section. */
 const HEADER_BYTES = 5;
 const CHECKSUM_BYTES = 4;
-/**
- * No block is written with more bytes than this. The limit detects a damaged length before memory is allocated for it.
- */
+/** The maximum size of a block. The limit detects a damaged length before memory is allocated for it. */
 const BLOCK_BYTES_MAX = 64 * 1024 * 1024;
 
 export interface Block {

@@ -193,8 +193,8 @@ const sections: readonly Section[] = [
 ];
 
 /**
- * Maps the number of each job section to the number that it has in the compact form of `JobRowWriter`. Older snapshots
- * contain full rows.
+ * Maps the number of each job section to the number under which it is written in the compact form of `JobRowWriter`.
+ * The original numbers occur only in older snapshots, which contain full rows.
  */
 const sharedNumbers: ReadonlyMap<number, number> = new Map([
   [2, 22],
@@ -218,7 +218,7 @@ function section<T>(
   return { number, noun, rows, put: put as Section["put"] };
 }
 
-/** The state for a snapshot, as the pieces of a file. They can be read once. Dispose of it to release the state. */
+/** The pieces of a snapshot file. They can be read once. Dispose of this object to release the frozen state. */
 export interface PersistedState extends Iterable<Uint8Array>, Disposable {}
 
 /**
@@ -232,8 +232,8 @@ export function persist(store: Store): PersistedState {
 }
 
 /**
- * Works like `persist`, but leaves out the data about restores, which is valid only together with the log of this
- * region.
+ * Works like `persist`, but leaves out the bookkeeping of past and running restores, which is valid only together with
+ * the log of this region.
  */
 export function persistForBackup(store: Store): PersistedState {
   return persistWith(store, noRestoration);

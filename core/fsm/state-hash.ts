@@ -21,8 +21,8 @@ export function stateHash(store: Store): number {
 }
 
 /**
- * Encodes everything that the state contains about an allocation. Numbers that only this server uses are replaced by
- * names.
+ * Encodes everything that the state contains about an allocation. Slots and other numbers that differ between servers
+ * are replaced by the ids or names that they stand for.
  */
 function allocationBytes({ allocations, nodes }: Store, slot: number): Uint8Array {
   const { columns, bytes } = allocations;

@@ -80,7 +80,7 @@ export class StateMachine {
     this.#store = store;
   }
 
-  /** The current state. Do not keep a reference to it while you wait for something, because a restore replaces it. */
+  /** The current state. Do not keep a reference to it across an `await`, because a restore replaces it. */
   get store(): Store {
     return this.#store;
   }
@@ -116,7 +116,7 @@ export class StateMachine {
     const outcome = rules[name](applying, payload.value as never);
     applying.settle();
     if (outcome.ok && outcome.value.restored) this.#store = outcome.value.restored;
-    // V8 would create a hidden class for every change set if a new property came after the spread.
+    // `command` comes first, because V8 would create a hidden class for every change set if it followed the spread.
     return { changes: { command: name, ...this.store.finish() }, outcome };
   }
 }
@@ -228,7 +228,8 @@ function updateStatus(applying: Applying, namespace: string, jobId: string): voi
   const status = statusOf(store, job);
   if (status === job.status) return;
   store.putJob({ ...job, status, modifyIndex: index });
-  // A version that was replaced before the scheduler saw it would otherwise seem to be pending forever.
+  // Pass the new status on to older versions that are still pending. They were replaced before the scheduler saw them,
+  // and would otherwise stay pending forever.
   for (const earlier of job.status === "pending" && job.version > 0 ? store.versionsOf(namespace, jobId) : [])
     if (earlier.status === "pending") store.putJobVersion({ ...earlier, status });
   countChild(applying, job, job.status, status);

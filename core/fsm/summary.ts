@@ -61,7 +61,7 @@ export function withGroups(summary: JobSummary, job: Job): JobSummary {
   );
 }
 
-/** Updates the number of allocations in each group that wait for room, as an evaluation found it. */
+/** Returns the summary with the number of queued (not yet placed) allocations that an evaluation found per group. */
 export function withQueued(summary: JobSummary, queued: Readonly<Record<string, number>>): JobSummary {
   const changed = Object.entries(queued).flatMap(([group, count]): [string, TaskGroupSummary][] => {
     const counts = countsOf(summary, group);

@@ -2,7 +2,9 @@ import { AclPolicy, AclRole, OneTimeSecret, StoredAclToken } from "#core/model";
 import { type DraftFields, type InferFields, int, list, ref, type Struct, struct, text } from "#core/schema";
 
 const aclBootstrapFields = { token: ref(1, () => StoredAclToken), resetIndex: int(2) };
-/** `resetIndex` is the number in the reset file, or 0 without one. */
+/**
+ * Creates the bootstrap token. `resetIndex` is the number in the bootstrap reset file, or 0 if there is no such file.
+ */
 export interface AclBootstrap extends InferFields<typeof aclBootstrapFields> {}
 const AclBootstrap: Struct<AclBootstrap, DraftFields<typeof aclBootstrapFields>> = struct(
   "AclBootstrap",
@@ -22,7 +24,7 @@ const tokensReencryptFields = {
     ref.of(() => StoredAclToken),
   ),
 };
-/** Only the accessor and the encrypted secret of each token are set. */
+/** Stores token secrets that were encrypted with a new key. Each token has only its accessor and its secret set. */
 export interface TokensReencrypt extends InferFields<typeof tokensReencryptFields> {}
 const TokensReencrypt: Struct<TokensReencrypt, DraftFields<typeof tokensReencryptFields>> = struct(
   "TokensReencrypt",

@@ -7,7 +7,7 @@ const variablesReencryptFields = {
     ref.of(() => StoredVariable),
   ),
 };
-/** Contains variables as they were read, with their items encrypted by another key. */
+/** Stores variables whose items were encrypted with a new key. Their other fields are as the leader read them. */
 export interface VariablesReencrypt extends InferFields<typeof variablesReencryptFields> {}
 const VariablesReencrypt: Struct<VariablesReencrypt, DraftFields<typeof variablesReencryptFields>> = struct(
   "VariablesReencrypt",

@@ -11,8 +11,8 @@ interface Rumour {
 const RUMOURS_MAX = 4_096;
 
 /**
- * Returns the number of times that each member repeats a piece of news. That is enough that the news reaches all
- * members with high probability (SWIM §4.1).
+ * Returns how many times each member repeats a piece of news, so that it reaches all members with high probability
+ * (SWIM §4.1).
  */
 export function retransmitLimit(multiplier: number, members: number): number {
   return multiplier * Math.ceil(Math.log10(members + 1));

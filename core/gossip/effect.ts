@@ -1,6 +1,6 @@
 import type { Member } from "./member.ts";
 
-/** A change in the state of a member, as it is reported to the service. */
+/** A change in the state of a member, as it is reported to the caller of `Gossip`. */
 export type MemberNews = "join" | "update" | "leave" | "fail" | "reap";
 
 export type GossipEffect =
@@ -28,7 +28,7 @@ export type GossipEffect =
     }
   | { readonly type: "query-response"; readonly id: number; readonly from: string; readonly payload: Uint8Array }
   | { readonly type: "joined"; readonly address: string; readonly isOk: boolean }
-  /** The other members have been told often enough that this one leaves. The service may stop. */
+  /** This member has announced its departure for long enough, so the service may stop. */
   | { readonly type: "left" };
 
 export type GossipEvent =

@@ -27,7 +27,7 @@ const options = (name: string, extra: Partial<GossipOptions> = {}): GossipOption
   ...extra,
 });
 
-/** Members that exchange everything at once, without loss or delay. */
+/** A simulated network that delivers all packets between its members immediately and without loss. */
 class Room {
   readonly members = new Map<string, Gossip>();
   readonly heard: string[] = [];

@@ -137,7 +137,7 @@ export class Gossip {
         return forceLeave(this.#pool, event.name, event.prunes);
       case "tags":
         this.#pool.tags = event.tags;
-        // False news can have driven the incarnation up to the highest number that a message holds.
+        // The incarnation is capped, because forged news may have driven it to the largest safe integer.
         this.#pool.incarnation = Math.min(this.#pool.incarnation + 1, Number.MAX_SAFE_INTEGER);
         return announceSelf(this.#pool);
       case "respond":
@@ -159,9 +159,9 @@ export class Gossip {
   }
 
   /**
-   * If a packet comes from a member that is suspected or counts as failed here, this member tells it so, and it answers
-   * with a new incarnation. Without this, a member that missed the news of the refutation would learn it only from the
-   * next full exchange.
+   * Tells the sender of a packet that this member considers it suspect or failed, if that is so. The sender then
+   * answers with a higher incarnation. Otherwise, if this member had missed the sender's refutation, it would learn of
+   * it only at the next full exchange.
    */
   #tellSuspicion(name: string, address: string): void {
     if (!this.#pool.options.profile.tellsSuspects) return;
@@ -233,9 +233,9 @@ export class Gossip {
   }
 
   /**
-   * Called when this process was suspended, so that it could not hear the others. It therefore accuses nobody because
-   * of the silence, and extends every suspicion by the time in which it could not have heard a refutation. This is the
-   * idea of Lifeguard's local health, measured with the clock and not only by lost answers.
+   * Recovers from a pause of this process, during which it could not hear the others. The current probe is abandoned
+   * without accusing its target, and every suspicion is extended by the length of the pause. This extends Lifeguard's
+   * local health, which otherwise notices slowness only through missed answers.
    */
   #recoverFromSuspension(): void {
     const lateMs = this.#pool.nowMs - this.#armedAtMs;
@@ -319,7 +319,8 @@ export class Gossip {
   }
 
   /**
-   * Announces that this member leaves. It repeats this until it stops, because afterwards nobody can ask it any more.
+   * Queues the news that this member is leaving. This is repeated in every gossip round until the member stops, because
+   * afterwards the others could not tell its departure from a failure.
    */
   #queueGoodbye(): void {
     const { name, incarnation } = this.#pool;
@@ -343,7 +344,8 @@ export class Gossip {
 }
 
 /**
- * With more than 32 members the full exchanges become less frequent, so that their cost for each member grows slowly.
+ * Returns the interval between full exchanges. Above 32 members it grows logarithmically, which limits the traffic of
+ * each member in a large pool.
  */
 function pushPullIntervalMs(intervalMs: number, members: number): number {
   return members <= 32 ? intervalMs : intervalMs * (Math.ceil(Math.log2(members) - 5) + 1);

@@ -1,4 +1,4 @@
-/** A failed member stopped answering. A member that left said goodbye first. */
+/** The state of a member. `failed` means that it stopped answering, and `left` that it announced its departure. */
 export type MemberState = "alive" | "suspect" | "failed" | "left";
 
 export type Tags = Readonly<Record<string, string>>;
@@ -10,7 +10,7 @@ export interface Member {
   readonly tags: Tags;
   readonly incarnation: number;
   readonly state: MemberState;
-  /** The time at which this state was learned, on this member's own clock. */
+  /** The time at which this state was learned, on the local clock. */
   readonly sinceMs: number;
 }
 

@@ -3,7 +3,7 @@ import type { Tags } from "./member.ts";
 export interface Ping {
   readonly type: "ping";
   readonly sequence: number;
-  /** The name of the member that the sender means. Another server at the same address does not answer. */
+  /** The name of the intended recipient. A different server that now has the same address does not answer. */
   readonly target: string;
 }
 

@@ -108,8 +108,8 @@ export function hearDead(pool: Pool, news: Dead): void {
 }
 
 /**
- * Asks a suspect directly before its time runs out. If this member missed the refutation, because its process was
- * suspended or packets were lost, it hears it now, and does not spread a failure that nobody else believes in.
+ * Asks each suspect directly before its suspicion expires. This member may have missed a refutation, because its
+ * process was suspended or packets were lost. The answer then keeps it from declaring a live member failed.
  */
 export function askSuspects(pool: Pool): void {
   if (!pool.options.profile.tellsSuspects) return;
@@ -133,7 +133,7 @@ export function forceLeave(pool: Pool, name: string, prunes: boolean): void {
   if (prunes) pool.forget(name);
 }
 
-/** Declares suspects failed when their time is over. */
+/** Declares suspects failed when their suspicion has expired. */
 export function expireSuspicions(pool: Pool): void {
   for (const [name, suspicion] of pool.suspicions)
     if (suspicion.deadlineMs <= pool.nowMs)

@@ -11,7 +11,7 @@ export interface GossipProfile {
   readonly retransmitMultiplier: number;
   readonly suspicionMultiplier: number;
   readonly suspicionMaxMultiplier: number;
-  /** The worst score for local health. 0 switches off the longer timeouts of Lifeguard. */
+  /** The maximum (worst) local health score. 0 disables the longer timeouts of Lifeguard. */
   readonly healthMax: number;
   /**
    * Whether members tell a suspect that it is suspected when they probe it or hear from it, so that it can refute at
@@ -85,8 +85,8 @@ export interface GossipOptions {
   /** The first key encrypts, and every key can decrypt. The list is empty without encryption. */
   readonly keys?: readonly Uint8Array[] | undefined;
   /**
-   * A number above every incarnation that this name has used, so that it overrides old news about the name. The server
-   * passes the current time.
+   * The initial incarnation. It must be higher than any that this name has used before, so that it overrides old news
+   * about the name. The server passes the current time.
    */
   readonly incarnation?: number | undefined;
   /** Lets a simulation force rare code paths. It is absent in production. */

@@ -40,7 +40,7 @@ export class Pool {
     return this.options.name;
   }
 
-  /** The number of members that should answer, including this one. */
+  /** The number of members that are alive or suspect, including this one. */
   get size(): number {
     return this.#reachable;
   }

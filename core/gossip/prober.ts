@@ -30,8 +30,8 @@ interface Errand {
 
 const ERRANDS_MAX = 1_024;
 /**
- * The fraction of the probe's timeout after which a helper reports that it has no answer, so that the requester hears
- * it in time.
+ * The fraction of the probe timeout after which a helper (a member that probes for another) sends a nack. It is below
+ * 1, so that the nack reaches the requester in time.
  */
 const NACK_SHARE = 0.8;
 const SEQUENCE_MASK = 0xffff_ffff;
@@ -135,8 +135,8 @@ export class Prober {
   }
 
   /**
-   * Ends the current probe. If the target did not answer, it becomes a suspect. Every helper that did not answer either
-   * makes this member's own health score worse, because the problem is then probably on its own side (Lifeguard).
+   * Ends the current probe. If the target did not answer, it becomes a suspect. Each helper that did not even send a
+   * nack worsens this member's own health score, because the problem is then probably local (Lifeguard).
    */
   #conclude(): void {
     const probe = this.#probe;
@@ -162,7 +162,7 @@ export class Prober {
     if (this.#probe?.sequence === sequence && this.#probe.nacks < this.#probe.expectedNacks) this.#probe.nacks++;
   }
 
-  /** Answers a ping if this member is the one that it is for. */
+  /** Answers a ping if it is addressed to this member. */
   answer(ping: Ping, from: string): void {
     if (ping.target !== this.#pool.name) return;
     this.#pool.sendPacket(from, [encodeMessage({ type: "ack", sequence: ping.sequence })]);
@@ -180,7 +180,10 @@ export class Prober {
     this.#pool.sendPacket(request.address, [ping]);
   }
 
-  /** If a member asks about another one that is known to be gone, it has missed that news, so this member tells it. */
+  /**
+   * Tells the sender of an indirect ping if its target is known to have failed or left. The sender has evidently missed
+   * that news.
+   */
   #tellFailure(name: string, origin: string): void {
     const known = this.#pool.members.get(name);
     if (known === undefined || isReachable(known)) return;

@@ -23,8 +23,8 @@ export function suspicionBounds(
 const QUESTIONS_MAX = 3;
 
 /**
- * One suspicion. It lasts long while only one member holds it, and gets shorter with every other member that confirms
- * it.
+ * The suspicion that a member has failed. Its timeout is long at first, and shrinks with every other member that
+ * confirms it.
  */
 export class Suspicion {
   readonly incarnation: number;
@@ -48,7 +48,7 @@ export class Suspicion {
     return this.#startedMs + Math.max(minMs, waitMs);
   }
 
-  /** The time at which the suspect itself is asked next: after 1/2, 3/4 and 7/8 of its time. */
+  /** The time at which the suspect is next asked directly: after 1/2, 3/4 and 7/8 of the timeout. */
   get questionMs(): number {
     if (this.#questions >= QUESTIONS_MAX) return Number.POSITIVE_INFINITY;
     return this.#startedMs + (this.deadlineMs - this.#startedMs) * (1 - 0.5 ** (this.#questions + 1));

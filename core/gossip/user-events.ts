@@ -17,8 +17,8 @@ class LamportClock {
   }
 
   /**
-   * Advances the clock past a time that was heard. Times too far in the future are refused, because a single false one
-   * would push the clocks of all members there.
+   * Advances the clock past a time from another member. Returns false and ignores a time that is too far ahead, because
+   * one forged message could otherwise make the clocks of all members jump.
    */
   witness(time: number): boolean {
     if (time > this.#time + LEAP_MAX) return false;

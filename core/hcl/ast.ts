@@ -94,7 +94,7 @@ export interface Splat extends Span {
   readonly steps: readonly SplatStep[];
 }
 
-/** A step that starts from the current item. The collection or source in it is only a placeholder. */
+/** A step that is applied to each item of a splat. Its `collection` or `source` field is only a placeholder. */
 export type SplatStep = Step | Index | Splat;
 
 export interface Call extends Span {
@@ -135,7 +135,7 @@ export interface Tuple extends Span {
 }
 
 export interface ObjectItem {
-  /** A bare name is a literal here. An expression must be in parentheses, as in `(name)`. */
+  /** A bare name is a literal key. To use the value of a variable as the key, write it in parentheses: `(name)`. */
   readonly key: Expression;
   readonly value: Expression;
 }

@@ -149,7 +149,7 @@ function jsonContent(body: JsonBody, schema: BodySchema, context: BodyContext): 
   return { attributes, blocks };
 }
 
-/** HCL 1 ignores the case of the names that a schema knows. */
+/** Reads a body by the rules of HCL 1, which matches names against the schema regardless of their case. */
 function hcl1Content(body: JsonBody, schema: BodySchema, context: BodyContext): BodyContent {
   const members: JsonMember[] = [];
   const blocks: Block[][] = [];

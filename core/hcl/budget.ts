@@ -12,7 +12,7 @@ export class Budget {
   #steps: number;
   #stringUnits: number = limits.stringUnits;
 
-  /** The evaluation of a longer file may take more steps. */
+  /** Creates the budget for a file of `textLength` characters. Each character allows one more step. */
   constructor(textLength: number = 0) {
     this.#steps = limits.steps + textLength;
   }
@@ -20,14 +20,14 @@ export class Budget {
   #source: Source | undefined;
   #span: Span | undefined;
 
-  /** Counts one step for an expression, and remembers its place in case the budget runs out. */
+  /** Counts one step for an expression, and remembers its location in case the budget runs out. */
   enter(source: Source, span: Span): void {
     this.#source = source;
     this.#span = span;
     this.step();
   }
 
-  /** Returns the expression that was evaluated last. */
+  /** The location of the expression that was evaluated last. */
   get place(): { readonly source: Source; readonly span: Span } | undefined {
     return this.#source && this.#span && { source: this.#source, span: this.#span };
   }
@@ -48,7 +48,7 @@ export class Budget {
   /**
    * Returns the number of values inside a value, counting the value itself. Long strings count more than once.
    *
-   * Values share their parts, so a short text can describe a huge value, such as `[l, l]` where `l` is `[m, m]`, and so
+   * Values share their parts, so a short file can describe a huge value, such as `[l, l]` where `l` is `[m, m]`, and so
    * on. A value that is too large to be walked through is refused.
    */
   weigh(value: Value): number {

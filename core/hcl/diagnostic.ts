@@ -4,18 +4,18 @@ import type { Range, Source, Span } from "./source.ts";
 
 export type Severity = "error" | "warning";
 
-/** A problem in a text. `summary` names the problem, `detail` explains it, and `range` says where it is. */
+/** A problem in HCL source. `summary` names the problem, `detail` explains it, and `range` says where it is. */
 export interface Diagnostic {
   readonly severity: Severity;
   readonly summary: string;
   readonly detail: string;
-  /** The range is missing if the problem has no place in a file, such as a wrong value from the command line. */
+  /** The range is missing if the problem has no location in a file, such as a wrong value from the command line. */
   readonly range?: Range;
   /** Holds the text of the line where the range begins. */
   readonly line?: string;
   /** Lists what would be correct in this place, if that is known. */
   readonly expected?: readonly string[];
-  /** Holds the known name that is nearest to the written one. */
+  /** Holds the known name that is most similar to the one that was written. */
   readonly suggestion?: string;
   /** Holds the wording of Nomad if it differs from Drover's, because scripts may search for it. */
   readonly compatible?: CompatibleText;
@@ -31,7 +31,7 @@ export interface CompatibleText {
 export interface DiagnosticExtra {
   readonly severity?: Severity;
   readonly expected?: readonly string[];
-  /** Names something that is not known. Together with `expected`, it gives the suggestion. */
+  /** The unknown name that was written. The most similar name in `expected` becomes the suggestion. */
   readonly unknown?: string;
   /** Holds Nomad's wording in the form `summary; detail`. */
   readonly compatible?: string;
@@ -69,7 +69,7 @@ export class Diagnostics {
     return hasErrors(this.list);
   }
 
-  /** Returns the problems in the order of their places. Problems without a place come first. */
+  /** Returns the problems in source order. Problems without a location come first. */
   sorted(): Diagnostic[] {
     return this.list.toSorted((a, b) => (a.range?.start.offset ?? -1) - (b.range?.start.offset ?? -1));
   }
@@ -107,8 +107,8 @@ function suggestionText({ suggestion }: Diagnostic): string {
 }
 
 /**
- * Formats a problem for people. It shows the place, the source line with the range underlined, the explanation, and
- * what was expected. Control characters of the source appear as spaces.
+ * Formats a problem for the terminal. It shows the location, the source line with the range underlined, the
+ * explanation, and what was expected. Control characters in the source appear as spaces.
  */
 export function renderDiagnostic(diagnostic: Diagnostic): string {
   const title = diagnostic.severity === "error" ? "Error" : "Warning";
@@ -120,7 +120,7 @@ export function renderDiagnostic(diagnostic: Diagnostic): string {
   return `${lines.join("\n")}\n`;
 }
 
-/** At most this many columns of a line are shown. If the line is longer, the part around the mistake is shown. */
+/** At most this many columns of a line are shown. If the line is longer, the part around the error is shown. */
 const LINE_SHOWN_MAX = 160;
 const SHOWN_BEFORE = 40;
 

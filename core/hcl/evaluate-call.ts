@@ -18,8 +18,8 @@ export function evaluateCall(evaluator: Evaluation, call: Call, scope: Scope): V
 }
 
 /**
- * Evaluates the arguments of a call. If the last one ends in `...`, its items become separate arguments. After a
- * mistake, the result is undefined.
+ * Evaluates the arguments of a call. If the last one ends in `...`, its items become separate arguments. Returns
+ * undefined after an error.
  */
 function argumentValues(evaluator: Evaluation, call: Call, scope: Scope): Value[] | undefined {
   const values = call.arguments.map((argument) => evaluator.evaluate(argument, scope));
@@ -79,7 +79,7 @@ function invoke(evaluator: Evaluation, call: Call, target: PlainFunction, values
   }
 }
 
-/** Converts an argument to the type of its parameter. After a mistake, the result is undefined. */
+/** Converts an argument to the type of its parameter. Returns undefined after an error. */
 function argument(
   evaluator: Evaluation,
   call: Call,

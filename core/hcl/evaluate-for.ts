@@ -14,7 +14,7 @@ export function loopScope(names: LoopNames, key: Value, value: Value, outer: Sco
   return outer.with(bound);
 }
 
-/** Returns the keys and values of a collection in its order. After a mistake, the result is undefined. */
+/** Returns the keys and values of a collection in iteration order, or undefined after an error. */
 export function itemsOf(
   evaluator: Evaluation,
   collection: Expression,
@@ -65,7 +65,10 @@ class ForResult {
     this.#expression = expression;
   }
 
-  /** Adds the result for one item. It returns false after a mistake, because further items would only repeat it. */
+  /**
+   * Adds the result for one item. Returns false after an error to end the loop, because further items would only repeat
+   * the error.
+   */
   add(scope: Scope): boolean {
     const passes = this.passes(scope);
     if (passes !== true) return passes === false;
@@ -81,7 +84,7 @@ class ForResult {
     return false;
   }
 
-  /** Evaluates the `if` condition. After a mistake, the result is undefined. */
+  /** Evaluates the `if` condition. Returns undefined after an error. */
   private passes(scope: Scope): boolean | undefined {
     const { condition } = this.#expression;
     if (condition === undefined) return true;

@@ -48,7 +48,10 @@ function partText(evaluator: Evaluation, part: TemplatePart, scope: Scope): stri
   }
 }
 
-/** Returns the original text of a reference if it has to stay as it is, including its `${` and `}`. */
+/**
+ * Returns the original text of a reference to an unknown name, including its `${` and `}`, if the evaluator keeps such
+ * references for later.
+ */
 function keptReference(evaluator: Evaluation, part: TemplateInterpolation, scope: Scope): string | undefined {
   const { expression } = part;
   if (!evaluator.keepsUnknownReferences || expression.kind !== "traversal") return undefined;

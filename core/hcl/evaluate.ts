@@ -45,9 +45,9 @@ export interface EvaluatorOptions {
 }
 
 /**
- * Computes values. A mistake is reported and gives an unknown value. Everything that depends on an unknown value is
- * unknown too. That way, one run finds all independent mistakes and reports each only once. The only exception that
- * leaves the evaluator is a `BudgetFault`.
+ * Evaluates expressions. An error is reported and yields an unknown value. Everything that depends on an unknown value
+ * is unknown too. That way, one run finds all independent errors and reports each only once. The only exception that
+ * the evaluator throws is a `BudgetFault`.
  */
 export class Evaluator implements Evaluation {
   readonly source: Source;
@@ -65,14 +65,14 @@ export class Evaluator implements Evaluation {
   }
 
   fault(span: Span, summary: string, detail: string, names?: { unknown: string; expected: string[] }): Value {
-    // Reporting a mistake costs far more than a step, because it may include an exception and the search for the
-    // nearest name.
+    // Reporting an error costs far more than one step, because it may involve an exception and a search for the most
+    // similar name.
     this.budget.step(FAULT_STEPS);
     this.diagnostics.add(span, summary, detail, names ?? {});
     return unknownValue;
   }
 
-  /** Evaluates an expression without reporting its mistakes. The result is undefined if there were any. */
+  /** Evaluates an expression without reporting its errors. The result is undefined if there were any. */
   attempt(expression: Expression, scope: Scope): Value | undefined {
     const outer = this.diagnostics;
     this.diagnostics = new Diagnostics(this.source);
@@ -263,7 +263,10 @@ export class Evaluator implements Evaluation {
     return value.kind === "number" ? numberValue(negate(value.value)) : unknownValue;
   }
 
-  /** A long chain such as `a + b + c + …` is a deep tree. A loop down its left side avoids deep recursion. */
+  /**
+   * Evaluates a binary expression. A long chain such as `a + b + c + …` is a deep tree, so its left side is walked in a
+   * loop instead of recursively.
+   */
   private binary(expression: Binary, scope: Scope): Value {
     const spine: Binary[] = [];
     let left: Expression = expression;

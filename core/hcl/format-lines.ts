@@ -12,11 +12,11 @@ export interface FormatToken {
 
 export interface FormatLine {
   readonly tokens: readonly FormatToken[];
-  /** Keeps the original line ending, so that heredocs and the lines around them agree. */
+  /** The original line ending. It is kept, because heredocs keep theirs and a file should not get mixed endings. */
   readonly end: string;
 }
 
-/** Splits a text into lines of tokens and includes the comments. The text must be free of syntax errors. */
+/** Splits HCL source into lines of tokens, including comments. The source must be free of syntax errors. */
 export function formatLines(source: Source): FormatLine[] {
   const reader = new LineReader(source);
   return reader.read();

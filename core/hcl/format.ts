@@ -92,7 +92,7 @@ function spaced(tokens: readonly FormatToken[]): string {
   return text;
 }
 
-/** Says whether a space must stay in `12. 50`, which indexes a number. Without it, the number would be 12.50. */
+/** Whether a space must be kept, as in `12. 50`, which indexes the number 12. Without it, the code would mean 12.50. */
 function wouldBecomeFraction(tokens: readonly FormatToken[], index: number): boolean {
   const kinds = [3, 2, 1, 0].map((back) => tokens[index - back]?.kind);
   return kinds[3] === "number" && kinds[2] === "." && kinds[1] === "number" && kinds[0] !== ".";

@@ -1,5 +1,5 @@
 /**
- * Splits a text into grapheme clusters, the characters that people see. It follows those rules of Unicode Annex 29
+ * Splits a string into grapheme clusters, the characters that people see. It follows those rules of Unicode Annex 29
  * (https://unicode.org/reports/tr29/) that matter in job files: CR LF, combining marks, Hangul syllables, joined emoji,
  * skin tones and flags. `Intl.Segmenter` is not available to core.
  */

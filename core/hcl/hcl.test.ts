@@ -85,7 +85,7 @@ test("references to unknown names can be kept as they were written", () => {
   });
 });
 
-test("one run finds all mistakes of a file and underlines each in its line", () => {
+test("one pass reports all syntax errors in a file and underlines each in its line", () => {
   expect(evaluated('a = = 1\nb = 2\nblock "x" {\n  c = "open\n  d = \'no\'\n}\ne = 3 4\n')).toMatchInlineSnapshot(`
     "Error: Invalid expression
 

@@ -4,8 +4,8 @@ import type { Diagnostics } from "./diagnostic.ts";
 import { stringValue } from "./value.ts";
 
 /**
- * Turns members into arguments. If a name is repeated, its lists are joined and its objects are merged; for other
- * values, the last one counts.
+ * Turns members into arguments. If a name is repeated, its lists are concatenated and its objects are merged. For other
+ * values, the last one wins.
  */
 export function hcl1Attributes(members: readonly JsonMember[]): Attribute[] {
   const byName = new Map<string, JsonMember[]>();
@@ -42,8 +42,8 @@ function expressionOf(last: JsonNode, all: readonly JsonNode[] = [last]): Expres
 }
 
 /**
- * Returns the blocks of a member, with the labels that were written. Labels may also be written as nested objects, so
- * `labelCount` says how many are expected.
+ * Returns the blocks that a member defines. Labels may also be written as the keys of nested objects, so `labelCount`
+ * is needed to tell where the labels end and the body begins.
  */
 export function hcl1Blocks(member: JsonMember, labelCount: number, diagnostics: Diagnostics): Block[] {
   const { name: type, nameSpan: typeSpan } = member;
@@ -64,8 +64,8 @@ export function hcl1Blocks(member: JsonMember, labelCount: number, diagnostics: 
 }
 
 /**
- * Says whether the members of an object stand for labels. In a block, a name without quotes is taken for a nested block
- * instead, so that a forgotten label is noticed.
+ * Whether the member names of an object are labels. In block syntax, only quoted names count. An unquoted name is read
+ * as a nested block, so that a forgotten label is reported.
  */
 function holdsLabels({ members, writtenAs }: JsonObject): boolean {
   if (writtenAs === "block" && (members.length === 0 || !members.every(isQuoted))) return false;

@@ -41,7 +41,7 @@ function readEscape(text: string, at: number): Read {
   return { value: String.fromCodePoint(code), end: numericEscape.lastIndex };
 }
 
-/** Between the braces, quotes do not end the string, and escapes stay as they are written. */
+/** Reads `${…}` verbatim. Between the braces, quotes do not end the string, and escapes are not decoded. */
 function readBraces(text: string, start: number): Read {
   let depth = 0;
   for (let at = start + 1; at < text.length; at += 1) {

@@ -85,6 +85,6 @@ test("a label may be left out only where the schema allows it", () => {
   expect(rules("rule { a { b = 1 } }", new Set(["rule"]))).toEqual([[undefined, { a: { b: 1 } }]]);
 });
 
-test("job files stay strict", () => {
+test("the HCL 2 parser, which reads job files, refuses two arguments on one line", () => {
   expect(parseHcl("ports { http = 4646  rpc = 4647 }", "a.hcl").diagnostics).not.toEqual([]);
 });

@@ -11,8 +11,9 @@ const nameToken = /[\p{L}_][\p{L}\p{Nd}_.-]*/uy;
 const numberToken = /-?\.?\d(?:[eE][+-]|[\w.]){0,400}/y;
 
 /**
- * Reads the syntax of HCL 1. Like JSON, it has no expressions and does not tell blocks from objects, so the result is
- * the tree of the equivalent JSON text. Line ends have no meaning, so reading stops at the first mistake.
+ * Parses HCL 1. Like JSON, HCL 1 has no expressions and does not distinguish blocks from objects, so the result is the
+ * tree of the equivalent JSON. Parsing stops at the first error, because line breaks have no meaning in HCL 1 and so
+ * offer no point at which to resume.
  */
 export function readHcl1(diagnostics: Diagnostics): JsonObject | undefined {
   try {
@@ -23,6 +24,7 @@ export function readHcl1(diagnostics: Diagnostics): JsonObject | undefined {
   }
 }
 
+/** Aborts parsing after an error has been added to the diagnostics. */
 class Reported extends Error {}
 
 class Hcl1Reader {
@@ -52,7 +54,7 @@ class Hcl1Reader {
     return members;
   }
 
-  /** Each label becomes an object with one member. */
+  /** Reads the labels and the body of a block. Each label becomes an object with one member. */
   #block(depth: number): JsonObject {
     this.#count(depth);
     if (this.#peek() === "{") return { ...this.#object(depth), writtenAs: "block" };
@@ -138,7 +140,7 @@ class Hcl1Reader {
       this.#fail("Nesting too deep", `Blocks and values may be nested at most ${limits.nesting} levels deep.`);
   }
 
-  /** Skips spaces and comments, and returns the next character, or nothing at the end of the file. */
+  /** Skips spaces and comments, and returns the next character, or an empty string at the end of the file. */
   #peek(): string {
     for (;;) {
       if (this.#text.startsWith("/*", this.#at)) this.#skipComment();

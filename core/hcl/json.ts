@@ -12,7 +12,7 @@ const numberToken = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y;
 const wordToken = /[A-Za-z]+/y;
 
 /**
- * Reads a body in the JSON syntax. It stops at the first mistake, because JSON offers no line boundaries for error
+ * Reads a body in the JSON syntax. It stops at the first error, because JSON offers no line boundaries for error
  * recovery.
  */
 export function parseJsonBody(source: Source, diagnostics: Diagnostics): JsonBody {
@@ -21,7 +21,7 @@ export function parseJsonBody(source: Source, diagnostics: Diagnostics): JsonBod
   return { kind: "json", objects, start: 0, end: source.text.length };
 }
 
-/** Reads a whole JSON text. After a mistake, which is reported, the result is undefined. */
+/** Parses a whole JSON document and reports errors to `diagnostics`. Returns undefined if no value could be read. */
 export function parseJsonText(source: Source, diagnostics: Diagnostics): JsonNode | undefined {
   return new JsonReader(source, diagnostics).document();
 }
@@ -210,8 +210,8 @@ function templateOf(text: string, span: Span, source: Source, diagnostics: Diagn
 }
 
 /**
- * Moves an expression, which was parsed on its own, to its place in the file. References and interpolations keep their
- * original text, because the text at the new place may contain escapes.
+ * Shifts the positions in an expression that was parsed from a JSON string, so that they refer to the file. References
+ * and interpolations store their text in `verbatim`, because the file has it with JSON escapes.
  */
 function relocate(node: unknown, text: string, offset: number, limit: number): unknown {
   if (Array.isArray(node)) return node.map((item) => relocate(item, text, offset, limit));

@@ -14,7 +14,7 @@ const VALUE_WEIGHT_MAX = 1_000_000;
 /** The strings that an evaluation creates may have at most this many UTF-16 units in total. */
 const STRING_UNITS_MAX = 8 * 1024 * 1024;
 
-/** Limits the cost of reading a text. A text that exceeds a limit is refused with a diagnostic and never cut off. */
+/** Limits the cost of reading HCL source. Source that exceeds a limit is refused with a diagnostic, never truncated. */
 export const limits = {
   textLength: TEXT_UNITS_MAX,
   tokens: TOKENS_MAX,

@@ -38,7 +38,7 @@ test("a number is printed as it was written, but without an exponent", () => {
   expect(formatNumber(read("1e-999"))).toBe(`0.${"0".repeat(998)}1`);
 });
 
-test("the bits of numbers next to a power of two are counted exactly", () => {
+test("bitLength is exact for numbers next to a power of two", () => {
   for (const bits of [1, 52, 53, 54, 64, 512, 1023, 1024, 1025, 4000]) {
     const power = 1n << BigInt(bits);
     expect([power - 1n, power, power + 1n].map(bitLength)).toEqual([bits, bits + 1, bits + 1]);

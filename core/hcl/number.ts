@@ -18,10 +18,10 @@ export interface BigFloat {
 
 export type HclNumber = number | BigFloat;
 
-/** Literals have this precision, and so do the results that are computed from them. */
+/** The precision, in bits, of literals and of the results that are computed from them. */
 export const LITERAL_PRECISION = 512;
 const FLOAT64_PRECISION = 53;
-/** Larger decimal exponents are refused. Their exact form takes a lot of memory, and no job needs such numbers. */
+/** The maximum decimal exponent. The exact form of a larger number takes a lot of memory, and no job needs one. */
 export const DECIMAL_EXPONENT_MAX = 1000;
 const DIGITS_MAX = 1000;
 /** A plain number holds every integer with this many digits exactly. */
@@ -43,8 +43,8 @@ function bitLengthOfHex(hex: string): number {
 }
 
 /**
- * Rounds to `precision` bits, and ties to even. `sticky` says that non-zero bits were cut off before, so that an
- * apparent tie is rounded up. The result is a plain number if that is exact.
+ * Rounds to `precision` bits, with ties to even. `sticky` means that non-zero bits were already dropped, in which case
+ * an apparent tie is rounded up. The result is a plain number if it is a safe integer.
  */
 function rounded(
   negative: boolean,
@@ -116,8 +116,8 @@ export function parseNumber(text: string, precision: number = LITERAL_PRECISION)
 }
 
 /**
- * Computes digits ÷ 10^places with far fewer large integers than `quotient` needs. Such a number either fits the
- * mantissa or has an endless binary fraction, so there are no ties to break.
+ * Computes digits ÷ 10^places with far fewer `bigint` operations than `quotient` needs. The result either fits the
+ * mantissa or has an infinite binary expansion, so there are no ties to break.
  */
 function shortDecimal(negative: boolean, digits: number, places: number): HclNumber {
   const odd = 5 ** places;
@@ -135,7 +135,7 @@ function fromDecimal(negative: boolean, digits: bigint, exponent10: number, prec
 
 const powersOfTen: bigint[] = [];
 
-/** Caches each power, so that a file with many decimals is read faster. `DECIMAL_EXPONENT_MAX` bounds the cache. */
+/** Returns 10^exponent. A cache, bounded by `DECIMAL_EXPONENT_MAX`, speeds up files with many decimals. */
 function powerOfTen(exponent: number): bigint {
   return (powersOfTen[exponent] ??= 10n ** BigInt(exponent));
 }
@@ -210,6 +210,7 @@ export function compareNumbers(left: HclNumber, right: HclNumber): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }
 
+/** Scales two numbers to a common exponent. Returns their signed mantissas and that exponent. */
 function aligned(left: BigFloat, right: BigFloat): [bigint, bigint, number] {
   const exponent = Math.min(left.exponent, right.exponent);
   const a = left.mantissa << BigInt(left.exponent - exponent);
@@ -308,8 +309,9 @@ function shortestDigits(value: BigFloat): [string, number] {
 }
 
 /**
- * Returns the digits of `middle` × 2^exponent and of its two neighbours. A tiny number has thousands of digits, but only
- * those that tell the three apart matter. One last digit says whether the omitted ones were all zero.
+ * Returns the decimal digits of m × 2^exponent, where m is `middle` - 1, `middle` and `middle` + 1. A tiny number has
+ * thousands of digits, so only enough are kept to tell the three apart. An extra final digit is 0 if the omitted digits
+ * were all zero, and 1 otherwise.
  */
 function decimalBounds(middle: bigint, exponent: number): { bounds: string[]; fractionLength: number } {
   const exactLength = Math.max(0, -exponent);
@@ -327,6 +329,7 @@ function leadingZeros(digits: string): number {
   return digits.length - digits.replace(/^0+/, "").length;
 }
 
+/** Rounds `mid` to the fewest significant digits that keep it between `low` and `high`, which have the same length. */
 function shortestBetween(low: string, mid: string, high: string, inclusive: boolean): string {
   const first = leadingZeros(mid);
   // Every number between the bounds begins with the digits that the bounds share.

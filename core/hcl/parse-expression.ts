@@ -30,7 +30,7 @@ const binaryLevel: ReadonlyMap<string, number> = new Map(
   levels.flatMap((operators, level) => [...operators].map((operator) => [operator, level] as const)),
 );
 
-/** Parses an expression at the current token. After a mistake, which is reported, the result is undefined. */
+/** Parses an expression at the current token. On a syntax error, it reports the error and returns undefined. */
 export function parseExpression(state: ParseState): Expression | undefined {
   if (!state.enter()) return undefined;
   const expression = parseConditional(state);
@@ -101,7 +101,7 @@ function parsePostfix(state: ParseState): Expression | undefined {
   }
 }
 
-/** Adds a constant step to an expression. */
+/** Appends an attribute access or a constant index, such as `.name` or `[0]`, to an expression. */
 function withStep(source: Expression, step: Step): Expression {
   if (source.kind === "traversal" || source.kind === "relative")
     return { ...source, steps: [...source.steps, step], end: step.end };
@@ -122,7 +122,7 @@ function parseDot(state: ParseState, source: Expression): Expression | undefined
   return undefined;
 }
 
-/** Parses `.name`, or the old way of indexing, `.0` and `.0.1`. */
+/** Parses `.name`, or the legacy index syntax `.0` and `.0.1`. */
 function parseAttributeStep(state: ParseState, dot: number): Step[] | undefined {
   const { scanner } = state;
   const text = state.source.slice(state.span);
@@ -194,7 +194,7 @@ function parseFullSplat(state: ParseState, source: Expression): Expression | und
   return { kind: "splat", source, steps, start: source.start, end: scanner.previousEnd };
 }
 
-/** Expects a closing bracket. If it is missing, the parser reports that and skips to it. */
+/** Consumes a closing bracket. If another token comes first, it reports an error and skips past the bracket. */
 function closeBracket(state: ParseState, closer: "]" | ")" | "}", what: string): boolean {
   const { scanner } = state;
   if (scanner.kind === closer) {
@@ -207,7 +207,7 @@ function closeBracket(state: ParseState, closer: "]" | ")" | "}", what: string):
   return false;
 }
 
-/** Skips to the end of the construct that contains a mistake, so that the mistake does not affect the text after it. */
+/** Skips to the end of a construct that contains an error, so that the source after it is parsed normally. */
 function passOver(state: ParseState, closer: TokenKind): void {
   const { scanner } = state;
   let depth = 0;
@@ -488,7 +488,7 @@ function parseForResult(state: ParseState, closer: "]" | "}"): ForResult | undef
   return { key: isArrow ? first : undefined, value, condition, grouped };
 }
 
-/** Parses the `if` part. The result is undefined if there is none, and null after a mistake. */
+/** Parses the `if` clause. The result is undefined if there is none, and null after a syntax error. */
 function parseForCondition(state: ParseState): Expression | undefined | null {
   if (state.scanner.kind !== "identifier" || state.source.slice(state.span) !== "if") return undefined;
   state.scanner.advance();

@@ -9,7 +9,7 @@ export class ParseState {
   readonly source: Source;
   readonly scanner: Scanner;
   readonly diagnostics: Diagnostics;
-  /** Parses an expression. Expressions and templates contain each other, and this property avoids a circular import. */
+  /** Parses an expression. The template parser calls it through this property to avoid a circular import. */
   readonly expression: (state: ParseState) => Expression | undefined;
   /** Marks the innermost block that was still open at the end of the file. */
   unclosedBlock: Span | undefined;
@@ -36,7 +36,7 @@ export class ParseState {
     return { start, end };
   }
 
-  /** Enters a level of nesting. If it is too deep, this reports that and returns false. After true, call `leave`. */
+  /** Enters a level of nesting, which the caller must `leave`. At the limit, it reports an error and returns false. */
   enter(): boolean {
     if (this.#depth >= limits.nesting) {
       this.fault("Nesting too deep", `Expressions and blocks may be nested at most ${limits.nesting} levels deep.`);
@@ -65,7 +65,7 @@ export function describeToken(state: ParseState): string {
   return JSON.stringify(state.source.slice(state.span));
 }
 
-/** Reports a character that belongs to the syntax of other languages, and says what to write instead. */
+/** Reports an invalid character. For one that other languages use, the message says what to write instead. */
 export function refuseCharacter(state: ParseState): void {
   const text = state.source.slice(state.span);
   const advice: Readonly<Record<string, string>> = {
@@ -86,9 +86,9 @@ export function refuseCharacter(state: ParseState): void {
 }
 
 /**
- * Continues after a mistake. It skips to the end of the line, and over any brackets that open on the way, so that the
- * rest of the file is read as its author meant it. A closing brace that nothing opened belongs to the enclosing block
- * and is not skipped.
+ * Recovers from a syntax error by skipping to the end of the line. If brackets open on the way, it skips their contents
+ * too, so that they cause no further errors. An unmatched closing brace belongs to the enclosing block and is not
+ * skipped.
  */
 export function recover(state: ParseState): void {
   const { scanner } = state;

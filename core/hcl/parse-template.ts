@@ -40,7 +40,7 @@ class TemplateReader {
     return this.state.source.text;
   }
 
-  /** Returns the end of the characters that have no special meaning. */
+  /** Returns the offset of the next character with a special meaning, or of the end of the source. */
   private plainRun(): number {
     const { text } = this;
     for (let at = this.#at; ; at++) {
@@ -288,7 +288,7 @@ export function parseQuoted(state: ParseState): Template | undefined {
 
 const plainText = /[^"\\$%\n]*"/y;
 
-/** Parses a string without special characters. Most strings are like this, and this way is faster. */
+/** The fast path for the common case of a string without special characters. Returns undefined for other strings. */
 function plainQuoted(state: ParseState): Template | undefined {
   const { scanner, source } = state;
   const { start, end: from } = scanner;
@@ -329,7 +329,7 @@ function readTemplate(state: ParseState, form: Form, from: number, marker = "", 
   return parts && { kind: "template", form, parts, start: form === "bare" ? 0 : start, end };
 }
 
-/** Skips to the end of a heredoc that contains a mistake, so that the text after it is read normally. */
+/** Skips to the end of a heredoc that contains an error, so that the source after it is parsed normally. */
 function skipHeredoc(state: ParseState, marker: string): void {
   const { text } = state.source;
   for (let at = state.scanner.start; at !== -1 && at < text.length; at = text.indexOf("\n", at)) {

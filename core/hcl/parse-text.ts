@@ -11,7 +11,7 @@ export interface ParsedExpression {
   readonly diagnostics: readonly Diagnostic[];
 }
 
-/** Parses a text that is a single expression, such as the value of a variable from the command line. */
+/** Parses a string that holds a single expression, such as the value of a variable from the command line. */
 export function parseExpressionText(text: string, file: string): ParsedExpression {
   const source = new Source(file, text);
   const state = new ParseState(source, parseExpression);
@@ -27,7 +27,7 @@ export function parseExpressionText(text: string, file: string): ParsedExpressio
   return { expression, source, diagnostics: diagnostics.sorted() };
 }
 
-/** Parses a text as a template without quotes, like a string of the JSON syntax. */
+/** Parses a string as a template without surrounding quotes. The strings of the JSON syntax are read this way. */
 export function parseTemplateText(
   text: string,
   file: string,

@@ -16,16 +16,16 @@ export interface ParsedFile {
 }
 
 /**
- * Parses a file. If it starts with `{`, apart from white space, it is read as JSON. All mistakes are reported together,
- * and the body holds everything that could be understood.
+ * Parses a file. If it starts with `{`, apart from white space, it is read as JSON. All syntax errors are reported
+ * together, and the body holds everything that could be parsed.
  */
 export function parseHcl(text: string, file: string): ParsedFile {
   return parseWith(parseFile, text, file);
 }
 
 /**
- * Parses a file in the older HCL 1 or its JSON form, in which everything but jobs is written. Only a schema tells its
- * arguments from its blocks, so read the body with `contentOf` or `attributesOf`.
+ * Parses a file in the older HCL 1 or its JSON form, which all files other than job files use. Arguments and blocks
+ * cannot be told apart without a schema, so read the body with `contentOf` or `attributesOf`.
  */
 export function parseHcl1(text: string, file: string): ParsedFile {
   const parsed = parseWith(parseHcl1File, text, file);

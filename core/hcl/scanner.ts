@@ -46,8 +46,8 @@ const twoCharacters = new Set(["=>", "==", "!=", "<=", ">=", "&&", "||", "~}"]);
 const oneCharacter = new Set("{}[](),.=:?+-*/%<>!");
 
 /**
- * Classifies ASCII characters, of which almost every file consists. 1 begins an identifier, 2 is a digit, 3 is a space,
- * 4 is a hyphen, and 0 is anything else.
+ * Classifies ASCII characters, which make up almost all input. 1 begins an identifier, 2 is a digit, 3 is a space or
+ * tab, 4 is a hyphen, and 0 is anything else.
  */
 const asciiClass = Uint8Array.from({ length: 128 }, (_, code) => {
   const character = String.fromCharCode(code);
@@ -67,14 +67,14 @@ export class Scanner {
   kind: TokenKind = "newline";
   start = 0;
   end = 0;
-  /** Marks the end of the previous token. */
+  /** The offset at which the previous token ends. */
   previousEnd = 0;
   /** Counts the open parentheses and brackets, in which line breaks have no meaning. */
   #newlinesIgnored = 0;
-  /** The scanner calls this with the place of every comment. The formatter needs it. */
+  /** The formatter sets this callback to receive the offsets of every comment. */
   onComment: ((start: number, end: number) => void) | undefined;
   unclosedComment: number | undefined;
-  /** Counts the tokens read so far. When the limit is reached, the parser sees the end of the text. */
+  /** The number of tokens read so far. Beyond `limits.tokens`, the scanner returns only `end` tokens. */
   tokens = 0;
 
   constructor(text: string, offset: number) {
@@ -89,7 +89,7 @@ export class Scanner {
     if (this.kind === "newline") this.advance();
   }
 
-  /** Leaves the innermost region in which line breaks count as spaces. The current token was still read inside it. */
+  /** Leaves the innermost region in which line breaks count as spaces. This takes effect from the next token on. */
   heedNewlines(): void {
     this.#newlinesIgnored -= 1;
   }
@@ -98,7 +98,7 @@ export class Scanner {
     return this.#newlinesIgnored;
   }
 
-  /** Replaces the count of open regions for a nested construct. Pass the returned count back afterwards. */
+  /** Sets the number of open regions that ignore line breaks, and returns the old number for the caller to restore. */
   withNewlines(ignored: number): number {
     const before = this.#newlinesIgnored;
     this.#newlinesIgnored = ignored;

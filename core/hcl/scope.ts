@@ -50,7 +50,7 @@ export interface Parameter {
 
 export interface PlainFunction {
   readonly parameters: readonly Parameter[];
-  /** Allows any number of further arguments. */
+  /** If set, the function accepts any number of further arguments of this kind. */
   readonly rest?: Parameter;
   /** Computes the result from arguments that already have the right types. It may throw a `FunctionFault`. */
   readonly call: (values: readonly Value[], budget: Budget) => Value;
@@ -69,9 +69,9 @@ export interface Evaluation {
   readonly keepsUnknownReferences: boolean;
   evaluate(expression: Expression, scope: Scope): Value;
   evaluateAs(expression: Expression, scope: Scope, type: Type, what: string): Value;
-  /** Evaluates an expression without reporting its mistakes. The result is undefined if there were any. */
+  /** Evaluates an expression without reporting errors. The result is undefined if there were any. */
   attempt(expression: Expression, scope: Scope): Value | undefined;
-  /** Reports a mistake and returns the unknown value. */
+  /** Reports an error and returns the unknown value. */
   fault(span: Span, summary: string, detail: string, names?: { unknown: string; expected: string[] }): Value;
 }
 

@@ -1,6 +1,6 @@
 import { countGraphemes } from "./graphemes.ts";
 
-/** A place in a text. Lines and columns (grapheme clusters) count from 1, and the offset (UTF-16 units) from 0. */
+/** A position in a file. Lines and columns (grapheme clusters) count from 1, and the offset (UTF-16 units) from 0. */
 export interface Position {
   readonly line: number;
   readonly column: number;
@@ -19,7 +19,7 @@ export interface Span {
   readonly end: number;
 }
 
-/** A text with the name of its file. It converts offsets to lines and columns. */
+/** The name and content of a file. It converts offsets to lines and columns. */
 export class Source {
   readonly file: string;
   readonly text: string;

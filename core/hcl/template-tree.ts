@@ -82,7 +82,7 @@ function indentation(text: string): number | undefined {
   return countGraphemes(text.slice(0, text.length - rest.length));
 }
 
-/** Matches `if`, `else` and `endif`, and `for` and `endfor`. */
+/** Nests the parts between `if`, `else` and `endif`, and between `for` and `endfor`. Returns undefined on an error. */
 function nest(state: ParseState, tokens: readonly TemplateToken[]): TemplatePart[] | undefined {
   const builder = new TreeBuilder(state, tokens);
   const parts = builder.sequence([]);

@@ -48,7 +48,7 @@ function sameAttributes(a: ReadonlyMap<string, Type>, b: ReadonlyMap<string, Typ
   });
 }
 
-/** Names a type for people, as in `list of string` or `object`. */
+/** Returns the name of a type for messages, such as `list of string` or `object`. */
 export function typeName(type: Type): string {
   switch (type.kind) {
     case "list":

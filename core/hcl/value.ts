@@ -17,7 +17,7 @@ export type Value =
 export const trueValue: Value = { kind: "bool", value: true };
 export const falseValue: Value = { kind: "bool", value: false };
 export const nullValue: Value = { kind: "null", type: dynamicType };
-/** Stands for a result that could not be computed. Using it gives no further error messages. */
+/** The result of an expression whose error has already been reported. Using it causes no further errors. */
 export const unknownValue: Value = { kind: "unknown", type: dynamicType };
 
 const ascii = /^[\0-\x7f]*$/;
@@ -47,7 +47,7 @@ export function listValue(items: readonly Value[], element: Type): Value {
   return { kind: "list", element, items };
 }
 
-/** Creates a set. Repeated items are dropped, and the rest is sorted, so that equal sets look the same. */
+/** Creates a set. Duplicates are dropped and the remaining items are sorted, so that equal sets look the same. */
 export function setValue(items: readonly Value[], element: Type): Value {
   const seen = new Map<string, Value>();
   for (const item of items) seen.set(identity(item), item);

@@ -8,15 +8,15 @@ import { parseJobFile } from "./parse-job.ts";
 /** A request to parse a job file. */
 export interface ParseRequest {
   readonly jobHcl: string;
-  /** Holds the text of a variable file. Values for variables that the job file does not declare are ignored. */
+  /** The content of a variable file. Values for variables that the job file does not declare are ignored. */
   readonly variables?: string;
   readonly canonicalize?: boolean;
 }
 
 export interface ParseAnswer {
-  /** The job is undefined if the text is refused. */
+  /** The parsed job, or undefined if the job file is refused. */
   readonly job: JobDraft | undefined;
-  /** Says in the words of Nomad's API why the text is refused. It is empty if the text is accepted. */
+  /** The reason for refusing the job file, worded as in Nomad's API. It is empty if the file is accepted. */
   readonly message: string;
   /** Lists all errors and warnings in Drover's own words. */
   readonly diagnostics: readonly Diagnostic[];

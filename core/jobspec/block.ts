@@ -4,10 +4,10 @@ import type { FieldType, Struct } from "#core/schema";
 /** A draft that is being built, with the field names of the model. */
 export type Draft = Record<string, unknown>;
 
-/** Values that were read but have no field of their own. `finish` turns them into other fields. */
+/** Values that were read from a block but have no field in the model. `finish` derives fields from them. */
 export type Extras = Readonly<Record<string, unknown>>;
 
-/** Reports a mistake. `at` names the argument or nested block to underline; the default is the whole block. */
+/** Reports an error. `at` names the argument or nested block to underline; the default is the whole block. */
 export type Report = (summary: string, detail: string, at?: string) => void;
 export type Finish = (draft: Draft, extras: Extras, report: Report, label: string) => Draft;
 
@@ -16,7 +16,7 @@ export interface BlockSpec {
   readonly noun: Struct;
   readonly attributes: ReadonlyMap<string, AttributeSpec>;
   readonly blocks: ReadonlyMap<string, NestedSpec>;
-  /** Names the field that holds the block's label. A block without this property takes no label. */
+  /** The name of the block's label and the field that receives it. It is undefined if the block takes no label. */
   readonly label: LabelSpec | undefined;
   readonly required: readonly string[];
   /** Completes the draft after the block was read. For example, it separates static ports from dynamic ones. */
@@ -29,13 +29,13 @@ export interface LabelSpec {
 }
 
 export interface AttributeSpec {
-  /** The field is undefined if `finish` handles the value as an extra. */
+  /** The field that the argument sets. It is undefined if the value goes to `finish` as an extra instead. */
   readonly field: string | undefined;
   readonly type: FieldType;
-  /** Refuses null if this is true, because the type in Nomad's API client cannot express it. */
+  /** Whether null is refused. That is the case if the field cannot be null in Nomad's API client. */
   readonly refusesNull: boolean;
   readonly range: readonly [number, number] | undefined;
-  /** Cuts off a fraction if this is true. Otherwise a fraction is refused. */
+  /** Whether a fractional number is truncated to an integer. Otherwise it is refused. */
   readonly truncates: boolean;
 }
 
@@ -106,7 +106,7 @@ function fieldNamed(name: string, fields: ReadonlyMap<string, unknown>): string 
   return fields.has(plain) ? plain : `${plain}Ns`;
 }
 
-/** If the nested block has only a specification, it may occur once and sets the field of the same name. */
+/** Expands the shorthand in which a bare `BlockSpec` means a block that occurs once and sets the field of its name. */
 function nestedOf(name: string, nested: NestedSpec | BlockSpec): NestedSpec {
   return "noun" in nested ? { as: "one", field: camelCase(name), extra: false, spec: nested } : nested;
 }
@@ -114,7 +114,7 @@ function nestedOf(name: string, nested: NestedSpec | BlockSpec): NestedSpec {
 export const one = (field: string, spec: BlockSpec): NestedSpec => ({ as: "one", field, extra: false, spec });
 export const list = (field: string, spec: BlockSpec): NestedSpec => ({ as: "list", field, extra: false, spec });
 export const map = (field: string, spec: BlockSpec): NestedSpec => ({ as: "map", field, extra: false, spec });
-/** The values of these blocks have no field. `finish` gets them as extras. */
+/** The `extra…` helpers declare nested blocks that have no field in the model. `finish` gets them as extras. */
 export const extraOne = (field: string, spec: BlockSpec): NestedSpec => ({ as: "one", field, extra: true, spec });
 export const extraList = (field: string, spec: BlockSpec): NestedSpec => ({ as: "list", field, extra: true, spec });
 export const texts = (field: string): NestedSpec => ({ as: "texts", field });

@@ -97,9 +97,9 @@ export const defaultUpdate: UpdateStrategyDraft = {
 };
 
 /**
- * Completes the `update` block of the job. Without such a block, only service and system jobs get the default. A block
- * in which every value is zero counts as missing, because the API shows a missing block that way and a client may
- * submit such a job again.
+ * Fills in the defaults of the job's `update` block. If the block is missing, only service and system jobs get one. A
+ * block in which every value is zero counts as missing, because the API returns a missing block in that form, and a
+ * client may submit that job again.
  */
 export function canonicalJobUpdate(type: string, update: JobDraft["update"]): UpdateStrategyDraft | null {
   const isMissing = update === null || isZero(update);

@@ -10,7 +10,7 @@ import {
 import { KILL_TIMEOUT_DEFAULT_NS, overlay, SECOND_NS } from "./canonical-policies.ts";
 import { canonicalService } from "./canonical-service.ts";
 
-/** Some defaults of a task depend on its job and group. */
+/** The values of the enclosing job and group from which some defaults of a task are derived. */
 export interface TaskPlace {
   readonly jobName: string;
   readonly groupName: string;

@@ -20,7 +20,7 @@ import { canonicalTask } from "./canonical-task.ts";
 
 /**
  * Fills in the defaults that Nomad's API client sets before it sends a job. The parse API does the same if
- * `Canonicalize` is true. A second application changes nothing, because existing values are kept.
+ * `Canonicalize` is true. The function is idempotent, because it keeps existing values.
  */
 export function canonicalise(written: JobDraft): JobDraft {
   const type = written.type ?? "service";

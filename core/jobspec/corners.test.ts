@@ -22,7 +22,7 @@ const storedGroup = (parts: Parts) => serverForm(draft(parts), options).taskGrou
 const errors = (parts: Parts): string => validateJob(draft(parts), options).errorText;
 
 describe("the stored form", () => {
-  test("has the defaults for a kill timeout and a priority of zero", () => {
+  test("replaces a kill timeout of zero and a priority of zero with the defaults", () => {
     expect(storedGroup({ task: 'kill_timeout = "0s"' })?.tasks?.[0]?.killTimeoutNs).toBe(5e9);
     expect(serverForm(draft({ job: "priority = 0" }), options).priority).toBe(50);
   });
@@ -33,7 +33,7 @@ describe("the stored form", () => {
     ]);
   });
 
-  test("has the signal of an identity in upper case, and no constraint for it", () => {
+  test("has the change signal of an identity in upper case, and no constraint for that signal", () => {
     const signal = ['change_mode = "signal"', 'change_signal = "sighup"'];
     const group = storedGroup({ task: block("identity", ...signal) + block("identity", 'name = "a"', ...signal) });
     expect(group?.tasks?.[0]).toMatchObject({
@@ -110,7 +110,7 @@ describe("validation refuses", () => {
     expect(errors({ group: 'service { kind = "api-gateway" }' })).toBe("");
   });
 
-  test("a list of checksums without a URL", () => {
+  test("a checksum of the form file:… that does not name a URL", () => {
     const artifact = (checksum: string): Parts => ({
       task: block("artifact", 'source = "https://example.com/a"', `options { checksum = "${checksum}" }`),
     });

@@ -10,9 +10,9 @@ import {
 } from "#core/hcl";
 
 /**
- * Reads a body whose names are not declared, such as the configuration of a driver. A block becomes a list of maps, and
- * each label adds a level. An object that is written as an argument becomes a list with one item, so that `labels =
- * {…}` means the same as `labels {…}`.
+ * Reads a body that has no schema, such as the configuration of a driver. A block becomes a list of maps, and each
+ * label adds a level. An object that is written as an argument becomes a list with one item, so that `labels = {…}`
+ * means the same as `labels {…}`.
  */
 export function decodeFree(body: Body, scope: Scope, evaluator: Evaluator): Readonly<Record<string, Plain>> {
   const found = new Map<string, Plain>();
@@ -31,7 +31,7 @@ export function decodeFree(body: Body, scope: Scope, evaluator: Evaluator): Read
   return Object.fromEntries(found);
 }
 
-/** The numbers of HCL have a wider range than the 64-bit floats that a job stores. */
+/** Whether a value contains an infinite number, which is what an HCL number too large for a 64-bit float becomes. */
 function hasInfinity(value: unknown): boolean {
   if (typeof value === "number") return !Number.isFinite(value);
   return typeof value === "object" && value !== null && Object.values(value).some(hasInfinity);

@@ -26,7 +26,7 @@ class UnsuitableValue extends Error {
   override readonly name = "UnsuitableValue";
 }
 
-/** Computes the value of an argument in the type of its field. After a mistake, the result is undefined. */
+/** Evaluates an argument and converts it to the type of its field. On an error, it reports it and returns undefined. */
 export function decodeValue(expression: Expression, spec: AttributeSpec, scope: Scope, evaluator: Evaluator): unknown {
   const value = evaluator.evaluate(expression, scope);
   if (value.kind === "unknown") return undefined;

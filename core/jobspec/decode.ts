@@ -43,8 +43,8 @@ export function schemaOf(spec: BlockSpec): BodySchema {
 }
 
 /**
- * Reads a block as its declaration says. Mistakes are added to the evaluator's diagnostics, and the draft holds
- * everything that could be read. The places of the block and its nested blocks are added to `written`.
+ * Decodes a block according to `spec`. Errors are added to the evaluator's diagnostics, and the draft holds everything
+ * that could be read. The source locations of the block and its nested blocks are added to `written`.
  */
 export function decodeBlock(spec: BlockSpec, block: ScopedBlock, evaluator: Evaluator, written: WrittenBlock[]): Draft {
   return new BlockDecoder(spec, evaluator, writtenBlock(block, written)).decode(block);
@@ -61,7 +61,7 @@ class BlockDecoder {
   readonly #evaluator: Evaluator;
   readonly #draft: Draft;
   readonly #extras: Draft = {};
-  /** Remembers where blocks that may occur only once were found first. */
+  /** The location of the first occurrence of each block type that may occur only once. */
   readonly #first = new Map<string, Span>();
   readonly #written: WrittenBlock;
 

@@ -15,7 +15,7 @@ test("a local may refer to another local and to all of them", () => {
   expect(problems('locals {\n  a = 1\n  b = [local.a, keys(local)]\n}\njob "x" {}')).not.toContain("Circular");
 });
 
-test("every mistake in a job file is reported with its place and a suggestion", () => {
+test("every error in a job file is reported with its location and a suggestion", () => {
   const text = [
     'job "web" {',
     "  prority = 50",
@@ -134,7 +134,7 @@ test("undeclared, unset and unsuitable variables are reported", () => {
   `);
 });
 
-test("a problem fits on one line for logs and the API", () => {
+test("an error also has a one-line form for logs and the API", () => {
   const answer = parseForApi({ jobHcl: 'job "x" {\n  grup "y" {}\n}\n' });
   expect(answer.message).toBe(
     'Failed to parse job: input.hcl:2,3-7: Unsupported block type; Blocks of type "grup" are not expected here. Did you mean "group"?',
@@ -221,7 +221,7 @@ test("a tcp check of a service with a Connect sidecar is refused, because it wou
   expect(errorsWith("")).toBe("");
 });
 
-test("validation reports all errors in the words of the compatible API", () => {
+test("validation reports all errors with the wording of Nomad's API", () => {
   const { job } = parseJobFile(
     'job "x y" {\n  group "g" {\n    count = -1\n    task "t" {\n      driver = ""\n    }\n  }\n}\n',
   );
@@ -243,7 +243,7 @@ test("validation reports all errors in the words of the compatible API", () => {
   expect(warningText).toBe("");
 });
 
-test("a job may have no more canaries than instances", () => {
+test("a job may have no more canaries than job_max_count allows", () => {
   const errorsWith = (canaries: number): string => {
     const group = 'group "g" {\n    task "t" {\n      driver = "raw_exec"\n    }\n  }';
     const { job } = parseJobFile(`job "x" {\n  update {\n    canary = ${canaries}\n  }\n  ${group}\n}\n`);
@@ -277,7 +277,7 @@ test("each task gets the env of its group, except for the variables that it sets
   ]);
 });
 
-test("a part of a job is found in its file, even if a task inherits it or a dynamic block creates it", () => {
+test("placeOf finds the line of a block, even if a task inherits it or a dynamic block creates it", () => {
   const lines = [
     'job "web" {', // 1
     '  group "front" {',

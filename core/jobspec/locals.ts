@@ -12,8 +12,8 @@ import {
 import { stepName } from "./variables.ts";
 
 /**
- * Computes all locals, each after those that it refers to. If a name is given twice, the last value counts. A local may
- * also refer to `local` as a whole. Such locals are computed last, and each sees the values that exist by then.
+ * Evaluates all locals in dependency order. If a name is defined twice, the last definition wins. A local may also
+ * refer to the object `local` as a whole. Such locals are evaluated last, and each sees the values that exist by then.
  */
 export function resolveLocals(root: BodyContent, evaluator: Evaluator, scope: Scope): ReadonlyMap<string, Value> {
   const written = new Map<string, Attribute>();
@@ -43,7 +43,9 @@ function evaluated(written: ReadonlyMap<string, Attribute>, name: string, evalua
 
 /** Sorts locals by their dependencies, with the algorithm of Kahn (1962, https://doi.org/10.1145/368996.369025). */
 class LocalOrder {
+  /** The locals that refer only to individual locals, in the order of evaluation. */
   readonly single: string[] = [];
+  /** The locals that refer to the whole object `local`, directly or through another local. */
   readonly whole: string[] = [];
   readonly circular: string[] = [];
   readonly needs = new Map<string, ReadonlySet<string>>();

@@ -41,7 +41,7 @@ function injectGroup(group: TaskGroup): TaskGroup {
   return result;
 }
 
-/** Says whether the group already has a task for this purpose. It does if a stored job is submitted again. */
+/** Whether the group already has a task of this `kind`. That is the case when a stored job is submitted again. */
 function hasKind(group: TaskGroup, kind: string): boolean {
   return group.tasks?.some((task) => task.kind === kind) ?? false;
 }

@@ -63,7 +63,7 @@ function storedJob(id: string, name: string): Job {
   return stored.value;
 }
 
-/** Returns everything that is shown of a job with this name and of its differences from other jobs. */
+/** Returns the JSON and the diffs of a job that uses `name` wherever users choose names. */
 function shown(name: string): string {
   const noUpdates = empty(PlanAnnotations, { desiredTgUpdates: {} });
   const diffs = [

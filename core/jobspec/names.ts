@@ -10,9 +10,9 @@ export interface NameFault {
   readonly isKnown: boolean;
 }
 
-/** The maximum length of a job's id. The id must fit into the path of a request, or the job could not be stopped. */
+/** The maximum length of a job's id. Requests such as stopping the job carry the id in their URL, so it must fit. */
 const ID_LENGTH_MAX = 1000;
-/** The maximum length of a group or task name. Evaluations repeat group names, and task names become folder names. */
+/** The maximum length of a group or task name. Evaluations store group names, and task names become folder names. */
 const NAME_LENGTH_MAX = 200;
 /** Error messages show at most this many characters of a name. */
 const SHOWN_LENGTH_MAX = 300;

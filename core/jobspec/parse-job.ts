@@ -60,9 +60,9 @@ export interface ParseOptions {
 export interface ParsedJob {
   /** Holds the draft of the job. It is absent if there is an error. */
   readonly job?: JobDraft;
-  /** Lists all problems in the order of their places. */
+  /** All errors and warnings, in the order of their locations. */
   readonly diagnostics: readonly Diagnostic[];
-  /** Finds the place of a part of the job in the file. It is present if `job` is. */
+  /** Finds the location of a part of the job in the file. It is present whenever `job` is. */
   readonly placeOf?: (part: JobPart) => DiagnosticPlace;
 }
 
@@ -93,7 +93,7 @@ export function parseJobFile(text: string, options: ParseOptions = {}): ParsedJo
   return { job, diagnostics: all, placeOf: (part) => reading.placeOf(part) };
 }
 
-/** These mistakes cannot be the consequence of a syntax error elsewhere in the file. */
+/** Matches the summaries of errors that cannot result from a syntax error elsewhere in the file. */
 const independent =
   /^(Unsupported argument|Unsupported block type|Unsuitable value type|Extraneous label .*|Duplicate .*)$/;
 
@@ -103,6 +103,7 @@ function withIndependent(syntax: readonly Diagnostic[], meaning: readonly Diagno
   return all.sort((a, b) => (a.range?.start.offset ?? -1) - (b.range?.start.offset ?? -1));
 }
 
+/** Evaluates one job file: first its variables, then its locals, and then the job. It collects the diagnostics. */
 class JobFileReading {
   readonly #source: Source;
   readonly #options: ParseOptions;

@@ -29,13 +29,15 @@ export function when(...checks: readonly (readonly [boolean, string])[]): Proble
   return checks.filter(([holds]) => holds).map(([, text]) => text);
 }
 
-/** Returns only the first message whose condition is true. Use this for checks that stop at the first mistake. */
+/** Returns only the first message whose condition is true. Use this for checks that stop at the first error. */
 export function firstOf(...checks: readonly (readonly [boolean, string])[]): Problems {
   const found = checks.find(([holds]) => holds);
   return found === undefined ? [] : [found[1]];
 }
 
-/** Returns for each name the position where it first occurs. It takes a single pass, because lists may be very long. */
+/**
+ * Returns, for each name, the index of its first occurrence. It runs in linear time, because lists may be very long.
+ */
 export function firstIndexes(names: readonly string[]): readonly number[] {
   const places = new Map<string, number>();
   return names.map((name, index) => {

@@ -39,7 +39,7 @@ interface Inherited {
   readonly env?: Readonly<Record<string, string>>;
 }
 
-/** Adds variables to a task, except those that the task sets itself. */
+/** Adds the group's environment variables to a task, except those that the task sets itself. */
 function withEnv(item: TaskDraft, shared: Inherited["env"]): TaskDraft {
   return shared === undefined ? item : { ...item, env: { ...shared, ...item.env } };
 }
@@ -53,8 +53,8 @@ function inheritGroup(draft: Draft, extras: Extras): Draft {
     tasks: tasks.map((item) => ({
       ...withEnv(item, env),
       vault: item.vault ?? shared ?? null,
-      // If the task has secrets of its own, they are listed twice. Nomad's parser does the same, and validation
-      // then refuses the job.
+      // If both the group and the task have secrets, the task's own are listed twice. Nomad's parser does the same, and
+      // validation then refuses the job.
       secrets:
         secrets === undefined ? item.secrets : item.secrets === null ? secrets : [...item.secrets, ...item.secrets],
     })),

@@ -52,7 +52,7 @@ function finishAffinity(draft: Draft, extras: Extras): Draft {
 
 const text = "text" as const;
 
-/** The last four shorthands are accepted but have no effect, as in Nomad's parser. */
+/** The `constraint` block. As in Nomad's parser, the last four shorthands are accepted but have no effect. */
 export const constraint = block(Constraint, "attribute=lTarget operator=operand value=rTarget", {
   extras: {
     version: text,
@@ -121,7 +121,7 @@ const verticalTypes: ReadonlyMap<string, string> = new Map(
   Object.entries({ cpu: "vertical_cpu", mem: "vertical_mem" }),
 );
 
-/** The label of this block names the resource to scale. */
+/** The `scaling` block of a task. Its label names the resource to scale. */
 export const taskScaling = block(ScalingPolicy, scalingAttributes, {
   label: { name: "name", field: undefined },
   blocks: { policy: free("policy") },

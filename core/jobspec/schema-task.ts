@@ -70,7 +70,7 @@ const action = block(Action, "command args", { label: "name", required: ["comman
 const csiPlugin = block(TaskCSIPluginConfig, "id type mount_dir stage_publish_base_dir health_timeout");
 const cron = block(TaskScheduleCron, "start end timezone");
 
-/** The first identity without a name, or with the name `default`, is the task's own. The others stay in the list. */
+/** Moves the first identity that has no name, or is named `default`, to `identity`. The others go to `identities`. */
 function splitIdentities(draft: Draft, extras: Extras): Draft {
   const identities = extras["identity"] as readonly WorkloadIdentityDraft[] | undefined;
   if (identities === undefined) return draft;

@@ -101,7 +101,7 @@ function storedScaling(
   };
 }
 
-/** Applies the rules that also hold for the proxy tasks which a server adds. */
+/** Normalises the fields of a task that do not depend on its job. Injected proxy tasks need this step too. */
 export function normalisedTask(task: Task): Task {
   const { resources } = task;
   return {

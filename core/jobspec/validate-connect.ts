@@ -213,7 +213,7 @@ export function exposeProblems(job: Job): Problems {
   return faults.slice(0, 1);
 }
 
-/** Finds a native service that must name its task and does not. Such a job cannot be registered. */
+/** Returns an error if a Connect Native service does not name its task and its group does not have exactly one. */
 export function ambiguousNative(job: Job): string | undefined {
   for (const group of job.taskGroups ?? [])
     for (const service of group.services ?? []) {

@@ -18,7 +18,7 @@ test("the attempts that fit into an interval are counted for each delay function
   expect(problems({ delayFunction: "constant" })).toBe("");
 });
 
-test("billions of attempts are checked as quickly as a few", () => {
+test("a policy with billions of attempts is checked without looping over them", () => {
   const many = { attempts: 2 ** 31, intervalNs: 5e18, delayNs: 5 * SECOND_NS };
   expect(problems({ ...many, delayFunction: "constant" })).toContain("can only make 1000000000 attempts");
   for (const delayFunction of ["exponential", "fibonacci"]) {

@@ -67,9 +67,9 @@ export function rescheduleProblems(policy: ReschedulePolicy | null, job: Job): P
 }
 
 /**
- * Returns the shortest interval that is accepted for a number of attempts. That is the last delay, plus the maximum
- * delay for every attempt after the delay has reached it. Without a valid maximum, the delay grows only as far as a
- * duration can.
+ * Returns the shortest interval that validation accepts for a number of attempts. For a growing delay, that is the last
+ * delay within `max_delay`, plus `max_delay` for each remaining attempt. Without a valid `max_delay`, the delay stops
+ * growing at `DURATION_MAX_NS`.
  */
 function neededNs(policy: ReschedulePolicy, attempts: number): number {
   const { delayNs, delayFunction, maxDelayNs } = policy;

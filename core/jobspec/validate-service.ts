@@ -14,7 +14,7 @@ import { connectProblems } from "./validate-connect.ts";
 import { taskPortsOf } from "./validate-network.ts";
 
 const SECOND_NS = 1_000_000_000;
-/** The maximum number of Consul checks in a group. All allocations of a node share one Consul agent. */
+/** The maximum number of Consul checks in a group. It protects the Consul agent that a node's allocations share. */
 const CONSUL_CHECKS_PER_GROUP_MAX = 200;
 
 /** Replaces runtime references with a letter, so that the rest of a name can be checked. */
@@ -51,7 +51,7 @@ function allServices(group: TaskGroup): Service[] {
   return [...(group.services ?? []), ...(group.tasks ?? []).flatMap((task) => task.services ?? [])];
 }
 
-/** Checks what Drover needs to register the services of a group itself. */
+/** Checks the port labels and the number of a group's services with the provider `nomad`. */
 function nativeGroupFaults(group: TaskGroup): Problems {
   const count = allServices(group).filter(({ provider }) => provider === "nomad").length;
   const labels = portLabels(group);
@@ -102,7 +102,7 @@ function checkPortFaults(services: readonly Service[], labels: ReadonlySet<strin
   );
 }
 
-/** A number needs no declaration, and a reference can only be checked on the node. */
+/** Whether a port label is undeclared. Numbers pass, and so do `${…}` references, which only the node can resolve. */
 function isUnknownPort(label: string, labels: ReadonlySet<string>): boolean {
   return label !== "" && !labels.has(label) && !/^\d+$/.test(label) && !label.includes("${");
 }
@@ -305,7 +305,7 @@ export function taskServiceProblems(group: TaskGroup, index: number): Problems {
 }
 
 function missingPorts(group: TaskGroup, index: number): Problems {
-  // Most tasks have no services. Return early, because a group may have very many ports.
+  // Most tasks have no services. Return early to avoid collecting the group's port labels, which may be very many.
   if ((group.tasks?.[index]?.services ?? []).length === 0) return [];
   const task = group.tasks?.[index];
   const labels = portLabels(group, task);

@@ -8,10 +8,10 @@ import { ambiguousNative, connectGroupProblems, exposeProblems } from "./validat
 import { jobProblems } from "./validate-job.ts";
 import { jobWarnings, warningText } from "./warnings.ts";
 
-/** Tells the validation about the region. If a function is missing, every name counts as existing. */
+/** The facts about the region that validation needs. Without an `…Exists` function, any name is assumed to exist. */
 export interface ValidateOptions extends StoreOptions {
   readonly namespaceExists?: (name: string) => boolean;
-  /** Lists what a job uses although its namespace forbids it. */
+  /** Returns an error for each feature that the job uses but its namespace forbids. */
   readonly namespaceProblems?: (job: Job) => Problems;
   readonly nodePoolExists?: (name: string) => boolean;
   /** Lists the Vault and Consul clusters that the agents know, apart from "default". */
@@ -20,9 +20,9 @@ export interface ValidateOptions extends StoreOptions {
   /** Allows multi-region jobs, which Nomad's API refuses. The default is false. */
   readonly allowsMultiregion?: boolean;
   readonly allowsOversubscription?: (nodePool: string) => boolean;
-  /** The default is 100. */
+  /** The highest priority that a job may have. The default is 100. */
   readonly jobMaxPriority?: number;
-  /** The default is `JOB_COUNT_MAX`. */
+  /** The maximum sum of the counts of a job's groups. The default is `JOB_COUNT_MAX`. */
   readonly jobMaxCount?: number;
 }
 

@@ -29,7 +29,7 @@ export interface GivenValue {
   readonly origin: "env" | "file" | "arg";
   /** Holds a computed value from a variable file, or the text of a flag or an environment variable. */
   readonly value: Value | string;
-  /** Locates the assignment and its value. Only values from variable files have a place. */
+  /** The locations of the assignment and of its value. Only values from variable files have them. */
   readonly place?: DiagnosticPlace;
   readonly valuePlace?: DiagnosticPlace;
 }
@@ -62,7 +62,7 @@ const validationSchema: BodySchema = {
 
 const namePattern = /^[\p{ID_Start}_][\p{ID_Continue}-]*$/u;
 
-/** Reads `variable` and `variables` blocks. `constants` must not know any names, because none are allowed here. */
+/** Reads `variable` and `variables` blocks. `constants` evaluates their defaults, which may not contain references. */
 export function declareVariables(root: BodyContent, constants: Evaluator): ReadonlyMap<string, Variable> {
   const declared = new Map<string, Variable>();
   for (const block of root.blocks) {
@@ -202,18 +202,19 @@ function refersToItself(condition: Attribute, name: string, constants: Evaluator
   return own.length > 0 && others.length === 0;
 }
 
+/** Returns the name after the root of a reference, such as `image` in `var.image`. */
 export function stepName(reference: { readonly steps: readonly { readonly key: Value }[] }): string | undefined {
   const key = reference.steps[0]?.key;
   return key?.kind === "string" ? key.value : undefined;
 }
 
-/** Helps to compute values that were given as text and to report problems with them. */
+/** The callbacks that evaluate values given outside the job file and report problems with them. */
 export interface TextValues {
-  /** Evaluates a string as an expression that may not use variables. A mistake is reported and gives undefined. */
+  /** Evaluates a string as an expression without variables. On an error, it reports it and returns undefined. */
   readonly compute: (text: string, name: string, origin: GivenValue["origin"]) => Value | undefined;
-  /** Reports a problem. It has a place only if `extra` contains one. */
+  /** Reports an error. The error has a location only if `extra` contains one. */
   readonly report: (summary: string, detail: string, extra?: Pick<Diagnostic, "range" | "line" | "compatible">) => void;
-  /** Whether a variable file could not be read. It may set the variables that seem to be unset. */
+  /** Whether a variable file could not be parsed. Unset variables are then not reported, as that file may set them. */
   readonly hasUnread: boolean;
   readonly declarationOf: (block: Block) => DiagnosticPlace;
 }
@@ -231,7 +232,7 @@ export function resolveVariables(
     const value = given.has(variable.name)
       ? givenValue(variable, given.get(variable.name) as GivenValue, texts)
       : variable.defaultValue;
-    // A variable without a value becomes unknown, so that the same run can find further mistakes.
+    // A variable without a value becomes unknown, so that evaluation can continue and find further errors.
     values.set(variable.name, value ?? unknownValue);
     if (value === undefined && !given.has(variable.name) && !texts.hasUnread) reportUnset(variable, texts);
   }

@@ -1,4 +1,4 @@
-/** Reads and checks the specification of a dynamic host volume, which shares its constraints with job files. */
+/** Reads and checks the specification of a dynamic host volume. Its `constraint` blocks are those of job files. */
 import { err, ok, type Result } from "#core/base";
 import { Diagnostics, emptyScope, Evaluator, hasErrors, parseHcl1, renderDiagnostic } from "#core/hcl";
 import { hostAccessModes, HostVolume, HostVolumeCapability } from "#core/model";

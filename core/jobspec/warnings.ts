@@ -81,7 +81,7 @@ function identityWarnings({ name, audience, ttlNs, env, changeMode }: WorkloadId
   );
 }
 
-/** Warns about services without a shutdown delay. Requests may still arrive when their task has stopped. */
+/** Warns about services without a shutdown delay, because requests may still arrive after their task has stopped. */
 function shutdownDelayWarnings(group: TaskGroup): Problems {
   if ((group.shutdownDelayNs ?? 0) > 0) return [];
   const tasks = group.tasks ?? [];

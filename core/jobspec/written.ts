@@ -14,15 +14,15 @@ export interface JobPart {
   readonly group: string | undefined;
   readonly task: string | undefined;
   /**
-   * Names a block or an argument. A dot leads into a nested block, as in `network.mode`. If this is absent, the part is
-   * the whole job, group or task.
+   * The name of a block or an argument. Dots separate nested names, as in `network.mode`. If this is absent, the part
+   * is the whole job, group or task.
    */
   readonly block?: string;
 }
 
 /**
- * Finds the place of a part in the file. A task can inherit a block, so the search continues in its group and then in
- * the job. If the file does not contain the part, the result is the innermost block that could contain it.
+ * Finds the location of a part in the file. A task can inherit a block, so the search continues in its group and then
+ * in the job. If the file does not contain the part, the result is the innermost block that could contain it.
  */
 export function findPart(job: WrittenBlock, { group, task, block }: JobPart): Span {
   const [groupBlock] = job.blocks.filter((each) => isNamed(each, "group", group));

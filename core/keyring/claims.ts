@@ -9,10 +9,10 @@ const OWN_AUDIENCE = "nomadproject.io";
 
 export type Claims = Readonly<Record<string, unknown>>;
 
-/** A token before it gets its times and its signature. */
+/** A token before its timestamps and its signature are added. */
 export interface TokenDraft {
   readonly claims: Claims;
-  /** With 0, the token never expires. */
+  /** The lifetime of the token. 0 means that it never expires. */
   readonly ttlMs: number;
 }
 
@@ -22,7 +22,7 @@ interface IdentityName {
   readonly name: string;
 }
 
-/** Drafts an identity of a task. The claims come from the state alone, so a node cannot choose them. */
+/** Drafts the token for an identity of a task. The claims come from the store, so a node cannot choose them. */
 export function workloadToken(
   store: Store,
   node: Node,
@@ -76,8 +76,8 @@ export function familyId({ id, parentId }: Job): string {
 }
 
 /**
- * Escapes one part of a subject. Otherwise, the job `web:api` would match a verifier's rule for the subjects of the job
- * `web`.
+ * Escapes the colons in one part of a `sub` claim. Otherwise, the job `web:api` would match a verifier's rule that is
+ * meant for the job `web`.
  */
 export function escaped(part: string): string {
   return part.replace(/[%:]/g, encodeURIComponent);
@@ -112,7 +112,7 @@ export function nodeToken(store: Store, node: Node, region: string): TokenDraft 
   return { claims, ttlMs: nodeIdentityTtlMs(store, node) };
 }
 
-/** An empty name lets nodes with any name register. */
+/** Returns the claims of a node introduction token. If `name` is empty, a node with any name may use the token. */
 export function introductionClaims(region: string, pool: string, name: string): Claims {
   return {
     sub: ["node-introduction", region, pool, name, "default"].map(escaped).join(":"),

@@ -11,7 +11,7 @@ import type { Store } from "#core/store";
 import { escaped, extraClaims, familyId, mayUseIdentity, type TokenDraft } from "./claims.ts";
 import { mayRunTasks } from "./rotation.ts";
 
-/** The lifetime of an identity whose block sets no `ttl`. It may expire, because a node uses it for only one login. */
+/** The lifetime of an identity whose block sets no `ttl`. Expiry is harmless, as a node uses it for only one login. */
 const LOGIN_TTL_MS = 3_600_000;
 
 /** The blocks `service_identity` and `task_identity` of a Consul cluster. */
@@ -24,8 +24,8 @@ interface Request {
 }
 
 /**
- * Names the identity of a service, or of a task if `service` is empty. The colons keep it apart from the names of
- * `identity` blocks, which cannot contain one.
+ * Returns the name of the Consul identity of a service, or of a task if `service` is empty. It cannot collide with the
+ * name of an `identity` block, because those names cannot contain colons.
  */
 export function consulIdentityName(cluster: string, service: string): string {
   return `consul:${cluster}:${service}`;

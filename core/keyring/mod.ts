@@ -1,5 +1,5 @@
 /**
- * Decides when the root keys of a region are rotated and removed, and what the tokens that they sign say. The
+ * Decides when the root keys of a region are rotated and removed, and which claims the signed tokens carry. The
  * cryptography is in services/server/keyring.
  */
 export {

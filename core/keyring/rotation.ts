@@ -3,7 +3,8 @@ import type { Node, RootKey } from "#core/model";
 import type { Store } from "#core/store";
 
 /**
- * If a rotation is overdue, for example after weeks of downtime, verifiers still get this long to fetch the new key.
+ * The minimum time between publishing a key and signing with it, unless half the rotation period is shorter. It lets
+ * verifiers fetch the key even if the rotation is overdue, for example after weeks of downtime.
  */
 const NOTICE_MS = 3_600_000;
 const NODE_IDENTITY_TTL_MS = 86_400_000;
@@ -32,13 +33,13 @@ export function nextRotationStep({ rootKeys }: Store, rules: RotationRules, nowM
   return { kind: "prepublish", dueMs, publishTimeMs: Math.max(dueMs + halfMs, nowMs + Math.min(halfMs, NOTICE_MS)) };
 }
 
-/** Whether garbage collection may remove the key, as far as tokens are concerned. */
+/** Whether an inactive key is old enough for garbage collection, and no valid token needs it any more. */
 export function isExpendable(store: Store, key: RootKey, rules: RotationRules, nowMs: number): boolean {
   const isOld = key.state === "inactive" && key.retireTimeMs + rules.garbageAgeMs <= nowMs;
   return isOld && signingUse(store, key, nowMs) === undefined;
 }
 
-/** Says which tokens may still need a key that is not active. Returns undefined if none do. */
+/** Returns a message that says which tokens may still need an inactive key, or undefined if none do. */
 export function signingUse(store: Store, key: RootKey, nowMs: number): string | undefined {
   if (key.signedUntilMs > nowMs)
     return `its tokens may be valid for another ${Math.ceil((key.signedUntilMs - nowMs) / 1000)} seconds`;
@@ -54,7 +55,10 @@ export function nodeIdentityTtlMs({ nodePools }: Store, node: Node): number {
   return (nodePools.get(node.nodePool)?.nodeIdentityTtlNs ?? 0) / 1e6 || NODE_IDENTITY_TTL_MS;
 }
 
-/** An allocation that has been told to stop still runs tasks until its node reports the end. */
+/**
+ * Whether an allocation may still have running tasks. One that was told to stop does, until its node reports that it
+ * has ended.
+ */
 export function mayRunTasks({ allocations }: Store, slot: number): boolean {
   const status = allocations.clientAt(slot);
   return status === "pending" || status === "running" || status === "unknown";

@@ -3,7 +3,7 @@ import { type Job, type Node, type Task, WorkloadIdentity } from "#core/model";
 import { empty } from "#core/schema";
 
 const USUAL_AUDIENCE = ["vault.io"];
-/** A node asks for a new identity for each login, so this time only has to cover differences between clocks. */
+/** The default lifetime. A node requests a new identity for each login, so this only has to cover clock skew. */
 const USUAL_TTL_MS = 600_000;
 
 interface DefaultIdentity {

@@ -24,7 +24,7 @@ test("a secret without a lease is read again when Vault advises it, or after the
   expect(rereadDelayMs({ data: { rotation_period: 60, ttl: 7 } }, 300_000)).toBe(8_000);
 });
 
-test("a database that is down does not end a lease", () => {
+test("a renewal that fails because the database is down does not mean that the lease is gone", () => {
   expect(isLeaseGone(failure("invalid", "failed to renew entry: connection refused"))).toBe(false);
   expect(isLeaseGone(failure("invalid", "lease not found"))).toBe(true);
 });

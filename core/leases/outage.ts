@@ -1,8 +1,8 @@
 import { formatDuration } from "#core/values";
 
 /**
- * The detail of a task event that says when the first lease of the task ends, in milliseconds since 1970. It is empty in the
- * event that ends an outage.
+ * A key in the details of a task event. Its value is the time at which the task's first lease expires, in milliseconds
+ * since 1970. The value is empty in the event that reports the end of a Vault outage.
  */
 export const LEASE_END_DETAIL = "vault_lease_end";
 
@@ -15,8 +15,8 @@ interface Countdown {
 }
 
 /**
- * Decides what happens to a task during an outage. `on_outage` applies only once a lease has ended, because even a
- * leader election in Vault would otherwise stop every task with the policy `stop`.
+ * Decides what happens to a task during a Vault outage. `on_outage` applies only once a lease has expired. Otherwise,
+ * even a brief leader election in Vault would stop every task with the policy `stop`.
  */
 export function outageVerdict(onOutage: string, { leaseEndMs, nowMs }: Countdown): "wait" | "keep" | "stop" {
   if (nowMs < leaseEndMs) return "wait";

@@ -1,7 +1,7 @@
 import { err, ok, type Result } from "#core/base";
 
 const PATH_LENGTH_MAX = 2_048;
-/** These engines either create no leases, or give answers that belong to the token which asks. */
+/** Matches the engines that either create no leases or return data that is tied to the requesting token. */
 const UNLEASED_ENGINE = /^(?:ns_)?(?:kv|generic|transit|totp|cubbyhole|identity|system|token)$/;
 
 export interface SecretRequest {
@@ -29,8 +29,8 @@ interface SecretCall extends SecretPath {
 }
 
 /**
- * Splits off the query. A path with `.` or `..` is refused, because permissions are checked for the path as written,
- * but a server would resolve it to another one.
+ * Splits a secret's path from its query. A path with `.` or `..` is refused, because permissions are checked for the
+ * path as written, but a server would resolve it to a different path.
  */
 export function splitSecretPath(written: string): Result<SecretPath> {
   if (written.length > PATH_LENGTH_MAX)

@@ -22,7 +22,7 @@ export function refusedRetryMs(earlierFailures: number, refusedCount: number, ra
 export class ReadBudget {
   #freeAtMs = -Infinity;
 
-  /** Reserves the next free moment, and returns the time until then. */
+  /** Reserves the next free time slot for a read, and returns how long to wait for it. */
   reserveMs(monotonicMs: number): number {
     const atMs = Math.max(monotonicMs, this.#freeAtMs);
     this.#freeAtMs = atMs + 1000 / REPEATED_READS_PER_SECOND_MAX;

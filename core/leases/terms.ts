@@ -10,7 +10,7 @@ const LIFETIME_MS_MIN = 1_000;
 /** The lifetime of a token or a secret. It uses the wall clock, because it must survive a restart of the machine. */
 export interface LeaseTerm {
   readonly endMs: number;
-  /** The lifetime that Vault granted at first. Every renewal asks for it again. */
+  /** The lifetime that Vault originally granted. Every renewal asks for this lifetime again. */
   readonly fullMs: number;
   /** `exhausted` means that the lease has reached its maximum lifetime. */
   readonly renewal: "possible" | "exhausted" | "never";
@@ -35,13 +35,19 @@ export function renewedTerm({ fullMs }: LeaseTerm, nowMs: number, seconds: numbe
   return { endMs: nowMs + grantedMs, fullMs, renewal: grantedMs > fullMs / 2 ? "possible" : "exhausted" };
 }
 
-/** A lease is renewed after two thirds of its time. The last third is left for retries, or for changing to a new secret. */
+/**
+ * Returns when to renew or replace a lease. For a renewable lease, that is a third of its full term before it expires,
+ * which leaves time for retries or for switching to a new secret.
+ */
 export function nextLeaseStep({ endMs, fullMs, renewal }: LeaseTerm): LeaseStep {
   const reserveMs = renewal === "never" ? fullMs * UNRENEWABLE_RESERVE : fullMs / 3;
   return { event: renewal === "possible" ? "renew" : "replace", atMs: Math.round(endMs - reserveMs) };
 }
 
-/** Vault returns status 400 both when a lease is gone and when a database is briefly down, so the message decides. */
+/**
+ * Whether a failure means that the lease no longer exists. Vault returns status 400 both for that and for a database
+ * that is briefly down, so only the message tells them apart.
+ */
 export function isLeaseGone({ code, message }: Failure): boolean {
   const texts = /(?:lease|token) (?:not found|expired)|invalid lease|not renewable|past the max TTL/;
   return code === "denied" || texts.test(message);

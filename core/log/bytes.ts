@@ -5,7 +5,7 @@ const WORD = 0x1_0000_0000;
 /** Reads and writes little-endian numbers in a buffer. 64-bit numbers are whole numbers up to 2^53 - 1. */
 export class ByteView {
   readonly bytes: Uint8Array;
-  /** Computes the checksum of a range. It continues from a seed. */
+  /** Computes the checksum of a range of `bytes`, starting from a seed. */
   readonly crc32c: ChecksumMemory["crc32c"];
   readonly #view: DataView;
 

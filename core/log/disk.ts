@@ -1,8 +1,7 @@
 /**
- * The operations that the log needs from a disk: files in one folder, by name. They are synchronous, because the log
- * runs in its own worker thread. Every failure throws. After a failure the log cannot be used any more and the process
- * stops: if a sync has failed once, a second sync that succeeds says nothing about the pages that the first one
- * covered.
+ * The operations that the log needs from a disk, on named files in one folder. They are synchronous, because the log
+ * runs in its own worker thread. Every failure throws, and the process then stops. Retrying is not safe: after a failed
+ * sync, a successful one does not prove that the earlier pages reached the disk.
  */
 export interface Disk {
   list(): readonly string[];
@@ -12,11 +11,11 @@ export interface Disk {
   read(name: string, offset: number, length: number): Uint8Array;
   /** Creates the file if needed. The bytes are durable only after `sync`. */
   write(name: string, offset: number, bytes: Uint8Array): void;
-  /** When this returns, the content and the length of the file are on the medium. */
+  /** Makes the content and the length of the file durable. */
   sync(name: string): void;
   rename(from: string, to: string): void;
   remove(name: string): void;
-  /** When this returns, the names of the files are on the medium. */
+  /** Makes the directory entries durable, so that creations, renames and removals survive a crash. */
   syncFolder(): void;
 }
 
@@ -44,8 +43,8 @@ export function sequenceOf(name: string): number | undefined {
 }
 
 /**
- * The maximum number of spare files that wait to become segments. One is prepared ahead, and the others are recycled.
- * Further files are removed to free their space.
+ * The maximum number of spare files, which are kept to become future segments. One is prepared in advance, and the
+ * others are released segments. Any further released segments are deleted.
  */
 export const SPARES_MAX = 4;
 

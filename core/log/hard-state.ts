@@ -12,8 +12,8 @@ export interface StoredHardState {
 export const HARD_STATE_BYTES = 32 + TEXT_FIELD_BYTES;
 
 /**
- * A value of `mustReach` that no leader can satisfy. It is used when nobody knows how much was lost, so that the server
- * never votes again.
+ * A value of `mustReach` that the log can never reach, so that the server never votes again. Recovery sets it when it
+ * cannot tell how many entries were lost.
  */
 export const MUST_REACH_NEVER = Number.MAX_SAFE_INTEGER;
 

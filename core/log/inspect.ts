@@ -37,8 +37,8 @@ export type InspectedRecord =
       /** The time at which the entry's batch was written. */
       readonly timeMs: number;
       /**
-       * Valid only during the call. The caller must hide it unless the user asked for payloads, and always hide types
-       * that contain secrets.
+       * The payload, which is valid only during the call. The caller must show it only if the user asked for payloads,
+       * and never for entry types that contain secrets.
        */
       readonly data: Uint8Array;
     }
@@ -54,7 +54,8 @@ export interface InspectSummary {
   /** The reason for `mayVote`. */
   readonly why: string;
   /**
-   * The exit code of `-verify`: 0 for a clean log, 2 if something was found but nothing is lost, 3 if entries are lost.
+   * The exit code of `-verify`: 0 for a clean log, 2 for a torn write or damage that loses nothing, and 3 if entries
+   * are lost.
    */
   readonly verdict: 0 | 2 | 3;
   /** The next thing to do, with the command if there is one. */
@@ -127,7 +128,7 @@ function isWanted(filter: InspectFilter, index: number, term: number, kind: LogE
 
 const ignore = { begin: () => {}, entry: () => {}, truncateAfter: () => {} };
 
-/** Reports how a start of the server would judge the log in `folder`. */
+/** Checks the log as the server would at startup. `folder` only appears in the advice. */
 export function verifyLog(disk: Disk, snapshotIndex: number, folder = "DATA_DIR"): Result<InspectSummary> {
   const files = readSegmentHeaders(disk, undefined);
   if (!files.ok) return files;

@@ -109,7 +109,7 @@ describe("the log", () => {
     expect(recovery.hardState.mustReach).toBe(0);
   });
 
-  it("reports damage if a later record proves that the place was on disk, and withholds the vote until the lost entries are back", () => {
+  it("reports damage if a later record proves that lost entries were synced, and cannot vote without them", () => {
     const disk = new SimulatedDisk();
     const writer = open(disk);
     for (let epoch = 1; epoch <= 5; epoch++) append(writer, batch(epoch, epoch, 1));
@@ -127,7 +127,7 @@ describe("the log", () => {
     expect(again.recovery.hardState.mustReach).toBe(5);
   });
 
-  it("recognizes by the slots that a synced last batch is damaged, even if its marker is gone", () => {
+  it("detects from the slots file that a synced last batch is damaged, even if its marker is gone", () => {
     const disk = new SimulatedDisk();
     const writer = open(disk);
     append(writer, batch(1, 1, 1));
@@ -277,8 +277,8 @@ describe("the log", () => {
   });
 });
 
-describe("a missing end", () => {
-  /** Writes ten entries, each in its own batch. After entry `noted` the writer notes how far the log reaches. */
+describe("a missing end of the log", () => {
+  /** Writes ten entries, each in its own batch. After entry `noted`, the writer records the log's end in a slot. */
   function written(noted = 10): { disk: SimulatedDisk; endOf: (index: number) => number } {
     const disk = new SimulatedDisk();
     const writer = open(disk);
@@ -311,7 +311,7 @@ describe("a missing end", () => {
     expect(recover(disk).recovery.findings).toEqual([]);
   });
 
-  it("is damage when the file has its full length but contains less than the note beside the log says", () => {
+  it("is damage when the file has its full length but contains less than the slots file records", () => {
     const { disk, endOf } = written();
     disk.overwrite(segmentName(1), endOf(6), new Uint8Array(8192));
     const { recovery, entries } = recover(disk);
@@ -331,7 +331,7 @@ describe("a missing end", () => {
     expect(verifyLog(disk, 12)).toMatchObject({ ok: true, value: { verdict: 3, why } });
   });
 
-  it("is damage when the next segment states that this one was longer", () => {
+  it("is damage when the next segment's header says that the segment was longer", () => {
     const { disk, endOf } = written();
     open(disk);
     disk.truncate(segmentName(1), endOf(6));

@@ -3,11 +3,12 @@
  * `Disk` that the caller provides. `#server/log` runs them in a worker thread on a real disk, and `test/sim` on a
  * simulated one. docs/raft.md shows the format.
  *
- * A log is a chain of segment files. The header of each segment states where the log ended before it. Every start
- * begins a new segment, so a torn or damaged end of the previous one is simply left behind. A segment contains batches.
- * The header of a batch states up to which place the log was on disk before the batch was written; its records follow;
- * a marker is added once the batch itself is on disk. Every checksum starts from a value that depends on the cluster,
- * the server and the segment, so that old records in a recycled file are never accepted.
+ * A log is a chain of segment files. The header of each segment records where the log ended before it. Every start of
+ * the server begins a new segment, so a torn or damaged end of the previous one is simply left behind.
+ *
+ * A segment contains batches. A batch starts with a header that records how much of the log was durable before the
+ * batch was written. Its records follow, and a marker is added once the batch itself is durable. Every checksum is
+ * seeded with the cluster, the server and the segment, so that old records in a recycled file are never accepted.
  */
 export { type LaidOutBatch, layOutBatch, type LogBatch } from "./batch.ts";
 export { type CollectedLog, collectLog } from "./collect.ts";

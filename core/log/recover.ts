@@ -10,7 +10,7 @@ import { readSlots, type Slot } from "./slots.ts";
 
 /** Receives the content of the log in order, while the log is read. Data is valid only during the call. */
 export interface LogVisitor {
-  /** The log begins again after this entry. Everything visited before is void. */
+  /** Restarts the log after the entry with this index. The visitor must discard all entries that it has received. */
   begin(index: number, term: number): void;
   entry(index: number, term: number, kind: LogEntryKind, data: Uint8Array): void;
   truncateAfter(index: number): void;
@@ -46,7 +46,7 @@ export interface Recovery {
   readonly voidSequences: readonly number[];
   readonly nextSequence: number;
   readonly findings: readonly RecoveryFinding[];
-  /** The offset of the last batch. If the previous process died, it may have written this batch without syncing it. */
+  /** The offset of the last batch. The writer syncs this batch again, as the previous process may have died first. */
   readonly lastBatchOffset: number;
   /** The hard state slot (0 or 1) to write next. It is never the slot with the newest state. */
   readonly nextSlot: number;
@@ -136,8 +136,8 @@ class LogRecovery {
   }
 
   /**
-   * Adopts a hard state from the discarded tail of a segment. `mustReach` must not decrease here: the cut-off state may
-   * have lowered it because later entries made up for an earlier loss, and those entries were cut off with it.
+   * Adopts a hard state from the discarded tail of a segment, but does not let `mustReach` decrease. That state may
+   * have lowered `mustReach` because new entries had replaced lost ones, and those new entries are discarded too.
    */
   #noteCutHardState(state: StoredHardState): void {
     this.#noteHardState({ ...state, mustReach: Math.max(state.mustReach, this.#hardState.mustReach) });
@@ -235,8 +235,8 @@ class LogRecovery {
   }
 
   /**
-   * Compares the end of a segment with the end that the next segment states. That part must have been on disk, because
-   * it was synced before the next segment got its name.
+   * Compares the readable end of a segment with the end that the next segment's header records. Anything missing is
+   * damage and not a torn write, because the segment was synced that far before the next one was created.
    */
   #checkBoundary(segment: Segment, offset: number, previous: Attested): void {
     this.#highestSeen = Math.max(this.#highestSeen, previous.index);
@@ -257,6 +257,7 @@ class LogRecovery {
     this.#highestSeen = Math.max(this.#highestSeen, attested.index);
   }
 
+  /** Searches the unreadable rest of a segment for signs of lost data. Returns whether it contains any records. */
   #noteRest(segment: Segment, from: number, to: number): boolean {
     const evidence = searchEvidence(segment.read, from, to, segment.seed, segment.sequence);
     if (evidence.hardState !== undefined) this.#noteCutHardState(evidence.hardState);
@@ -278,9 +279,9 @@ class LogRecovery {
   }
 
   /**
-   * Checks for a truncated file. A segment gets its full length before its first record is written. If the file is
-   * shorter now and unused space is left before its end, only unused space is missing. Otherwise nobody knows how much
-   * of the log is missing.
+   * Checks for a truncated file. A segment gets its full length before its first record is written, so a shorter file
+   * has lost its end. That is harmless if unused space still follows the last record. Otherwise an unknown amount of
+   * the log is missing.
    */
   #checkLength({ sequence, size, header }: Segment, offset: number, hasRecords: boolean): void {
     if (size >= header.fileBytes || (!hasRecords && size - offset >= RECORD_HEADER_BYTES)) return;
@@ -364,9 +365,9 @@ class LogRecovery {
 }
 
 /**
- * Returns the slot to overwrite next, which is the older one. If both contain the same hard state, the slot with the
- * later log position was written without a sync. It is overwritten, because only the other slot is certainly on the
- * disk.
+ * Returns the slot to overwrite next, which is the one with the older hard state. If both have the same, it is the one
+ * with the later log position: `LogWriter.note` wrote that one without a sync, so only the other is known to be
+ * durable.
  */
 function nextSlotOf(first: Slot | undefined, second: Slot | undefined): 0 | 1 {
   if (first === undefined || second === undefined) return first === undefined ? 0 : 1;

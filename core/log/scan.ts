@@ -178,7 +178,7 @@ export function findEntries(
 
 /** Facts about the part of a segment that follows its intact part. */
 export interface Evidence {
-  /** The furthest place after the intact part that a later record states to have been on disk. */
+  /** The furthest position beyond the intact part that, according to a later record, was durable. */
   readonly attested: Attested | undefined;
   /** The highest index of an entry that is still readable there. */
   readonly lastIndex: number;
@@ -189,8 +189,8 @@ export interface Evidence {
 
 /**
  * Searches the rest of a segment for records that belong to this segment and not to an earlier use of the file. If a
- * marker or a batch header states a later durable place, the unreadable part was once on disk. It is then damaged, and
- * not a torn write.
+ * marker or a batch header there records a durable position beyond `from`, the unreadable part had been synced. It is
+ * then damage, not a torn write.
  */
 export function searchEvidence(read: Read, from: number, size: number, seed: number, sequence: number): Evidence {
   const window = new Window(read);

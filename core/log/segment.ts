@@ -97,8 +97,8 @@ function headerFrom(view: ByteView): SegmentHeader | undefined {
 }
 
 /**
- * Returns the value with which every checksum of a segment begins. Because of it, records that were written for another
- * server or for an earlier use of the file are not accepted.
+ * Returns the seed of all record checksums in a segment. Records that were written for another server or during an
+ * earlier use of the file had a different seed, so they fail the check.
  */
 export function checksumSeed(identity: LogIdentity, sequence: number): number {
   return crc32c(utf8Encode(`${identity.clusterId}/${identity.serverId}/${sequence}`));

@@ -17,19 +17,17 @@ import { encodeSlot, SLOT_BYTES } from "./slots.ts";
 
 export interface LogWriterOptions {
   readonly identity: LogIdentity;
-  /** The size with which files are prepared. */
+  /** The size to which segment files are preallocated. */
   readonly segmentBytes: number;
   /** Lets a simulation force rare decisions. This is absent in production. */
   readonly buggify?: Buggify;
-  /**
-   * The maximum number of files that wait to become segments. It is never more than `SPARES_MAX`, which is the default.
-   */
+  /** The maximum number of spare files to keep. `SPARES_MAX` is both the default and the upper limit. */
   readonly sparesMax?: number;
-  /** Allocates the memory in which writes are put together. By default this is ordinary memory. */
+  /** Allocates the buffer in which writes are assembled. The default is a plain `Uint8Array`. */
   readonly memory?: (bytes: number) => ChecksumMemory;
 }
 
-/** The extent of a sync: every batch up to `epoch` is durable. */
+/** The result of a sync: every batch up to `epoch` is durable. */
 export interface Durable {
   readonly epoch: number;
   readonly index: number;
@@ -100,9 +98,9 @@ export class LogWriter {
   }
 
   /**
-   * Writes the last recovered batch again and syncs it, because it may never have reached the medium. The previous
-   * process may have died before its sync. Or its sync failed, and after a failed sync the operating system's cache no
-   * longer tries to write those pages.
+   * Writes the last recovered batch again and syncs it, because it may exist only in the page cache. The previous
+   * process may have died before its sync, or that sync may have failed. A sync alone would not be enough, because the
+   * operating system does not write pages again after a failed sync.
    */
   #settleTail({ end, lastBatchOffset }: Recovery): void {
     if (end.sequence === 0 || end.offset <= SEGMENT_HEADER_BYTES) return;
@@ -179,7 +177,7 @@ export class LogWriter {
   release(before: number): void {
     while (this.#segments.length > 1 && (this.#segments[0] as LiveSegment).lastIndex < before) {
       const { sequence } = this.#segments.shift() as LiveSegment;
-      // The configured size may have grown since the segment was written.
+      // A file cannot be reused if the configured segment size has grown since it was written.
       const isShort = (this.#disk.size(segmentName(sequence)) ?? 0) < this.#options.segmentBytes;
       if (isShort || this.#spares >= this.#sparesMax) this.#disk.remove(segmentName(sequence));
       else this.#disk.rename(segmentName(sequence), spareName(this.#spares++));
@@ -251,8 +249,8 @@ export class LogWriter {
   }
 
   /**
-   * Notes outside the log how far it reaches, so that recovery notices when the end of the segment is missing. The note
-   * is written to the next slot without a sync; the other slot was synced and survives a torn write.
+   * Records the durable end of the log in a slot, so that recovery notices if the end of the segment goes missing. The
+   * slot is not synced. That is safe because the other slot was synced, and it survives a torn write.
    */
   note(): void {
     if (!this.#isNoteDue) return;

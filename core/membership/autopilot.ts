@@ -3,8 +3,8 @@ import type { MembershipChange } from "#core/raft";
 import type { ServerReport } from "./report.ts";
 
 /**
- * A failed voter is removed only if this many remain. With two voters, the region would still need both for a quorum,
- * and the failed one could no longer help by coming back.
+ * The minimum number of voters that must remain when a failed voter is removed. Going from three to two gains nothing:
+ * the quorum would still be two, and the failed server could no longer help by coming back.
  */
 const VOTERS_KEPT = 3;
 /** A server that has answered the leader within this time is removed only if it asks to leave. */
@@ -16,7 +16,7 @@ const SILENCE_MS = 2000;
 const UNKNOWN_SILENCE_MS = 60_000;
 const NS_PER_MS = 1_000_000;
 
-/** Contains what the leader knows about one server of the Raft configuration. */
+/** The facts that the leader knows about one server of the Raft configuration. */
 export interface Observation {
   readonly id: string;
   /** The address in the Raft configuration. */
@@ -45,7 +45,7 @@ export interface ClusterHealth {
   readonly servers: readonly ServerHealth[];
 }
 
-/** Judges the servers during one term of a leader, and chooses the changes of the Raft configuration. */
+/** Tracks the health of the servers during one leader's term, and decides which to add, promote or remove. */
 export class Autopilot {
   #changes = new Map<string, { readonly isHealthy: boolean; readonly atMs: number }>();
 

@@ -4,7 +4,7 @@ import { findMistakes, type ServerReport } from "./report.ts";
 
 /**
  * A server's durable promise to found this cluster and no other. A cluster is founded only when all its founders have
- * promised, so two clusters never share a founder.
+ * made this promise, so two clusters never share a founder.
  */
 export interface Pledge {
   readonly clusterId: string;
@@ -34,8 +34,8 @@ export function chooseFounders(own: ServerReport, others: readonly ServerReport[
 }
 
 /**
- * Says what has become of a promise. A coordinator that does not answer leaves the promise open, because it may have
- * founded the cluster. The reports must have been requested after the promise was made.
+ * Returns the outcome of a pledge. If the coordinator does not answer, the pledge stays open, because the coordinator
+ * may have founded the cluster. The reports must have been requested after the pledge was made.
  */
 export function judgePledge(pledge: Pledge, reports: readonly ServerReport[]): "founded" | "abandoned" | "open" {
   if (reports.some(({ clusterId }) => clusterId === pledge.clusterId)) return "founded";

@@ -51,7 +51,7 @@ test("the server with the lowest id founds a cluster, and only if enough new ser
   expect(chooseFounders(a, [b, c, report("d", { clusterId: "old" })]).ok).toBe(false);
 });
 
-test("a promise holds until its coordinator says that it has given up", () => {
+test("a pledge stays open until its cluster is founded or its coordinator reports that it has given up", () => {
   const pledge = { clusterId: "x", coordinator: "a", founders: { members: [] } };
   expect(judgePledge(pledge, [report("b")])).toBe("open");
   expect(judgePledge(pledge, [report("a", { attempt: "x" })])).toBe("open");
@@ -132,7 +132,7 @@ test("a leader with a full disk hands over only to a healthy voter that has room
   expect(successor(full("a"), seen("b", { isVoter: false }), seen("c", { report: undefined }))).toBeUndefined();
 });
 
-test("a recovery checks its file, and can be repeated after a crash", () => {
+test("recovery validates the peers file, and can be repeated after a crash", () => {
   const id = "11111111-2222-3333-4444-555555555555";
   for (const text of ["", "[]", "[null]", '["a:1"]', `[{"id":"${id}","address":"a"}]`])
     expect(parsePeersFile(text, id).ok).toBe(false);
@@ -143,7 +143,7 @@ test("a recovery checks its file, and can be repeated after a crash", () => {
   expect(recoveryEntry({ ...state, entries: entry ? [entry] : [] }, configuration)).toBeUndefined();
 });
 
-test("several survivors agree on a new cluster id, and a single one gets another at each recovery", () => {
+test("several survivors agree on a new cluster id, and a sole survivor gets a fresh id at each recovery", () => {
   const random = new Prng(1);
   const recover = (clusterId: string, ...ids: string[]): string =>
     recoveredClusterId(clusterId, { members: ids.map((id) => ({ id, address: id, suffrage: "voter" })) }, random);

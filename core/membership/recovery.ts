@@ -9,8 +9,9 @@ import {
 } from "#core/raft";
 
 /**
- * Every survivor adds the same number to the term of its last entry. The order of their logs therefore stays the same,
- * and the new entry cannot be confused with one that a real leader wrote.
+ * The term of a recovery entry is this much higher than that of the entry before it. All survivors add the same amount,
+ * so the most up-to-date log remains the most up-to-date. The amount is large, so that a recovery entry cannot be
+ * confused with one that a real leader wrote.
  */
 const TERM_JUMP = 1_000_000;
 
@@ -48,8 +49,8 @@ export function recoveryEntry({ entries, snapshot }: RecoveredState, configurati
 
 /**
  * Returns the cluster id after a recovery. A new id keeps out lost servers that come back with a different history.
- * Several survivors must all compute the same id. A single survivor takes a random one, because it may be recovered
- * with the same file more than once.
+ * Several survivors must agree on the id, so they derive it from the configuration. A single survivor takes a random
+ * id, because a derived one would repeat if it were recovered with the same file again.
  */
 export function recoveredClusterId(clusterId: string, configuration: Configuration, random: Random): string {
   if (configuration.members.length === 1) return uuidFrom(random);

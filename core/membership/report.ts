@@ -4,7 +4,7 @@ export interface ServerReport {
   readonly name: string;
   /** The address of the RPC port. */
   readonly address: string;
-  /** The id is empty until the server belongs to a cluster. */
+  /** The id of the server's cluster. It is empty until the server belongs to one. */
   readonly clusterId: string;
   /** The id of the cluster that the server is trying to found right now, or an empty string. */
   readonly attempt: string;
@@ -12,7 +12,7 @@ export interface ServerReport {
   readonly isNonVoter: boolean;
   readonly hasAccessControl: boolean;
   readonly isLeaving: boolean;
-  /** While its disk is full, a leader refuses the writes of users. */
+  /** Whether the server's disk is full. A leader with a full disk refuses the writes of users. */
   readonly isDiskFull: boolean;
   readonly lastIndex: number;
   readonly lastTerm: number;
@@ -24,7 +24,10 @@ export interface ServerReport {
   readonly entryTypesOfMembers: Readonly<Record<string, readonly number[]>>;
 }
 
-/** Returns the reason why a server may not enter a cluster whose log may contain `entryTypes`. */
+/**
+ * Returns the reason why the server that sent `report` may not join a cluster, or undefined if it may. The second
+ * argument is the report of a member, and `entryTypes` are the types that the cluster's log may contain.
+ */
 export function refuseServer(
   report: ServerReport,
   { clusterId, hasAccessControl }: ServerReport,

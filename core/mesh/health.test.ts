@@ -53,13 +53,13 @@ const rowOf = (...checks: readonly HealthCheck[]): HealthRow => ({
   Checks: checks,
 });
 
-test("an alias check that is critical without a reason is ignored, since it has not run after its agent's restart", () => {
+test("a critical alias check that gives no reason is ignored, because it has not run since the agent restarted", () => {
   for (const output of ["", "No checks found.", "All checks passing."])
     expect(healthOf(rowOf(ttl, { ...alias, Output: output }))).toBe("passing");
   expect(healthOf(rowOf(ttl, { ...alias, CheckID: "service:web:2", Type: "alias" }))).toBe("passing");
 });
 
-test("a healthy proxy that becomes critical with the output of a success shows that its agent has restarted", () => {
+test("an agent restart is detected when a passing check turns critical but keeps its healthy output", () => {
   const unheard = row("api-1", OWN, "critical", PROXY_WELL);
   expect(isAgentRestarted([well], [unheard])).toBe(true);
   expect(isAgentRestarted([unheard], [unheard])).toBe(false);

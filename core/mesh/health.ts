@@ -7,13 +7,16 @@ import type { HealthCheck, HealthRow } from "./chain.ts";
 const PROXY_CHECK = /^drover-mesh:(?!.*:alias$)/;
 /** The output with which a healthy proxy reports to Consul. */
 export const PROXY_WELL = "Envoy has accepted its listener";
-/** Matches the output of a check whose TTL has expired, or that has not run at all. An unhealthy proxy gives a reason. */
+/**
+ * Matches the output of a check whose TTL has expired, or that has not run at all. A proxy that is really unhealthy
+ * reports a reason instead.
+ */
 const NOT_REPORTED = /^(?:$|TTL expired)/;
 
 /**
  * Corrects the instances that Consul returns after it was unreachable. During that time no proxy could report, so the
- * checks of healthy proxies expired too. An instance that was healthy before counts as healthy until it has had time to
- * report again.
+ * checks of healthy proxies expired too. Such a check is changed to passing if the proxy was healthy in `before`.
+ * Callers use this only until the proxies have had time to report again.
  */
 export function untilReported(before: readonly HealthRow[], now: readonly HealthRow[]): readonly HealthRow[] {
   const wellBefore = new Set(before.filter((row) => !row.Checks.some(isProxyCritical)).map(idOf));
@@ -37,10 +40,12 @@ function isProxyCritical({ CheckID: id, Status: status }: HealthCheck): boolean 
   return status === "critical" && PROXY_CHECK.test(id);
 }
 
+/** Whether a proxy's check is critical although its output is that of a healthy report, as after an agent restart. */
 function isUnheardProxy(check: HealthCheck): boolean {
   return isProxyCritical(check) && check.Output === PROXY_WELL;
 }
 
+/** Whether a proxy's check is critical only because the proxy has not reported. */
 function isRunOut(check: HealthCheck): boolean {
   return isUnheardProxy(check) || (isProxyCritical(check) && NOT_REPORTED.test(check.Output ?? ""));
 }

@@ -6,7 +6,7 @@ export interface Share {
   readonly percent: number;
 }
 
-/** Shares are multiples of 0.01 %, because Consul rounds to that. */
+/** The number of steps in one per cent. Shares must be multiples of 0.01 %, because Consul rounds to that. */
 const STEPS_PER_PERCENT = 100;
 const NAME = /^[A-Za-z0-9]([A-Za-z0-9_-]*[A-Za-z0-9])?$/;
 

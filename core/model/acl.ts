@@ -16,7 +16,7 @@ import {
 import { EncryptedItems } from "./variable.ts";
 
 const jobAclFields = { namespace: text(1), jobId: text(2), group: text(3), task: text(4) };
-/** Names the tasks whose identities get a policy. An empty job, group or task stands for all of them. */
+/** Selects the tasks whose workload identities get a policy. An empty job, group or task matches all. */
 export interface JobAcl extends InferFields<typeof jobAclFields> {}
 const JobAcl: Struct<JobAcl, DraftFields<typeof jobAclFields>> = struct("JobAcl", jobAclFields);
 
@@ -124,8 +124,8 @@ const storedAclTokenFields = {
   ),
 };
 /**
- * The stored form of a token. Requests are authenticated with the hash of the secret. The encrypted secret is only
- * needed to show it again.
+ * The stored form of a token. Requests are authenticated with the hash of the secret. The encrypted secret is needed
+ * only to show the secret to users again.
  */
 export interface StoredAclToken extends InferFields<typeof storedAclTokenFields> {}
 export const StoredAclToken: Struct<StoredAclToken, DraftFields<typeof storedAclTokenFields>> = struct(

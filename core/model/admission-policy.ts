@@ -8,7 +8,7 @@ const stubFields = {
   name: text(1),
   description: text(2),
   enforcementLevel: openWord<EnforcementLevel>(3),
-  /** A name that ends in `*` is a prefix. Without names, the policy applies to all namespaces. */
+  /** The namespaces to which the policy applies, or all if the list is empty. A name that ends in `*` is a prefix. */
   namespaces: list(4, text),
   createIndex: int(5),
   modifyIndex: int(6),

@@ -18,10 +18,10 @@ import { TaskState } from "./task-state.ts";
 const taskCoresFields = {
   task: text(1),
   cores: list(2, int),
-  /** The part of the node's CPU that the cores make up. */
+  /** The CPU capacity that these cores provide together. */
   cpuMhz: int(3),
 };
-/** The processor cores that no other allocation on the node gets, because a task has asked for them. */
+/** The processor cores that are reserved for one task. No other allocation on the node gets them. */
 export interface TaskCores extends InferFields<typeof taskCoresFields> {}
 export const TaskCores: Struct<TaskCores, DraftFields<typeof taskCoresFields>> = struct("TaskCores", taskCoresFields);
 
@@ -44,7 +44,10 @@ const allocationPlacementFields = {
   /** True if a task asked for `memory_max` while oversubscription was switched off. */
   ignoresMemoryMax: bool(7),
 };
-/** Holds what was assigned to an allocation when it was placed, unless it follows from the job. It never changes. */
+/**
+ * Holds what was assigned to an allocation when it was placed, except what can be derived from its job. It never
+ * changes.
+ */
 export interface AllocationPlacement extends InferFields<typeof allocationPlacementFields> {}
 export const AllocationPlacement: Struct<AllocationPlacement, DraftFields<typeof allocationPlacementFields>> = struct(
   "AllocationPlacement",
@@ -89,7 +92,7 @@ export const AllocationDetails: Struct<AllocationDetails, DraftFields<typeof all
 );
 
 const allocationTransitionFields = { desiredTransition: allocationControlFields.desiredTransition };
-/** Decodes one field of an `AllocationControl`, and skips the others. */
+/** A view of an `AllocationControl` that decodes only `desiredTransition` and skips the other fields. */
 export interface AllocationTransition extends InferFields<typeof allocationTransitionFields> {}
 export const AllocationTransition: Struct<
   AllocationTransition,

@@ -16,7 +16,7 @@ import { clientStatuses } from "./words.ts";
 const allocationReportFields = {
   id: text(1),
   clientStatus: word(2, clientStatuses),
-  /** Whether the allocation is healthy, which its deployment waits to learn. It is null until the node has decided. */
+  /** Whether the allocation is healthy for the purposes of its deployment. It is null until the node has decided. */
   isHealthy: bool(3, { nullable: true }),
   /** Holds an `AllocationDetails` in binary form. The servers do not look inside. */
   details: bytes(4, { borrowed: true }),

@@ -26,7 +26,7 @@ export interface AllocationParts {
 export function assembleAllocation({ job, group, nameIndex, known, ...parts }: AllocationParts): Allocation {
   const { networks, ports, taskCores, ignoresMemoryMax, ...placement } = parts.placement ?? empty(AllocationPlacement);
   const { desiredTransition, ...control } = parts.control ?? empty(AllocationControl);
-  // Object spread would take ten times as long for an object with so many fields.
+  // Object spread would take ten times as long as `Object.assign` for an object with so many fields.
   return Object.assign(
     empty(Allocation),
     legacyResources(group),

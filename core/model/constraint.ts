@@ -1,4 +1,4 @@
-/** Declares constraints, affinities and spreads, which decide on what nodes allocations may run. */
+/** Declares constraints, affinities and spreads, which determine the nodes on which allocations are placed. */
 import { int, list, ref, text, struct, type DraftFields, type InferFields, type Struct } from "#core/schema";
 
 const constraintFields = {

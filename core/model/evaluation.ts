@@ -77,7 +77,10 @@ const evaluationFields = {
   planAnnotations: ref(20, () => PlanAnnotations, { nullable: true, omitEmpty: true }),
   classEligibility: map(21, bool, { omitEmpty: true }),
   quotaLimitReached: text(22, { omitEmpty: true }),
-  /** Maps resources to amounts. The evaluation is worth retrying once the quota has that amount of any of them left. */
+  /**
+   * The amount of each resource that the evaluation needs from its quota. The evaluation is worth retrying once the
+   * quota has room for at least one of these amounts.
+   */
   quotaNeeded: map(40, int, { omitEmpty: true }),
   missingNonNodeResources: list(23, text, { omitEmpty: true }),
   escapedComputedClass: bool(24, { omitEmpty: true }),

@@ -50,7 +50,7 @@ function ofTask(
   };
 }
 
-/** Returns the same resources in three older forms, which some clients of Nomad's API still read. */
+/** Returns the resources of a group in three older forms, which some clients of Nomad's API still read. */
 export function legacyResources(group: TaskGroup): {
   readonly resources: Resources;
   readonly sharedResources: Resources;

@@ -111,7 +111,7 @@ export const HostVolumeClaim: Struct<HostVolumeClaim, DraftFields<typeof claimFi
 
 export const VOLUME_PLUGIN_PREFIX = "plugins.host_volume.";
 
-/** Returns the name of the attribute with which a node says that it has a plugin. */
+/** Returns the name of the node attribute that shows that a host volume plugin is installed. */
 export function volumePluginAttribute(pluginId: string): string {
   return `${VOLUME_PLUGIN_PREFIX}${pluginId}.version`;
 }

@@ -21,7 +21,10 @@ const vaultFields = {
   changeMode: text(6),
   changeSignal: text(7),
   allowTokenExpiration: bool(8),
-  /** "keep" or "stop". The empty string means "keep". Nomad does not have this field. */
+  /**
+   * Says whether the task keeps running ("keep", the default) or is stopped ("stop") when its token or a lease
+   * expires and cannot be replaced. Nomad does not have this field.
+   */
   onOutage: text(9, { omitEmpty: true, draftOmitEmpty: true }),
   /** This field is obsolete. Drafts have it so that validation can refuse it with a clear message. */
   policies: list(101, text, { draftOnly: true }),

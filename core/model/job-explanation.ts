@@ -1,8 +1,8 @@
-/** Declares the answer to the question why a job does not run completely. */
+/** Declares the explanation of why a job is not fully running. */
 import { type DraftFields, type InferFields, int, list, ref, struct, type Struct, text, timeMs } from "#core/schema";
 
 const nodeObstacleFields = {
-  /** A word for programs, such as `memory` or `constraint`. */
+  /** A machine-readable category, such as `memory` or `constraint`. */
   kind: text(1),
   message: text(2),
   /** The smallest change that removes the obstacle. */
@@ -40,7 +40,7 @@ export const ObstacleCount: Struct<ObstacleCount, DraftFields<typeof obstacleCou
 
 const groupExplanationFields = {
   group: text(1),
-  /** The number of allocations for which no node has a place. */
+  /** The number of allocations that cannot be placed on any node. */
   unplaced: int(2),
   /** The number of nodes that were examined. */
   examined: int(3),
@@ -48,7 +48,7 @@ const groupExplanationFields = {
     4,
     ref.of(() => ObstacleCount),
   ),
-  /** The nodes that are the closest to taking an allocation, the best first. */
+  /** The nodes that come closest to fitting an allocation, the best first. */
   nodes: list(
     5,
     ref.of(() => NodeExplanation),
@@ -61,14 +61,14 @@ export const GroupExplanation: Struct<GroupExplanation, DraftFields<typeof group
 );
 
 const jobWaitFields = {
-  /** A word for programs, such as `stopped` or `deployment`. */
+  /** A machine-readable category, such as `stopped` or `deployment`. */
   kind: text(1),
   /** The task group that waits, or an empty string if it is the whole job. */
   group: text(2),
   message: text(3),
-  /** The command or event that ends the waiting. */
+  /** The command or event that ends the wait. */
   remedy: text(4),
-  /** The time at which the waiting ends by itself, if that is known. */
+  /** The time at which the wait ends by itself, if that is known. */
   untilMs: timeMs(5, { nullable: true }),
 };
 export interface JobWait extends InferFields<typeof jobWaitFields> {}
@@ -79,7 +79,7 @@ const jobExplanationFields = {
   namespace: text(2),
   /** The answer in one sentence. */
   summary: text(3),
-  /** The reasons that have nothing to do with nodes. */
+  /** The reasons why the job waits that have nothing to do with nodes. */
   waits: list(
     4,
     ref.of(() => JobWait),

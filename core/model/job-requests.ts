@@ -120,13 +120,13 @@ const jobPlanResponseFields = {
   nextPeriodicLaunchMs: timeMs(6, { nullable: true }),
   warnings: text(7),
   index: int(8),
-  /** The obstacles of the groups that would find no place. Only a request with `Explain` gets them. */
+  /** Explains why groups could not be placed. It is filled in only if the request sets `Explain`. */
   explanations: list(
     9,
     ref.of(() => GroupExplanation),
     { omitEmpty: true },
   ),
-  /** Only a request with `Explain` gets the effects on the quota of the namespace. */
+  /** The effects of the plan on the namespace's quota. They are filled in only if the request sets `Explain`. */
   quotaEffects: list(
     15,
     ref.of(() => QuotaEffect),

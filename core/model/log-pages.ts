@@ -88,5 +88,8 @@ export const KeptAllocation: Struct<KeptAllocation, DraftFields<typeof keptAlloc
   keptAllocationFields,
 );
 
-/** Marks the nodes that keep the logs of garbage-collected allocations. Only these nodes are asked for such logs. */
+/**
+ * The node attribute that marks nodes that keep the logs of garbage-collected allocations. Only these nodes are asked
+ * for such logs.
+ */
 export const KEEPS_LOGS = "drover.keeps_logs";

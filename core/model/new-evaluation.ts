@@ -3,7 +3,7 @@ import { Evaluation } from "./evaluation.ts";
 import type { Job } from "./job.ts";
 import type { EvaluationTrigger } from "./words.ts";
 
-/** Supplies the values of a new evaluation that core cannot generate itself. */
+/** The id and the time of a new evaluation. The caller supplies them, because `core` has no clock or source of ids. */
 export interface EvaluationOrigin {
   readonly id: string;
   readonly nowMs: number;

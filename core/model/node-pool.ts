@@ -15,7 +15,7 @@ import {
 
 const nodePoolSchedulerConfigurationFields = {
   schedulerAlgorithm: text(1),
-  /** Null leaves the choice to the region. */
+  /** If this is null, the scheduler configuration of the region applies. */
   memoryOversubscriptionEnabled: bool(2, { nullable: true }),
 };
 export interface NodePoolSchedulerConfiguration extends InferFields<typeof nodePoolSchedulerConfigurationFields> {}

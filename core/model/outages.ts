@@ -8,7 +8,10 @@ export interface Outage {
   readonly reason: string;
 }
 
-/** Attributes with `unique.` are not part of a node's class, so an outage causes no scheduling. */
+/**
+ * The prefix of the node attributes that report outages. Attributes that begin with `unique.` are not part of a node's
+ * computed class, so an outage does not trigger any scheduling.
+ */
 const PREFIX = "unique.outage.";
 
 /** Replaces the outages that the attributes of a node report. */

@@ -38,7 +38,7 @@ export function isParent(job: Job): boolean {
   return job.periodic !== null || isParameterized(job);
 }
 
-/** Says whether a job is launched by its schedule now. */
+/** Says whether a job's periodic schedule is active. It is not if the job is stopped or must be dispatched first. */
 export function isScheduled(job: Job): boolean {
   return job.periodic?.enabled === true && !job.stop && !isParameterized(job);
 }

@@ -83,7 +83,10 @@ export interface QuotaSpec extends InferFields<typeof quotaSpecFields> {}
 export const QuotaSpec: Struct<QuotaSpec, DraftFields<typeof quotaSpecFields>> = struct("QuotaSpec", quotaSpecFields);
 
 const storedQuotaFields = { spec: ref(1, () => QuotaSpec), region: text(2) };
-/** The state does not know the name of its region, so each quota records which of its limits applies. */
+/**
+ * A quota as the state stores it. `region` selects the limit that applies. It is stored with each quota, because the
+ * state does not otherwise know the name of its region.
+ */
 export interface StoredQuota extends InferFields<typeof storedQuotaFields> {}
 export const StoredQuota: Struct<StoredQuota, DraftFields<typeof storedQuotaFields>> = struct(
   "StoredQuota",

@@ -33,7 +33,7 @@ describe("the delay before the next attempt", () => {
     expect(delays(policy({ delayFunction: "fibonacci", ...grows }), 8)).toEqual([5, 5, 10, 15, 25, 40, 60, 60]);
   });
 
-  test("begins again after the allocation has run for longer than the longest delay", () => {
+  test("is reset after the allocation has run for longer than max_delay", () => {
     const grows = { maxDelayNs: 20 * SECOND_NS };
     const runs = [0, 0, 0, 0, 25];
     expect(delays(policy({ delayFunction: "exponential", ...grows }), 7, runs)).toEqual([5, 10, 20, 20, 5, 10, 20]);

@@ -47,14 +47,14 @@ function delayOf(policy: ReschedulePolicy, events: readonly RescheduleEvent[], f
   if (!last || (delayFunction !== "exponential" && delayFunction !== "fibonacci")) return delayNs;
   const grown = delayFunction === "exponential" ? 2 * last.delayNs : fibonacciDelay(policy, events);
   if (maxDelayNs === 0 || grown < maxDelayNs) return grown;
-  // The replacement ran for longer than the longest delay, so it was not just another failed start.
+  // If the replacement ran for longer than `max_delay`, it was not just another failed start, so the delay is reset.
   const ranForNs = (failedAtMs - last.rescheduleTimeMs) * NS_PER_MS;
   return ranForNs > maxDelayNs ? delayNs : maxDelayNs;
 }
 
 function fibonacciDelay({ delayNs, maxDelayNs }: ReschedulePolicy, events: readonly RescheduleEvent[]): number {
   const [before, last] = [events.at(-2)?.delayNs, events.at(-1)?.delayNs ?? delayNs];
-  // After the longest delay, the series may have begun again. Then there is only one delay to add.
+  // If the series was just reset after reaching `max_delay`, the delay before the reset must not be added.
   const hasBegunAgain = before === maxDelayNs && last === delayNs;
   return before === undefined || hasBegunAgain ? last : before + last;
 }

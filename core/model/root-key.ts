@@ -53,9 +53,12 @@ const rootKeyFields = {
   retireTimeMs: instantMs(23),
   /** The index at which the key stopped being active. It is 0 if the key is active or never was. */
   retireIndex: int(24),
-  /** Allocations that were created between this index and `retireIndex` may hold tokens that never expire. */
+  /**
+   * Allocations that were created between this index and `retireIndex` may hold non-expiring tokens that this key has
+   * signed.
+   */
   signsFromIndex: int(25),
-  /** All other tokens of the key have expired by this time. */
+  /** The time by which all expiring tokens that this key has signed will have expired. */
   signedUntilMs: int(26),
 };
 export interface RootKey extends InferFields<typeof rootKeyFields> {}

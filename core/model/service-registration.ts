@@ -17,7 +17,7 @@ const serviceRegistrationFields = {
   /** Set while one of the service's checks does not pass. Nomad's API does not have this field. */
   notReady: bool(13, { omitEmpty: true }),
 };
-/** An instance of a service: where an allocation offers it. */
+/** One instance of a service, with the address and port at which an allocation offers it. */
 export interface ServiceRegistration extends InferFields<typeof serviceRegistrationFields> {}
 export const ServiceRegistration: Struct<ServiceRegistration, DraftFields<typeof serviceRegistrationFields>> = struct(
   "ServiceRegistration",
@@ -44,8 +44,8 @@ const offeredServiceFields = {
   notReady: bool(6),
 };
 /**
- * A service that an allocation offers, as its node reports it. The rest of its registration follows from the
- * allocation.
+ * A service that an allocation offers, as its node reports it. The other fields of its `ServiceRegistration` are
+ * derived from the allocation.
  */
 export interface OfferedService extends InferFields<typeof offeredServiceFields> {}
 export const OfferedService: Struct<OfferedService, DraftFields<typeof offeredServiceFields>> = struct(

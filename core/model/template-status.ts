@@ -20,7 +20,7 @@ const templateSourceFields = {
   version: text(3),
   problem: text(4),
   receiveTimeMs: instantMs(5),
-  /** The next thing that the node does for a secret. */
+  /** The next action that the node will take to keep a secret current. */
   leaseEvent: openWord<"" | "renew" | "replace" | "read" | "retry">(6),
   leaseEventTimeMs: instantMs(7),
   leaseEndTimeMs: instantMs(8),

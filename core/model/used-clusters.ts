@@ -20,7 +20,10 @@ export function consulServicesOf(group: TaskGroup): { readonly service: Service;
   );
 }
 
-/** Returns the clusters that a group may need. Any template may read from Consul. */
+/**
+ * Returns the Consul and Vault clusters that a group may need. A task with a template counts as a user of Consul,
+ * because any template may read from it.
+ */
 export function usedClusters(group: TaskGroup): { readonly consul: string[]; readonly vault: string[] } {
   const tasks = group.tasks ?? [];
   const readers = tasks.filter((task) => task.consul ?? group.consul ?? task.templates?.length);

@@ -26,7 +26,7 @@ export function volumeUse({ source, perAlloc, readOnly, accessMode }: VolumeRequ
   return { name, access: accessMode === "single-node-single-writer" ? "exclusive" : "write" };
 }
 
-/** Returns the uses that no other allocation on the node may have at the same time as this one. */
+/** Returns the uses of the same volume that conflict with this one. */
 export function rivalUses({ name, access }: VolumeUse): VolumeUse[] {
   if (access === "read") return [];
   const exclusive: VolumeUse = { name, access: "exclusive" };

@@ -122,7 +122,7 @@ export function mustReport(node: {
   return node.lastMissedHeartbeatIndex > node.lastAllocUpdateIndex;
 }
 
-/** Whether the failure of a deployment has registered the stable version again, as the next version of the job. */
+/** Whether a failed deployment has rolled its job back, by registering the stable version again as a new version. */
 export function hasReverted({ statusDescription }: { readonly statusDescription: string }): boolean {
   return statusDescription.includes(" - rolling back to job version ");
 }

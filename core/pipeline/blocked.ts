@@ -6,7 +6,7 @@ import { NewRoom, type RoomGain } from "./room.ts";
 /** The maximum number of jobs for which `BlockedEvaluations` remembers when an allocation last ended. */
 const JOBS_MAX = 1000;
 
-/** The consequences of adding an evaluation to the blocked ones. */
+/** The result of `BlockedEvaluations.block`. */
 export interface Blocking {
   /** Older evaluations of the same job. They are no longer needed. */
   readonly duplicates: readonly Evaluation[];
@@ -27,8 +27,8 @@ export class BlockedEvaluations {
   readonly #roomWaiters = new Map<string, Evaluation>();
   readonly #quotaWaiters = new QuotaWaiters();
   /**
-   * The index at which each node last gained room. Evaluations that were being processed at that time may have missed
-   * it.
+   * The index at which each node last gained room, by the node's slot. An evaluation with an older snapshot has not
+   * seen that room.
    */
   readonly #nodes = new Map<number, number>();
   /** The index at which an allocation of each job last ended, in ascending order. */
@@ -66,8 +66,8 @@ export class BlockedEvaluations {
   }
 
   /**
-   * Removes and returns the evaluations that lost their room to other plans. Since the nodes did have room for them, no
-   * change of a node would wake them.
+   * Removes and returns the evaluations that were blocked because their plans kept conflicting with other plans. The
+   * nodes did have room when they were scheduled, so they cannot rely on a node change to wake them.
    */
   unblockConflicts(): Evaluation[] {
     const woken = [...this.#byJob].filter(([, evaluation]) => evaluation.triggeredBy === "max-plan-attempts");
@@ -82,8 +82,8 @@ export class BlockedEvaluations {
   }
 
   /**
-   * Removes and returns further evaluations whose quotas still have room. With `isThorough`, it does so even if the
-   * usage has not changed, because a plan that was counted against a quota may never have been written.
+   * Removes and returns further evaluations whose quotas still have room. With `isThorough`, it checks every quota,
+   * even one whose usage has not changed. That finds room that was counted for a plan that was then never written.
    */
   unblockUnusedQuota(store: Store, isThorough: boolean): Evaluation[] {
     return this.#removeAll(this.#quotaWaiters.chooseAgain(store, isThorough));
@@ -133,6 +133,7 @@ export class BlockedEvaluations {
   }
 }
 
+/** Whether an evaluation waits for room on a node, and not just for its quota. */
 function needsRoom({ quotaLimitReached, failedTgAllocs }: Evaluation): boolean {
   return quotaLimitReached === "" || !failedTgAllocs || !Object.values(failedTgAllocs).every(isHeldByQuotaAlone);
 }

@@ -6,7 +6,10 @@ import { rowKey } from "#core/store";
 const NACK_TIMEOUT_MS = 60_000;
 /** The delays before the second and the third attempt, which is the last one. */
 const REQUEUE_DELAYS_MS = [1000, 20_000];
-/** At most this many evaluations of a job queue behind its current one. A flapping node keeps causing new ones. */
+/**
+ * The maximum number of evaluations that queue behind a job's current one. Without a limit, a flapping node would keep
+ * adding more.
+ */
 const PENDING_PER_JOB_MAX = 10;
 
 /** An evaluation that was handed to a worker. The token proves that the worker still holds it. */
@@ -26,7 +29,7 @@ interface Waiting {
   readonly readyAtMs: number;
 }
 
-/** The evaluations that workers have failed to finish too many times. */
+/** The result of `tick`. `exhausted` lists the evaluations that workers have failed to finish too many times. */
 export interface BrokerTick {
   readonly exhausted: readonly Evaluation[];
 }

@@ -34,7 +34,7 @@ export interface Garbage {
  * The number of rows after which the search pauses. Allocations count too, because one evaluation may have thousands.
  */
 const ROWS_PER_STEP = 500;
-/** A job keeps this many finished evaluations that were triggered by node changes. */
+/** The maximum number of finished evaluations that a job keeps among those that were triggered by node changes. */
 const NODE_EVALUATIONS_MAX = 10;
 /** Evaluations younger than this are always kept, because a command may be monitoring them. */
 const FOLLOWED_MS = 60_000;
@@ -144,20 +144,22 @@ function isCollectableJob(store: Store, job: Job, rules: GarbageRules, nowMs: nu
   if (counts && (counts.liveAllocations > 0 || counts.openEvaluations > 0)) return false;
   if (store.versionsOf(job.namespace, job.id).some((version) => version.versionTag !== null)) return false;
   const evaluations = store.evaluationsOf(job.namespace, job.id);
-  // Every change of a node evaluates all sysbatch jobs. In a busy region, such a job would never be old enough.
+  // Node evaluations that placed nothing are ignored. Every node change evaluates all sysbatch jobs, so in a busy
+  // region such a job would otherwise always have a recent evaluation, and would never be collected.
   const isIdle = ({ id, triggeredBy }: Evaluation): boolean =>
     triggeredBy === "node-update" && store.allocations.ofEvaluation(id).length === 0;
   return evaluations.every((each) => each.modifyTimeMs <= nowMs - rules.evaluationAgeMs || isIdle(each));
 }
 
 /**
- * The evaluations of a batch job that is not dead are kept, because their allocations are the record of the work that
- * is already done. A dead job can still be evaluated, so its finished work is kept as long as the job, except on nodes
- * that a sysbatch job has lost for good.
+ * Whether a finished evaluation and its allocations may be removed. The evaluations of a batch job that is not dead are
+ * kept, because their allocations record the work that is already done. A dead job can still be evaluated, so its
+ * completed allocations are kept as long as the job exists. The exception is a sysbatch allocation whose node has been
+ * removed.
  *
  * Failed allocations that nothing has replaced are kept too. Without them, the job would seem to lack allocations, and
- * would get new ones although its `reschedule` block allows no further attempt. A node deletes the files of a removed
- * allocation, so one whose ephemeral disk has yet to migrate is kept as well.
+ * would get new ones although its `reschedule` block allows no further attempt. An allocation whose ephemeral disk has
+ * yet to migrate is also kept, because its node would delete the files if it were removed.
  */
 function isCollectableEvaluation(
   store: Store,
@@ -194,8 +196,9 @@ function isCollectableDeployment(store: Store, deployment: Deployment, rules: Ga
 }
 
 /**
- * A node may be removed if no allocations on it would remain. The finished work of sysbatch jobs does not count, because
- * it would keep every node that such a job has ever seen.
+ * A node may be removed if no allocations on it would remain after those in `leaving` are gone. Completed sysbatch
+ * allocations do not count. They are kept as long as their job, and would therefore keep every node on which it ever
+ * ran.
  */
 function isCollectableNode(
   store: Store,

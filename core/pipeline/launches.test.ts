@@ -117,7 +117,7 @@ describe("a periodic job", () => {
     expect(region.look()).toEqual([]);
   });
 
-  test("waits for its running instance if overlaps are prohibited, also under a new leader", () => {
+  test("waits for its running instance if overlaps are prohibited, even under a new leader", () => {
     const region = new Region("2026-05-04T10:00:30Z");
     region.register("a", { specs: ["* * * * *"], prohibitOverlap: true });
     expect(region.until("2026-05-04T10:03:30Z")).toEqual([`10:01:00 a/periodic-${at("10:01:00")}`]);
@@ -128,7 +128,7 @@ describe("a periodic job", () => {
     expect(region.until("2026-05-04T10:05:30Z")).toEqual([`10:05:00 a/periodic-${at("10:05:00")}`]);
   });
 
-  test("is not launched while it is stopped or not enabled, and misses nothing in that time", () => {
+  test("is not launched while it is stopped or disabled, and does not catch up on those launches later", () => {
     const region = new Region("2026-05-04T10:00:30Z");
     region.register("a", { specs: ["* * * * *"], enabled: false });
     region.register("b", { specs: ["* * * * *"] });
@@ -167,7 +167,7 @@ describe("a periodic job", () => {
     expect(region.until("2026-05-04T12:00:00Z")).toHaveLength(2);
   });
 
-  test("may also be parameterized: then each dispatched job has the schedule", () => {
+  test("that is also parameterized passes its schedule on to each dispatched job", () => {
     const region = new Region("2026-05-04T10:00:30Z");
     region.register("a", { specs: ["@hourly"] }, { parameterizedJob: empty(ParameterizedJobConfig) });
     expect(region.until("2026-05-04T11:00:00Z")).toEqual([]);

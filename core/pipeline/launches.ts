@@ -17,8 +17,8 @@ interface Next extends Omit<DueLaunch, "evaluationId"> {
 }
 
 /**
- * The next launch of each periodic job. Everything follows from the state, so a new leader continues where the last one
- * stopped. A changed launch leaves its old entry in the heap, where `takeDue` skips it.
+ * Tracks the next launch of each periodic job. The times are derived from the state, so a new leader continues where
+ * the previous one stopped. A changed launch leaves its old entry in the heap, where `takeDue` skips it.
  */
 export class Launches {
   readonly #next = new Map<string, Next>();
@@ -26,7 +26,7 @@ export class Launches {
   /** The jobs that `start` has found and `takeDue` has not read yet. */
   #unread: Pick<Job, "namespace" | "id">[] = [];
 
-  /** Takes over all periodic jobs from the state. */
+  /** Lists all periodic jobs in the state. `takeDue` then computes their next launches in batches. */
   start(store: Store): void {
     this.#unread = store.scheduledJobs();
   }
@@ -37,7 +37,7 @@ export class Launches {
     this.#next.delete(key);
     const job = store.job(namespace, jobId);
     if (!job || !isScheduled(job)) return;
-    // A job without a stored time was registered before launches were stored. It continues from now on.
+    // A job without a stored time was registered before Drover stored these times. Its schedule starts from now.
     const afterMs = store.periodicLaunch(namespace, jobId)?.decidedUntilMs ?? 0;
     const isUsable = afterMs > 0 && afterMs < nowMs + AHEAD_MAX_MS;
     const launchMs = nextPeriodicLaunchMs(job.periodic, isUsable ? afterMs : nowMs);

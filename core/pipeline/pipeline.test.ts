@@ -66,7 +66,7 @@ describe("the broker", () => {
     expect(queue.dequeue(TYPES, 61_000)?.evaluation.id).toBe("a");
   });
 
-  test("hands out an evaluation three times and then reports it", () => {
+  test("hands out an evaluation three times and then reports it as exhausted", () => {
     const queue = broker();
     queue.enqueue(evaluation("a"), 0);
     for (const now of [0, 1000, 21_000]) {
@@ -101,7 +101,7 @@ describe("blocked evaluations", () => {
     evaluation(id, { status: "blocked", classEligibility: { small: false, big: true }, snapshotIndex: 10, ...known });
   const idsOf = (evaluations: readonly Evaluation[]): string[] => evaluations.map(({ id }) => id);
 
-  test("wake for a class that suits them or is new to them, but not for one that does not suit them", () => {
+  test("wake when a node of a suitable or unknown class gains room, but not for an unsuitable class", () => {
     const set = new BlockedEvaluations();
     set.block(blocked("a"), store);
     expect(set.unblock(gain("small", 11), store)).toEqual([]);
@@ -118,7 +118,7 @@ describe("blocked evaluations", () => {
     expect(set.size).toBe(1);
   });
 
-  test("wake separately if they lost their room to other plans", () => {
+  test("are woken by unblockConflicts only if they were blocked by conflicts with other plans", () => {
     const set = new BlockedEvaluations();
     set.block(blocked("a"), store);
     set.block(blocked("b", { triggeredBy: "max-plan-attempts" }), store);
@@ -144,7 +144,7 @@ test("a heartbeat deadline expires once, and a renewal replaces it", () => {
   expect(wheel.expire(999)).toEqual([]);
 });
 
-test("heartbeat deadlines are postponed when the server could not listen", () => {
+test("heartbeat deadlines can be postponed by the time for which the server could not receive heartbeats", () => {
   const wheel = new Heartbeats();
   wheel.renew("a", 100);
   wheel.postpone(60_000);
@@ -254,7 +254,7 @@ describe("garbage", () => {
     });
   });
 
-  test("consists of dispatched and periodic jobs that have ended, but not of their parents", () => {
+  test("includes dispatched and periodic child jobs that have ended, but not their parents", () => {
     const store = new Store();
     store.begin(1);
     const over = { status: "dead", submitTimeMs: 1000, type: "batch" } as const;
@@ -290,7 +290,7 @@ describe("garbage", () => {
     expect(book.store.deployments.size).toBe(0);
   });
 
-  test("is found in steps that do not grow with the allocations of a job", () => {
+  test("is found in short steps, even if few evaluations have many allocations", () => {
     const tasks = [sampleTask({ resources: { ...sampleTask().resources!, cpu: 1, memoryMb: 1 } })];
     const group = sampleGroup({ count: 600, tasks, ephemeralDisk: { sizeMb: 0, sticky: false, migrate: false } });
     const jobs = [1, 2, 3, 4, 5].map((number) => sampleJob({ id: `job-${number}`, taskGroups: [group] }));
@@ -330,7 +330,7 @@ describe("garbage", () => {
     },
   );
 
-  test("leaves no ids of evaluations in the table of allocations", () => {
+  test("leaves no evaluation ids behind in the allocation table once it is removed", () => {
     const book = regionBook([sampleNode(1)], [sampleJob()]);
     const { evaluations } = book.store.allocations;
     book.run();
@@ -343,7 +343,7 @@ describe("garbage", () => {
     expect([book.slots(), evaluations.size]).toEqual([[], 0]);
   });
 
-  test("is kept if it came back to life before it was removed", () => {
+  test("is kept if its job is registered again between the search and the removal", () => {
     const book = regionBook([sampleNode(1)], [sampleJob({ type: "batch" })]);
     book.run({ type: "batch" });
     book.report("complete", book.slots());

@@ -44,9 +44,9 @@ export function checkPlan(store: Store, plan: Plan, inFlight?: UsageChanges): Pl
 }
 
 /**
- * Does the same as `checkPlan` in short steps. The state may change between them, because each node is checked within
- * one step. No other plan may be accepted in the meantime. If a node loses room after its step, the result is
- * the same as if it had lost the room just after the plan was written.
+ * Does the same as `checkPlan` in short steps. The state may safely change between steps, because each node is checked
+ * entirely within one step. If a node loses room after its step, the result is the same as if it had lost the room just
+ * after the plan was written. However, no other plan may be accepted in the meantime.
  */
 export function* checkPlanInSteps(
   store: Store,
@@ -83,6 +83,7 @@ function nodesWithoutVolumes(store: Store, job: Decision["job"], placed: Decisio
   return lacking.map(({ node }) => node);
 }
 
+/** Divides a plan into parts of about `CHANGES_PER_STEP` changes. All changes to one node are in the same part. */
 function partsOf(
   { allocations }: Store,
   placements: readonly PlannedPlacement[],

@@ -21,8 +21,8 @@ export interface PlanParts {
 
 /**
  * Divides a plan into log entries, to be written in this order. The stops come first, because they make room. A new
- * deployment is part of the first entry, because the changes of the others count towards it. Each entry is encoded only
- * when it is asked for, so that a large plan does not occupy the event loop.
+ * deployment is part of the first entry, because it must exist before later entries update its counts. Each entry is
+ * encoded only when it is asked for, so that a large plan does not block the event loop.
  */
 export function* planEntries(store: Store, parts: PlanParts, random: Random): Generator<PlanResult> {
   let { deployment } = parts.decision;
@@ -68,12 +68,18 @@ function* entriesOf(store: Store, parts: PlanParts, random: Random): Generator<P
   for (const targets of slicesOf(parts.decision.targets ?? [], CHANGES_PER_ENTRY)) yield { ...common, targets };
 }
 
-/** Returns the number of rows that a placement changes. An evicted allocation may need an evaluation of its job too. */
+/**
+ * Returns the number of rows that a placement changes. Each preempted allocation counts twice, because its job may also
+ * get an evaluation.
+ */
 function changesFor({ preempted }: GroupPlacements["placements"][number]): number {
   return 1 + 2 * (preempted?.length ?? 0);
 }
 
-/** An allocation that continues with an earlier version of the job does not belong to the deployment of the new one. */
+/**
+ * Returns the fields to override for placements that use an earlier version of the job. Such placements do not belong
+ * to the deployment of the new version.
+ */
 function versionOf({ job }: GroupPlacements): Partial<PlanResult> {
   return job ? { jobVersion: job.version, jobCreateIndex: job.createIndex, deploymentId: "" } : {};
 }

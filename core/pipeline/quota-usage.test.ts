@@ -46,7 +46,7 @@ function amounts(store: Store, quota: string, kind: "used" | "limits"): number[]
   return [cpu, memoryMb, nodePools?.[0]?.memoryMb ?? 0];
 }
 
-/** Returns whether the quota held something back. */
+/** Registers and schedules a job, and applies its plan. Returns whether the quota prevented any placement. */
 function run(book: RegionBook, job: Job, random: Prng): boolean {
   const { store } = book;
   book.register(job);
@@ -112,7 +112,7 @@ test.each([1, 2])("usage equals a recount, and no plan raises it above a limit (
   expect(amounts(restored, "one", "used")).toEqual(recount(store, "one"));
 });
 
-test("a quota admits exactly 100,000 allocations, and changing it reads none of them", { timeout: 120_000 }, () => {
+test("a quota admits exactly 100,000 allocations, and changing it does not read them", { timeout: 120_000 }, () => {
   const cpu = { cpuShares: 1e6, totalCpuCores: 4, reservableCpuCores: null };
   const book = regionBook([sampleNode(1, { nodeResources: empty(NodeResources, { cpu, memory: { memoryMb: 1e6 } }) })]);
   const random = new Prng(1);

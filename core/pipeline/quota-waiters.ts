@@ -2,11 +2,14 @@ import type { Evaluation } from "#core/model";
 import { type QuotaAccount, rowKey, RowTable, type Store } from "#core/store";
 
 /**
- * The blocked evaluations that wait for a quota. Only as many are woken as the quota has room for. Otherwise, the end of each
- * dispatched job would schedule all the others that are waiting.
+ * The blocked evaluations that wait for a quota. Only as many are woken as the quota has room for. Otherwise, whenever
+ * one dispatched job finished, all the waiting ones would be scheduled again.
  */
 export class QuotaWaiters {
-  /** Waiters with the same namespace and needs share a sorted queue, of which only the beginning is examined. */
+  /**
+   * The queues of each quota. Waiters with the same namespace and needs share a sorted queue, so the search can stop at
+   * the first one that does not fit.
+   */
   readonly #byQuota = new Map<string, Map<string, RowTable<Evaluation>>>();
   /** The quotas to check again: a waiter has just arrived, or one that was woken might leave its share unused. */
   readonly #unsettled = new Set<string>();
@@ -77,6 +80,10 @@ function headOf(
   return head;
 }
 
+/**
+ * Subtracts the needs of a waiter from `room`, and returns true, if the waiter is worth waking. A waiter whose
+ * namespace no longer uses the quota is always woken and takes nothing.
+ */
 function takeShare(quota: QuotaAccount, room: Map<string, number>, { namespace, quotaNeeded }: Evaluation): boolean {
   if (!quota.namespaces.has(namespace)) return true;
   const needs = Object.entries(quotaNeeded ?? {});

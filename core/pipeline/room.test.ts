@@ -27,7 +27,7 @@ function region(nodes: number, ...jobs: readonly Job[]): RegionBook {
   return book;
 }
 
-/** Lets the allocations of `ended` end, and returns whether the waiting job is scheduled again. */
+/** Ends one allocation of the job `ended`, and returns whether the waiting job is scheduled again. */
 function wakes(book: RegionBook, waiting: Job, ended: string, metric: Partial<AllocMetric> = {}): boolean {
   book.register(waiting);
   const blocked = new BlockedEvaluations();
@@ -66,7 +66,7 @@ describe("the end of an allocation", () => {
     expect(wakes(region(1, system, job("first", 3000)), system, "first")).toBe(false);
   });
 
-  test("does not wake a job whose static port a more important one holds", () => {
+  test("does not wake a job whose static port is held by a job of higher priority", () => {
     const port = { label: "http", value: 8080, to: 0, hostNetwork: "default", ignoreCollision: false };
     const networks = [empty(NetworkResource, { mode: "host", reservedPorts: [port] })];
     const withPort = (id: string, priority: number): Job => {
@@ -78,7 +78,7 @@ describe("the end of an allocation", () => {
     expect(wakes(region(1, withPort("holder", 20), other), withPort("waiting", 80), "other")).toBe(true);
   });
 
-  test("wakes its own job on any node if constraints between its allocations may be the reason", () => {
+  test("always wakes its own job if constraints between the job's allocations may have blocked it", () => {
     const running = job("web", 8000);
     const book = region(1, running, job("full", 100));
     book.register(job("full", 8000));

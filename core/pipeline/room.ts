@@ -44,14 +44,17 @@ export function roomGainOf(store: Store, { index, rows, allocations: changes }: 
     if (slot !== undefined) gained.add(slot);
     // The new settings may allow jobs to preempt less important ones.
     if (table === "scheduler_config") return roomGainOfAll(store);
-    // An instance that was tied to one node may now run on any.
+    // A claim on a sticky volume was deleted, so the instance that it tied to one node may now run on any node.
     if (table === "host_volume_claims" && kind === "delete") return roomGainOfAll(store);
   }
   for (const slot of gained) if (!isOpen(store, slot)) gained.delete(slot);
   return gained.size + jobs.size > 0 ? { index, nodes: gained, jobs } : undefined;
 }
 
-/** Returns all nodes, for a leader that does not know which of them have gained room before its term. */
+/**
+ * Treats every node that accepts allocations as if it had gained room. A new leader needs this, because it does not
+ * know which nodes gained room before its term.
+ */
 export function roomGainOfAll(store: Store): RoomGain {
   const slots = Array.from({ length: store.nodes.slotEnd }, (_, slot) => slot);
   return { index: store.lastIndex, nodes: new Set(slots.filter((slot) => isOpen(store, slot))), jobs: new Set() };
@@ -123,7 +126,10 @@ export class NewRoom {
     return nodes.some((node) => --this.#checksLeft < 0 || couldTake(this.#store, job, group, node));
   }
 
-  /** Returns the nodes that may run an earlier version of the job. Checking the others would only use up `CHECKS_MAX`. */
+  /**
+   * Returns the nodes with new room on which an earlier version of the job may be running. Checking the other nodes
+   * would only use up `CHECKS_MAX`.
+   */
   #nodesToUpdate(job: Job): NodesOfClass | undefined {
     const counts = job.version > 0 ? this.#store.allocations.countsOf(job.namespace, job.id) : undefined;
     if (!counts || counts.liveAllocations === 0) return undefined;
@@ -151,7 +157,7 @@ export class NewRoom {
     return most;
   }
 
-  /** Returns the free resources of a node, together with those that the job may take from others. */
+  /** Returns the free resources of a node, plus those of its allocations up to `priority`, which may be evicted. */
   #roomOn(node: number, priority: number): Room {
     const { columns } = this.#store.nodes;
     const taken = this.#store.nodes.prioritySumsAt(node).upTo(priority);

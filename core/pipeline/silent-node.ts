@@ -12,8 +12,8 @@ export interface Silence {
 }
 
 /**
- * Evaluates the `disconnect` blocks of the allocations on a node that sends no heartbeats. Everything follows from the stored
- * state, so the next leader continues where this one left off.
+ * Evaluates the `disconnect` blocks of the allocations on a node that sends no heartbeats. The result depends only on
+ * the stored state and the time, so a new leader continues where the previous one left off.
  */
 export function silenceOf(store: Store, nodeId: string, nowMs: number): Silence {
   const { allocations, nodes } = store;

@@ -10,8 +10,8 @@ export function commitTo(server: Server, index: number): void {
 }
 
 /**
- * Hands out the entries that are both committed and on this server's own disk. Because of the second condition, a
- * snapshot of the applied state never runs ahead of the log that it replaces.
+ * Emits an `apply` effect for the entries that are both committed and on this server's own disk. Because of the second
+ * condition, a snapshot of the applied state never runs ahead of the log that it replaces.
  */
 export function applyCommitted(server: Server): void {
   const to = Math.min(server.commitIndex, server.writes.durableIndex);

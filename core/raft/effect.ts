@@ -97,7 +97,8 @@ export interface TimerEffect extends Stamp {
 }
 
 /**
- * The role, the term or the leader changed. `established` is true once a leader's first entry of its term is committed.
+ * Reports that the role, the term or the leader has changed. `established` is true once a leader has committed and
+ * applied the first entry of its term.
  */
 export interface RoleEffect extends Stamp {
   readonly type: "role";
@@ -135,9 +136,9 @@ export interface SaveChunkEffect extends Stamp {
 }
 
 /**
- * Asks the service to write a snapshot of the applied state now, even if none is due, and to step `snapshot-saved`. A
- * follower needs entries that are neither in memory nor in a snapshot. The new snapshot must contain the entry at
- * `index`; the effect is repeated until there is one.
+ * Asks the service to write a snapshot of the applied state now, even if none is due, and to answer with the event
+ * `snapshot-saved`. It is emitted when a follower needs entries that are neither in memory nor in a snapshot. The new
+ * snapshot must contain the entry at `index`; the effect is repeated until such a snapshot exists.
  */
 export interface TakeSnapshotEffect extends Stamp {
   readonly type: "take-snapshot";

@@ -106,9 +106,9 @@ export function handleVoteRequest(server: Server, request: VoteRequest): void {
 }
 
 /**
- * A server that heard from a leader within the election timeout does not help to depose it (thesis §4.2.3). The leader
- * itself refuses too: the quorum check makes sure that a majority still follows it. `server.leader` alone is not
- * enough, because that leader may have been silent for a long time.
+ * Whether this server has heard from a leader within the election timeout. If so, it does not help to depose that
+ * leader (thesis §4.2.3). This is always true on the leader itself, because it steps down when it loses its quorum.
+ * Checking `server.leader` alone is not enough, because that leader may have been silent for a long time.
  */
 function hearsLeader(server: Server): boolean {
   if (server.role === "leader") return true;

@@ -18,7 +18,10 @@ export interface Entry {
 /** The maximum size of a command. The limit keeps a single entry from delaying heartbeats for long. */
 export const ENTRY_BYTES_MAX = 1024 * 1024;
 
-/** The bytes that an entry takes in an append in addition to its data. A constant, so that both sides count alike. */
+/**
+ * The bytes that are counted for an entry in addition to its data, towards the size limits of an append and of the
+ * uncommitted entries.
+ */
 export const ENTRY_OVERHEAD_BYTES = 24;
 
 export function entryBytes(entry: Entry): number {

@@ -45,8 +45,8 @@ export type RaftEvent =
       readonly data: Uint8Array | undefined;
     }
   /**
-   * Answers `save-chunk`: the file now has `nextOffset` bytes. After a refusal this is 0, and the transfer starts
-   * again.
+   * Answers `save-chunk`: the file now has `nextOffset` bytes. If the chunk could not be saved, this is 0, and the
+   * transfer starts again.
    */
   | { readonly type: "chunk-saved"; readonly snapshotId: string; readonly nextOffset: number }
   /** Answers the last `save-chunk`: the whole file is verified and renamed, and its directory is synced. */

@@ -1,6 +1,7 @@
 import type { Leadership } from "./leadership.ts";
 import type { Server } from "./server.ts";
 
+/** Summarizes the state of a server as a string. See `Raft.fingerprint`. */
 export function fingerprintOf(server: Server): string {
   const { log, role, term, vote, leader, commitIndex, appliedIndex, mustReach, campaign } = server;
   const entries: string[] = [];

@@ -5,8 +5,9 @@ import type { AppendRequest, Heartbeat } from "./message.ts";
 import type { Server } from "./server.ts";
 
 /**
- * Handles AppendEntries at the receiver (paper figure 2). It refuses a request that would leave a gap, cuts the log
- * only where an entry really conflicts, and confirms only the entries that this request proved equal.
+ * Handles AppendEntries at the receiver (paper figure 2). It refuses a request that would leave a gap, and truncates
+ * the log only where an entry really conflicts. It confirms only the entries that this request has shown to match the
+ * leader's log.
  */
 export function handleAppendRequest(server: Server, request: AppendRequest): void {
   if (!isPreviousKnown(server, request)) return refuse(server, request);
@@ -66,6 +67,7 @@ function entriesMissing(server: Server, request: AppendRequest): readonly Entry[
   return position < 0 ? [] : request.entries.slice(position);
 }
 
+/** Appends the leader's entries to the log, after removing any entries that conflict with them. */
 function takeOver(server: Server, entries: readonly Entry[]): void {
   const first = entries[0] as Entry;
   const isConflict = first.index <= server.log.lastIndex;
@@ -82,7 +84,8 @@ function takeOver(server: Server, entries: readonly Entry[]): void {
 }
 
 /**
- * Advances the commit index, but no further than the entries that this message proved equal (paper figure 2, rule 5).
+ * Advances the commit index to `index`, which must not be beyond the entries that are known to match the leader's log
+ * (paper figure 2, rule 5).
  */
 function followCommit(server: Server, index: number): void {
   if (index > server.commitIndex) commitTo(server, index);

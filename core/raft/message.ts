@@ -48,7 +48,8 @@ export interface AppendResponse extends Envelope {
   readonly sequence: number;
   readonly accepted: boolean;
   /**
-   * If accepted, the last index that this very request proved equal. If refused, the highest index worth trying next.
+   * If accepted, the last index that this request has shown to match the leader's log. If refused, the highest index
+   * worth trying next.
    */
   readonly matchIndex: number;
   /** If refused, the term at `matchIndex`. It lets the leader skip whole terms (paper §5.3, end). */

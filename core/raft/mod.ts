@@ -30,7 +30,7 @@
  *     one turn into one batch.
  *  4. Write a snapshot of the applied state from time to time. It contains the term of the last applied entry and
  *     `configurationAt(index)`. Step `snapshot-saved` once the file and its directory are synced. Snapshots limit the
- *     size of the log on disk and the time of a start. Memory does not depend on them.
+ *     size of the log on disk and the startup time. Applied entries are released from memory even without them.
  *
  * A cluster with one voter works in the same way: the voter elects itself at `start`, and every proposal waits for its
  * disk.

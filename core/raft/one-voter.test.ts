@@ -109,7 +109,7 @@ describe("one voter", () => {
     expect(settle(third.raft, disk, third.effects, 0)).toEqual(["apply 4.3:noop 5.4:noop"]);
   });
 
-  it("continues after a snapshot when its log does not reach it", () => {
+  it("resets its log and continues from the snapshot if the log ends before the snapshot", () => {
     const snapshot = { id: "s", index: 9, term: 3, configuration: alone, bytes: 1, hash: "" };
     const disk = new Disk({ ...bootstrap(alone), hardState: { term: 3, vote: undefined, mustReach: 0 }, snapshot });
     const { raft, effects } = start(disk);

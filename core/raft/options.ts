@@ -47,7 +47,7 @@ export interface RaftOptions {
   /** The maximum number of entries that are proposed and not yet committed. Further proposals are refused. */
   readonly uncommittedEntriesMax: number;
   readonly uncommittedBytesMax: number;
-  /** The maximum number of reads that wait for a round. Further reads are refused. */
+  /** The maximum number of reads that wait for their answer. Further reads are refused. */
   readonly readsMax: number;
   /**
    * The limits for the number of appends in flight to one follower: the minimum applies on a LAN, the maximum on a

@@ -59,7 +59,8 @@ export class Progress {
    * busy.
    */
   window(least: number, most: number): number {
-    // A busy follower answers heartbeats late, which must not be mistaken for distance.
+    // A nearby follower gets the minimum regardless of its round trip time, because a busy follower answers heartbeats
+    // late and would seem far away.
     if (this.#isNear) return least;
     const syncMs = Math.max(this.#acknowledgeMs - this.#roundTripMs, 0.1);
     return Math.min(most, Math.max(least, 1 + Math.ceil(this.#roundTripMs / syncMs)));
@@ -114,8 +115,8 @@ export class Progress {
   }
 
   /**
-   * Describes everything that decides what the leader does next for this follower. Ages appear only as older or younger
-   * than `electionMs`.
+   * Describes everything that decides what the leader does next for this follower. Instead of times, the description
+   * says only whether more than `electionMs` has passed.
    */
   describe(nowMs: number, electionMs: number): string {
     const isSilent = nowMs - this.contactMs > electionMs ? "silent" : "";

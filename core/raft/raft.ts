@@ -323,7 +323,10 @@ function durable(server: Server, epoch: number, index: number, term: number): vo
   server.emit({ type: "slow-sync", term: server.term, index, epoch, p99Ms, electionMs });
 }
 
-/** An acknowledgement from an earlier term may be about entries that have been replaced since then. */
+/**
+ * Whether a held message must be dropped. An acknowledgement from an earlier term may be about entries that have been
+ * replaced since then.
+ */
 function isOutdated(server: Server, message: Message): boolean {
   return message.type === "append-response" && message.term < server.term;
 }

@@ -68,7 +68,7 @@ export class ReadRounds {
     return ready;
   }
 
-  /** Returns every read that is still open, because the server lost its leadership. */
+  /** Returns every read that is still open. It is called when the server has lost its leadership. */
   drain(): RequestId[] {
     return [...this.#confirmed.map((read) => read.id), ...this.#inRound, ...this.#waiting];
   }

@@ -11,8 +11,9 @@ import { continueTransfer } from "./transfer.ts";
 
 const noBytes = new Uint8Array(0);
 /**
- * If this many entries commit together, more are likely to follow. The followers then learn of the commit from the next
- * append or regular heartbeat, which saves two messages per follower.
+ * If at least this many entries commit together, more are likely to follow, so the leader sends no extra heartbeat to
+ * announce the commit. The followers learn of it from the next append or regular heartbeat, which saves two messages
+ * per follower.
  */
 const BUSY_ENTRIES = 16;
 

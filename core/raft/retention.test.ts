@@ -120,7 +120,7 @@ describe("memory for applied entries", () => {
     expect(leader.raft.termAt(snapshot.index), "the entries after the snapshot are held").toBeDefined();
   });
 
-  it("is not needed either if the snapshot is lost and written again with other bytes", () => {
+  it("is not needed for a new follower even if its snapshot is lost and rewritten with different bytes", () => {
     const leader = new Leader();
     leader.write(100);
     const probe = lastAppend(leader.add("b"));

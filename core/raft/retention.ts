@@ -1,8 +1,8 @@
 import type { Server } from "./server.ts";
 
 /**
- * Entries are released whenever another such fraction of `appliedBytesMax` has been applied. Releasing them one by one
- * would be slow, because each release copies the list of the remaining entries.
+ * Entries are released in batches, each time this fraction of `appliedBytesMax` has been applied. Releasing them one by
+ * one would be slow, because each release copies the list of the remaining entries.
  */
 const PORTION = 1 / 4;
 

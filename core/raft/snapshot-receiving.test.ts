@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { Prng } from "#core/base";
 import { bootstrap, configurationOf, defaultLimits, Raft, type RaftEvent, timingOf } from "#core/raft";
 
-it("a follower that cannot save a chunk asks for the beginning only when the leader tries again", () => {
+it("a follower that cannot save a chunk stays silent, and asks for offset 0 when the leader tries again", () => {
   const configuration = configurationOf(["a", "b"].map((id) => ({ id, address: id, suffrage: "voter" })));
   const raft = new Raft(
     { id: "b", timing: timingOf(1), random: new Prng(1), ...defaultLimits },

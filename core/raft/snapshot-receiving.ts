@@ -25,13 +25,14 @@ export function handleSnapshotChunk(server: Server, chunk: SnapshotChunk): void 
 }
 
 /**
- * Returns undefined for a chunk that must be ignored; the leader will send it again. While a chunk is being saved, no
- * other snapshot may begin, because the disk's answer belongs to the present one. An older snapshot from the same
- * leader is a delayed duplicate, since a leader only ever moves on to newer snapshots.
+ * Returns the incoming snapshot to which a chunk belongs, and begins a new one if necessary. Returns undefined if the
+ * chunk must be ignored, which happens in two cases. While a chunk is being saved, no other snapshot may begin, because
+ * the disk's answer belongs to the current one; the leader will send the ignored chunk again. An older snapshot from
+ * the same leader is a delayed duplicate, since a leader only ever moves on to newer snapshots.
  */
 function incomingFor(server: Server, snapshot: SnapshotDescription): IncomingSnapshot | undefined {
   const { incoming, term } = server;
-  // Two leaders may have different files with the same name.
+  // The hash is compared too, because two leaders may have different files with the same id.
   if (incoming?.snapshot.id === snapshot.id && incoming.snapshot.hash === snapshot.hash) return incoming;
   if (incoming?.isSaving || (incoming?.term === term && snapshot.index < incoming.snapshot.index)) return undefined;
   server.incoming = { snapshot, term, nextOffset: 0, isSaving: false };
@@ -64,7 +65,8 @@ export function handleSnapshotReceived(server: Server, snapshotId: string): void
   if (incoming === undefined || incoming.snapshot.id !== snapshotId) return;
   server.incoming = undefined;
   const { snapshot } = incoming;
-  // The file is the newest one on disk even if it is not installed, so this server sends it when it leads.
+  // Record the snapshot even if it is not installed. It is now the newest one on disk, and therefore the one to send if
+  // this server becomes the leader.
   if (snapshot.index > (server.snapshot?.index ?? 0)) server.snapshot = snapshot;
   if (snapshot.index > server.commitIndex) {
     if (server.log.termAt(snapshot.index) === snapshot.term) commitTo(server, snapshot.index);
@@ -89,11 +91,12 @@ function install(server: Server, snapshot: SnapshotDescription): void {
 /** The service's own snapshot is durable, so the log on disk may drop all but the trailing entries (paper §7). */
 export function handleSnapshotSaved(server: Server, snapshot: SnapshotDescription): void {
   assert(snapshot.index <= server.appliedIndex, "a snapshot contains only applied entries");
-  // A lost file that is written again has the same name, but may have other bytes.
+  // A lost snapshot that is written again keeps its id, but may have different bytes, so its description is replaced.
   if (snapshot.id === server.snapshot?.id) server.snapshot = snapshot;
   if (server.snapshot !== undefined && snapshot.index <= server.snapshot.index) return;
   server.snapshot = snapshot;
-  // The entries in memory may begin after the snapshot. The entries in between exist only on disk and must stay there.
+  // Never release past the snapshot. The entries in memory may begin later, and the entries in between then exist only
+  // on disk.
   const before = Math.min(
     snapshot.index,
     Math.max(server.log.baseIndex, snapshot.index - server.options.trailingEntries),

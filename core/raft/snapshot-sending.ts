@@ -45,7 +45,8 @@ export function handleChunkLoaded(
   const isRewritten = server.snapshot?.id === snapshotId && server.snapshot.hash !== transfer.snapshot.hash;
   if (isRewritten) return beginSnapshotTransfer(server, progress);
   if (data === undefined) {
-    // The file was replaced by a newer snapshot. If that one is not announced yet, the next retry finds it.
+    // The file was replaced by a newer snapshot. If `snapshot-saved` has not reported that one yet, a retry will find
+    // it.
     if (server.snapshot?.id !== snapshotId) beginSnapshotTransfer(server, progress);
     return;
   }

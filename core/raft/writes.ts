@@ -57,13 +57,16 @@ export class Writes {
     for (const write of this.#outstanding) write.covers = Math.min(write.covers, index);
   }
 
-  /** Lets the log begin again after a snapshot, whose file is durable already. */
+  /** Restarts the log after the snapshot at `index`. That index counts as durable, because the snapshot is on disk. */
   reset(index: number): void {
     this.truncateAfter(index);
     this.#durableIndex = index;
   }
 
-  /** Returns how many milliseconds the confirmed write took, or undefined if a later write was already confirmed. */
+  /**
+   * Marks all writes up to `epoch` as durable. Returns how many milliseconds that write took, or undefined if it was
+   * already known to be durable.
+   */
   confirm(epoch: number, index: number, term: number, nowMs: number): number | undefined {
     if (epoch <= this.#confirmed) return undefined;
     const position = this.#outstanding.findIndex((write) => write.epoch === epoch);
@@ -76,7 +79,7 @@ export class Writes {
     return nowMs - named.startedMs;
   }
 
-  /** The epoch that must be durable before the server may send a promise about its term or vote. */
+  /** The epoch of the latest write of the hard state. Messages that depend on the term or the vote wait for it. */
   get hardStateEpoch(): number {
     return this.#hardStateEpoch;
   }

@@ -8,9 +8,14 @@ export const HELD_DISKS_MAX = 1_000;
 const diskRequestFields = {
   nodeId: text(1),
   secretId: text(2),
-  /** Asks for the data that this allocation inherits. The caller never names the allocation that the data comes from. */
+  /**
+   * The new allocation whose inherited data is requested. The server finds the predecessor; the caller cannot name it.
+   */
   replacementId: text(3),
-  /** Asks which of these ended allocations may be removed. The answer has a frame for each, with its id as the file. */
+  /**
+   * Asks which of these ended allocations may be removed. The answer has one frame for each removable allocation, with
+   * its id in `file`.
+   */
   heldIds: list(4, text),
 };
 /** A node's request to a server about ephemeral disks. */

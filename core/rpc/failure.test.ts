@@ -11,7 +11,7 @@ test("a failure keeps everything but its cause when it is sent to another agent"
   expect(fromWireFailure(back.value)).toEqual({ code: "denied", message: "no", field: "x", hint: "ask", place });
 });
 
-test("an unknown code of a newer version is shown and not retried", () => {
+test("an unknown failure code from a newer version is read as `internal`", () => {
   expect(fromWireFailure({ code: "of_tomorrow", message: "?", field: "", hint: "", place: null })).toEqual({
     code: "internal",
     message: "?",

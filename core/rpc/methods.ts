@@ -13,8 +13,8 @@ export const methods = {
   /** Each node keeps one such stream open as long as it runs. It sends `NodeUp` and receives `NodeDown`. */
   nodeStream: { path: "/drover.v1.Node/Stream", purpose: "node stream" },
   /**
-   * A node opens such a stream on its second connection to answer an `OpenRequest`. It sends `CallUp` and receives
-   * `CommandInput` if the request is for a command.
+   * A node opens this stream on its second connection to answer an `OpenRequest`. It sends `CallUp`. If the request is
+   * to run a command, it also receives `CommandInput`.
    */
   nodeCall: { path: "/drover.v1.Node/Call", purpose: "node call" },
   /** A node asks about ephemeral disks on its second connection. It sends one `DiskRequest` and receives `CallUp`. */
@@ -25,11 +25,11 @@ export const methods = {
   peer: { path: "/drover.v1.Server/Peer", purpose: "stream between servers" },
 } as const satisfies Readonly<Record<string, Method>>;
 
-/** A node refuses larger messages from a server. Data that may exceed this size is sent in parts. */
+/** The maximum size of a message from a server to a node. Data that may exceed it is sent in parts. */
 export const MESSAGE_BYTES_MAX = 8 * 1024 * 1024;
 /**
- * A server refuses larger messages from a node. A message may become an entry of the log, which is limited to 1 MiB.
- * Reading a message of this size blocks the server for up to 0.2 s.
+ * The maximum size of a message from a node to a server. It is a little above the 1 MiB limit of a log entry, because a
+ * message may become one. Reading a message of this size blocks the server for up to 0.2 s.
  */
 export const REQUEST_BYTES_MAX = 1280 * 1024;
 /** Data that is sent in parts is split into messages of about this size. */

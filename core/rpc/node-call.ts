@@ -19,7 +19,7 @@ const logsRequestFields = {
   task: text(2),
   /** The value is `stdout` or `stderr`. */
   stream: text(3),
-  /** The offset counts from here. The value is `start` or `end`. */
+  /** The position from which `offset` counts: `start` or `end`. */
   origin: text(4),
   offset: int(5),
   follow: bool(6),
@@ -85,7 +85,10 @@ const openRequestFields = {
   templates: ref(40, () => TaskRequest, { nullable: true }),
   renderTemplates: ref(41, () => TaskRequest, { nullable: true }),
 };
-/** Asks a node to open a call on its second connection, because a server cannot connect to a node. */
+/**
+ * Asks a node to carry out a request. A server cannot connect to a node, so the node opens a call on its second
+ * connection to send the answer.
+ */
 export interface OpenRequest extends InferFields<typeof openRequestFields> {}
 export const OpenRequest: Struct<OpenRequest, DraftFields<typeof openRequestFields>> = struct(
   "RpcOpenRequest",
@@ -112,7 +115,7 @@ const callUpFields = {
 export interface CallUp extends InferFields<typeof callUpFields> {}
 export const CallUp: Struct<CallUp, DraftFields<typeof callUpFields>> = struct("RpcCallUp", callUpFields);
 
-/** A frame whose empty members may be missing. */
+/** A frame whose empty fields may be omitted. */
 export type AnswerFrame = Pick<FileFrame, "file" | "offset"> & Partial<FileFrame>;
 
 /** The answer of a node. It is the same whether the node is in this process or at the other end of a call. */

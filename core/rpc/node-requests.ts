@@ -29,7 +29,10 @@ export const SignalRequest: Struct<SignalRequest, DraftFields<typeof signalReque
 );
 
 const pauseRequestFields = { allocId: text(1), task: text(2), state: text(3, { nullable: true }) };
-/** Overrides the schedule of a task with `pause`, `run` or `scheduled`. Without a state, it only asks for the present one. */
+/**
+ * Overrides the schedule of a task with `pause`, `run` or `scheduled`. If `state` is null, the request only asks for
+ * the current state.
+ */
 export interface PauseRequest extends InferFields<typeof pauseRequestFields> {}
 export const PauseRequest: Struct<PauseRequest, DraftFields<typeof pauseRequestFields>> = struct(
   "RpcPauseRequest",
@@ -39,7 +42,7 @@ export const PauseRequest: Struct<PauseRequest, DraftFields<typeof pauseRequestF
 const fileRequestFields = {
   allocId: text(1),
   path: text(2),
-  /** The offset counts from here. The value is `start` or `end`. */
+  /** The position from which `offset` counts: `start` or `end`. */
   origin: text(3),
   offset: int(4),
   /** The maximum number of bytes to read. 0 means that there is no limit. */
@@ -54,7 +57,7 @@ export const FileRequest: Struct<FileRequest, DraftFields<typeof fileRequestFiel
 );
 
 const keptLogsRequestFields = { namespace: text(1), idPrefix: text(2), jobId: text(3) };
-/** Asks for the allocations whose logs a node has kept. Empty members, and the namespace `*`, match all. */
+/** Asks for the allocations whose logs a node has kept. An empty field or the namespace `*` matches everything. */
 export interface KeptLogsRequest extends InferFields<typeof keptLogsRequestFields> {}
 export const KeptLogsRequest: Struct<KeptLogsRequest, DraftFields<typeof keptLogsRequestFields>> = struct(
   "RpcKeptLogsRequest",
@@ -103,14 +106,14 @@ export const CommandInput: Struct<CommandInput, DraftFields<typeof commandInputF
 export const commandChannels = {
   stdout: "stdout",
   stderr: "stderr",
-  /** The command has taken one `CommandInput`. */
+  /** Acknowledges that the command has consumed one `CommandInput`. */
   taken: "taken",
   /** The command has exited, and `offset` is its exit code. This is the last frame. */
   exit: "exit",
 } as const;
 
 /**
- * The maximum number of inputs that a server has sent and the command has not taken yet. With this limit, a node can
- * always keep reading the stream, and so notices at once when the caller is gone.
+ * The maximum number of inputs that a server has sent and the command has not consumed yet. A node can buffer that
+ * many, so it never has to stop reading the stream, and notices at once when the caller is gone.
  */
 export const COMMAND_INPUTS_MAX = 8;

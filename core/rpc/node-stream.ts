@@ -74,7 +74,7 @@ const IdentityRequest: Struct<IdentityRequest, DraftFields<typeof identityReques
 );
 
 const nodeUpFields = {
-  /** The answer has the same number. Each stream counts its calls from 1. */
+  /** The number of this call, which the answer repeats. Each stream counts its calls from 1. */
   callId: int(1),
   version: int(2),
   /** The caller stops waiting after this time. */
@@ -120,7 +120,7 @@ const pushedAllocationFields = {
   createTimeMs: instantMs(13),
   modifyTimeMs: instantMs(14),
 };
-/** An allocation without the fields that follow from its job. */
+/** An allocation without the fields that can be derived from its job. */
 export interface PushedAllocation extends InferFields<typeof pushedAllocationFields> {}
 export const PushedAllocation: Struct<PushedAllocation, DraftFields<typeof pushedAllocationFields>> = struct(
   "RpcPushedAllocation",
@@ -132,7 +132,10 @@ const allocationPushFields = {
   isFull: bool(2),
   /** If this is true, the batch continues in the next message. */
   goesOn: bool(3),
-  /** Each job occurs once, in binary form. The server encodes a job only once and reuses the bytes. */
+  /**
+   * The jobs of the changed allocations, each listed once. They are in binary form, so that the server can encode a job
+   * once and reuse the bytes.
+   */
   jobs: list(4, bytes),
   changed: list(
     5,
@@ -141,7 +144,7 @@ const allocationPushFields = {
   removed: list(6, text),
   /** The id of the region's state that the batch comes from. It is empty until that state has an id. */
   regionId: text(7),
-  /** The index of the latest restore of a snapshot, or 0 if there was none. Only a complete list has it. */
+  /** The index of the latest restore of a snapshot, or 0 if there was none. It is set only if `isFull` is true. */
   restoreIndex: int(8, { nullable: true }),
 };
 /** Carries a batch of allocation changes, or a part of it. */

@@ -48,8 +48,8 @@ class Part {
   #jobBytes = 0;
 
   /**
-   * Whether an allocation of this job belongs in another message. A job alone may exceed the target size of a message.
-   * Its allocations are still sent together, because the job would otherwise be sent again with each of them.
+   * Whether an allocation of this job must go into the next message. A job alone may exceed the target size of a
+   * message. Its allocations are still sent together, because the job would otherwise be sent again with each of them.
    */
   isFullFor(job: Job, partBytes: number): boolean {
     const bytes = this.changed.length * ALLOCATION_BYTES;
@@ -57,7 +57,7 @@ class Part {
   }
 
   add(job: Job, allocation: Omit<PushedAllocation, "job">): void {
-    // V8 copies named properties several times faster than it spreads an object into one with other properties.
+    // The fields are listed one by one, because V8 does that several times faster than `{ job, ...allocation }`.
     this.changed.push({
       job: this.#placeOf(job),
       id: allocation.id,

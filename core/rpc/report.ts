@@ -43,7 +43,9 @@ export function reportBytes({ details, services }: Pick<AllocationReport, "detai
   return bytes;
 }
 
-/** Leaves out the older events of tasks if a group has so many tasks that not all of them can be stored. */
+/**
+ * Encodes the details of an allocation. If they are too large, each task keeps only its newest event, or none at all.
+ */
 function packDetails({ clientDescription, taskStates, networkStatus }: AllocationNews): Uint8Array {
   const pack = (states: AllocationNews["taskStates"]): Uint8Array =>
     encodeBinary(AllocationDetails, { clientDescription, taskStates: states, networkStatus });

@@ -171,7 +171,7 @@ describe("one task", () => {
 `);
   });
 
-  test("a service is restarted after a random delay as its policy allows, and then given up", () => {
+  test("a service is restarted after a random delay as often as its policy allows, and then fails", () => {
     const play = new Play([spec("main", { restart: twice })]).begin().say(...up("main"));
     play.transcript();
     play.after(1000).say("main exits 1", "main timer restart", ...up("main"));
@@ -457,13 +457,13 @@ describe("a new agent", () => {
 `);
   });
 
-  test("finds a task whose start was requested but not confirmed before the last agent ended", () => {
+  test("finds a task whose start was requested but not confirmed before the previous agent exited", () => {
     const play = new Play([spec("main")]).begin().say("main prepared");
     play.transcript();
     expect(play.crash().recovered("main").transcript()).toContain("* main: Started: Task started by client");
   });
 
-  test("reaches the same result, no matter when the last agent ended", () => {
+  test("reaches the same result, no matter when the previous agent exited", () => {
     const sentences = [
       ...up("before"),
       "before exits 0",

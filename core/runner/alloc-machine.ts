@@ -90,7 +90,10 @@ export class AllocMachine {
     return { status: "complete", description: MAX_RUN_EXCEEDED };
   }
 
-  /** The status if the servers count the allocation as lost. Tasks that were stopped have not completed their work. */
+  /**
+   * Returns the status to report if the servers count the allocation as lost. If its tasks were stopped, the status is
+   * `lost` instead of `complete`, because they have not finished their work.
+   */
   statusOfLost(): DescribedStatus {
     const status = this.status();
     if (status.status !== "complete" || !this.#isStopping) return status;
@@ -157,7 +160,8 @@ export class AllocMachine {
   }
 
   /**
-   * Returns the tasks that are due to be paused or resumed by their schedules. The next input of any kind does that.
+   * Returns the tasks that are due to be paused or resumed by their schedules. They are paused or resumed by
+   * `followSchedules`, and also along with any other input.
    */
   behindSchedule(nowMs: number): TaskMachine[] {
     if (this.#isStopping) return [];
@@ -192,6 +196,7 @@ export class AllocMachine {
     this.#mayKill = true;
   }
 
+  /** Runs `act`, then performs every step that has become due, and returns all resulting effects. */
   #turn(nowMs: number, act: () => void): readonly AllocEffect[] {
     this.#effects = [];
     act();
@@ -266,6 +271,7 @@ export class AllocMachine {
     }
   }
 
+  /** Whether all tasks that `belongs` selects satisfy `holds`. By default, it checks that they are dead. */
   #every(belongs: (task: TaskMachine) => boolean, holds = (task: TaskMachine) => task.isDead): boolean {
     return [...this.#tasks.values()].every((task) => !belongs(task) || holds(task));
   }
@@ -310,7 +316,8 @@ export class AllocMachine {
   #armMaxRun(nowMs: number): void {
     if (this.#rules.maxRunDurationNs === 0 || this.#hasOutrun) return;
     const maxRunMs = this.#rules.maxRunDurationNs / 1e6;
-    // The wall clock may have been set back since the allocation began.
+    // The delay is capped at the full duration, because the wall clock may have been set back since the allocation
+    // began.
     this.#arm("max-run", Math.min(maxRunMs, this.#beganAtMs + maxRunMs - nowMs));
   }
 

@@ -41,14 +41,14 @@ export function judgeHealth(
   ageMs: (instantMs: number) => number,
   checks = NO_CHECKS,
 ): Health {
-  const stages = [...tasks].filter((task) => task.spec.stage !== "poststop");
-  const lasting = stages.filter((task) => task.spec.stage === "main" || task.spec.sidecar);
-  const isLost = stages.some((task) => task.state.failed) || lasting.some((task) => task.isDead);
-  if (isLost) return { kind: "unhealthy", event: undefined };
+  const judged = [...tasks].filter((task) => task.spec.stage !== "poststop");
+  const lasting = judged.filter((task) => task.spec.stage === "main" || task.spec.sidecar);
+  const isBroken = judged.some((task) => task.state.failed) || lasting.some((task) => task.isDead);
+  if (isBroken) return { kind: "unhealthy", event: undefined };
   // A rollout cannot wait until the schedule resumes a paused task, so it ignores such tasks and the tasks of later
   // stages that wait for them.
-  const hasPause = stages.some(({ phase }) => phase === "paused");
-  const running = [...lasting, ...stages.filter(isRetriedHook)];
+  const hasPause = judged.some(({ phase }) => phase === "paused");
+  const running = [...lasting, ...judged.filter(isRetriedHook)];
   const awaited = hasPause ? running.filter(({ phase }) => phase !== "paused" && phase !== "waiting") : running;
   const isUp = awaited.every((task) => task.state.state === "running");
   const upMs = Math.min(...awaited.map((task) => ageMs(task.state.startedAtMs ?? 0)));
@@ -61,7 +61,10 @@ export function judgeHealth(
   return { kind: "undecided", afterMs: Math.min(toHealthyMs, toDeadlineMs) };
 }
 
-/** A poststart hook that has failed once may still fail the allocation, so it counts like a main task until it succeeds. */
+/**
+ * Whether a task is a poststart hook that is being retried. It may still fail the allocation, so it counts like a main
+ * task until it succeeds.
+ */
 function isRetriedHook({ spec, state, isDead }: TaskMachine): boolean {
   return spec.stage === "poststart" && !spec.sidecar && !isDead && state.restarts > 0;
 }

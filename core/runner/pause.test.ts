@@ -30,7 +30,7 @@ function running(): AllocMachine {
   return machine;
 }
 
-test("a task stops at the end of its hours and starts on the next day, although it may not restart", () => {
+test("a task stops at the end of its hours and starts on the next day, even if its policy allows no restarts", () => {
   const machine = running();
   expect(kinds(machine.followSchedules(at(15)))).toEqual([]);
   expect(kinds(machine.followSchedules(at(16)))).toEqual(["signal", "arm"]);
@@ -64,7 +64,7 @@ test("a task that is resumed while it stops starts again after its exit", () => 
   expect(kinds(machine.step("main", exited, at(16)))).toContain("prepare");
 });
 
-test("the next agent finishes a pause, and keeps an override until it is taken back", () => {
+test("a restarted agent stops a task that was being paused, and keeps the override until it is cleared", () => {
   const before = running();
   before.overrideSchedule("main", "force_pause", at(11));
   const machine = machineOf(before.snapshot());

@@ -42,7 +42,8 @@ export class RestartTracker {
   }
 
   decide(rules: RestartRules, cause: EndCause, nowMs: number, random: Random): RestartDecision {
-    // The servers may have replaced the task while the machine was down. The delay gives them time to say so.
+    // A reboot does not count against the policy, but the restart is still delayed. The servers may have replaced the
+    // task while the machine was down, and the delay gives them time to tell this node.
     if (cause === "reboot")
       return { kind: "restart", delayNs: jittered(rules.delayNs, random), reason: "The machine was restarted" };
     if (cause === "success" && !rules.onSuccess) return { kind: "complete" };

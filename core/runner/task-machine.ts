@@ -60,7 +60,7 @@ export type TaskInput =
 
 export type TaskEffect =
   | { readonly kind: "prepare" }
-  /** Start run number `run`. If the agent restarts and uses the same number again, it means the same process. */
+  /** Starts run number `run`. A run's number identifies the same process even after a restart of the agent. */
   | { readonly kind: "start"; readonly run: number }
   | { readonly kind: "signal"; readonly run: number; readonly signal: string }
   | { readonly kind: "recover"; readonly run: number }
@@ -105,7 +105,7 @@ export class TaskMachine {
   #isRestartAsked: boolean;
   /** True if the restart was asked for because the task is unhealthy. */
   #isFailing: boolean;
-  /** True from a restart of all tasks until this task has started again. It waits for its stage as it did at first. */
+  /** True from `rewind` until this task has started again. In that time it waits for its lifecycle stage once more. */
   #isRewound: boolean;
   #skipsShutdownDelay = false;
   /** A previous agent's run that the driver has not recovered yet. It may have exited, so a pause must wait. */
@@ -280,7 +280,7 @@ export class TaskMachine {
     else this.#launch();
   }
 
-  /** Pauses a running task or resumes a paused one. Other phases act on the change when they end. */
+  /** Pauses a running task or resumes a paused one. In any other phase, the change takes effect when the phase ends. */
   #changePause(paused: PauseState, nowMs: number): void {
     if (paused === this.#state.paused) return;
     this.#state = { ...this.#state, paused };
@@ -314,7 +314,7 @@ export class TaskMachine {
     this.#do({ kind: "start", run: this.#run });
   }
 
-  /** The run keeps its number, so that the driver recognizes any leftovers of the interrupted start. */
+  /** Repeats an interrupted start with the same run number, so that the driver recognizes any leftovers of it. */
   #neverStarted(): void {
     if (this.#phase !== "starting") return;
     this.#run--;

@@ -89,7 +89,7 @@ class FragileRegion extends ManualLeader {
     await this.nodeChanges.setEligibility(sampleNode(number).id, isOpen ? "eligible" : "ineligible");
   }
 
-  /** Ends the tasks of a job on one node, whether the node can be reached or not. */
+  /** Ends all running tasks on one node, whether the node can be reached or not. */
   end(number: number, state: "complete" | "failed"): void {
     for (const run of this.#machine(number).runs.values()) if (run.state === "running") run.state = state;
   }

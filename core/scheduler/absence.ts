@@ -35,7 +35,7 @@ export interface ReunionOptions {
 export interface Reunion {
   /** The originals that are kept instead of their replacements. */
   readonly resumed: readonly number[];
-  /** The allocations that are not needed because the other one of the pair stays. */
+  /** The originals or replacements that must stop, because their counterpart is kept. */
   readonly needless: readonly number[];
   /** The originals that have not come back in time. */
   readonly lost: readonly number[];
@@ -46,8 +46,9 @@ export interface Reunion {
 const NO_REUNION: Reunion = { resumed: [], needless: [], lost: [], away: [] };
 
 /**
- * Decides about allocations that were replaced while their node could not be reached. If the node has reconnected,
- * either the original or its replacement stays. `holders` are the allocations that occupy the names of the group.
+ * Decides what happens to allocations that were replaced while their node could not be reached. If the node has
+ * reconnected, either the original or its replacement stays. `holders` are the allocations that currently hold the
+ * group's allocation names, such as `web[0]`.
  */
 export function reunite(
   store: Store,

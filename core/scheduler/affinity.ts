@@ -23,7 +23,7 @@ export class Affinities {
     this.#scores = new NodeMemo(store, escapes ? "node" : "class", (node) => this.#score(node));
   }
 
-  /** Whether there are no affinities. They then take no part in the score. */
+  /** Whether there are no affinities, in which case they do not contribute to a node's score. */
   get isEmpty(): boolean {
     return this.#weights === 0;
   }

@@ -9,7 +9,7 @@ test.each([
   { status: "failed", reschedule: false, nodes: [] },
   { status: "failed", reschedule: true, nodes: ["node-2"] },
 ] as const)(
-  "a $status allocation that is stopped with reschedule=$reschedule goes to $nodes",
+  "a $status allocation that is stopped with reschedule=$reschedule is replaced on $nodes",
   ({ status, reschedule, nodes }) => {
     const job = sampleJob({ taskGroups: [sampleGroup({ reschedulePolicy: empty(ReschedulePolicy) })] });
     // The neighbour gives the first node the better score.

@@ -12,7 +12,7 @@ export function annotationsOf(
   return { desiredTgUpdates: Object.fromEntries(updates), preemptedAllocs };
 }
 
-/** Returns the number of allocations to stop in each group, for groups of which nothing may run any more. */
+/** Returns the number of allocations to stop in each group. It is used for groups that must stop entirely. */
 export function stopCounts(
   { allocations }: Store,
   slots: readonly number[],
@@ -24,7 +24,7 @@ export function stopCounts(
   return new Map([...counts].map(([group, stop]) => [group, empty(DesiredUpdates, { stop })]));
 }
 
-/** Returns the changes to a group. */
+/** Counts the changes that a plan makes to a group, by kind. */
 export function desiredUpdates(plan: GroupPlan | SystemGroupPlan, preemptions: number): DesiredUpdates {
   const isSystem = "pace" in plan;
   const missing = isSystem ? plan.missing.length + plan.steps.length - plan.destructive.length : 0;

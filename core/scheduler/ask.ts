@@ -5,7 +5,9 @@ import { assignCores, type CoreRequest, coreRequestsOf, withCoreShares } from ".
 /** The resources that one allocation of a group needs. */
 export interface Ask {
   readonly group: TaskGroup;
-  /** The resources without cores, whose share of the node's CPU depends on the node. */
+  /**
+   * The resources apart from reserved cores. The CPU that those cores provide depends on the node; `usageOn` adds it.
+   */
   readonly usage: Usage;
   readonly cores: readonly CoreRequest[];
 }

@@ -12,8 +12,8 @@ export interface PlaceBatch {
 }
 
 /**
- * Partitions a group's new allocations by job version, with canaries apart. Usually all of them run the version being
- * scheduled.
+ * Partitions a group's new allocations by job version, and puts canaries into a separate batch. Usually all allocations
+ * run the version being scheduled.
  */
 export function batchesOf({ allocations }: Store, { group, place, canaries, destructive }: GroupPlan): PlaceBatch[] {
   const replacing = destructive.map((slot) => ({ nameIndex: allocations.columns.nameIndex.get(slot), previous: slot }));

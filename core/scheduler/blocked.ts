@@ -9,8 +9,8 @@ import type { Decision } from "./schedule.ts";
 const EXPLANATIONS_LENGTH_MAX = 128 * 1024;
 
 /**
- * Creates the evaluation that waits for room in place of one that could not place everything. Returns undefined if
- * everything was placed.
+ * Creates a blocked evaluation, which waits for room for the allocations that `evaluation` could not place. Returns
+ * undefined if everything was placed.
  */
 export function blockedEvaluation(
   evaluation: Evaluation,

@@ -31,8 +31,8 @@ const STEPS_PER_NODE = 100;
 
 /**
  * Searches strings for patterns and words, for the constraints of one evaluation. The author of a job can choose both
- * sides of a constraint, and repeat it for many groups, so all searches share a budget. Once it is used up, they report
- * no match.
+ * sides of a constraint, and repeat it for many groups, so all searches share a budget. Once the budget is used up,
+ * searches report no match.
  */
 export class TextSearch {
   readonly #compiled = new Map<string, Regex | undefined>();

@@ -16,13 +16,13 @@ export function coreRequestsOf(group: TaskGroup): readonly CoreRequest[] {
     .filter(({ count }) => count > 0);
 }
 
-/** Adds the part of the node's CPU that the wanted cores make up. */
+/** Adds the CPU capacity of the requested cores, in MHz, to `usage`. */
 export function withCoreShares(usage: Usage, requests: readonly CoreRequest[], node: Node): Usage {
   const count = requests.reduce((sum, request) => sum + request.count, 0);
   return { ...usage, cpuMhz: usage.cpuMhz + count * mhzPerCore(node) };
 }
 
-/** Gives each task the lowest cores that are free. Returns undefined if there are too few. */
+/** Gives each task the free cores with the lowest numbers. Returns undefined if too few are free. */
 export function assignCores(
   node: Node,
   requests: readonly CoreRequest[],
@@ -36,7 +36,7 @@ export function assignCores(
   return requests.every(({ count }, at) => assigned[at]?.cores?.length === count) ? assigned : undefined;
 }
 
-/** Returns the numbers of the cores that an allocation may have for itself, the lowest first. */
+/** Returns the numbers of the cores that an allocation can still reserve, the lowest first. */
 export function freeCores({ nodeResources, reservedResources }: Node, isTaken: (core: number) => boolean): number[] {
   const reserved = new Set(reservedResources?.cpu.reservedCpuCores);
   return (nodeResources?.cpu.reservableCpuCores ?? []).filter((core) => !reserved.has(core) && !isTaken(core));

@@ -7,8 +7,8 @@ import { evictablePriority, mayEvict } from "./victims.ts";
 import { VolumeNeeds } from "./volumes.ts";
 
 /**
- * Whether a node could take another allocation of the group now, if necessary by evicting less important ones, or in
- * place of one that runs an earlier version of the job. The only constraint considered is `distinct_hosts`.
+ * Whether a node could take another allocation of the group now, if necessary by evicting less important allocations or
+ * by replacing those of an earlier version of the job. The only constraint considered is `distinct_hosts`.
  */
 export function couldTake(store: Store, job: Job, group: TaskGroup, node: number): boolean {
   const { allocations, nodes } = store;

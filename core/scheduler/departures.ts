@@ -36,7 +36,7 @@ export class Departures {
     return !isBroken && whereaboutsOf(store, slot, this.#nowMs) === "absent" && !isMigrating(store, slot);
   }
 
-  /** Finds the allocations whose node cannot be reached, if the servers have not noted this yet. */
+  /** Returns the allocations whose node is unreachable, but that are not marked as `unknown` yet. */
   newlyAbsent(slots: readonly number[]): number[] {
     const { allocations } = this.#store;
     const isKnown = (slot: number): boolean => allocations.isLiveAt(slot) && allocations.clientAt(slot) !== "unknown";

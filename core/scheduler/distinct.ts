@@ -54,7 +54,7 @@ export class DistinctProperties {
     return undefined;
   }
 
-  /** Whether one more allocation on the node would exceed a limit, and by more than in `before`. */
+  /** Whether one more allocation on the node would raise a count above both its limit and its value in `before`. */
   wouldWorsen(node: Node, before: DistinctProperties): boolean {
     return this.#properties.some(({ target, limit, used }, at) => {
       const value = resolveTarget(node, target);
@@ -63,7 +63,7 @@ export class DistinctProperties {
     });
   }
 
-  /** Counts a new allocation on the node, or with -1, one that leaves it. */
+  /** Counts a new allocation on the node. A `change` of -1 subtracts an allocation that leaves the node. */
   add(node: Node, change: 1 | -1 = 1): void {
     for (const { target, used } of this.#properties) {
       const value = resolveTarget(node, target);
@@ -78,7 +78,7 @@ export class EarlierProperties {
   readonly #counts: JobAndGroupCounts;
   readonly #versions = new Map<GroupVersion, Readonly<Record<"planned" | "stored", DistinctProperties>>>();
 
-  /** `counts` includes the changes of the plan. Call `add` whenever it changes. */
+  /** `counts` includes the changes of the plan. Call `add` whenever these counts change. */
   constructor(store: Store, counts: JobAndGroupCounts) {
     this.#store = store;
     this.#counts = counts;

@@ -11,7 +11,7 @@ export interface Unmet {
   readonly constraints: readonly Constraint[];
   /** The names of the drivers that the node does not have, or that do not work there. */
   readonly drivers: readonly string[];
-  /** The names of the devices of which the node has none. */
+  /** The names of the requested devices that the node does not have at all. */
   readonly devices: readonly string[];
 }
 
@@ -46,7 +46,8 @@ export class Feasibility {
   }
 
   /**
-   * Whether the outcome depends on more than the classes of nodes. If so, a blocked evaluation must wake for any node.
+   * Whether the outcome depends on more than the classes of nodes. If so, a change to any node must unblock a blocked
+   * evaluation.
    */
   get escapesClass(): boolean {
     return this.#escaping.length > 0 || this.#doNetworksEscape;
@@ -71,7 +72,7 @@ export class Feasibility {
     return unmet ? constraintText(unmet) : this.networks.refuse(node);
   }
 
-  /** Returns all reasons, while `refuse` stops at the first one. */
+  /** Returns all constraints, drivers and devices that rule out the node. In contrast, `refuse` stops at the first. */
   unmetBy(node: Node): Unmet {
     const isUnmet = (constraint: Constraint): boolean => !meets(node, constraint, this.#search);
     let shared = this.#unmetByClass.get(node.computedClass);
@@ -104,7 +105,7 @@ function lacksDriver({ drivers }: Node, name: string): boolean {
   return !(info?.detected && info.healthy);
 }
 
-/** A job names a device by its type, by vendor and type, or by vendor, type and model. */
+/** Whether the node has no such device. `wanted` has the form `type`, `vendor/type` or `vendor/type/model`. */
 function lacksDevice({ nodeResources }: Node, wanted: string): boolean {
   return !nodeResources?.devices?.some(({ vendor, type, name }) =>
     [type, `${vendor}/${type}`, `${vendor}/${type}/${name}`].includes(wanted),

@@ -43,12 +43,12 @@ test("a finished batch job runs again after each change, even one that goes back
   expect(runToEnd(book, batch(2))).toEqual([0, 1]);
 });
 
-test("a change of the count keeps finished work", () => {
+test("changing the count does not run finished instances again", () => {
   const book = finished();
   expect([3, 1, 4].map((count) => runToEnd(book, batch(count)))).toEqual([[2], [], [3]]);
 });
 
-test("the work before a stop does not count again when the stopped version is deleted", () => {
+test("instances that finished before a stop stay ignored after the stopped version is deleted", () => {
   const book = finished();
   stop(book, false);
   runToEnd(book, batch(2));

@@ -74,8 +74,9 @@ export class Fit {
   #earlierProperties: EarlierProperties | undefined;
 
   /**
-   * `nameIndex` is the number of the instance, on which its volumes may depend. `previous` has just placed other instances of the
-   * same version of the group. Its counts are taken over, because counting again for each instance would take quadratic time.
+   * `nameIndex` is the number of the instance, which may determine its volumes. `previous` is the `Fit` that has just
+   * placed other instances of the same version of the group. Its counts are reused, because counting again for each
+   * instance would take quadratic time.
    */
   constructor(job: Job, group: TaskGroup, context: FitContext, nameIndex?: number, previous?: Fit) {
     this.ask = askOf(group, nameIndex);
@@ -116,13 +117,15 @@ export class Fit {
   }
 
   /**
-   * Checks a node again after this plan has placed an allocation on it. The node is known to be able to run the group.
+   * Like `refuse`, but for a node that is known to be able to run the group. It checks only the conditions that
+   * placements can change.
    */
   refuseAgain(slot: number): Refusal | undefined {
     const distinct = this.refuseHost(slot);
     return distinct === undefined ? this.refuseNow(slot) : { kind: "filtered", reason: distinct };
   }
 
+  /** Checks only `distinct_property` constraints and whether the node has enough free resources. */
   refuseNow(slot: number): Refusal | undefined {
     const node = this.#nodeAt(slot);
     if (node === undefined) return GONE;
@@ -190,8 +193,8 @@ export class Fit {
   }
 
   /**
-   * Returns a fast, approximate score to order nodes by, without the boost of spreads. Nodes in `penalties` get a lower
-   * one.
+   * Returns a fast, approximate score to order nodes by, without the boost of spreads. Nodes in `penalties` score
+   * lower.
    */
   rank(slot: number, penalties = noPenalties): number {
     const { cpu, memory } = this.#freeShares(slot);
@@ -212,7 +215,7 @@ export class Fit {
     return withBoost(this.rank(slot, penalties), this.termsAt(slot, penalties), this.spreads.boostAt(slot));
   }
 
-  /** Returns the number of values whose mean is `rank`. */
+  /** Returns the number of terms that `rank` averages. */
   termsAt(slot: number, penalties = noPenalties): number {
     const { collisions } = this.#context;
     let terms = this.#affinities.isEmpty ? 1 : 2;
@@ -263,8 +266,8 @@ export class Fit {
 }
 
 /**
- * Copies a usage with other ports. Most have no volumes and are copied field by field, which is several times as fast
- * as `...usage`.
+ * Copies a usage with other ports. Most usages have no volumes and are copied field by field, which is several times as
+ * fast as `...usage`.
  */
 function withPorts(usage: Usage, ports: Usage["ports"]): Usage {
   const { cpuMhz, memoryMib, diskMib } = usage;

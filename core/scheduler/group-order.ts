@@ -34,6 +34,7 @@ export function* placingOrder<T extends GroupPlan>(
   );
 }
 
+/** Returns how strongly a group is bound to particular nodes: 2 for host volumes, 1 for a sticky disk, or else 0. */
 function tiesOf({ group }: GroupPlan): number {
   return hostVolumeRequests(group).length > 0 ? 2 : Number(hasStickyDisk(group));
 }

@@ -4,8 +4,8 @@ import type { Ask } from "./ask.ts";
 import type { Refusal } from "./fit.ts";
 
 /**
- * A metric lists at most this many distinct datacenters, classes or reasons. Nodes choose these strings, and a metric
- * must fit into a log entry with many others.
+ * A metric lists at most this many distinct datacenters, classes or reasons. The limit is needed because nodes can
+ * report any number of such strings, and a metric must fit into a log entry with many others.
  */
 const KINDS_MAX = 100;
 
@@ -73,7 +73,9 @@ export class MetricBuilder {
   }
 }
 
-/** Returns the metric of an allocation for which others are evicted. What they occupy does not count as exhausted. */
+/**
+ * Clears the counts of exhausted nodes and resources. It is used for an allocation that is placed by evicting others.
+ */
 export function withoutExhausted(metric: AllocMetric): AllocMetric {
   const none = { classExhausted: null, dimensionExhausted: null, resourcesExhausted: null };
   return { ...metric, nodesExhausted: 0, ...none };

@@ -41,7 +41,7 @@ describe("a version for which no node has room", () => {
     expect(decision.annotations.desiredTgUpdates?.["web"]).toMatchObject({ destructiveUpdate: 2 });
   });
 
-  test("does not leave an allocation where another group has taken its resources", () => {
+  test("still stops an old allocation if another group has taken its resources", () => {
     const group = (name: string, memoryMb: number): ReturnType<typeof sampleGroup> =>
       sampleGroup({ name, tasks: [sampleTask({ resources: empty(Resources, { cpu: 50, memoryMb }) })] });
     const book = regionBook([sampleNode(1)], [web(0, { taskGroups: [group("a", 4000), group("b", 4000)] })]);
@@ -53,7 +53,7 @@ describe("a version for which no node has room", () => {
   });
 });
 
-describe("a version that some nodes do not suit any more", () => {
+describe("a version that rules out some nodes", () => {
   const changes: Record<string, Partial<Job>> = {
     "a constraint": { constraints: [onlyOn("node-2")] },
     "other datacenters": { datacenters: ["dc2"] },
@@ -67,7 +67,7 @@ describe("a version that some nodes do not suit any more", () => {
     expect(decision.annotations.desiredTgUpdates?.["web"]).toMatchObject({ destructiveUpdate: 1, inPlaceUpdate: 1 });
   });
 
-  test.each(Object.entries(changes))("ends a system job on them after %s", (_, change) => {
+  test.each(Object.entries(changes))("stops a system job on them after %s", (_, change) => {
     const book = running(web(1, { type: "system" }));
     book.register(web(1, { type: "system", ...change }));
     const decision = book.run({ type: "system" });

@@ -5,7 +5,7 @@ import type { Fit, Refusal } from "./fit.ts";
 import { MetricBuilder } from "./metric.ts";
 import { NodeMemo } from "./node-memo.ts";
 
-/** The findings about the nodes of one computed class. The counts are those that the metric does not contain yet. */
+/** The findings about the nodes of one computed class. The counts are reset when they are added to the metric. */
 interface ClassTally {
   readonly datacenter: string;
   readonly nodeClass: string;

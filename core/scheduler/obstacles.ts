@@ -11,10 +11,10 @@ import { covers } from "./system.ts";
 import { evictablePriority, mayEvict } from "./victims.ts";
 import type { VolumeFault } from "./volumes.ts";
 
-/** At most this many of the constraints that a node does not meet are listed. */
+/** The maximum number of unmet constraints, and of missing devices, that are listed for one node. */
 const CONSTRAINTS_MAX = 20;
 
-/** A resource of which a node has too little. All numbers have the unit of the resource. */
+/** A resource that a node is short of. All numbers are in the unit of the resource. */
 export interface Shortage {
   readonly kind: "cores" | "cpu" | "memory" | "disk";
   readonly missing: number;
@@ -47,7 +47,7 @@ type Counts = Map<number, number>;
 
 /**
  * Finds everything that keeps nodes from taking more allocations of a job. `decision` is what the scheduler would do
- * now. Its changes count as done, so the room that they take is not offered again.
+ * now. Its changes are treated as applied, so the room that its placements take does not count as free.
  */
 export class Prospects {
   readonly #store: Store;
@@ -72,7 +72,7 @@ export class Prospects {
     this.#candidacy = new Candidacy(store, job);
     this.#search = new TextSearch(store.nodes.size);
     this.#isSystem = isSystemJob(job);
-    // An old allocation gives its room to its replacement, so only the difference is missing.
+    // Count the room of old allocations as free, because their replacements can use it.
     const stopped = new Set([...decision.stopped.map(({ slot }) => slot), ...(decision.kept ?? [])]);
     for (const slot of stopped) this.#free(slot);
     for (const slot of store.allocations.ofJob(job.namespace, job.id)) if (!stopped.has(slot)) this.#countPresent(slot);
@@ -110,7 +110,10 @@ export class Prospects {
     };
   }
 
-  /** Returns the number of the first instance that waits. Instances may differ in the volumes that they need. */
+  /**
+   * Returns the number of the first unplaced instance. The number matters, because instances may need different
+   * volumes.
+   */
   #firstWaiting({ name, count }: TaskGroup): number | undefined {
     for (let index = 0; index < count; index++) if (!this.#settled.has(rowKey(name, String(index)))) return index;
     return undefined;
@@ -197,7 +200,8 @@ function unsuitable(fit: Fit, slot: number, node: Node): Obstacle[] {
   const fault = fit.volumes.faultOn(node);
   const property = fit.refuseProperty(node);
   const network = fit.feasibility.networks.missingOn(node);
-  // A bridge implies a constraint for each of its plugins. They would only repeat that the mode does not work.
+  // Bridge mode implies a constraint for each CNI plugin that it needs. If the mode is already reported as missing,
+  // these constraints are left out.
   const isRepeated = ({ lTarget }: Constraint): boolean =>
     network?.kind === "network-mode" && lTarget.startsWith("${attr.plugins.cni.");
   const unmet = constraints.filter((constraint) => !isRepeated(constraint));

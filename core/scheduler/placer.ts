@@ -54,8 +54,8 @@ export class Placer {
 
   /**
    * Chooses the node for the next allocation. Returns undefined if no node can take another allocation. Nodes in
-   * `penalties` are chosen only if the others are worse or full. If all nodes have a penalty, only the first one in
-   * `penalties` keeps it.
+   * `penalties` get a lower score, and are chosen only if the others are still worse or are full. If all nodes have a
+   * penalty, only the first one in `penalties` keeps it.
    */
   place(penalties = noPenalties): Found | undefined {
     if (penalties.size === 0) return this.#placeOnBest(penalties);
@@ -70,7 +70,7 @@ export class Placer {
     return found ?? this.#placeOnBest(penalties);
   }
 
-  /** Takes the nodes with a penalty from the top of the heap, so that the best of the others is there. */
+  /** Removes nodes with a penalty from the top of the heap until the top node has none. Returns the removed nodes. */
   #setAside(penalties: ReadonlySet<number>): number[] {
     const aside: number[] = [];
     while (this.#heap.size > 0 && penalties.has(this.#heap.bestSlot())) {

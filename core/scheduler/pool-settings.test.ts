@@ -29,7 +29,7 @@ test.each([
   oversubscribe(book, region);
   book.register(sampleJob({ type, nodePool, taskGroups: [sampleGroup({ tasks })] }));
   book.run({ type });
-  // A running task keeps its limit, so the API must go on showing it.
+  // Invert the setting. A running task keeps its limit, so the API must still show the original value.
   oversubscribe(book, !region);
   const { alloc } = readAllocation(book.store, book.slots()[0] as number);
   expect(alloc.allocatedResources?.tasks?.["main"]?.memory).toEqual({ memoryMb: 128, memoryMaxMb: granted });

@@ -29,7 +29,7 @@ interface Search {
   readonly slot: number;
   readonly node: Node;
   readonly addresses: NodeAddresses;
-  /** The ports assigned to the allocation so far. They are not recorded if it wants only one. */
+  /** The ports assigned to the allocation so far. The set is undefined unless it needs several ports. */
   readonly own: Set<string> | undefined;
 }
 
@@ -114,7 +114,7 @@ function describe(
   return { networks: [{ mode, device, cidr, ip, hostname, mBits, dns, reservedPorts, dynamicPorts, cni }], ports };
 }
 
-/** Gives ports the values that were chosen for them, which begin at `offset`. */
+/** Returns copies of `ports` with the chosen port numbers, which begin at `offset` in `chosen`. */
 function filled(ports: readonly Port[] | null, chosen: readonly HostPort[], offset: number): Port[] | null {
   if (ports === null || ports.length === 0) return null;
   return ports.map(({ label, to, hostNetwork, ignoreCollision }, at) => {

@@ -21,7 +21,9 @@ interface Tenant {
   readonly job: Job;
 }
 
-/** A slow model of evictions. It knows who is on which node, and adds everything up again for each question. */
+/**
+ * A slow model of evictions. It keeps a list of allocations and their nodes, and sums up their usage for each query.
+ */
 class EvictionModel {
   readonly #store: Store;
   readonly #job: Job;
@@ -120,7 +122,7 @@ function randomJob(random: Prng, number: number): Job {
 function faultsOf(store: Store, job: Job, decision: Decision): string[] {
   const model = new EvictionModel(store, job, new Set(decision.stopped.map(({ slot }) => slot)));
   const isSystem = job.type === "system" || job.type === "sysbatch";
-  // A system job needs a certain node, although others may have room.
+  // A system job must run on each node, so it may evict on one node even though another has room.
   const ofPlacements = decision.placed
     .flatMap(({ placements }) => placements)
     .flatMap((placement) => model.place(placement))
@@ -150,7 +152,7 @@ function settle(book: RegionBook, describe: string): number {
 }
 
 describe("evictions agree with a slow model", () => {
-  test("in 60 random clusters, and come to an end", () => {
+  test("in 60 random clusters, and do not cascade forever", () => {
     let evictions = 0;
     for (let seed = 1; seed <= 60; seed++) {
       const random = new Prng(seed);

@@ -126,7 +126,7 @@ describe("preemption", () => {
     expect([...checkPlan(book.store, decision).refused.values()]).toEqual(["memory"]);
   });
 
-  test("spares the allocations of a group that already loses as many as may migrate at once", () => {
+  test("avoids evicting more allocations of a group than its migrate.max_parallel allows", () => {
     const migrate = empty(MigrateStrategy, { maxParallel: 1 });
     const book = region(1, job("web", 20, [group(3, 1000, { migrate })]), job("other", 20, [group(3, 1600)]));
     allow(book);

@@ -15,10 +15,10 @@ const DESCRIPTION_BYTES_MAX = 128 * 1024;
 const ANNOUNCED_MAX = 500;
 const NODES_PER_STEP = 200;
 
-/** This bonus ranks nodes first if they need no further evictions. */
+/** A score bonus for nodes that need no further evictions, which makes them rank first. */
 const FREE_BONUS = 1000;
 
-/** A place that was made by evicting the allocations in `preempted`. */
+/** A placement that was made possible by evicting the allocations in `preempted`. */
 export interface EvictingPlace extends Given {
   readonly node: number;
   readonly scores: readonly NodeScores[];
@@ -173,7 +173,10 @@ function scoresWith(fit: Fit, node: number, victims: readonly Victim[]): NodeSco
   return { node, scores: [...scores, ["preemption", preemptionScore(highest, sum)]] };
 }
 
-/** Prefers few victims with low priorities. The score is close to 1 for them, and falls slowly. */
+/**
+ * Scores an eviction by the highest priority of its victims and by the sum of their priorities. The score is close to 1
+ * for a few victims with low priorities, and falls slowly as either value grows.
+ */
 function preemptionScore(highest: number, sum: number): number {
   return 1 / (1 + Math.exp(0.0048 * (highest + sum / Math.max(1, highest) - 2048)));
 }

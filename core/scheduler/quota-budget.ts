@@ -59,7 +59,8 @@ export class QuotaBudget {
       if (stopped.has(slot) || !groups.has(this.#store.allocations.groupAt(slot)))
         addCharge(this.#used, this.#chargeAt(slot), -1);
     });
-    // An update is refused only in the second pass, because a later group may shrink and make room for it.
+    // This first pass charges the updates that fit. The others are tried again below before they are refused, because a
+    // later group may shrink and make room for them.
     for (const { group, destructive } of plans)
       yield* eachInSteps(destructive, (slot) => {
         if (this.#take(this.#chargeOf({ group }), this.#chargeAt(slot))) this.#exchanged.add(slot);
@@ -73,12 +74,12 @@ export class QuotaBudget {
     return { ...batch, places: yield* filterInSteps(batch.places, ({ previous }) => this.reserve(batch, previous)) };
   }
 
-  /** Counts a new allocation. Returns false if it does not fit. */
+  /** Charges a new allocation to the quota. Returns false if it does not fit. */
   reserve(wanted: Wanted, previous: number | undefined): boolean {
     return (previous !== undefined && this.#exchanged.delete(previous)) || this.#takeOrRefuse(wanted, FREE);
   }
 
-  /** Counts the new version of an allocation instead of the old one. Returns false if it does not fit. */
+  /** Charges the new version of an allocation instead of the old one. Returns false if it does not fit. */
   exchange(slot: number, group: TaskGroup): boolean {
     const fits = this.#exchanged.has(slot) || this.#takeOrRefuse({ group }, this.#chargeAt(slot));
     if (fits) this.#exchanged.add(slot);
@@ -95,7 +96,7 @@ export class QuotaBudget {
     return this.#take(this.#chargeAt(slot), FREE);
   }
 
-  /** Adds the refused allocations to those that have found no node. */
+  /** Adds the allocations that the quota refused to `failures` and `queued`. Returns the shortage, if there is one. */
   reportRefusals(failures: Map<string, AllocMetric>, queued: Map<string, number>): QuotaShortage | undefined {
     if (this.#refusals.size === 0) return undefined;
     for (const [group, { reasons, count }] of this.#refusals) {

@@ -18,7 +18,7 @@ interface Plan {
   readonly moved: readonly number[];
 }
 
-/** Returns the usage of a quota together with that of the plans which are being written. */
+/** Returns the usage of a quota including the charges of plans that are still being written to the log. */
 export function committedUsage(quota: QuotaAccount, inFlight: UsageChanges | undefined): number[] {
   const used = [...quota.used];
   for (const charge of inFlight?.pendingCharges?.(quota) ?? []) addCharge(used, charge, 1);
@@ -47,8 +47,9 @@ export function quotaEffects(store: Store, plan: Plan): QuotaEffect[] | null {
 }
 
 /**
- * Returns what the rest of a plan will add to a quota. What the plan frees is left out, because it may never be written.
- * Because the replacements count from the start, no other job can take the quota that the stops of an update free.
+ * Returns the charge that the part of a plan that is not applied yet will add to a quota. Stops are not subtracted,
+ * because they may never be written. Replacements count from the start, so no other job can take the quota that an
+ * update frees by stopping its old allocations.
  */
 export function pendingCharge(store: Store, quota: QuotaAccount, plan: Plan, appliedPlacements: number): Charge {
   if (!plan.job || !quota.namespaces.has(plan.job.namespace)) return [];
@@ -81,7 +82,10 @@ function placementCharge(quota: QuotaAccount, current: Job, placed: Plan["placed
   return sum;
 }
 
-/** An update in place changes the charge if it changes the node pool of the job or the lifecycle of a task. */
+/**
+ * Returns how in-place updates change the charge, for each old group version. Such an update affects the charge if it
+ * changes the node pool of the job or the lifecycle of a task.
+ */
 function inPlaceChanges(store: Store, quota: QuotaAccount, job: Job, moved: readonly number[]): Charge[] {
   return [...liveVersions(store, moved)].map(([old, count]) => {
     const before = quota.chargeOf(old.job, old.group);

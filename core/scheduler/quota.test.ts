@@ -82,20 +82,20 @@ test("a rolling update begins although the quota holds back a part of the job", 
   expect(versions(book)).toBe("001");
 });
 
-test("canaries need quota beside the old allocations", () => {
+test("canaries count against the quota in addition to the old allocations", () => {
   const update = empty(UpdateStrategy, { maxParallel: 1, canary: 2 });
   const book = region({ memoryMb: 300 }, sizedJob(2));
   expect(run(book, sizedJob(2, {}, changed, { update })).queued.get("web")).toBe(1);
   expect(versions(book)).toBe("001");
 });
 
-test("a system job preempts only on the nodes that its quota pays for", () => {
+test("a system job preempts only on as many nodes as its quota allows", () => {
   const book = region({ memoryMb: 400 }, sizedJob(3, { cpu: 4000 }, { id: "low", priority: 10 }));
   run(book, sizedJob(1, {}, { type: "system" }));
   expect([versions(book), versions(book, "low")]).toEqual(["0", "00"]);
 });
 
-test("the pool all counts against the limit of each pool, also after an update in place", () => {
+test("a job in the pool `all` counts against each pool's limit, even after an in-place update", () => {
   const book = region({ nodePools: [empty(NodePoolLimit, { nodePool: "fast", cpu: 100 })] }, sizedJob(2));
   const { moved, failures } = run(book, sizedJob(2, {}, { nodePool: "all" }));
   expect([moved.length, versions(book)]).toEqual([1, "01"]);

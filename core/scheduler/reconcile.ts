@@ -13,7 +13,7 @@ export interface Place {
   readonly nameIndex: number;
   /** The slot of the allocation that this one replaces. */
   readonly previous: number | undefined;
-  /** The earlier version of the job that the allocation runs, because a rollout does not allow the new one yet. */
+  /** The earlier version of the job that the allocation must run, if the rollout does not allow the new one yet. */
   readonly job?: Job | undefined;
 }
 
@@ -51,8 +51,8 @@ export interface Circumstances extends Moment {
 }
 
 /**
- * Compares the allocations of a group with what the job asks for. The rollout of a service job limits how many of them the
- * new version may replace.
+ * Compares the allocations of a group with what the job asks for. The rollout of a service job limits how many
+ * allocations the new version may replace.
  */
 export function reconcileGroup(
   store: Store,
@@ -76,7 +76,7 @@ export function reconcileGroup(
   const duplicates = rollout ? duplicatesIn(store, there) : new Set<number>();
   const here = duplicates.size === 0 ? there : there.filter((slot) => !duplicates.has(slot));
   const staying = here.slice(0, group.count);
-  // A failed allocation of a service is stopped too, so that it no longer looks like a part of the job.
+  // A service job also stops surplus allocations that have failed, or they would still appear to belong to the job.
   const surplus = [...duplicates, ...here.slice(group.count)].filter(
     (slot) => rollout || store.allocations.isLiveAt(slot),
   );
@@ -101,7 +101,7 @@ export function reconcileGroup(
   const isWanted = (slot: number): boolean =>
     isCanary(slot) ? canaries.isWanted(slot) : occupied.has(store.allocations.columns.nameIndex.get(slot));
   const away = reunion.away.filter(isWanted);
-  // If more allocations leave than names are missing, the group was scaled down, and the surplus is not replaced.
+  // After a scale-down, more allocations may leave than there are names to fill. The rest are not replaced.
   const replaced = moving.slice(0, names.length);
   const notNeeded = [...moving.slice(names.length), ...surplus, ...reunion.away.filter((slot) => !isWanted(slot))];
   return {
@@ -182,8 +182,8 @@ interface Missing {
 }
 
 /**
- * Gives the missing names new allocations. If the rollout allows no further step, lost allocations of an earlier version
- * start again in that version.
+ * Plans a new allocation for each missing name. If the rollout allows no further replacement, lost allocations of an
+ * earlier version start again in that version.
  */
 function fillNames(
   store: Store,
@@ -232,7 +232,7 @@ function isStored(store: Store, { namespace, id, version, createIndex }: Job): b
   return store.jobVersion(namespace, id, version)?.createIndex === createIndex;
 }
 
-/** Puts healthy allocations last, so that a rollout replaces the broken ones first. */
+/** Sorts allocations from broken to healthy, which is the order in which a rollout replaces them. */
 export function worstFirst({ allocations }: Store, slots: readonly number[]): number[] {
   const ranks = { unhealthy: 1, undecided: 2, healthy: 3 };
   const rank = (slot: number): number => (allocations.isLiveAt(slot) ? ranks[allocations.healthAt(slot)] : 0);
@@ -243,9 +243,9 @@ interface CanaryPlan {
   readonly place: readonly Place[];
   readonly stop: readonly Stop[];
   readonly staying: readonly number[];
-  /** The canaries that others replace. */
+  /** The canaries that cannot stay where they are and need replacements. */
   readonly moving: readonly number[];
-  /** Whether a canary belongs to the rollout that is going on. */
+  /** Whether a canary belongs to the current rollout. */
   readonly isWanted: (slot: number) => boolean;
 }
 
@@ -282,8 +282,9 @@ function planCanaries(
 }
 
 /**
- * Returns the allocations that occupy the names of a group. A finished one gives up its name if the job now asks for other
- * work. It never takes the name back from a later version, even if the versions that showed the change have been deleted.
+ * Returns the allocations that occupy the names of a group. A finished batch allocation gives up its name if the job
+ * now asks for different work, or if a newer allocation has the same name. The second rule is needed because the job
+ * versions that show the change of work may have been deleted.
  */
 function holdersAmong(store: Store, job: Job, slots: readonly number[], { isDone }: Circumstances): number[] {
   const { allocations } = store;
@@ -336,8 +337,8 @@ export function sortByUpdate(
 }
 
 /**
- * A failed allocation cannot take up a new version in place, because none of its tasks runs any more. An unhealthy one is
- * replaced too, so that it gets a new chance.
+ * Turns an in-place update into a destructive one if the allocation is broken. A failed allocation has no running tasks
+ * to update, and an unhealthy one gets a new chance by being replaced.
  */
 function kindForState({ allocations }: Store, slot: number, kind: UpdateKind): UpdateKind {
   const isBroken = allocations.clientAt(slot) === "failed" || allocations.healthAt(slot) === "unhealthy";

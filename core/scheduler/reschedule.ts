@@ -3,7 +3,7 @@ import { empty } from "#core/schema";
 import { isBroken, nextAttemptAt, rescheduleEventsAt, type Store, transitionAt } from "#core/store";
 import type { Rollout } from "./rollout.ts";
 
-/** An allocation that is due within this time is replaced now, because another evaluation is not worth it. */
+/** An allocation whose replacement is due within this time is replaced now, which saves a follow-up evaluation. */
 const SOON_MS = 1000;
 /** Allocations that are due within this time of each other are replaced together. */
 const WINDOW_MS = 5000;
@@ -42,7 +42,7 @@ export function findBroken(
     const next = nextAttemptAt(store, slot);
     if (!next) continue;
     const followUp = followUpAt(store, slot);
-    // The allocation may seem to have failed in the future, because the clock was ahead then.
+    // Never wait longer than the full delay. A clock that was ahead may have recorded a failure time in the future.
     const dueMs = followUp?.waitUntilMs ?? Math.min(next.dueMs, nowMs + next.delayNs / 1e6);
     if (followUp?.id === evalId || dueMs <= nowMs + SOON_MS) now.add(slot);
     else later.push({ slot, dueMs });
@@ -50,7 +50,7 @@ export function findBroken(
   return { now, later };
 }
 
-/** A deployment that has failed or is paused replaces none of its own allocations. */
+/** Whether the allocation belongs to a failed or paused deployment. Such allocations are not rescheduled. */
 function isHeld({ allocations }: Store, slot: number, rollout: Rollout | undefined): boolean {
   const status = rollout?.deployment?.status;
   if (status !== "failed" && status !== "paused") return false;
@@ -84,8 +84,8 @@ export interface FollowUpOrigin {
 }
 
 /**
- * Gives every delayed allocation an evaluation that will replace it. `slots` are all allocations of the job. Those that
- * are no longer among the delayed ones do not need their evaluations any more.
+ * Gives every delayed allocation an evaluation that will replace it. `slots` are all allocations of the job. A pending
+ * follow-up evaluation is canceled if no delayed allocation waits for it any more.
  */
 export function planFollowUps(
   store: Store,

@@ -9,8 +9,9 @@ import { eachInSteps, type Steps } from "./steps.ts";
 import { VolumeNeeds } from "./volumes.ts";
 
 /**
- * Decides which allocations may stay on their nodes under a new version of the job. The version may ask for other nodes, or
- * for allocations on different nodes. All groups of a job share one object, because they may have to avoid each other.
+ * Decides which allocations may stay on their nodes under a new version of the job. The new version may rule out some
+ * nodes or add `distinct` constraints. All groups of a job share one `Residence`, because such constraints can span
+ * groups.
  */
 export class Residence {
   readonly #store: Store;
@@ -32,7 +33,7 @@ export class Residence {
     return this.#candidacy.isInPool(node) && this.#candidacy.isInDatacenter(node);
   }
 
-  /** Returns a function that says whether a node suits the group, whatever runs there. */
+  /** Returns a function that says whether a node suits the group, regardless of what runs there. */
   suitability(group: TaskGroup): (slot: number) => boolean {
     const suits = this.#suitable(group, { job: new Map(), group: new Map() });
     const volumes = new VolumeNeeds(this.#store, this.#job, group, 0);

@@ -16,7 +16,7 @@ import type { Store } from "#core/store";
 export interface Rollout {
   /** The deployment of this version, which may be over, or undefined if there is none. */
   readonly deployment: Deployment | undefined;
-  /** The number of the deployment in the table of allocations. */
+  /** The number by which the allocation table refers to the deployment. */
   readonly number: number | undefined;
   /** The slots of all canaries that nobody has promoted, including those of earlier versions. */
   readonly canaries: ReadonlySet<number>;
@@ -49,7 +49,7 @@ export function rolloutOf(store: Store, job: Job, slots: readonly number[]): Rol
 export interface Pace {
   /** The number of allocations that the new version may replace. */
   readonly replaceable: number;
-  /** Whether the new version may run where nothing has run before. */
+  /** Whether the new version may add allocations that do not replace existing ones. */
   readonly mayGrow: boolean;
   /** The number of canaries that should run beside the old allocations. */
   readonly canaries: number;
@@ -66,10 +66,7 @@ export interface GroupState {
   readonly here: readonly number[];
   /** The number of allocations that the new version has to replace. */
   readonly outdated: number;
-  /**
-   * The number of allocations that join the rollout with this plan, because they are updated in place, and are not
-   * healthy.
-   */
+  /** The number of allocations that are not healthy and that this plan adds to the rollout by an in-place update. */
   readonly joining: number;
 }
 
@@ -98,7 +95,7 @@ export function paceOf(store: Store, job: Job, group: TaskGroup, rollout: Rollou
   if (isUnpromoted && isDeploymentActive(deployment))
     return { ...held, canaries: state.desiredCanaries, mayStartCanaries: isRunning };
   if (deployment.status === "successful") return { ...unlimited, replaceable: maxParallel };
-  // A failed deployment must not touch the old allocations. If there are none, more of the new ones do no harm.
+  // A failed deployment must not replace old allocations. If none are left, the group may still grow.
   if (!isRunning) return { ...held, mayGrow: deployment.status !== "paused" && now.outdated === 0 && !isUnpromoted };
   return { ...unlimited, replaceable: Math.max(0, maxParallel - undecided(store, rollout, now.here) - now.joining) };
 }
@@ -123,8 +120,8 @@ export interface GroupTarget {
 }
 
 /**
- * Returns the targets that differ from those of a running deployment, because nodes of a system job have come or gone. A group
- * needs at least one healthy allocation, so that a version does not become stable by losing all its nodes.
+ * Returns the targets that differ from those of a running deployment, because nodes of a system job have come or gone.
+ * The target of a group is at least 1. Otherwise a version that has lost all its nodes would succeed and become stable.
  */
 export function changedTargets(deployment: Deployment | undefined, targets: readonly GroupTarget[]): GroupTarget[] {
   if (!deployment || !isDeploymentActive(deployment)) return [];
@@ -167,7 +164,7 @@ function stateFor(update: TaskGroup["update"], { desiredTotal, desiredCanaries }
   });
 }
 
-/** Describes a deployment that is going on. It says whether canaries must be promoted first. */
+/** Returns the status description of a running deployment, which says whether canaries must be promoted first. */
 export function runningDescription(groups: Deployment["taskGroups"]): string {
   const waiting = Object.values(groups ?? {}).filter(isCanarying);
   if (waiting.length === 0) return "Deployment is running";

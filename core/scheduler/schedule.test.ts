@@ -107,7 +107,7 @@ describe("a large job", () => {
     const reap = { allocationIds: null, evaluationIds: null, jobs: null, deploymentIds: null };
     const { decision } = inSteps(book, () => {
       book.apply({ name: "reap", payload: { ...reap, nodeIds: [sampleNode(2).id] } });
-      // Without the hold, this node would get the place of the removed one.
+      // Without `store.hold()`, this node would reuse the slot of the removed one.
       book.addNodes(sampleNode(9));
     });
     expect(book.store.nodes.at(gone)).toBeUndefined();
@@ -134,7 +134,7 @@ describe("a new job version", () => {
     expect(decision.annotations.desiredTgUpdates?.["web"]).toMatchObject({ destructiveUpdate: 2, place: 0 });
   });
 
-  test("updates allocations in place if it changes only later decisions", () => {
+  test("updates allocations in place if the change does not affect running tasks", () => {
     const book = region(2, [web(2)]);
     book.run();
     book.register(web(2, { taskGroups: [sampleGroup({ count: 2, maxRunDurationNs: 5 })] }));
@@ -199,7 +199,7 @@ describe("nodes", () => {
     expect([...decision.classEligibility]).toEqual([[sampleNode(1).computedClass, false]]);
   });
 
-  test("are compared quickly even with constraints that ask for as much work as possible", () => {
+  test("are checked quickly even against very expensive constraints", () => {
     const words = `${"a,".repeat(50_000)}b`;
     const pattern = { lTarget: "a".repeat(100_000), operand: "regexp", rTarget: "(?:a?){1000}$" };
     const list = { lTarget: words, operand: "set_contains", rTarget: words };
@@ -261,7 +261,7 @@ describe("nodes", () => {
     expect(decision.queued.get("web")).toBe(1);
   });
 
-  test("take one allocation of all groups together if the job requires distinct hosts", () => {
+  test("take one allocation each, across all groups, if the job requires distinct hosts", () => {
     const taskGroups = [sampleGroup({ name: "a" }), sampleGroup({ name: "b" })];
     const decision = region(2, [web(0, { constraints: distinct, taskGroups })]).decide();
     expect(nodesOf(decision).size).toBe(2);
@@ -296,7 +296,7 @@ describe("failed allocations", () => {
     );
   });
 
-  test("keep their attempts if no node has room for the replacement at first", () => {
+  test("keep their reschedule history if no node has room for the replacement at first", () => {
     const book = region(1, [failing({})]);
     book.run();
     book.report("failed", book.slots());

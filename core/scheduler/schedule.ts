@@ -67,7 +67,7 @@ export interface Decision {
   readonly job: Job | null;
   readonly placed: readonly GroupPlacements[];
   readonly stopped: readonly Stop[];
-  /** The slots of the old allocations that only continue because their replacements have found no place. */
+  /** The slots of the old allocations that only continue because their replacements could not be placed. */
   readonly kept?: readonly number[];
   /** The slots of the allocations that continue under the new version of the job. */
   readonly moved: readonly number[];
@@ -106,9 +106,9 @@ export function schedule(evaluation: Evaluation, input: SchedulerInput): Decisio
 }
 
 /**
- * Does the same as `schedule` in steps of about a millisecond, so that a large job does not occupy the event loop. The
- * state may change between two steps if the caller holds its slots (`Store.hold`). The plan check finds the placements
- * that no longer fit.
+ * Does the same as `schedule` in steps of about a millisecond, so that a large job does not block the event loop. The
+ * state may change between steps, provided that the caller prevents the reuse of slots with `Store.hold`. The plan
+ * check later rejects the placements that no longer fit.
  */
 export function* scheduleInSteps(
   evaluation: Evaluation,
@@ -165,7 +165,7 @@ function stopDecision(
 }
 
 const PLACES_PER_STEP = 50;
-/** With spreads, each placement compares all combinations of attribute values. */
+/** The limit of work in one step if there are spreads: each placement then compares all combinations of values. */
 const COMBINATIONS_PER_STEP = 5000;
 
 /** Builds the `Decision` for one evaluation of a job that is not stopped. */
@@ -269,7 +269,7 @@ class Scheduling {
     return known && isDeploymentActive(known) ? known.id : "";
   }
 
-  /** Begins a deployment if this version has none yet, and is the first one or changes something that runs. */
+  /** Begins a deployment if this version has none yet, and either has no allocations yet or updates existing ones. */
   #newDeployment(plans: readonly GroupPlan[], targets: readonly GroupTarget[]): Deployment | null {
     const [job, { allocations }] = [this.#job, this.#store];
     const controlled = targets.filter(({ desiredTotal }) => desiredTotal > 0);
@@ -318,7 +318,7 @@ class Scheduling {
       this.#changes.free(allocations.columns.node.get(stop.slot), allocations.usageAt(stop.slot));
   }
 
-  /** Counts the allocations of the job that continue on each node. Every placement of this plan will be added. */
+  /** Counts the allocations of the job that continue on each node. `Fit` later adds the placements of this plan. */
   #jobNodes(): Map<number, number> {
     return countNodes([...this.#slotsOfGroup.values()].flatMap((slots) => this.#staying(slots)));
   }
@@ -367,9 +367,9 @@ class Scheduling {
   }
 
   /**
-   * Lets an allocation of an earlier version continue, because the new version has found no place. Otherwise a job that asks
-   * for too much would lose its working allocations. The allocation still stops if this plan has already used its
-   * resources.
+   * Lets an allocation of an earlier version continue, because its replacement could not be placed. Otherwise a job
+   * that asks for too much would lose its working allocations. The allocation still stops if this plan has already used
+   * its resources.
    */
   #keep(slot: number | undefined, fit: Fit, context: FitContext): void {
     const { allocations } = this.#store;
@@ -383,7 +383,9 @@ class Scheduling {
     this.#stopped.delete(slot);
   }
 
-  /** Remembers which classes of nodes suit any group, for an evaluation that has to wait for room. */
+  /**
+   * Records which node classes suit at least one group. A blocked evaluation waits for room on nodes of these classes.
+   */
   #noteFeasibility({ feasibility }: Fit): void {
     for (const [name, isEligible] of feasibility.classes)
       this.#classes.set(name, isEligible || this.#classes.get(name) === true);
@@ -392,7 +394,7 @@ class Scheduling {
 
   #fitContext(group: TaskGroup, jobNodes: Map<number, number>): FitContext {
     const { random, store } = this.#input;
-    // All placements of a group share the counts, although canaries are placed after the others.
+    // A group is placed in several batches, such as its canaries and the rest, and all of them share the same counts.
     const known = this.#collisions.get(group.name);
     const collisions = known ?? countNodes(this.#staying(this.#slotsOfGroup.get(group.name) ?? []));
     this.#collisions.set(group.name, collisions);

@@ -1,4 +1,7 @@
-/** The positions that `top` still has to compare. All heaps share the list, because `top` runs for each placement. */
+/**
+ * The positions that `top` still has to compare. All heaps share this list, which saves allocating an array for each
+ * placement.
+ */
 const pending: number[] = [];
 
 /**

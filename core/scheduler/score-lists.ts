@@ -14,8 +14,8 @@ export interface ScoreInput {
 }
 
 /**
- * Builds the lists of scores that metrics report. Neighbours in a ranking often have the same scores. They share one list,
- * which saves recomputing `exactFit`, and leaves less for the garbage collector to move while the plan exists.
+ * Builds the lists of scores that metrics report. Neighbours in a ranking often have the same scores. They then share
+ * one list, which saves recomputing `exactFit` and reduces the work of the garbage collector.
  */
 export class ScoreLists {
   readonly #algorithm: Algorithm;
@@ -35,7 +35,7 @@ export class ScoreLists {
     if (affinity !== undefined) scores.push(["node-affinity", affinity]);
     if (boost !== 0) scores.push(["allocation-spread", boost]);
     this.#lastInput = input;
-    // Unlike an array that has grown, a copy has no spare capacity.
+    // Keep a copy to save memory. Unlike an array that has grown by `push`, a copy has no spare capacity.
     return (this.#lastList = scores.slice());
   }
 }

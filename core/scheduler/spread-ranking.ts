@@ -2,7 +2,7 @@ import type { Fit } from "./fit.ts";
 import { ScoreHeap } from "./score-heap.ts";
 import { type Combination, withBoost } from "./spread.ts";
 
-/** Nodes that get the same boost, because they have the same values. */
+/** Nodes that get the same boost, because they have the same values for the spread attributes. */
 interface Zone {
   readonly combination: Combination;
   /** Nodes are bucketed by the number of terms in their score, because a boost weighs more in a mean of fewer terms. */
@@ -21,16 +21,19 @@ interface Bucket {
 
 /**
  * Orders nodes for jobs with spreads. Each placement changes the boosts of many nodes, but all nodes with the same
- * attribute values have the same boost. They are in heaps whose order the boost does not change. The cost of a
- * placement therefore grows with the number of value combinations, not of nodes. The class has the same methods as
- * `ScoreHeap`.
+ * attribute values have the same boost. Such nodes form a zone, and are kept in heaps whose order does not depend on
+ * the boost. The cost of a placement therefore grows with the number of value combinations, not of nodes. The class has
+ * the same methods as `ScoreHeap`.
  */
 export class SpreadRanking {
   readonly #fit: Fit;
   readonly #seed: number;
   readonly #zones: Zone[] = [];
   readonly #byCombination: (Zone | undefined)[] = [];
-  /** The positions of the competing zones, by the scores of their best nodes. It is emptied when its order is outdated. */
+  /**
+   * A heap of the competing zones (as positions in `#zones`), ordered by the scores of their best nodes. The heap is
+   * emptied when its order is outdated.
+   */
   readonly #leaders: ScoreHeap;
   /** The number of allocations of the group, and of each competing zone, when the leaders were ordered. */
   #allocations = 0;
@@ -48,7 +51,7 @@ export class SpreadRanking {
     return this.#size;
   }
 
-  /** Counts how often the zones were ordered. While it is unchanged, so are the boosts of the competing nodes. */
+  /** Counts how often the zones were ordered. The boosts of the competing nodes change only when this count does. */
   get orderings(): number {
     return this.#orderings;
   }
@@ -132,7 +135,10 @@ export class SpreadRanking {
     });
   }
 
-  /** In an even spread, only the zones with the fewest allocations compete. Otherwise, all count as 0 and compete. */
+  /**
+   * Returns the allocation count of a zone if the spread is kept even, and otherwise 0. Only the zones with the lowest
+   * result compete.
+   */
   #countOf({ combination }: Zone): number {
     return this.#fit.isKeptEven ? this.#fit.spreads.countOf(combination) : 0;
   }

@@ -39,7 +39,7 @@ function datacenters({ store }: RegionBook, decision: Decision): Record<string, 
 }
 
 describe("spreads", () => {
-  test("without targets, every value gets equally many allocations", () => {
+  test("without targets, every value gets the same number of allocations", () => {
     const book = region(9, { spreads: [spreadOver()] }, 12);
     expect(datacenters(book, book.decide())).toEqual({ dc1: 4, dc2: 4, dc3: 4 });
   });
@@ -87,7 +87,7 @@ test("the scores show affinities and spreads", () => {
 describe("distinct_property", () => {
   const constraint: Constraint = { lTarget: "${node.datacenter}", operand: "distinct_property", rTarget: "2" };
 
-  test("limits the allocations of a job for each value, and says so", () => {
+  test("limits the allocations of a job for each value, and names the reason in the metric", () => {
     const book = region(6, { constraints: [constraint] }, 7);
     const decision = book.decide();
     expect(datacenters(book, decision)).toEqual({ dc1: 2, dc2: 2, dc3: 2 });

@@ -10,7 +10,7 @@ const WORST = -1;
 const ANY_VALUE = "*";
 /** The value id of nodes that lack the attribute. */
 const MISSING = 0;
-/** Marks a value that has no target, if the targets leave nothing for it. */
+/** Marks a value that has no target while the targets of other values add up to 100 percent. */
 const NOT_WANTED = -1;
 
 /** The values of a node for the spread attributes. Nodes with the same values share this object. */
@@ -22,9 +22,9 @@ export interface Combination {
 }
 
 /**
- * The spreads of a job and its group. They boost the score of nodes whose attributes have values with too few
- * allocations of the group. Values are numbered, so that the boosts of thousands of them are computed quickly after
- * each placement.
+ * The spreads of a job and its group. They boost the score of a node if too few allocations of the group run on nodes
+ * with its attribute value. Values get numeric ids that index arrays, which keeps it fast to compute thousands of
+ * boosts after each placement.
  */
 export class Spreads {
   /** Whether there is exactly one spread, and it has no targets. */
@@ -76,7 +76,10 @@ export class Spreads {
     return this.isEmpty ? 0 : this.boostOf(this.combinationAt(slot));
   }
 
-  /** Returns the number of allocations that have the value of the first spread. It is infinite without a value. */
+  /**
+   * Returns the number of allocations on nodes with this combination's value for the first spread. The result is
+   * infinite if the combination lacks that attribute.
+   */
   countOf({ values }: Combination): number {
     return (this.#rules[0] as SpreadRule).countOf(values[0] as number);
   }
@@ -101,7 +104,7 @@ class SpreadRule {
   readonly #attribute: string;
   /** The weight of this spread, divided by the sum of all weights. */
   readonly #share: number;
-  /** The number of allocations that each value should get, or undefined if all values should get equally many. */
+  /** The number of allocations that each value should get, or undefined if all values should get the same number. */
   readonly #desired: ReadonlyMap<string, number> | undefined;
   readonly #numbers = new Map<string, number>();
   /** The wanted and the present number of allocations for each value, by value id. */
@@ -179,7 +182,7 @@ class SpreadRule {
   }
 }
 
-/** Returns the number of allocations for each value. Values that are not named share what the percentages leave. */
+/** Returns the number of allocations for each value. Values without a target get the remaining percentage. */
 function desiredCounts(targets: NonNullable<Spread["spreadTarget"]>, count: number): ReadonlyMap<string, number> {
   const desired = new Map(targets.map(({ value, percent }) => [value, (percent / 100) * count]));
   const percent = targets.reduce((sum, target) => sum + target.percent, 0);

@@ -2,7 +2,10 @@ import { type Evaluation, newEvaluation, type UpdateStrategy } from "#core/model
 import type { Store } from "#core/store";
 import type { FollowUpOrigin } from "./reschedule.ts";
 
-/** Returns the time at which the `stagger` ends for each of these allocations that began too recently, earliest first. */
+/**
+ * Returns the times at which the `stagger` delays of these allocations end, earliest first. Delays that are already
+ * over are left out.
+ */
 export function staggerEnds(
   { allocations: { columns } }: Store,
   update: UpdateStrategy,
@@ -11,7 +14,7 @@ export function staggerEnds(
 ): number[] {
   const delayMs = staggerMs(update);
   const ends = slots.map((slot) => columns.createTimeMs.get(slot) + delayMs);
-  // A later end means that the clock was set back, which must not stall the rollout.
+  // An end more than one delay from now means that the clock was set back. Ignore it, or it would stall the rollout.
   return ends.filter((endMs) => endMs > nowMs && endMs <= nowMs + delayMs).sort((one, other) => one - other);
 }
 
@@ -25,8 +28,9 @@ function staggerMs({ staggerNs, progressDeadlineNs, healthyDeadlineNs }: UpdateS
 }
 
 /**
- * Plans the evaluation that continues the rollout of a system job at `waitUntilMs`, which is infinite if no step waits. Other
- * such evaluations are canceled, because they would keep a stopped job from being dead.
+ * Plans the evaluation that continues the rollout of a system job at `waitUntilMs`, which is infinite if no step waits.
+ * Pending rollout evaluations with another due time are canceled, because they would keep a stopped job from reaching
+ * the status `dead`.
  */
 export function staggerFollowUps(
   store: Store,

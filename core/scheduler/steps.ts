@@ -1,7 +1,7 @@
-/** Work that pauses at every `yield`, so that it does not occupy the event loop. */
+/** Work that pauses at every `yield`, so that it does not block the event loop. */
 export type Steps<T> = Generator<undefined, T, undefined>;
 
-/** Decoding this many allocations takes about a millisecond. */
+/** The number of items that one step handles. Decoding this many allocations takes about a millisecond. */
 const ITEMS_PER_STEP = 200;
 
 export function* eachInSteps<T>(items: readonly T[], visit: (item: T) => void): Steps<void> {

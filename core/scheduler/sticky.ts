@@ -12,7 +12,8 @@ export function hasStickyDisk({ ephemeralDisk }: TaskGroup): boolean {
 
 /**
  * Places replacements on the nodes that have their ephemeral disks, if they fit there. This happens before all other
- * placements of the batch, which might take that room. The keys of the result are positions in the batch.
+ * placements of the batch, because those might otherwise take the room. The keys of the result are positions in the
+ * batch.
  */
 export function* placeSticky(
   { allocations }: Store,

@@ -27,7 +27,7 @@ export interface SystemPace {
   readonly withdrawn: readonly number[];
   /** The number of allocations that belong to the deployment and count towards its total. */
   readonly members: number;
-  /** The time of the next step, if it only waits for `stagger`. */
+  /** The time of the next step of the rollout, if only `stagger` delays that step. */
   readonly nextStepMs?: number | undefined;
 }
 
@@ -40,7 +40,7 @@ interface Subject {
   readonly rollout: Rollout | undefined;
 }
 
-/** The slots of a group's allocations, sorted by what the new version means for them. */
+/** The slots of a group's allocations, grouped by how the new version affects them. */
 interface Standing {
   /** The allocations that run the new version. */
   readonly current: readonly number[];
@@ -65,9 +65,10 @@ export function systemPaceOf({ store, job, group, candidates, moment, rollout }:
   if (!rollout || !group.update || !hasRollout(job, group)) return unlimited;
   const { allocations } = store;
   const { deployment } = rollout;
-  // The version has proved itself, so nodes that have missed its rollout get it at once.
+  // After a successful rollout, nodes that have missed it get the new version at once.
   if (deployment?.status === "successful") return unlimited;
-  // The deployment does not track a group that had no node at first, so nothing would trigger the next batch.
+  // The deployment does not track a group that had no node at first. Such a group is updated all at once, because
+  // nothing would trigger a second batch.
   if (deployment?.status === "running" && !deploymentStateOf(deployment, group.name)) return unlimited;
   const isHealthy = (slot: number): boolean => allocations.healthAt(slot) === "healthy";
   // The rollout does not wait for a node that is away.
@@ -105,14 +106,17 @@ function firstCanaries({ canary, maxParallel }: UpdateStrategy, changing: number
   return Math.min(maxParallel, changing, Math.ceil((canary * changing) / 100));
 }
 
-/** A rollout needs fewer canaries if too few nodes are left for them, but it is never promoted without one. */
+/**
+ * Returns the number of canaries that an existing deployment needs, which is 0 after the promotion. Until then, the
+ * number is capped by the nodes that are left for canaries, but the cap is at least 1.
+ */
 function remainingCanaries(state: DeploymentState | undefined, nodes: number): number {
   return !state || state.promoted ? 0 : Math.min(state.desiredCanaries, Math.max(1, nodes));
 }
 
 /**
- * Chooses among the versions that the old allocations run, and prefers a stable one. If canaries have replaced all of them,
- * the latest stable version is chosen.
+ * Returns the version to run while the rollout is held back. It is one that the old allocations run, preferably a
+ * stable one. If canaries have replaced all old allocations, the latest stable version is chosen.
  */
 function earlierVersionOf(store: Store, job: Job, old: readonly number[], hasCanaries: boolean): Job | undefined {
   const numbers = new Set(old.map((slot) => store.allocations.jobAt(slot).version));

@@ -12,14 +12,14 @@ import type { NodePlace, SystemGroupPlan } from "./system.ts";
 const NODES_PER_STEP = 50;
 const OUT_OF_REACH: Refusal = { kind: "filtered", reason: "node pool or datacenter" };
 
-/** The plan that is being made, as far as the placements of a system job change it. */
+/** The operations through which `SystemPlacer` reads and changes the plan that is being built. */
 export interface PlanDraft {
   readonly context: FitContext;
   readonly preemptions: Preemptions | undefined;
   readonly quota: QuotaBudget | undefined;
   /** Stops an allocation because the new version replaces it. */
   readonly replace: (slot: number) => void;
-  /** Lets such an allocation continue after all, if that is possible. */
+  /** Cancels the stop of an old allocation whose replacement could not be placed, if that is possible. */
   readonly keep: (slot: number | undefined, fit: Fit) => void;
   readonly fail: (metricNow: () => AllocMetric) => void;
   readonly placementOf: (fit: Fit, given: Given, previous: number | undefined) => PlannedPlacement["placement"];
@@ -55,7 +55,7 @@ export class SystemPlacer {
     this.#draft = draft;
   }
 
-  /** Returns the number of healthy allocations with which the rollout of the group is complete. */
+  /** Places the allocations, and returns how many must be healthy for the rollout of the group to be complete. */
   *place(): Steps<number> {
     const { group, pace, steps, waiting, missing, total } = this.#plan;
     yield* this.#placeBatch({ group, isCanary: pace.canaries > 0, places: steps, spare: waiting });
@@ -63,7 +63,7 @@ export class SystemPlacer {
     const filling = job ? groupOf(job, group.name) : group;
     if (filling) yield* this.#placeBatch({ group: filling, job, places: missing, spare: [] });
     const suitable = total - this.#skipped;
-    // A version must run somewhere before it can be stable.
+    // Full nodes do not count, but at least one allocation is required: a version must run before it can be stable.
     return Math.max(Math.min(1, suitable), suitable - this.#full);
   }
 
@@ -92,7 +92,7 @@ export class SystemPlacer {
         draft.keep(previous, fit);
         if (previous === undefined) this.#full++;
       } else if (!batch.job) this.#skipped++;
-      // One node that is full must not keep the new version from all the others.
+      // Try a spare node instead, so that one full node does not stall the rollout on all the others.
       const next = spare[queue.length - places.length];
       if (next !== undefined && draft.quota?.exchange(next, batch.group) !== false) queue.push(this.#vacate(fit, next));
     }

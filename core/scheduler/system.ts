@@ -22,11 +22,11 @@ export interface SystemGroupPlan extends GroupPlan {
   readonly missing: readonly NodePlace[];
   /** The nodes whose allocation the new version replaces now. */
   readonly steps: readonly NodePlace[];
-  /** The allocations that are replaced later, or now if the node of a step has no room. */
+  /** The allocations that are replaced later. One moves up whenever a node in `steps` refuses the new version. */
   readonly waiting: readonly number[];
   /** Whether the group runs, but no node suits its new version. */
   readonly isStranded: boolean;
-  /** The number of healthy allocations with which the rollout is complete. */
+  /** The number of allocations that must be healthy for the rollout to be complete. */
   readonly total: number;
 }
 
@@ -120,7 +120,8 @@ function* residentsOf({ store, job, group, slots, candidates, moment, rollout }:
   const [here, away, stop]: [number[], number[], Stop[]] = [[], [], []];
   yield* eachInSteps(holders, (slot) => {
     const isLive = allocations.isLiveAt(slot);
-    // A node that was down or ineligible may have been repaired, so it gets a new attempt when it is back.
+    // Stop an ended allocation while its node is down or ineligible. The node may get repaired, and then gets a new
+    // allocation when it is back.
     const isForgiven = job.type === "system" && !isLive && !candidates.has(node.get(slot));
     if (group.count === 0 || isForgiven || newest.get(node.get(slot)) !== slot) stop.push(notNeeded(store, slot));
     else if (departures.leaves(slot) && !departures.mayReturn(slot)) stop.push(...departures.stops([slot]));
@@ -154,8 +155,9 @@ function* compareVersions(
 }
 
 /**
- * Finds the suitable nodes that have no allocation. On some, a step of the rollout was interrupted after the old allocation
- * was stopped, for example by a crash of the leader. `interrupted` lists these allocations, and `vacant` the other nodes.
+ * Finds the suitable nodes that have no allocation. On some of them, a step of the rollout was interrupted after the
+ * old allocation was stopped, for example by a crash of the leader. `interrupted` lists these allocations, and `vacant`
+ * the other nodes.
  */
 function* vacanciesOf(
   { store, group, slots, candidates }: SystemGroup,

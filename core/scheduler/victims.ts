@@ -4,9 +4,12 @@ import type { Fit } from "./fit.ts";
 
 /** A job may only preempt jobs whose priority is lower by at least this much. */
 const PRIORITY_GAP = 10;
-/** The maximum number of allocations that are evicted for one new allocation, which stores their ids. */
+/**
+ * The maximum number of allocations that are evicted for one new allocation. The limit is needed because the new
+ * allocation stores their ids.
+ */
 const VICTIMS_MAX = 100;
-/** Added to the distance for each allocation of a group that is evicted beyond its `migrate.max_parallel`. */
+/** The penalty that is added to `Victim.distance` for each eviction beyond a group's `migrate.max_parallel`. */
 const CROWD_PENALTY = 50;
 
 /** Returns the highest priority that this job may preempt, or 0 if the region's settings disable preemption for it. */
@@ -34,6 +37,7 @@ export interface Victim {
   readonly usage: Usage;
   readonly priority: number;
   readonly version: GroupVersion;
+  /** How far its resources are from those that are missing. Among equal priorities, the lowest is evicted first. */
   distance: number;
 }
 
@@ -57,12 +61,13 @@ export interface VictimContext {
  */
 export function chooseVictims(context: VictimContext, node: number, fit: Fit): readonly Victim[] | undefined {
   if (fit.refuseAgain(node)?.kind === "filtered") return undefined;
-  // A priority entitles a job to the resources of others, but not to their data.
+  // Never evict the writer of a volume to take the volume over. Priority entitles a job to resources, not to data.
   if (context.changes.busyVolume(node, fit.ask.usage)) return undefined;
   const search = new VictimSearch(context, node, fit);
   return search.run() ? search.necessary() : undefined;
 }
 
+/** Chooses victims on one node: `run` adds them greedily until there is room, and `necessary` drops the excess. */
 class VictimSearch {
   readonly #context: VictimContext;
   readonly #node: number;
@@ -146,7 +151,9 @@ class VictimSearch {
     return found.sort((one, other) => other.priority - one.priority);
   }
 
-  /** Removes the closest of the least important candidates from the end of the list. */
+  /**
+   * Among the candidates with the lowest priority, removes and returns the one that best matches the missing resources.
+   */
   #takeClosest(left: Victim[]): Victim | undefined {
     const lowest = left.at(-1)?.priority;
     let best = left.length - 1;
@@ -162,7 +169,7 @@ class VictimSearch {
     return chosen;
   }
 
-  /** Spares groups of which this plan already evicts as many allocations as may migrate at once. */
+  /** Returns the penalty for evicting more allocations of a group than its `migrate.max_parallel` allows. */
   #crowdPenalty(version: GroupVersion): number {
     const max = version.group.migrate?.maxParallel ?? 0;
     const count = (this.#context.crowds.get(version) ?? 0) + (this.#crowds.get(version) ?? 0);

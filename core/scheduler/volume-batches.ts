@@ -26,7 +26,10 @@ export function* splitByVolumes(
     yield [{ ...batch, places: [place] }, at === 0 ? candidates : []];
 }
 
-/** Returns a function that lists the candidates to which an instance is limited, or returns undefined if it is not. */
+/**
+ * Returns a function that lists the candidates to which an instance's volumes limit it. That function returns undefined
+ * if the instance can use any candidate.
+ */
 function instanceNodes(
   store: Store,
   job: Job,

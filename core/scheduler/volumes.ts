@@ -22,8 +22,8 @@ export type VolumeFault = { readonly name: string } & (
 );
 
 /**
- * Decides whether nodes have the host volumes that one instance of a group asks for. Whether another writer occupies a
- * volume is a question of room, which `UsageChanges` answers.
+ * Decides whether nodes have the host volumes that one instance of a group asks for. It does not check whether another
+ * writer occupies a volume; `UsageChanges` does that, as it does for other resources.
  */
 export class VolumeNeeds {
   readonly #store: Store;
@@ -74,7 +74,7 @@ export class VolumeNeeds {
     const own = this.#claimFor(request);
     if (own) return own.nodeId === node.id ? undefined : { name, reason: "claimed-elsewhere", claim: own };
     if (access !== "exclusive") return undefined;
-    // The instance that has claimed this volume can run nowhere else, so a new one must not lock it out.
+    // Keep off a volume that another instance of the group has claimed, because that instance can run nowhere else.
     const claim = this.#store.volumes.claimsOn(node.id, name).find((each) => this.#isOfGroup(each));
     return claim && { name, reason: "claimed-by-sibling", claim };
   }

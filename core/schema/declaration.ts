@@ -17,7 +17,7 @@ export interface FieldOptions {
   readonly nullable?: boolean;
   /** JSON leaves the field out if it has its zero value. */
   readonly omitEmpty?: boolean;
-  /** The value never appears in logs, diffs or events. Only a codec call that names its purpose writes it. */
+  /** The value never appears in logs, diffs or events. It is written to JSON only by `encodeJsonWithSecrets`. */
   readonly secret?: boolean;
   /** The bytes of this field are read as a view of the message instead of a copy. Code that keeps them must copy them. */
   readonly borrowed?: boolean;

@@ -42,7 +42,8 @@ export function empty<T>(noun: Struct<T>, known: Partial<T> = {}): T {
 function blankOf(noun: Struct): Readonly<Record<string, unknown>> {
   const made = blanks.get(noun);
   if (made) return made;
-  // V8 turns a large object that is filled in a loop into a hash table, and copying that takes seven times as long.
+  // Use `Object.fromEntries`. V8 turns a large object that is filled in a loop into a hash table, which takes seven
+  // times as long to copy.
   const blank = Object.fromEntries(noun.entries.map(([name, field]) => [name, zeroOf(field)]));
   blanks.set(noun, blank);
   return blank;

@@ -19,7 +19,10 @@ export function selectorOf(rule: BindingRule): Selector {
   return selector;
 }
 
-/** Combines all rules that match. Roles and policies that do not exist are left out. */
+/**
+ * Returns the token fields that all matching binding rules grant together. Roles and policies that do not exist are
+ * left out.
+ */
 export function grantedToken(store: Store, method: AuthMethod, claims: MappedClaims): Result<Partial<AclToken>> {
   const values = new Map(Object.entries(claims.value).map(([name, value]) => [`value.${name}`, value]));
   values.set("auth_method_type", method.type).set("auth_method_name", method.name);
@@ -52,14 +55,17 @@ export function unmappedClaim({ selector }: BindingRule, { config }: AuthMethod)
     ?.join(".");
 }
 
-/** A selector that takes too long for these claims grants nothing. */
+/** Whether the rule's selector matches the claims. An invalid selector, or one that takes too long, does not match. */
 function matches(rule: BindingRule, claims: MappedClaims): boolean {
   const selector = selectorOf(rule);
   const isMatch = selector.ok ? selector.value.test(claims) : selector;
   return isMatch.ok && isMatch.value;
 }
 
-/** A rule whose claim is missing binds nothing. Otherwise, `admin${value.team}` would give such a user `admin`. */
+/**
+ * Returns the role or policy names that the rules bind. A rule is skipped if its bind name uses a missing or empty
+ * claim. Otherwise, `admin${value.team}` would give `admin` to a user without a team.
+ */
 function boundNames(rules: readonly BindingRule[], type: string, values: ReadonlyMap<string, string>): string[] {
   const complete = rules.filter(
     (rule) => rule.bindType === type && placeholdersOf(rule.bindName).every((name) => values.get(name)),

@@ -8,7 +8,10 @@ import { unknownPlaceholder } from "./name-template.ts";
 const AUTH_METHODS_MAX = 256;
 const PUBLIC_KEYS_MAX = 32;
 const DEFAULT_NAME_FORMAT = "${auth_method_type}-${auth_method_name}";
-/** HMAC is missing on purpose: with it, anybody who knows a public key could use that key to sign. */
+/**
+ * The accepted signing algorithms. HMAC is left out on purpose: an attacker could forge a token by using a public key
+ * as the HMAC secret.
+ */
 const ALGORITHMS = ["RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA"];
 /** The algorithms that each source of an assertion's key allows. The first is the default. */
 const ASSERTION_ALGORITHMS: ReadonlyMap<string, readonly string[]> = new Map([
@@ -154,7 +157,10 @@ function isOneSet(...values: readonly unknown[]): boolean {
   return values.filter(Boolean).length === 1;
 }
 
-/** Checks a method against the other stored methods. The state machine runs this, because it depends on the state. */
+/**
+ * Checks a method against the other stored methods. The state machine runs this check, because those methods may change
+ * while the write is in flight.
+ */
 export function checkMethodFits({ signIn: { methods } }: Store, method: AuthMethod): Result<never> | undefined {
   const others = [...methods.values()].filter(({ name }) => name !== method.name);
   const rival = method.default && others.find((other) => other.default);

@@ -7,7 +7,10 @@ import { fillPlaceholders, placeholdersOf, unknownPlaceholder } from "./name-tem
 
 const BINDING_RULES_MAX = 4096;
 
-/** Fills the empty fields of an update from the stored rule. The description and the selector may be empty on purpose. */
+/**
+ * Fills the empty fields of an update from the stored rule. The description and the selector are not filled, because an
+ * update may clear them on purpose.
+ */
 export function completedRule(sent: BindingRule, known: BindingRule = sent): BindingRule {
   return {
     ...sent,

@@ -3,7 +3,7 @@ import type { AuthMethodConfig } from "#core/model";
 import { durationMsOf } from "./check-method.ts";
 
 const DEFAULT_CLOCK_SKEW_MS = 60_000;
-/** A token without `exp` is valid for this long after its start. */
+/** A token without `exp` is valid for this long after the later of `iat` and `nbf`. */
 const IMPLIED_LIFETIME_MS = 150_000;
 
 export type UserClaims = Readonly<Record<string, unknown>>;
@@ -56,7 +56,7 @@ export function mappedClaims(claims: UserClaims, config: AuthMethodConfig): Mapp
   return { value: Object.fromEntries(values), list: Object.fromEntries(lists) };
 }
 
-/** A path that begins with a slash is a JSON pointer (RFC 6901). */
+/** Returns the claim at `path`, which is a name or, if it begins with a slash, a JSON pointer (RFC 6901). */
 function claimAt(claims: UserClaims, path: string): unknown {
   if (!path.startsWith("/")) return ownMember(claims, path);
   let found: unknown = claims;

@@ -1,6 +1,9 @@
 const COUNTED_KEYS_MAX = 100_000;
 
-/** Allows each key a number of events in each period. All counts are dropped together, so no timer is needed. */
+/**
+ * A fixed-window rate limiter with a separate count for each key. All counts are reset together, by the first `take`
+ * after the window has ended, so no timer is needed.
+ */
 export class RateWindow {
   readonly #eventsMax: number;
   readonly #periodMs: number;

@@ -11,7 +11,10 @@ export function requireFields(request: string, fields: Readonly<Record<string, s
   return err("bad_request", `invalid ${request} request: ${count} occurred:\n${lines.join("")}\n`);
 }
 
-/** Addresses must match exactly, except for the port on the user's own machine (RFC 8252, section 7.3). */
+/**
+ * Whether `uri` is one of the allowed redirect URIs. It must match exactly, except that the port of a loopback address
+ * may differ (RFC 8252, section 7.3).
+ */
 export function isAllowedRedirect({ allowedRedirectUris }: AuthMethodConfig, uri: string): boolean {
   return (allowedRedirectUris ?? []).some(
     (allowed) => allowed.replace(LOOPBACK_PORT, "$1") === uri.replace(LOOPBACK_PORT, "$1"),

@@ -1,7 +1,7 @@
 import type { TaskGroup } from "#core/model";
 import type { Store } from "./store.ts";
 
-/** These rules of a group apply to its allocations while their node cannot be reached. They follow from the `disconnect` block. */
+/** The rules from a group's `disconnect` block, which apply while the node of an allocation is unreachable. */
 interface AbsenceRules {
   /** The time after which an allocation counts as lost. */
   readonly limitMs: number;
@@ -10,8 +10,9 @@ interface AbsenceRules {
 }
 
 /**
- * Returns undefined for a group whose allocations are lost together with their node. With `stop_on_client_after`, the
- * node stops the tasks by itself. They are replaced only after that, so that they never run twice.
+ * Returns the rules of a group, or undefined if its allocations are lost as soon as their node is. With
+ * `stop_on_client_after`, the node stops the tasks by itself. They are replaced only after that, so that they never run
+ * twice.
  */
 export function absenceRules({ disconnect, tasks, shutdownDelayNs }: TaskGroup): AbsenceRules | undefined {
   if (disconnect === null) return undefined;
@@ -32,6 +33,6 @@ export function absenceEndMs(store: Store, slot: number, nowMs: number): number 
   if (!rules) return undefined;
   const isUnknown = allocations.clientAt(slot) === "unknown";
   const sinceMs = isUnknown ? store.controlAt(slot).allocStates?.at(-1)?.timeMs : undefined;
-  // The allocation may seem to have become unknown in the future, because the clock was ahead then.
+  // Count from now at the latest. A clock that was ahead may have recorded a time in the future.
   return Math.min(sinceMs ?? nowMs, nowMs) + rules.limitMs;
 }

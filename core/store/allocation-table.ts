@@ -49,8 +49,8 @@ export interface NewAllocation {
 }
 
 /**
- * The columns of the allocations. A slot is the number of a row. Columns that refer to shared values contain their
- * numbers in `AllocationTable`. A slot whose `createIndex` is 0 is free.
+ * The columns of the allocations. A slot is the number of a row. A column that refers to a shared value contains the
+ * number under which `AllocationTable` keeps that value. A slot whose `createIndex` is 0 is free.
  */
 export interface AllocationColumns {
   readonly version: Column;
@@ -69,7 +69,7 @@ export interface AllocationColumns {
   readonly allocModifyIndex: Column;
   readonly createTimeMs: Column;
   readonly modifyTimeMs: Column;
-  /** The last four columns contain addresses in `bytes`, where the parts of variable length are stored. */
+  /** This column and the next three contain addresses in `bytes`, where the variable-length parts are stored. */
   readonly own: Column;
   readonly control: Column;
   readonly details: Column;
@@ -291,7 +291,7 @@ export class AllocationTable {
     this.deployments.drop(before[2]);
   }
 
-  /** Replaces one of the parts of variable length of a row. */
+  /** Replaces one of the variable-length parts of a row. */
   setPart(part: "control" | "details" | "services", slot: number, bytes: Uint8Array): void {
     const column = this.columns[part];
     this.bytes.free(column.get(slot));

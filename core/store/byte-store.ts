@@ -4,7 +4,7 @@ const UNIT_BYTES = 32;
 const CHUNK_UNITS = 4096;
 const CHUNK_BYTES = UNIT_BYTES * CHUNK_UNITS;
 const LENGTH_BYTES = 3;
-/** A free piece is divided for a smaller record only if it is at most this many units larger. */
+/** A free piece is split to hold a smaller record only if the piece is at most this many units too large. */
 const SPLIT_UNITS_MAX = 64;
 
 /** The maximum length of a record in a `ByteStore`. */

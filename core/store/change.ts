@@ -43,7 +43,7 @@ export interface RowChange {
   readonly kind: "upsert" | "delete";
   /** The job that an evaluation, a deployment or an instance of a service belongs to. Undefined for other rows. */
   readonly jobId?: string | undefined;
-  /** For a service, these are all services of the allocation that has changed. */
+  /** Set only for a service: the slot of the changed allocation, and all its services before and after the change. */
   readonly services?: { readonly slot: number } & Readonly<Record<"before" | "after", readonly RegisteredService[]>>;
 }
 

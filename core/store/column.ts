@@ -14,7 +14,7 @@ export interface FrozenColumn {
 
 /**
  * Numbers by slot, stored in chunks. `freeze` only copies references to the chunks; the first write to a chunk after
- * that copies the chunk. Code that reads without a pause in between does not need `freeze`.
+ * that copies the chunk. A reader that never yields to the event loop does not need `freeze`.
  */
 export class Column {
   readonly #make: (length: number) => Cells;

@@ -52,7 +52,7 @@ describe("the order of creation", () => {
     expect([...rows.order.slots()]).toEqual([]);
   });
 
-  test("can be followed from any row, and from the place of a row that is gone", () => {
+  test("can be iterated from any row, and from the position of a row that is gone", () => {
     const rows = new Rows();
     rows.add(2000, 40);
     for (const at of [0, 511, 512, 1234, 1999]) {
@@ -66,7 +66,7 @@ describe("the order of creation", () => {
     expect([...rows.order.slots({ from, isReversed: true })]).toEqual(rows.slots.slice(0, middle).reverse());
   });
 
-  test.each([false, true])("is not disturbed by changes in between (reversed: %s)", (isReversed) => {
+  test.each([false, true])("can be iterated while rows are removed (reversed: %s)", (isReversed) => {
     const rows = new Rows();
     rows.add(3000, 40);
     const before = new Set(rows.slots);

@@ -17,15 +17,16 @@ interface Key {
   readonly id: UuidWords;
 }
 
-/** The place of the slot `at` in the part with this number, or the end of the order. */
+/** A position in the order: index `at` within the part with the number `part`. It may be the end of the order. */
 interface Place {
   readonly part: number;
   readonly at: number;
 }
 
 /**
- * The slots of the allocations in the order in which they were created. Those that one log entry created are ordered by
- * id. A listing can therefore begin anywhere without looking at the rows before it. Each slot takes about four bytes.
+ * The slots of the allocations in the order in which they were created. Allocations from the same log entry are ordered
+ * by id. A listing can therefore begin anywhere without looking at the rows before it. Each slot takes about four
+ * bytes.
  */
 export class CreationOrder {
   readonly #createIndex: Column;
@@ -54,8 +55,8 @@ export class CreationOrder {
   }
 
   /**
-   * Returns the slots in order. `from` has the form `createIndex.id`. The caller may pause and change the state in
-   * between. It then also gets slots that have been removed since the beginning, and none that have been added.
+   * Returns the slots in order. `from` has the form `createIndex.id`. The state may change during the iteration. The
+   * caller may then get slots that have been removed in the meantime, but never slots that have been added.
    */
   *slots({ from, isReversed = false }: Walk = {}): Generator<number> {
     const end = this.#parts.at(-1);
@@ -77,21 +78,21 @@ export class CreationOrder {
     return this.#createIndex.get(left) - this.#createIndex.get(right) || this.#ids.compareSlots(left, right);
   }
 
-  /** Returns some of the slots that follow a key, or the first ones. */
+  /** Returns the next batch of slots after `key`, or the first batch if there is no key. */
   #after(key: Key | undefined, isIncluded: boolean): Int32Array {
     const { part, at } = key ? this.#placeOf(key, !isIncluded) : { part: 0, at: 0 };
     const found = this.#parts[part];
     return found ? found.slots.slice(at, found.length) : new Int32Array(0);
   }
 
-  /** Returns some of the slots before a key, or the last ones, in reverse order. */
+  /** Returns the batch of slots before `key`, or the last batch if there is no key. The batch is reversed. */
   #before(key: Key | undefined, isIncluded: boolean): Int32Array {
     const { part, at } = key ? this.#placeOf(key, isIncluded) : { part: this.#parts.length, at: 0 };
     const found = at > 0 ? this.#parts[part] : this.#parts[part - 1];
     return found ? found.slots.slice(0, at || found.length).reverse() : new Int32Array(0);
   }
 
-  /** Returns the place before the slot with this key, or after it. */
+  /** Returns the position before the slot with this key, or after that slot if `isBehind` is true. */
   #placeOf({ createIndex, id }: Key, isBehind: boolean): Place {
     return this.#find((slot) => {
       const difference = this.#createIndex.get(slot) - createIndex || this.#ids.compare(slot, id);
@@ -99,7 +100,7 @@ export class CreationOrder {
     });
   }
 
-  /** Returns the place of the first slot that is not before the wanted one. */
+  /** Returns the position of the first slot for which `isBefore` is false. */
   #find(isBefore: (slot: number) => boolean): Place {
     const endsBefore = (at: number): boolean => {
       const { slots, length } = this.#parts[at] as Part;

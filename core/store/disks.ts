@@ -13,8 +13,8 @@ interface DiskSource {
 }
 
 /**
- * Lists the allocations that may have the data for a replacement with `ephemeral_disk.migrate`, the latest first. A
- * predecessor that never started may never have received the data, which is then still with the one before it.
+ * Lists the allocations that may have the data for a replacement with `ephemeral_disk.migrate`, the latest first. If a
+ * predecessor never started, it may not have received the data, so its own predecessor is listed too.
  */
 export function diskSources(store: Store, replacement: number): DiskSource[] {
   if (!migrates(store, replacement) || store.allocations.clientAt(replacement) !== "pending") return [];
@@ -27,7 +27,7 @@ export function diskSources(store: Store, replacement: number): DiskSource[] {
   return sources;
 }
 
-/** Whether a replacement needs the data of this allocation, or will need it when it has been placed. */
+/** Whether a replacement needs the data of this allocation. The replacement may not have been placed yet. */
 export function isDiskAwaited(store: Store, slot: number): boolean {
   if (!migrates(store, slot)) return false;
   const last = lastHeir(store, slot);
@@ -55,7 +55,7 @@ function lastHeir(store: Store, slot: number): Allocation | undefined {
 
 /**
  * Whether a failed allocation may still be rescheduled. This checks the job's status instead of counting attempts,
- * because a batch job is dead when it has no attempts left.
+ * which is enough because a batch job becomes `dead` when it has no attempts left.
  */
 function awaitsRescheduling(store: Store, { clientStatus, namespace, jobId }: Allocation): boolean {
   const job = store.job(namespace, jobId);

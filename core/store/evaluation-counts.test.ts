@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { Store } from "#core/store";
 import { sampleEvaluation } from "#test/support";
 
-test("the open evaluations of a job follow every write, and are ordered by id", () => {
+test("the open evaluations of a job reflect every write, and are ordered by id", () => {
   const store = new Store();
   const open = (): string[] => store.openEvaluationsOf("default", "web").map(({ id, status }) => `${id} ${status}`);
   for (const id of ["c", "b", "a"]) store.putEvaluation(sampleEvaluation({ id, jobId: "web", status: "pending" }));

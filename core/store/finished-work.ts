@@ -19,7 +19,10 @@ export function finishedWorkFinder(store: Store, job: Job): (slot: number) => bo
   };
 }
 
-/** The versions in between are compared too, so that a job runs again after a stop or a revert. */
+/**
+ * Whether only the counts of the job have changed since `before`. The versions in between are compared too, so that a
+ * stop or a revert counts as a change and the job runs again.
+ */
 function wasOnlyScaled(store: Store, before: Job, job: Job): boolean {
   if (before.createIndex !== job.createIndex) return false;
   const later = store.versionsOf(job.namespace, job.id).filter(({ version }) => version > before.version);

@@ -14,7 +14,7 @@ export interface GroupVersion {
   readonly hasPorts: boolean;
   readonly hasCores: boolean;
   readonly hasVolumes: boolean;
-  /** The number of the job in the table of allocations. */
+  /** The number under which `AllocationTable.jobs` keeps the job. */
   readonly jobNumber: number;
   readonly jobCounts: JobCounts;
   readonly counts: GroupCounts;

@@ -9,7 +9,7 @@ export class JobIndexes {
   readonly scheduled = new Set<string>();
   /** The jobs that have a scaling policy and are not stopped. The policies of a child belong to its parent. */
   readonly scaling = new Set<string>();
-  /** The keys of dispatched jobs by their parents and the idempotency tokens of their dispatches. */
+  /** The keys of dispatched jobs, by namespace, parent job and idempotency token. */
   readonly #dispatched = new Map<string, string>();
 
   put(job: Job): void {

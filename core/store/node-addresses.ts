@@ -5,8 +5,8 @@ const DYNAMIC_MIN_DEFAULT = 20_000;
 const DYNAMIC_MAX_DEFAULT = 32_000;
 
 /**
- * Everything that is needed to give an allocation its ports. In the row of a node, these values are spread over a dozen
- * objects, which are rarely in the processor's cache.
+ * Everything that is needed to give an allocation its ports. The values are copied here for speed: in the row of a
+ * node, they are spread over a dozen objects, which are rarely in the processor's cache.
  */
 export interface NodeAddresses {
   /** The device and the address of the node's preferred network. */

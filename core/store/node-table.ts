@@ -31,8 +31,8 @@ export interface NodeColumns {
 }
 
 /**
- * The nodes: the row of each as it was registered, and columns that include the sums of what its allocations use. If a
- * node is deleted, its slot stays in use until no allocation refers to it.
+ * Stores each node as the row with which it was registered, and as columns that include the total usage of its
+ * allocations. If a node is deleted, its slot stays in use until no allocation refers to it.
  */
 export class NodeTable {
   /** The names of all computed classes, datacenters and pools. */
@@ -121,7 +121,7 @@ export class NodeTable {
     return this.#ports[slot]?.has(port) ?? false;
   }
 
-  /** Whether an allocation on the node has this processor core for itself. */
+  /** Whether an allocation on the node has reserved this processor core. */
   isCoreTaken(slot: number, core: number): boolean {
     return this.#cores[slot]?.has(core) ?? false;
   }
@@ -267,7 +267,8 @@ function makeColumns(): NodeColumns {
 
 /**
  * Returns the ports in a list such as `22,80,8000-8010`, each of them once. Parts that are not ports are ignored.
- * Anybody who reaches the RPC port can send such a list, so the work must not grow with the sizes of its ranges.
+ * Anybody who reaches the RPC port can send such a list, so overlapping ranges are merged instead of being expanded one
+ * by one.
  */
 export function parsePortRanges(text: string): number[] {
   if (text === "") return [];

@@ -26,7 +26,7 @@ export const PlacementBatch: Struct<PlacementBatch, DraftFields<typeof placement
 /** A new allocation in a batch. */
 export interface PlacementRow {
   readonly id: UuidWords;
-  /** The position of its node in the list of the batch. */
+  /** The position of its node in `PlacementBatch.nodes`. */
   readonly node: number;
   readonly nameIndex: number;
   /** The data that belongs only to this allocation: the best nodes for it, followed by its `AllocationPlacement`. */
@@ -41,7 +41,7 @@ export interface PlacedNode {
   readonly placement: AllocationPlacement | null;
 }
 
-/** Appends a row to a batch. `positionOf` returns the position of a node in the list of the batch. */
+/** Appends a row to a batch. `positionOf` returns the position of a node in `PlacementBatch.nodes`. */
 export function writePlacementRow(
   writer: ByteWriter,
   id: Uint8Array,
@@ -69,8 +69,8 @@ export function* placementRows(batch: PlacementBatch): Generator<PlacementRow> {
 }
 
 /**
- * The scores of a placement. API answers always list the first four, and the others only if they applied. The log
- * contains positions in this list, so new names may only be added at the end.
+ * The names of the scores of a placement. API responses always list the first four, and the others only if they
+ * applied. The log contains positions in this list, so new names may only be added at the end.
  */
 const scoreNames = [
   "binpack",

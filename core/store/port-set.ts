@@ -14,13 +14,13 @@ export class PortSet {
   /** The ports that the node keeps for itself. */
   #reserved: PortSet | undefined;
 
-  /** Replaces the reserved ports. Those of allocations stay in use. */
+  /** Replaces the reserved ports. The ports of allocations are not affected. */
   reserve(values: readonly number[]): void {
     this.#reserved = values.length === 0 ? undefined : new PortSet();
     for (const value of values) this.#reserved?.add({ hostIp: ANY_ADDRESS, value });
   }
 
-  /** Adds reserved ports of one address, until `reserve` replaces them. */
+  /** Reserves additional ports on one address. The next call of `reserve` clears them. */
   reserveOn(hostIp: string, values: readonly number[]): void {
     this.#reserved ??= new PortSet();
     for (const value of values) this.#reserved.add({ hostIp, value });

@@ -36,8 +36,8 @@ export class PrioritySums {
   }
 
   /**
-   * Adds up what the allocations use, those with the lowest priority first, until it is as much as `missing`. Returns
-   * the priority at which that happens, 0 if nothing is missing, or undefined if all allocations up to `priorityMax`
+   * Adds up the usage of the allocations, starting with the lowest priority, until it covers `missing`. Returns the
+   * priority at which that happens, 0 if nothing is missing, or undefined if all allocations up to `priorityMax`
    * together are not enough.
    */
   enoughAt(priorityMax: number, missing: Evictable): number | undefined {

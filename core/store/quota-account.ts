@@ -52,7 +52,7 @@ export class QuotaAccount {
     return { name: "variables", used, limit: allowedBy(this.#limit?.regionLimit?.storage?.variablesMb) * MIB };
   }
 
-  /** Returns the limits that apply to a volume in this node pool, or to one that names no pool. */
+  /** Returns the limits that apply to a volume in this node pool. If `pool` is empty, the limits of all pools apply. */
   volumesMib(pool: string): StorageUsage[] {
     const region = this.#limit?.regionLimit;
     if (!region) return [];

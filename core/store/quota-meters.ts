@@ -1,7 +1,10 @@
 import type { Job, QuotaAmounts, QuotaResources, Resources, Task, TaskGroup } from "#core/model";
 import { peakOf } from "./usage.ts";
 
-/** Every limit is below this amount, and no allocation is charged more, so the sums stay exact whatever a job asks for. */
+/**
+ * An upper bound for limits and for the charge of one allocation. It keeps sums within the range of exact integers,
+ * however much a job asks for.
+ */
 export const QUOTA_AMOUNT_MAX = 2 ** 31;
 
 /** Measures one resource that allocations use, in the whole region or in one node pool. */
@@ -25,7 +28,9 @@ export function meterName(resource: string, pool: string): string {
   return pool === "" ? resource : `${resource} in node pool ${pool}`;
 }
 
-/** Converts a limit as users write it into the largest amount that it allows. */
+/**
+ * Returns the largest amount that a configured limit allows. A limit of 0 is unlimited; a negative one allows nothing.
+ */
 export function allowedBy(limit = 0): number {
   return limit === 0 ? Infinity : Math.max(0, limit);
 }
@@ -61,7 +66,7 @@ function metersIn(pool: string, limits: QuotaAmounts): Meter[] {
   ];
 }
 
-/** With `memory_max = -1`, a task may use any amount of memory. */
+/** Returns the maximum memory that a task may use. With `memory_max = -1`, it is unlimited. */
 function memoryMaxOf({ memoryMb, memoryMaxMb, secretsMb }: Resources, task: Task): number {
   return memoryMaxMb < 0 ? Infinity : Math.max(memoryMb + secretsMb, memoryMaxMb, hardLimitMb(task));
 }
@@ -76,7 +81,10 @@ function hardLimitMb({ config }: Task): number {
   return typeof amount === "number" && Number.isInteger(amount) ? amount : Infinity;
 }
 
-/** Counts every request that could get the limited device. Otherwise, asking for any `gpu` would avoid the limit of a model. */
+/**
+ * Counts the requested devices that could match the device name `limited`. Vague requests count too, or a job could
+ * bypass the limit on one model by asking for any `gpu`.
+ */
 function deviceCount({ devices }: Resources, limited: string): number {
   const parts = deviceParts(limited);
   return (devices ?? [])

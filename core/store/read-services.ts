@@ -15,10 +15,10 @@ export function readServices(
   const allocId = allocations.idAt(slot);
   const node = allocations.columns.node.get(slot);
   const [nodeId, datacenter] = [nodes.idAt(node), nodes.at(node)?.datacenter ?? ""];
-  // Nobody should use an instance whose node cannot be reached.
+  // The instances on an unreachable node are reported as not ready, so that nobody uses them.
   const isUnknown = allocations.clientAt(slot) === "unknown";
   return services.map(({ key, name: serviceName, tags, notReady, ...rest }) => ({
-    // Nomad's API has ids of this form, also for the services of groups.
+    // Nomad's API uses the prefix `_nomad-task-` even for the services of groups.
     id: `${ID_PREFIX}${allocId}-${key}`,
     serviceName,
     namespace,
@@ -34,8 +34,7 @@ export function readServices(
 
 /**
  * Returns the instances of services that the allocations at these slots offer, ordered by id. `from` is the id of the
- * first one. With `name`, there are only instances of that service. The caller may pause, and then misses allocations
- * that are removed.
+ * first one. `name` limits the result to one service. Allocations that are removed during the iteration are skipped.
  */
 export function* serviceInstances(
   store: Store,
@@ -66,7 +65,7 @@ function compare(left: string, right: string): number {
 const ID_PREFIX = "_nomad-task-";
 const UUID_LENGTH = 36;
 
-/** Splits the id of an instance into the id of its allocation and its key there. */
+/** Splits the id of an instance into the id of its allocation and its key within that allocation. */
 export function partsOfServiceId(id: string): { readonly allocId: string; readonly key: string } {
   const text = id.startsWith(ID_PREFIX) ? id.slice(ID_PREFIX.length) : "";
   return { allocId: text.slice(0, UUID_LENGTH), key: text.slice(UUID_LENGTH + 1) };

@@ -1,4 +1,7 @@
-/** Counts the readers that still use slots which they have read earlier. */
+/**
+ * Counts the readers that keep slot numbers across changes of the state, such as frozen views. The store must not reuse
+ * a freed slot while one of them may still refer to it.
+ */
 export class Readers {
   /** The readers that began since freed slots were last recycled, and those that began in the period before. */
   #current = { count: 0 };

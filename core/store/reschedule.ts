@@ -21,8 +21,8 @@ export function rescheduleEventsAt({ allocations }: Store, slot: number): readon
 }
 
 /**
- * Returns the delay before a broken allocation is replaced and the time when that is over, or undefined if no attempt
- * is left.
+ * Returns the delay before a broken allocation is replaced and the time at which the delay ends, or undefined if no
+ * attempt is left.
  */
 export function nextAttemptAt(
   store: Store,

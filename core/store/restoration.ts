@@ -3,8 +3,8 @@ export interface Restoration {
   /** The index of the latest restore, or 0 if there was none. */
   readonly index: number;
   /**
-   * The distance from the indexes of Raft's log to the indexes of the state. It grows when a restored snapshot is ahead
-   * of the log, because new rows must have higher indexes than the restored ones.
+   * The offset that is added to an index of Raft's log to get an index of the state. It grows when a restored snapshot
+   * is ahead of the log, because new rows must have higher indexes than the restored ones.
    */
   readonly indexOffset: number;
   /** The id of the restore in progress, or an empty string. */

@@ -50,7 +50,7 @@ export class RowTable<T> {
     return this.#rows.delete(key);
   }
 
-  /** Returns the rows in the order of their keys. With `prefix`, only those whose keys begin with it. */
+  /** Returns the rows in the order of their keys. `prefix` limits the result to keys that begin with it. */
   *values(prefix = "", { from = "", isReversed = false }: Walk = {}): Generator<T> {
     const end = prefix + LAST;
     const rows = isReversed

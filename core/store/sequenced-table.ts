@@ -3,7 +3,7 @@ import type { Walk } from "./walk.ts";
 
 const INDEX_DIGITS = 16;
 
-/** Rows by key that can also be read in the order of an index, such as that of their creation. */
+/** A `RowTable` whose rows can also be read in the order of a log index, such as their `createIndex`. */
 export class SequencedTable<T> extends RowTable<T> {
   readonly #indexOf: (row: T) => number;
   readonly #keys = new RowTable<string>();
@@ -30,8 +30,8 @@ export class SequencedTable<T> extends RowTable<T> {
   }
 
   /**
-   * Returns the rows in the order of their indexes, as they are now. `from` has the form `index.key`. The caller may
-   * pause and change the table in between.
+   * Returns the rows in the order of their indexes. `from` has the form `index.key`. The iteration reads a copy of the
+   * table, so changes during it have no effect on the result.
    */
   *sequence({ from, isReversed = false }: Walk = {}): Generator<T> {
     const rows = this.clone();

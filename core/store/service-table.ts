@@ -64,8 +64,8 @@ export class ServiceTable {
   }
 
   /**
-   * Replaces the services that an allocation offers, with the log entry at `index`. If a node offers more than can be
-   * stored, nothing changes.
+   * Replaces the services that an allocation offers, as part of the log entry at `index`. If a node offers more than
+   * can be stored, nothing changes.
    */
   set(slot: number, services: readonly RegisteredService[], index: number): void {
     const before = servicesAt(this.#allocations, slot);

@@ -2,7 +2,9 @@ import type { BindingRule, StoredAuthMethod } from "#core/model";
 import type { RowChange } from "./change.ts";
 import { RowTable } from "./row-table.ts";
 
-/** Auth methods by name, and binding rules by id. Both tables have small limits, so they need no indexes. */
+/**
+ * Auth methods by name, and binding rules by id. Both tables are limited in size, so they need no secondary indexes.
+ */
 export class SignInTables {
   readonly methods = new RowTable<StoredAuthMethod>();
   readonly rules = new RowTable<BindingRule>();

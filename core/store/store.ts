@@ -125,8 +125,8 @@ export class Store {
   }
 
   /**
-   * Keeps all slots and numbers of this moment valid, over many turns of the event loop, until the returned object is
-   * disposed of. The rows themselves may change or be removed, but no slot is reused for another row.
+   * Keeps all current slots and shared value numbers valid, across turns of the event loop, until the returned object
+   * is disposed of. The rows themselves may change or be removed, but no slot is reused for another row.
    */
   hold(): Disposable {
     return this.#readers.hold();
@@ -214,7 +214,7 @@ export class Store {
     return id === undefined ? undefined : this.deployments.get(id);
   }
 
-  /** The ids of the deployments that are still going on. */
+  /** The ids of the deployments that are still active. */
   get activeDeployments(): ReadonlySet<string> {
     return this.#activeDeployments;
   }
@@ -393,7 +393,7 @@ export class Store {
     this.quotas.countAllocation(version, sign);
   }
 
-  /** Changes decisions of the servers about an allocation, apart from its desired status. */
+  /** Updates the fields of an allocation that the servers control, apart from its desired status. */
   changeAllocationControl(slot: number, change: Partial<AllocationControl>): void {
     const { columns } = this.allocations;
     this.allocations.setPart("control", slot, encodeBinary(AllocationControl, { ...this.controlAt(slot), ...change }));

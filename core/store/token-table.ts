@@ -57,7 +57,7 @@ export class TokenTable {
     this.#note({ table: "acl_token", id: token.accessorId, namespace: "", kind: "upsert" });
   }
 
-  /** Stores a change that readers cannot see, and therefore wakes none of them. */
+  /** Stores a token without waking blocking queries. Use it for changes that readers cannot see. */
   putSilently(token: StoredAclToken): void {
     this.#removeFromIndexes(token.accessorId);
     this.rows.set(token.accessorId, token);

@@ -4,8 +4,8 @@ import { decodeBinary } from "#core/wire";
 import type { Store } from "./store.ts";
 
 /**
- * Returns what a user or a drain has asked of an allocation. It decodes only that field, because every evaluation calls
- * it for all allocations of its job.
+ * Returns the transition, such as a migration, that a user or a drain has requested for an allocation. Only that field
+ * is decoded, because every evaluation calls this function for all allocations of its job.
  */
 export function transitionAt({ allocations: { bytes, columns } }: Store, slot: number): DesiredTransition | null {
   const control = columns.control.get(slot);

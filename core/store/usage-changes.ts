@@ -15,7 +15,7 @@ interface NodeChange {
 
 const unchanged: Readonly<NodeChange> = { cpuMhz: 0, memoryMib: 0, diskMib: 0 };
 
-/** The parts of a node's CPU and memory that are free, from 0 to 1. */
+/** The fractions of a node's CPU and memory that are free, from 0 to 1. */
 export interface FreeShares {
   cpu: number;
   memory: number;
@@ -25,8 +25,8 @@ export type Dimension = "cpu" | "memory" | "disk" | "single-writer host volume";
 
 /**
  * The changes that a plan, or all plans that are being written to the log, would make to the resources of nodes. They
- * are added to the sums in the store when somebody reads them. In this way, a plan costs only as much as the nodes that
- * it touches, and nobody has to copy the table.
+ * are an overlay: each read adds them to the sums in the store. The node table is therefore never copied, and the cost
+ * of a plan depends only on the nodes that it touches.
  */
 export class UsageChanges {
   readonly nodes: NodeTable;
@@ -75,8 +75,8 @@ export class UsageChanges {
   }
 
   /**
-   * Computes what would be free with `usage` on the node. The caller provides the object for the result, because this runs for
-   * every node in every evaluation.
+   * Computes the shares that would stay free after adding `usage` to the node, and writes them to `result`. Reusing
+   * that object avoids garbage, because this runs for every node in every evaluation.
    */
   measureFree(slot: number, usage: Usage, result: FreeShares): void {
     const { columns } = this.nodes;
@@ -105,7 +105,9 @@ export class UsageChanges {
     };
   }
 
-  /** Returns a volume that `usage` cannot have now, because it or another allocation must be the only writer. */
+  /**
+   * Returns a volume of `usage` that conflicts with another allocation, because one of them must be the only writer.
+   */
   busyVolume(slot: number, { volumes }: Usage): VolumeUse | undefined {
     return volumes?.find((use) => rivalUses(use).some((rival) => this.#volumeUsers(slot, rival) > 0));
   }
@@ -175,7 +177,7 @@ function sumOf(one: Readonly<NodeChange>, other: Readonly<NodeChange>): Readonly
   };
 }
 
-/** A set of ports and processor cores of any nodes. */
+/** A set of ports and processor cores, across all nodes. */
 class Claims {
   /**
    * The addresses on which each port is claimed. The keys are numbers, because building strings would take most of the

@@ -8,7 +8,7 @@ const FIRST_ENTRIES = 4;
 const NEARBY_ENTRIES = 16;
 
 interface Bucket {
-  /** For each slot its sort key, followed by the slot itself. Keys lie next to each other, so that a search is fast. */
+  /** Pairs of a sort key and a slot, ordered by key. The keys are stored inline, so a search reads only this array. */
   entries: Uint32Array;
   length: number;
 }
@@ -74,7 +74,7 @@ export class UuidBuckets {
     for (let number = isReversed ? last : first; number >= first && number <= last; number += step) {
       const bucket = this.#buckets[number];
       if (!bucket) continue;
-      // The caller may add or remove slots in between.
+      // Iterate over a copy, because the caller may add or remove slots during the iteration.
       const entries = bucket.entries.slice(0, bucket.length);
       const start = isReversed ? entries.length - 1 : 1;
       for (let at = start; at > 0 && at < entries.length; at += step * ENTRY_WORDS) yield entries[at] as number;
@@ -95,8 +95,8 @@ function keyOf(first: number, second: number): number {
 }
 
 /**
- * Returns the position of the first entry whose key is not smaller. Ids are random, so the key says roughly where that is.
- * Searching there first touches much less memory than a search of the whole bucket.
+ * Returns the position of the first entry whose key is not smaller than `key`. Ids are random, so the key says roughly
+ * where that is. Searching there first touches much less memory than a search of the whole bucket.
  */
 function lowerBound({ entries, length }: Bucket, key: number): number {
   let low = 0;
@@ -114,7 +114,7 @@ function lowerBound({ entries, length }: Bucket, key: number): number {
   return low * ENTRY_WORDS;
 }
 
-/** Makes room for a quarter more entries. Doubling would leave much memory unused, because all buckets fill equally. */
+/** Grows a bucket by a quarter. Doubling would waste memory, because all buckets fill up at about the same time. */
 function grow(bucket: Bucket): void {
   const count = bucket.entries.length / ENTRY_WORDS;
   const entries = new Uint32Array((count + Math.max(FIRST_ENTRIES, count >> 2)) * ENTRY_WORDS);

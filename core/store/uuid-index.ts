@@ -39,7 +39,7 @@ function wordOf(id: string, highAt: number, lowAt: number): number {
   return high < 0 || low < 0 ? -1 : high * 0x10000 + low;
 }
 
-/** The result is negative if one of the characters is not a digit. */
+/** Parses four hexadecimal digits. The result is negative if one of the characters is not such a digit. */
 function fourDigits(id: string, from: number): number {
   let value = 0;
   for (let at = from; at < from + 4; at++) value = (value << 4) | (digitValues[id.charCodeAt(at)] ?? -1);

@@ -8,7 +8,7 @@ import { Sums, variableSizeBytes } from "./storage-sizes.ts";
 export class VariableTable {
   /** The rows are ordered by namespace and path. */
   readonly rows = new RowTable<StoredVariable>();
-  /** The keys are namespaces. */
+  /** The total size of the variables in each namespace. */
   readonly sizesBytes = new Sums();
   readonly #byKey = new RowsByKey<StoredVariable>();
   readonly #locked = new RowTable<StoredVariable>();
@@ -39,7 +39,7 @@ export class VariableTable {
     this.#note({ table: "variables", id: variable.path, namespace: variable.namespace, kind: "upsert" });
   }
 
-  /** Stores a change that readers cannot see, and therefore wakes none of them. */
+  /** Stores a variable without waking blocking queries. Use it for changes that readers cannot see. */
   putSilently(variable: StoredVariable): void {
     const key = rowKey(variable.namespace, variable.path);
     this.#removeFromIndexes(key);

@@ -47,7 +47,7 @@ export class VolumeTable implements VolumeRows {
     return [...this.#unfinished.values()];
   }
 
-  /** The node and the name of a volume never change. */
+  /** Adds or updates a volume. An update must not change its node or its name, because `#byNode` is keyed by them. */
   put(volume: HostVolume): void {
     const { namespace, id, nodeId, name } = volume;
     this.#count(this.get(namespace, id), -1);

@@ -20,7 +20,7 @@ export const watchKey = {
   servicesOfJob: (namespace: string, jobId: string): WatchKey => rowKey("services/job", namespace, jobId),
 } as const;
 
-/** Returns the table whose changes wake those who wait for a key. */
+/** Returns the name of the table whose changes wake the waiters of a key. */
 export function watchedTable(key: WatchKey): string {
   const name = /^\w*/.exec(key)?.[0] ?? "";
   return name === "services" ? "service_registrations" : name;
@@ -71,8 +71,8 @@ const allocationKeys: readonly AllocationKeys[] = [
 ];
 
 /**
- * Requests that wait for a change. Each waiter is called at most once and then forgotten. It reads the state again, and
- * waits again if nothing that it is interested in has changed.
+ * Requests that wait for a change. Each waiter is called at most once and then forgotten. The request then reads the
+ * state again, and registers a new waiter if its result has not changed.
  */
 export class Watches {
   readonly #waiters = new Map<WatchKey, Set<Wake>>();
@@ -149,7 +149,7 @@ export class Watches {
   }
 }
 
-/** Returns the part of a key that says its kind: the name of a table, or everything up to the first separator. */
+/** Returns the part of a key that identifies its kind: the name of a table, or everything up to the first separator. */
 function kindOf(key: WatchKey): string {
   const [kind = "", ...rest] = key.split(SEPARATOR, 2);
   return rest.length === 0 ? kind : rowKey(kind, "");

@@ -7,7 +7,7 @@
  * dependencies instead of an output. The caller fetches them and renders again. `TemplateSet` decides when to do this
  * for the templates of a task.
  *
- * The README.md in this folder shows how a source becomes text, and the order of the subfolders.
+ * The README.md in this folder explains how a template is rendered, and lists the order of the subfolders.
  */
 
 // Parsing, checking and rendering a template.

@@ -114,7 +114,7 @@ describe("the template language", () => {
     expect(sprintf("%.2f", [1.005])).toBe("1.00");
   });
 
-  it("renders an answer of the API for the option -t", () => {
+  it("renders an API response for the option -t", () => {
     const rendered = renderTemplate("{{range .}}{{.ID}}={{.Count}} {{end}}", [
       { ID: "a", Count: 3 },
       { ID: "b", Count: 10000000 },

@@ -7,7 +7,10 @@ import { firstRefusal, LABEL_LENGTH_MAX, LINKS_MAX, NAME_FORM, NAME_HINT } from 
 /** The part of a token that can be changed later. */
 type TokenGrants = Pick<StoredAclToken, "name" | "type" | "policies" | "roleIds">;
 
-/** Checks what a request wants to grant. The token's roles must exist, but its policies may be created later. */
+/**
+ * Validates and returns the name, type, policies and roles that a request gives a token. The token's roles must exist,
+ * but its policies may be created later.
+ */
 export function grantsOf(store: Store, sent: AclToken): Result<TokenGrants> {
   const { name, type } = sent;
   const [policies, roles] = [[...new Set(sent.policies)], sent.roles ?? []];
@@ -38,8 +41,8 @@ function roleIdsOf({ roles }: Store, links: NonNullable<AclToken["roles"]>): Res
 }
 
 /**
- * Checks that ACLs may be bootstrapped. A repeated bootstrap must name the index of the previous one. That index then
- * changes, so a reset file works only once.
+ * Checks that ACLs may be bootstrapped. To bootstrap again, the operator writes the index of the previous bootstrap to
+ * a reset file, and it arrives here as `resetIndex`. Each bootstrap changes the index, so a reset file works only once.
  */
 export function checkBootstrap(store: Store, resetIndex: number): Result<void> {
   const index = store.tableIndex("acl_token_bootstrap");

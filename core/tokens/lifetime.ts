@@ -44,7 +44,10 @@ function ttlMsOf({ expirationTtl: sent }: AclToken): Result<number> {
   return invalid("token", "token expiration TTL must be a positive duration", "write a duration such as 30m or 8h");
 }
 
-/** An update may repeat or leave out the expiration of a token, but it cannot change it. */
+/**
+ * Checks that an update changes neither the `global` flag of a token nor its expiration. The update may repeat the
+ * expiration or leave it out.
+ */
 export function checkUnchanged(sent: AclToken, known: StoredAclToken): Result<void> {
   const ttlMs = ttlMsOf(sent);
   if (!ttlMs.ok) return ttlMs;

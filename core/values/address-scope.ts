@@ -4,7 +4,10 @@ import { type Cidr, cidrContains, type IpAddress, parseCidr, parseIp } from "./c
 const METADATA = ["169.254.0.0/16", "100.100.100.200/32", "fe80::/10", "fd00:ec2::/32", "fd20:ce::254/128"];
 const LOOPBACK = ["127.0.0.0/8", "0.0.0.0/8", "::/127"];
 
-/** Recognises the addresses of services that are meant only for this machine. Malformed addresses count as metadata. */
+/**
+ * Classifies an IP address. Metadata and loopback addresses belong to services that are meant only for this machine. To
+ * be safe, a malformed address counts as metadata.
+ */
 export function addressScope(address: string): "metadata" | "loopback" | "remote" {
   const ip = parseIp(address);
   if (!ip || isWithin(METADATA, ip)) return "metadata";

@@ -43,7 +43,7 @@ export function weekdayOf(days: number): number {
 
 /** A point in time as RFC 3339 writes it, with its offset from UTC. */
 export interface Rfc3339Time {
-  /** Counts the seconds since 1970 in UTC. */
+  /** Seconds since 1970 in UTC. */
   readonly seconds: number;
   readonly nanoseconds: number;
   readonly offsetMinutes: number;
@@ -77,7 +77,7 @@ export interface ClockReading extends CivilDate {
   readonly weekday: number;
 }
 
-/** Returns what a clock shows at the time's own offset. */
+/** Returns the local date and time, using the UTC offset that the time carries. */
 export function readingOf({ seconds, offsetMinutes }: Rfc3339Time): ClockReading {
   const local = seconds + offsetMinutes * 60;
   const days = Math.floor(local / 86_400);

@@ -1,7 +1,7 @@
-/** Linux supports fewer cores than this. */
+/** The exclusive upper limit for the number of a core. Linux does not support more cores than this. */
 const CORES_MAX = 8192;
 
-/** Reads a list of processor cores such as `0,2-4`. Returns undefined if the text is not such a list. */
+/** Reads a list of processor cores such as `0,2-4`. Returns undefined if the string is not such a list. */
 export function parseCoreList(text: string): number[] | undefined {
   const cores = new Set<number>();
   for (const part of text.trim() === "" ? [] : text.split(",")) {

@@ -12,7 +12,7 @@ export interface CronExpression {
   readonly hours: readonly number[];
   readonly months: ReadonlySet<number>;
   readonly years: ReadonlySet<number> | undefined;
-  /** Says whether the expression includes this day. */
+  /** Whether the expression includes this day. */
   readonly matchesDay: (year: number, month: number, day: number) => boolean;
 }
 
@@ -73,7 +73,7 @@ export function parseCron(text: string): Result<CronExpression> {
       months: new Set(numbers(month as string, { name: "month", low: 1, high: 12, names: monthNames })),
       years:
         year === "*" ? undefined : new Set(numbers(year as string, { name: "year", low: YEAR_MIN, high: YEAR_MAX })),
-      // If both day fields are restricted, a day has to match only one of them. A field that allows every day is
+      // If both day fields are restricted, a day has to match only one of them. A day field that is `*` or `?` is
       // ignored.
       matchesDay: (y, m, d) =>
         anyMonthDay && anyWeekDay

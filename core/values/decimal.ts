@@ -14,7 +14,9 @@ export function decimalExpansion(isNegative: boolean, mantissa: bigint, exponent
   return { isNegative, digits, point: digits.length + Math.min(0, exponent) };
 }
 
-/** Formats a number like Go's verbs `e`, `f` and `g`. A precision of -1 shows the digits that are given. */
+/**
+ * Formats a number like Go's verbs `e`, `f` and `g`. A precision of -1 prints all the given digits without rounding.
+ */
 export function formatDecimal(all: DecimalDigits, verb: string, precision: number): string {
   if (verb === "f" || verb === "F") return fixed(all, precision);
   return verb === "e" || verb === "E" ? exponential(all, precision, verb) : general(all, precision, verb);
@@ -52,8 +54,8 @@ function exponential(all: DecimalDigits, precision: number, verb: string): strin
 }
 
 /**
- * Formats like `%g`: with an exponent if it is less than -4 or not less than the precision. The shortest form uses 6 as
- * the precision for this decision.
+ * Formats like `%g`, which uses scientific notation if the exponent is less than -4, or is at least the precision. With
+ * a precision of -1, the upper threshold is 6.
  */
 function general(all: DecimalDigits, precision: number, verb: string): string {
   const isShortest = precision < 0;

@@ -9,19 +9,19 @@ function next(spec: string, zone: string, after: string): string | undefined {
 }
 
 describe("the next launch of a cron expression", () => {
-  it("follows the clocks of its time zone", () => {
+  it("uses the local time of its time zone", () => {
     expect(next("0 9 * * *", "UTC", "2026-03-01T10:00:00Z")).toBe("2026-03-02T09:00:00.000Z");
     expect(next("0 9 * * *", "Europe/Madrid", "2026-01-01T10:00:00Z")).toBe("2026-01-02T08:00:00.000Z");
     expect(next("0 9 * * *", "America/New_York", "2026-07-01T10:00:00Z")).toBe("2026-07-01T13:00:00.000Z");
   });
 
-  it("does not exist on a day on which its time is skipped", () => {
+  it("is left out if a clock change skips its time", () => {
     expect(next("0 9 * * *", "Europe/Madrid", "2026-03-28T12:00:00Z")).toBe("2026-03-29T07:00:00.000Z");
     expect(next("30 2 * * *", "Europe/Madrid", "2026-03-28T12:00:00Z")).toBe("2026-03-30T00:30:00.000Z");
     expect(next("*/20 * * * *", "Europe/Madrid", "2026-03-29T00:40:00Z")).toBe("2026-03-29T01:00:00.000Z");
   });
 
-  it("happens twice on a day on which its time is repeated", () => {
+  it("happens twice if a clock change repeats its time", () => {
     const launches = (spec: string, after: string, count: number) =>
       Array.from({ length: count }, () => (after = next(spec, "Europe/Madrid", after) as string).slice(5, 16));
     expect(launches("30 2 * * *", "2026-10-24T12:00:00Z", 3)).toEqual(["10-25T00:30", "10-25T01:30", "10-26T01:30"]);
@@ -30,7 +30,7 @@ describe("the next launch of a cron expression", () => {
     expect(launches("*/30 * * * *", "2026-10-24T23:59:00Z", 6)).toEqual(hours);
   });
 
-  it("does not exist once the last year has passed", () => {
+  it("does not exist once the last year of the expression has passed", () => {
     expect(next("0 0 1 1 * 2020", "UTC", "2026-01-01T00:00:00Z")).toBeUndefined();
   });
 

@@ -4,7 +4,7 @@ import { ZoneClock } from "./time-zone.ts";
 /** The maximum number of cached clocks. There are about 600 time zones, so only variant spellings can exceed it. */
 const CLOCKS_MAX = 1000;
 
-/** The clocks of the time zones in use. Creating one takes much longer than reading it. */
+/** The clocks of the time zones in use. They are cached, because creating one takes much longer than reading it. */
 const clocks = new Map<string, ZoneClock>();
 
 /**
@@ -26,7 +26,7 @@ export function nextLaunchMs(
   return candidates.length === 0 ? undefined : Math.min(...candidates);
 }
 
-/** Says whether the platform knows a time zone. */
+/** Whether the platform knows a time zone. */
 export function isTimeZone(name: string): boolean {
   return clockOf(name) !== undefined;
 }
@@ -54,7 +54,8 @@ function nextOf(expression: CronExpression, clock: ZoneClock, afterMs: number): 
   const next = nextMatch(expression, clock, clock.timeAt(afterMs), afterMs);
   const repeatMs = clock.nextRepeatMs(afterMs);
   if (repeatMs === undefined || (next !== undefined && next < repeatMs)) return next;
-  // The clocks go back before the next match. Times that were already over come again, and one of them may match.
+  // The clocks go back before the next match. Local times that have already passed occur again, and one of them may
+  // match.
   const first = clock.timeAt(repeatMs);
   return nextMatch(expression, clock, { ...first, second: first.second - 1 }, repeatMs - 1);
 }
@@ -65,7 +66,8 @@ function nextMatch(expression: CronExpression, clock: ZoneClock, shown: CronTime
     const moments = clock.momentsOf(time);
     const ms = moments.find((moment) => moment > afterMs);
     if (ms !== undefined) return ms;
-    // A clock change skips whole quarter hours, so there is no need to try the rest of this one second by second.
+    // This local time does not exist. Clock changes skip whole quarter hours, so jump to the end of this quarter hour
+    // instead of trying the rest of it second by second.
     if (moments.length === 0) time = { ...time, minute: time.minute - (time.minute % 15) + 14, second: 59 };
   }
   return undefined;

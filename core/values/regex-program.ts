@@ -1,6 +1,9 @@
 import { type Assertion, type CharacterTest, RegexFault, type RegexNode } from "./regex-syntax.ts";
 
-/** An instruction of the matching machine. `next` and `other` are positions in the program. A fork prefers `next`. */
+/**
+ * An instruction of the matching machine. `next` and `other` are positions in the program. A fork prefers `next`, and
+ * is a plain jump if `other` is -1.
+ */
 export type Instruction =
   | { readonly kind: "set"; readonly test: CharacterTest; next: number }
   | { readonly kind: "assert"; readonly at: Assertion; next: number }
@@ -99,7 +102,10 @@ class Compiler {
     return this.emit({ kind: "fork", next: this.here + 1, other: this.here + 1 });
   }
 
-  /** Completes a fork: one branch enters the code after it, and the other continues here. Greedy forks enter first. */
+  /**
+   * Completes the fork at `at`. One branch enters the repeated code after the fork, and the other skips it and
+   * continues at the current end of the program. A greedy fork prefers to enter.
+   */
   private join(at: number, greedy: boolean): void {
     const fork = this.program[at] as { next: number; other: number };
     if (greedy) fork.other = this.here;

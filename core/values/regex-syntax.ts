@@ -315,8 +315,8 @@ class RegexParser {
 }
 
 /**
- * Whether nested repetitions repeat nothing more than `max` times in total, as RE2 requires. The compiler unrolls
- * repetitions, so `((a{1000}){1000}){1000}` would take forever.
+ * Whether the product of nested repeat counts is at most `max`, as RE2 requires. The compiler unrolls repetitions, so
+ * compiling `((a{1000}){1000}){1000}` would take forever.
  */
 function repeatsAtMost(node: RegexNode, max: number): boolean {
   switch (node.kind) {

@@ -22,7 +22,7 @@ export function compileRegex(pattern: string): Result<Regex> {
   }
 }
 
-/** Returns a pattern that matches exactly this text. */
+/** Returns a pattern that matches this string literally. */
 export function escapeRegex(text: string): string {
   return text.replace(/[.*+?^${}()|[\]\\]/g, "\\$&");
 }
@@ -47,7 +47,7 @@ export class Regex {
     return this.#program.length;
   }
 
-  /** Says whether the pattern matches anywhere in the text. */
+  /** Whether the pattern matches anywhere in the text. */
   test(text: string): boolean {
     return this.find(text) !== undefined;
   }
@@ -60,8 +60,8 @@ export class Regex {
   /**
    * Finds all matches from left to right, without overlaps. An empty match directly after another match does not count.
    *
-   * Each match takes linear time, but a text may have as many matches as characters. Callers can limit the total:
-   * `onWork` is called with the work of each match and may throw.
+   * Each search takes linear time, but the input may have as many matches as characters. Callers can limit the total
+   * time with `onWork`, which receives the number of steps of each search and may throw.
    */
   findAll(text: string, limit: number = Infinity, onWork?: (work: number) => void): RegexMatch[] {
     const found: RegexMatch[] = [];
@@ -119,7 +119,10 @@ function widthAt(text: string, at: number): number {
   return code !== undefined && code > 0xffff ? 2 : 1;
 }
 
-/** The positions that the current paths have reached, the preferred path first. Each position occurs only once. */
+/**
+ * The positions in the program that the current paths have reached, in order of priority. Each position occurs only
+ * once.
+ */
 class Threads {
   readonly places: Int32Array;
   readonly captures: number[][] = [];
@@ -150,7 +153,7 @@ class Threads {
   }
 }
 
-/** Runs a program over a text and advances all paths together (https://swtch.com/~rsc/regexp/regexp2.html). */
+/** Runs a program over a string and advances all paths in lockstep (https://swtch.com/~rsc/regexp/regexp2.html). */
 class Machine {
   readonly #program: readonly Instruction[];
   readonly #text: string;
@@ -205,8 +208,8 @@ class Machine {
   }
 
   /**
-   * Adds a position and all positions that can be reached from it without reading a character. It uses a stack of its
-   * own because recursion could exhaust the call stack.
+   * Adds a position and all positions that can be reached from it without reading a character. It uses an explicit
+   * stack, because recursion could exhaust the call stack.
    */
   private follow(threads: Threads, start: number, at: number, captures: number[]): void {
     const waiting: [number, number[]][] = [[start, captures]];

@@ -26,7 +26,7 @@ export function chooseInstances<T extends Weighable>(
   return weighed.slice(0, count).map(({ instance }) => instance);
 }
 
-/** Returns the port as a big-endian integer of 64 bits, followed by the other fields and the key. */
+/** Returns the port as a 64-bit big-endian integer, followed by the other fields and the key. */
 function bytesOf({ port, allocId, id, namespace, address, serviceName, tags }: Weighable, key: string): Uint8Array {
   const texts = utf8Encode([allocId, id, namespace, address, serviceName, ...(tags ?? []), key].join(""));
   const bytes = new Uint8Array(8 + texts.length);

@@ -29,6 +29,6 @@ test.each([
   ["end", "30 9 * * *", "16", "UTC"],
   ["end", "30 9 * * *", "0 24", "UTC"],
   ["timezone", "30 9 * * *", "0 16", "Berlin"],
-])("a mistake in %s is named", (field, start, end, zone) => {
+])("an error in %s names that field", (field, start, end, zone) => {
   expect(() => orThrow(RunningHours.parse(start, end, zone))).toThrow(new RegExp(`^${field}`));
 });

@@ -5,12 +5,12 @@ import { isTimeZone, nextLaunchMs } from "./next-launch.ts";
 
 const MINUTE_MS = 60_000;
 /**
- * The search for the latest end goes back this far. Every day has an end unless a clock change skips it, so two days
- * and an hour are enough.
+ * How far back to search for the most recent end of a period. The `end` expression matches every day unless a clock
+ * change skips its time, so two days and an hour are enough.
  */
 const LOOK_BACK_MS = 49 * 60 * MINUTE_MS;
 
-/** Recurring periods, each of which lasts from a start until the next end. */
+/** Recurring periods of time. Each lasts from a match of the cron expression `start` until the next match of `end`. */
 export class RunningHours {
   readonly #start: CronExpression;
   readonly #end: CronExpression;
@@ -23,7 +23,7 @@ export class RunningHours {
     this.#timeZone = timeZone;
   }
 
-  /** `start` is a cron expression without seconds, and `end` has only its first two fields. */
+  /** Parses running hours. `start` is a cron expression without seconds, and `end` has only a minute and an hour. */
   static parse(start: string, end: string, timeZone: string): Result<RunningHours> {
     if (![5, 6].includes(countFields(start)))
       return err(
@@ -39,8 +39,8 @@ export class RunningHours {
   }
 
   /**
-   * Says whether a time falls within a period. The answer changes only on the minute. If a start and an end coincide,
-   * the start wins.
+   * Whether a time falls within a period. The answer changes only on the minute. If a start and an end coincide, the
+   * start wins.
    */
   includes(timeMs: number): boolean {
     const minuteMs = timeMs - (timeMs % MINUTE_MS);
@@ -52,7 +52,8 @@ export class RunningHours {
   }
 
   /**
-   * Finds the latest end at or before `timeMs`. It uses bisection, because a day may have more than a thousand ends.
+   * Finds the latest match of `end` at or before `timeMs`. It uses binary search, because the expression may match more
+   * than a thousand times a day.
    */
   #latestEndMs(timeMs: number): number {
     let [lowMs, highMs] = [timeMs - LOOK_BACK_MS, timeMs];
@@ -71,8 +72,8 @@ export class RunningHours {
 }
 
 /**
- * Restricts an expression to the previous, current and next year. Otherwise a start that never comes would make the
- * node search up to 2099 every minute.
+ * Restricts an expression to the previous, current and next year. Otherwise, for a `start` that never matches, the node
+ * would search all years up to 2099 once a minute.
  */
 function inYearsAround(expression: CronExpression, timeMs: number): CronExpression {
   const { year } = readingOf({ seconds: timeMs / 1000, nanoseconds: 0, offsetMinutes: 0 });

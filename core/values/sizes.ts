@@ -17,7 +17,7 @@ const UNITS: ReadonlyMap<string, number> = new Map(
   }),
 );
 
-/** Reads a size such as `1M`, `512k` or `2 MiB`. The result is undefined if the text is not a size. */
+/** Reads a size such as `1M`, `512k` or `2 MiB`. The result is undefined if the string is not a size. */
 export function parseBytes(text: string): number | undefined {
   const match = /^\s*(\d+(?:\.\d+)?)\s*(?!\s)([a-zA-Z]*)\s*$/.exec(text);
   const unit = UNITS.get(match?.[2]?.toLowerCase() ?? "?");

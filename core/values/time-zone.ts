@@ -10,7 +10,7 @@ const QUARTER_MS = 15 * MINUTE_MS;
 const REPEAT_MAX_MS = 180 * MINUTE_MS;
 const OFFSETS_MAX = 2000;
 
-/** Converts between moments and the clocks of a time zone, which is given by its IANA name. */
+/** Converts between timestamps and the local time of a time zone, which is given by its IANA name. */
 export class ZoneClock {
   readonly #format: Intl.DateTimeFormat;
   /** Caches the UTC offset of each quarter hour. Asking the platform takes a hundred times longer. */
@@ -47,7 +47,7 @@ export class ZoneClock {
       .sort((left, right) => left - right);
   }
 
-  /** Returns the moment soon after `afterMs` at which the clocks go back, or undefined if they do not. */
+  /** If the clocks go back within `REPEAT_MAX_MS` after `afterMs`, returns the moment of that change. */
   nextRepeatMs(afterMs: number): number | undefined {
     const offsetMs = this.#offsetMs(afterMs);
     const endMs = afterMs + REPEAT_MAX_MS;

@@ -69,7 +69,7 @@ test("a cron expression gives the next matching time or names the wrong field", 
   expect(next("0 0 30 2 *", "2024-01-01 00:00:00")).toBe("never");
 });
 
-test("addresses and timestamps keep their form, and malformed ones are refused", () => {
+test("addresses and timestamps survive a round trip, and malformed ones are refused", () => {
   for (const text of ["10.0.0.1", "2001:db8::102", "::1", "fe80::1:0:0:1", "::ffff:0:0"])
     expect(formatIp(parseIp(text)!)).toBe(text);
   for (const text of ["10.0.0", "1.2.3.256", "1::2::3", ":::", "12345::"]) expect(parseIp(text), text).toBeUndefined();

@@ -7,7 +7,7 @@
  */
 export interface Version {
   readonly segments: readonly number[];
-  /** Holds the dot-separated identifiers of a pre-release. It is empty for a release. */
+  /** The dot-separated identifiers of a pre-release, or an empty string for a release. */
   readonly prerelease: string;
   readonly metadata: string;
 }
@@ -72,7 +72,10 @@ type Operator = "=" | "!=" | ">" | "<" | ">=" | "<=" | "~>";
 interface Term {
   readonly operator: Operator;
   readonly version: Version;
-  /** Counts the numeric parts that were written. In `~> 1.2` the last written part may grow. */
+  /**
+   * The number of numeric parts that were written. `~>` allows only the last of them to grow, such as the 2 in `~>
+   * 1.2`.
+   */
   readonly parts: number;
 }
 

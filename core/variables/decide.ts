@@ -31,7 +31,8 @@ function endsLock({ operation }: VariableChange): boolean {
 }
 
 function isAllowedBy(held: StoredLock | null | undefined, change: VariableChange): boolean {
-  // A writer who names a lock that is gone has lost it, and must not overwrite the work of a later holder.
+  // If the variable is not locked but the write names a lock, the writer has lost that lock. Refuse the write, because
+  // it could overwrite the work of a later holder.
   if (!held) return change.operation === "acquire" || change.lock === null;
   return held.id === change.lock?.id && (!held.isExpired || endsLock(change));
 }
@@ -53,7 +54,7 @@ function nextLock(held: StoredLock | null | undefined, { operation, lock }: Vari
   if (operation === "release") return null;
   if (!held || !lock) return lock;
   if (operation === "expire") return { ...held, isExpired: true };
-  // A write that names only the lock's id carries the default durations, which must not shorten those that the holder
-  // chose.
+  // Keep the longer durations. A write that names only the lock's id carries the default durations, which must not
+  // shorten those that the holder chose.
   return { ...held, ttlNs: Math.max(held.ttlNs, lock.ttlNs), delayNs: Math.max(held.delayNs, lock.delayNs) };
 }

@@ -41,7 +41,7 @@ export function deploymentWaits(situation: Situation): JobWait[] {
   }
 }
 
-/** Whether a failed deployment has left something undone. */
+/** Whether a failed deployment has left the job with missing, outdated or broken allocations. */
 function isIncomplete(situation: Situation): boolean {
   const { store, groups, slots } = situation;
   const live = slots.filter((slot) => store.allocations.isLiveAt(slot)).length;
@@ -49,7 +49,7 @@ function isIncomplete(situation: Situation): boolean {
   return live < wanted || slots.some((slot) => isOutdated(situation, slot) || isBroken(store, slot));
 }
 
-/** Whether an allocation runs an earlier version of the job, and stays as it is for now. */
+/** Whether an allocation runs an earlier version of the job, and the scheduler would not stop or update it now. */
 function isOutdated({ store: { allocations }, job, changing }: Situation, slot: number): boolean {
   const isCurrent = isSameVersion(allocations.jobAt(slot), job);
   return !isCurrent && allocations.isLiveAt(slot) && !changing.has(slot);

@@ -20,7 +20,7 @@ import { idleWaitOf, waitsOf } from "./waits.ts";
 const GROUPS_MAX = 10;
 /** An answer describes at most this many nodes, and counts the others. */
 const NODES_MAX = 100;
-/** The dry run needs an id for its evaluation, which nobody sees. */
+/** A placeholder id for the evaluation of the dry run. It is never shown. */
 const NO_ID = "00000000-0000-0000-0000-000000000000";
 
 type Steps<T> = Generator<undefined, T, undefined>;
@@ -34,9 +34,9 @@ export interface ExplainScope {
 }
 
 /**
- * Explains why a job does not run completely, in steps of about a millisecond. It lets the scheduler decide what it
- * would do now, and then asks for the obstacles on each node. The caller must hold the slots of the store
- * (`Store.hold`).
+ * Explains why a job is not fully running, in steps of about a millisecond. It does a dry run of the scheduler, and
+ * then lists the obstacles on each node. The caller must call `Store.hold`, so that no slot is reused between the
+ * steps.
  */
 export function* explainJob(store: Store, job: Job, scope: ExplainScope, nowMs: number): Steps<JobExplanation> {
   const known = { jobId: job.id, namespace: job.namespace };
@@ -50,7 +50,7 @@ export function* explainJob(store: Store, job: Job, scope: ExplainScope, nowMs: 
   return { ...known, summary: summaryOf(situation, waits), waits, groups, omittedGroups };
 }
 
-/** Explains the groups for which a dry run has found no place. The job need not be registered. */
+/** Explains the groups that a dry run could not place. The job need not be registered. */
 export function* explainPlan(store: Store, job: Job, decision: Decision): Steps<GroupExplanation[]> {
   const groups = (job.taskGroups ?? [])
     .filter(({ name }) => decision.failures.has(name) && !isHeldByQuotaAlone(decision.failures.get(name)))
@@ -89,8 +89,8 @@ function* situationOf(store: Store, job: Job, { group }: ExplainScope, nowMs: nu
 }
 
 /**
- * Says whether to examine the nodes for a group. That is needed if the group has unplaced allocations, if the caller
- * names a node, or if a system job runs on no node.
+ * Whether to examine the nodes for a group. That is needed if the group has unplaced allocations, if the caller names a
+ * node, or if a system job runs on no node.
  */
 function isExplained(situation: Situation, { name, count }: TaskGroup, { node }: ExplainScope): boolean {
   const { store, job, decision, slotsOfGroup } = situation;

@@ -20,18 +20,24 @@ interface JobShare {
   amount: number;
 }
 
-/** Finds the allocation that holds a port of the node. If there is none, the node reserves the port itself. */
+/**
+ * Finds the allocation that holds a port of the node. For a port that is in use, undefined means that the node itself
+ * has reserved it.
+ */
 export function portHolder(place: Place, port: number): Holder | undefined {
   const usesPort = ({ ports }: Usage): number => (ports.some(({ value }) => value === port) ? 1 : 0);
   return holdersOf(place, usesPort)[0];
 }
 
-/** Finds an allocation that keeps another one from using a volume of the node in this way. */
+/** Finds an allocation on the node whose use of a volume conflicts with `use`. */
 export function volumeHolder(place: Place, use: VolumeUse): Holder | undefined {
   return holdersOf(place, ({ volumes }) => (volumes?.some((other) => areRivalUses(use, other)) ? 1 : 0))[0];
 }
 
-/** Names a holder, unless it is in another namespace, which the caller might not be allowed to see. */
+/**
+ * Returns the job and allocation of a holder for a message. A holder in another namespace stays anonymous, because the
+ * caller might not be allowed to see that namespace.
+ */
 export function holderName({ job }: Place, holder: Holder): string {
   return holder.job.namespace === job.namespace ? `${holder.job.id}/${holder.id}` : "a job of another namespace";
 }
@@ -73,7 +79,7 @@ function holdersOf({ store: { allocations }, slot: node }: Place, amount: (usage
     .filter((holder) => holder.amount > 0);
 }
 
-/** Returns the least important holder, and the smallest if several are equally important. */
+/** Returns the holder whose job has the lowest priority. Ties go to the holder with the smallest amount. */
 function leastOf<T extends JobShare | Holder>(all: readonly T[]): T | undefined {
   return all.toSorted((one, other) => one.job.priority - other.job.priority || one.amount - other.amount)[0];
 }

@@ -1,5 +1,5 @@
 /**
- * Answers why a job does not run completely: what it waits for, and what keeps each node from taking its allocations.
- * The rules are those of the scheduler.
+ * Explains why a job is not fully running: what it waits for, and what keeps each node from taking its allocations. The
+ * explanations use the scheduler's own rules.
  */
 export { explainJob, explainPlan, type ExplainScope } from "./explain.ts";

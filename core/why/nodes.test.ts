@@ -81,28 +81,28 @@ describe("the obstacles on a node", () => {
     ]);
   });
 
-  test.each(["service", "system"])("do not include what the old version of a %s job gives back", (type) => {
+  test.each(["service", "system"])("take into account the memory that the old version of a %s job frees", (type) => {
     const book = region([sampleNode(1)], job("reports", 4000), job("web", 4000, { type }), job("web", 4404, { type }));
     expect(obstaclesOn(book, 1)).toEqual([
       expect.stringContaining("needs 212 MiB more memory: free after job reports"),
     ]);
   });
 
-  test("name several jobs if no single one has enough", () => {
+  test("name a whole job, or several jobs, if no single allocation frees enough", () => {
     const book = region([sampleNode(1)], job("one", 2000, {}, { count: 2 }), job("two", 3700), job("web", 4300));
     expect(obstaclesOn(book, 1)).toEqual(["needs 3808 MiB more memory: free after job one stops"]);
     book.register(job("web", 8000));
     expect(obstaclesOn(book, 1)).toEqual(["needs 7508 MiB more memory: free after the jobs one, two stop"]);
   });
 
-  test("include resources that the node does not have even if it is empty", () => {
+  test("include a resource that would not suffice even if the node were empty", () => {
     const book = region([sampleNode(1)], job("web", 9000));
     expect(obstaclesOn(book, 1)).toEqual([
       "needs 9000 MiB of memory, but the node has only 8192 MiB: ask for less `memory`, or add a larger node",
     ]);
   });
 
-  test("do not include what the job may evict", () => {
+  test("do not include memory that the job could get by preemption", () => {
     const book = region([sampleNode(1)], job("low", 4000, { priority: 20 }), job("high", 4000, { priority: 80 }));
     const known = defaultSchedulerConfiguration();
     const configuration = { ...known, preemptionConfig: { ...known.preemptionConfig, serviceSchedulerEnabled: true } };
@@ -209,7 +209,7 @@ describe("the nodes of a group", () => {
     expect(found?.map(({ nodeName }) => nodeName)).toEqual(["node-3", "node-2", "node-1", "node-4"]);
   });
 
-  test("of a system job are those that lack it", () => {
+  test("are, for a system job, only those on which it does not run yet", () => {
     const system = job("web", 5000, { type: "system", priority: 20 });
     const book = region([sampleNode(1)], job("other", 4000));
     book.addNodes(sampleNode(2));
@@ -220,7 +220,7 @@ describe("the nodes of a group", () => {
     expect(obstaclesOn(book, 2)).toEqual(["the group already runs here: nothing is missing"]);
   });
 
-  test("are explained if a system job may run on none of them", () => {
+  test("are explained if none of them is feasible for a system job", () => {
     const constraints = [constraint("${attr.kernel.name}", "=", "windows")];
     const explained = explain(region([sampleNode(1)], job("web", 100, { type: "system", constraints })), "web");
     expect(explained.summary).toBe("No node may run the job now.");
@@ -255,7 +255,7 @@ describe("the nodes of a group", () => {
   });
 });
 
-test("a node says why it lacks a network, without the constraints that the mode implies", () => {
+test("a missing network is explained, without listing the constraints that its mode implies", () => {
   const networks = [
     empty(NetworkResource, { mode: "bridge", dynamicPorts: [empty(Port, { label: "db", hostNetwork: "private" })] }),
   ];

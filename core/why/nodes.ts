@@ -10,8 +10,8 @@ const KINDS_MAX = 100;
 const NODES_PER_STEP = 20;
 
 /**
- * The harder it is to remove an obstacle, the more it weighs. A resource shortage weighs up to 1, in proportion to the
- * amount that is missing.
+ * The weight of each kind of obstacle. Nodes are ranked by the sum of their weights, and an obstacle weighs more if it
+ * is harder to remove. A resource shortage weighs up to 1, in proportion to the amount that is missing.
  */
 const weights: Readonly<Record<Exclude<Obstacle["kind"], "cores" | "cpu" | "memory" | "disk">, number>> = {
   present: 0,

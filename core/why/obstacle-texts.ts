@@ -13,7 +13,10 @@ const resources = {
   disk: { unit: " MiB", noun: "disk", setting: "ephemeral_disk.size" },
 } as const;
 
-/** Names an obstacle in a way that is the same for all nodes that have it, so that they can be counted. */
+/**
+ * Describes an obstacle without the details of a single node, so that nodes with the same obstacle can be counted
+ * together.
+ */
 export function commonText(place: Pick<Place, "job" | "node">, obstacle: Obstacle): string {
   switch (obstacle.kind) {
     case "cores":
@@ -147,7 +150,8 @@ function remedyOf(place: Place, obstacle: Exclude<Obstacle, { kind: "volume" | "
 function constraintRemedy({ constraint, actual }: Extract<Obstacle, { kind: "constraint" }>, nodeId: string): string {
   if (constraint.lTarget.startsWith("${meta."))
     return "change the constraint, or `meta` in the configuration of the node's agent";
-  // The servers add these constraints, so the author of the job cannot change them.
+  // The servers add the constraints on the Consul and Vault versions themselves. The author of the job cannot change
+  // them, so they need a different remedy.
   const dependency = /^\$\{attr\.(consul|vault)\.(?:[\w-]+\.)?version\}$/.exec(constraint.lTarget)?.[1];
   if (dependency === undefined || actual !== undefined) return "change the constraint";
   const remedy =

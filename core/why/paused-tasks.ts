@@ -4,10 +4,13 @@ import { empty } from "#core/schema";
 import { readAllocationStub, type Store } from "#core/store";
 import { clipped, type Situation } from "./situation.ts";
 
-/** The states of tasks must be decoded, so at most this many allocations of a job are examined. */
+/** The maximum number of allocations that are examined per job, because decoding their task states is costly. */
 const EXAMINED_MAX = 100;
 
-/** Names one paused task of each group. Its allocation counts as running, so no other wait explains it. */
+/**
+ * Reports one paused task of each group. The allocation of such a task counts as running, so nothing else would report
+ * it.
+ */
 export function pausedTaskWaits({ store, groups, slotsOfGroup }: Situation): JobWait[] {
   const scheduled = groups
     .filter(({ tasks }) => tasks?.some(({ schedule }) => schedule !== null))

@@ -4,7 +4,7 @@ import type { Store } from "#core/store";
 
 const TEXT_LENGTH_MAX = 300;
 
-/** Everything that an explanation looks at. */
+/** The data on which the explanation of a job is based. */
 export interface Situation {
   readonly store: Store;
   readonly job: Job;
@@ -21,7 +21,7 @@ export interface Situation {
   readonly nowMs: number;
 }
 
-/** A node that is explained for a group of a job. */
+/** A node, together with the job and group whose obstacles on that node are being explained. */
 export interface Place {
   readonly store: Store;
   readonly job: Job;
@@ -30,7 +30,7 @@ export interface Place {
   readonly node: Node;
 }
 
-/** Returns the number of allocations of the explained groups for which no node has a place. */
+/** Returns the number of allocations of the explained groups that the scheduler cannot place. */
 export function unplacedIn({ groups, decision }: Situation): number {
   return groups.reduce((sum, { name }) => sum + (decision.queued.get(name) ?? 0), 0);
 }
@@ -47,12 +47,15 @@ export function clipped(text: string): string {
   return text.length <= TEXT_LENGTH_MAX ? text : `${text.slice(0, TEXT_LENGTH_MAX)}…`;
 }
 
-/** Counts allocations: `3 allocations`, `1 allocation`. */
+/** Formats a number of allocations, such as `3 allocations` or `1 allocation`. */
 export function allocationsText(count: number): string {
   return `${count} allocation${count === 1 ? "" : "s"}`;
 }
 
-/** Returns a command about a job, with its namespace if it needs one. `verb` may contain options. */
+/**
+ * Formats a `drover` command for a job. It includes `-namespace` unless the job is in the default namespace. `verb` may
+ * contain options.
+ */
 export function jobCommand(verb: string, { id, namespace }: Job, rest = ""): string {
   const place = namespace === "default" ? "" : ` -namespace ${namespace}`;
   return `\`drover ${verb}${place} ${id}${rest}\``;

@@ -4,10 +4,13 @@ import { empty } from "#core/schema";
 import { readAllocationStub, type Store } from "#core/store";
 import { clipped, type Situation } from "./situation.ts";
 
-/** The states of tasks must be decoded, so at most this many allocations are examined for failing checks and restarts. */
+/**
+ * The maximum number of allocations that are examined for failing checks and restarts, because decoding their task
+ * states is costly.
+ */
 const CHECKED_ALLOCATIONS_MAX = 100;
 const PARTS = { resources: false, taskStates: true };
-/** The types of the events that say why a task cannot start. Vault and Consul report with hook messages. */
+/** The types of the events that say why a task cannot start. Problems with Vault and Consul appear as hook messages. */
 const OBSTACLE_TYPES = new Set(["Template", "Setup Failure", "Task hook message", "Task hook failed"]);
 
 /** Quotes the newest reason why a pending task of an allocation cannot start, or returns an empty string. */
@@ -23,7 +26,9 @@ export function startObstacleAt(store: Store, slot: number): string {
     : "";
 }
 
-/** Names one task that has exited and waits for its restart. Its allocation counts as running in the meantime. */
+/**
+ * Reports one task that has exited and is waiting to be restarted. Its allocation counts as running in the meantime.
+ */
 export function restartWaits({ store, slots }: Situation): JobWait[] {
   const running = slots.filter((slot) => store.allocations.isLiveAt(slot));
   for (const slot of running.slice(0, CHECKED_ALLOCATIONS_MAX)) {
@@ -41,7 +46,10 @@ export function restartWaits({ store, slots }: Situation): JobWait[] {
   return [];
 }
 
-/** Names one Consul check that the rollout waits for. Its allocation counts as running, so no other wait explains it. */
+/**
+ * Reports one Consul check that the rollout is waiting for. The allocation with that check counts as running, so
+ * nothing else would report it.
+ */
 export function checkWaits({ store, job, groups, slotsOfGroup }: Situation): JobWait[] {
   const { allocations } = store;
   if (store.latestDeployment(job.namespace, job.id)?.status !== "running") return [];

@@ -95,7 +95,7 @@ describe("volumes from the configuration", () => {
     expect(lookups.mock.calls.length).toBeLessThan(40 * count);
   });
 
-  test("with per_alloc, each instance follows the volume with its number", () => {
+  test("with per_alloc, each instance runs on the node that has the volume with its index", () => {
     const book = regionBook([nodeWith(1, "data[2]"), nodeWith(2, "data[0]"), nodeWith(3, "data")]);
     expect(run(book, jobWith("web", { perAlloc: true }, 3))).toEqual(["node-2", undefined, "node-1"]);
     expect(why(book, "web")).toContain("host volume 'data[1]' is missing");
@@ -118,7 +118,7 @@ describe("a single writer", () => {
     expect(run(book, jobWith("second"))).toEqual(["node-1"]);
   });
 
-  test("is enforced by the plan check against plans that are written or being written", () => {
+  test("is enforced by the plan check against both committed and in-flight plans", () => {
     const book = regionBook([nodeWith(1, "data")], [jobWith("one", { accessMode: SINGLE }), jobWith("two")]);
     const [inFlight, late] = [new UsageChanges(book.store.nodes), book.decide({ jobId: "two" })];
     expect(checkPlan(book.store, late, inFlight).refused.size).toBe(0);
@@ -145,7 +145,7 @@ describe("dynamic volumes", () => {
     expect([...checkPlan(book.store, decision).refused.values()]).toEqual(["missing compatible host volumes"]);
   });
 
-  test("outlive their node, unless its configuration says otherwise", () => {
+  test("a volume outlives its node, unless the node's configuration says otherwise", () => {
     const book = regionBook();
     for (const { nodeId } of [addVolume(book, 1), addVolume(book, 2, {}, { gcVolumesOnNodeGc: true })])
       book.apply({ name: "nodeDeregister", payload: { nodeId, evaluations: [], evaluatedIndex: 0 } });
@@ -181,7 +181,7 @@ describe("sticky volumes", () => {
     expect(run(book, sticky(1))).toEqual(["node-2"]);
   });
 
-  test("a volume that is deleted between the check and the writing of a plan is not claimed", () => {
+  test("a volume is not claimed if it is deleted after a plan is checked and before the plan is applied", () => {
     const book = regionBook([], [sticky(1)]);
     const volume = addVolume(book, 1);
     const decision = book.decide();

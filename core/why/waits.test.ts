@@ -50,20 +50,20 @@ function running(count: number, update: Partial<UpdateStrategy> = {}): RolloutWo
   return world.pass(11);
 }
 
-describe("a job that needs nothing from nodes", () => {
+describe("the explanation of a job that needs no node", () => {
   const askStored = (known: Partial<Job>): JobExplanation => {
     const book = regionBook([sampleNode(1)], [sampleJob(known)]);
     return explain(book.store, START_MS);
   };
 
-  test("is stopped", () => {
+  test("says that the job is stopped", () => {
     expect(linesOf(askStored({ stop: true }))).toEqual([
       "The job is stopped.",
       "The job is stopped. Start it again with `drover job start web`.",
     ]);
   });
 
-  test("waits for its schedule", () => {
+  test("says that the job waits for its schedule", () => {
     const periodic = empty(PeriodicConfig, { enabled: true, spec: "0 0 * * *", specType: "cron" });
     const { summary, waits } = askStored({ type: "batch", periodic });
     expect(summary).toBe("The job waits for its schedule.");
@@ -72,12 +72,12 @@ describe("a job that needs nothing from nodes", () => {
     ]);
   });
 
-  test("waits to be dispatched", () => {
+  test("says that the job waits to be dispatched", () => {
     const { waits } = askStored({ type: "batch", parameterizedJob: empty(ParameterizedJobConfig) });
     expect(waits).toMatchObject([{ kind: "parameterized", remedy: "Dispatch it with `drover job dispatch web`." }]);
   });
 
-  test("has the count 0", () => {
+  test("says that a group has a count of 0", () => {
     expect(linesOf(askStored({ taskGroups: [sampleGroup({ count: 0 })] }))).toEqual([
       "The job asks for no allocations.",
       'Task group "web" has the count 0. Start an allocation with `drover job scale web web 1`.',
@@ -98,7 +98,7 @@ test.each([
   expect(linesOf(explain(book.store, book.nowMs()))).toEqual([summary]);
 });
 
-describe("a job that the scheduler has not looked at", () => {
+describe("the explanation of a job that the scheduler has not processed", () => {
   function waiting(): ReturnType<typeof regionBook> {
     const book = regionBook([sampleNode(1)], [sampleJob()]);
     const evaluation = newEvaluation(sampleJob(), "job-register", { id: sampleNode(7).id, nowMs: book.nowMs() });
@@ -106,7 +106,7 @@ describe("a job that the scheduler has not looked at", () => {
     return book;
   }
 
-  test("has an evaluation that waits", () => {
+  test("names the pending evaluation", () => {
     const book = waiting();
     expect(linesOf(explain(book.store, book.nowMs()))).toEqual([
       "The only allocation does not run.",
@@ -114,7 +114,7 @@ describe("a job that the scheduler has not looked at", () => {
     ]);
   });
 
-  test("waits for schedulers that are paused", () => {
+  test("says that the schedulers are paused", () => {
     const book = waiting();
     const configuration = { ...defaultSchedulerConfiguration(), pauseEvalBroker: true };
     book.apply({ name: "schedulerConfigure", payload: { configuration, enforceIndex: false, checkIndex: 0 } });
@@ -124,7 +124,7 @@ describe("a job that the scheduler has not looked at", () => {
     ]);
   });
 
-  test("has room now, but no evaluation", () => {
+  test("suggests an evaluation if there is room now and none is pending", () => {
     const book = regionBook([sampleNode(1)], [sampleJob()]);
     expect(linesOf(explain(book.store, book.nowMs()))).toEqual([
       "The only allocation does not run.",
@@ -133,12 +133,12 @@ describe("a job that the scheduler has not looked at", () => {
   });
 });
 
-describe("a job that is rolled out", () => {
-  test("needs no explanation once everything runs", () => {
+describe("the explanation of a job that is being rolled out", () => {
+  test("is only a summary once everything runs", () => {
     expect(ask(running(3))).toEqual(["All 3 allocations run."]);
   });
 
-  test("starts its allocations", () => {
+  test("names an allocation that is starting", () => {
     const world = new RolloutWorld(3);
     world.register(web("one", 1));
     expect(ask(world)).toEqual([
@@ -147,7 +147,7 @@ describe("a job that is rolled out", () => {
     ]);
   });
 
-  test("waits for the current batch of max_parallel", () => {
+  test("says that max_parallel holds back the remaining allocations", () => {
     const world = running(3);
     world.register(web("two", 3));
     expect(ask(world)).toContain(
@@ -163,7 +163,7 @@ describe("a job that is rolled out", () => {
     );
   });
 
-  test("waits for its canaries, and then for their promotion", () => {
+  test("says that the job waits for its canaries, and then for their promotion", () => {
     const world = running(2, { canary: 1 });
     world.register(web("two", 2, { canary: 1 }));
     expect(ask(world)).toContain(
@@ -175,7 +175,7 @@ describe("a job that is rolled out", () => {
     );
   });
 
-  test("has failed", () => {
+  test("says that the deployment has failed", () => {
     const world = running(2);
     world.fate = () => ({ failsAfter: 2 });
     world.register(web("two", 2));
@@ -186,7 +186,7 @@ describe("a job that is rolled out", () => {
   });
 });
 
-describe("a job whose allocation has failed", () => {
+describe("the explanation of a job whose allocation has failed", () => {
   function failing(reschedulePolicy: ReschedulePolicy): RolloutWorld {
     const world = new RolloutWorld(2);
     world.fate = () => ({ failsAfter: 2 });
@@ -194,7 +194,7 @@ describe("a job whose allocation has failed", () => {
     return world.pass(3);
   }
 
-  test("waits for the delay of its reschedule block", () => {
+  test("says when the delay of the reschedule block ends", () => {
     const policy = empty(ReschedulePolicy, { unlimited: true, delayNs: 30e9, delayFunction: "constant" });
     const world = failing(policy);
     const { waits } = explain(world.store, START_MS + world.seconds * 1000);
@@ -202,7 +202,7 @@ describe("a job whose allocation has failed", () => {
     expect(waits?.[0]?.remedy).toMatch(/^See why with `drover alloc status \w{8}`/);
   });
 
-  test("has no attempt left", () => {
+  test("says that no attempt is left", () => {
     expect(ask(failing(empty(ReschedulePolicy)))).toEqual([
       "The only allocation does not run.",
       expect.stringMatching(/^1 allocation of group "web" failed, and no attempt is left\./),
@@ -213,7 +213,7 @@ describe("a job whose allocation has failed", () => {
 test.each([
   [true, "overlap"],
   [false, "periodic"],
-])("a periodic job with prohibit_overlap = %s and an unfinished launch waits as %j", (prohibitOverlap, kind) => {
+])("a periodic job with prohibit_overlap = %s and an unfinished launch reports %j", (prohibitOverlap, kind) => {
   const periodic = empty(PeriodicConfig, { enabled: true, spec: "0 0 * * *", specType: "cron", prohibitOverlap });
   const book = regionBook([], [sampleJob({ type: "batch", periodic })]);
   const launch = { namespace: "default", jobId: "web", launchMs: START_MS, afterMs: 0, isForced: true };
@@ -260,7 +260,7 @@ function askAfter(state: "pending" | "running", events: readonly Partial<TaskEve
   return linesOf(explain(book.store, START_MS));
 }
 
-test("a rollout that waits for a Consul check quotes its event", () => {
+test("a rollout that waits for a Consul check is explained with the event about that check", () => {
   const details = { [FAILING_CHECK_DETAIL]: "alive" };
   expect(askAfter("running", [])).toEqual(["The only allocation runs."]);
   expect(askAfter("running", [{ type: "Task hook message", displayMessage: "It is critical", details }])).toEqual([
@@ -269,7 +269,7 @@ test("a rollout that waits for a Consul check quotes its event", () => {
   ]);
 });
 
-test("a task that waits for its restart is explained with its exit", () => {
+test("a task that waits for its restart is explained with its exit code", () => {
   const events: Partial<TaskEvent>[] = [{ type: "Terminated", displayMessage: "Exit Code: 3" }, { type: "Restarting" }];
   expect(askAfter("running", events)).toEqual([
     "The job has a task that has exited.",

@@ -42,7 +42,8 @@ export function idleWaitOf(store: Store, job: Job, nowMs: number): JobWait | und
 }
 
 /**
- * Lists everything that the job waits for, apart from room on nodes. Each step goes through all allocations of the job.
+ * Lists everything that the job waits for, apart from room on nodes. It yields before each kind of wait, because
+ * finding one may scan all allocations of the job.
  */
 export function* waitsOf(situation: Situation): Generator<undefined, JobWait[], undefined> {
   const waits: JobWait[] = [];
@@ -118,7 +119,7 @@ function schedulerWaits(situation: Situation): JobWait[] {
   ];
 }
 
-/** Explains allocations that have failed, or are unhealthy, and are not replaced now. */
+/** Explains allocations that have failed, or are unhealthy, and that the scheduler would not replace now. */
 function brokenWaits({ store, job, groups, slotsOfGroup, changing }: Situation): JobWait[] {
   return groups.flatMap(({ name }) => {
     const ours = (slotsOfGroup.get(name) ?? []).filter((slot) => !changing.has(slot) && isBroken(store, slot));

@@ -174,7 +174,7 @@ describe("JSON", () => {
   });
 });
 
-test("times survive formatting and parsing, and zero is the year 1", () => {
+test("times survive formatting and parsing, and the zero time is written as the year 1", () => {
   fc.assert(
     fc.property(fc.integer({ min: 1, max: 4e12 }), (timeMs) => {
       expect(parseTime(formatTime(timeMs))).toBe(timeMs);

@@ -1,8 +1,8 @@
 /**
- * Implements the binary form of nouns. It contains the fields that differ from their zero value. Each field is a key
- * followed by its value. The key combines the field's number with its wire type (integer, float or length-prefixed
- * bytes), so that a reader can skip fields that it does not know. Absent fields are zero, and absent lists and nullable
- * fields are null.
+ * Implements the binary form of nouns. An encoded noun contains only the fields that differ from their zero value. Each
+ * field is a key followed by its value. The key combines the field's number with its wire type (integer, float or
+ * length-prefixed bytes), so that a reader can skip fields that it does not know. Absent fields are zero, and absent
+ * lists and nullable fields are null.
  */
 import { assert, failure, FailureError, failureOf, ok, type Result, Secret } from "#core/base";
 import { empty, type Field, type FieldType, type Struct } from "#core/schema";
@@ -53,8 +53,8 @@ export function encodeBinary<T>(struct: Struct<T>, value: T): Uint8Array {
 const messages = new Slab();
 
 /**
- * Like `encodeBinary`, but faster for short results, which share larger buffers. Keeping a result keeps its whole buffer
- * in memory, so use this only for messages that are sent at once.
+ * Like `encodeBinary`, but faster for short results, which share larger buffers. Keeping a result keeps its whole
+ * buffer in memory, so use this only for messages that are sent immediately.
  */
 export function encodeShortLived<T>(struct: Struct<T>, value: T): Uint8Array {
   const writer = new ByteWriter(messages);
@@ -146,9 +146,9 @@ function skip(reader: ByteReader, wire: number): void {
 }
 
 /**
- * Writes and reads an integer within limits. Reading refuses what JSON cannot express, because a single such value in
- * the state would make every list that contains it fail. Writing asserts the same, so that no entry of the log is
- * unreadable.
+ * Writes and reads an integer within limits. Reading refuses values that cannot be encoded as JSON, because a single
+ * such value in the state would break every API response that lists it. Writing asserts the same limits, so that no log
+ * entry is written that cannot be read back.
  */
 function wholeCodec(min: number, max: number): Codec {
   const isWithin = (value: number): boolean => value >= min && value <= max;
@@ -309,8 +309,8 @@ function mapCodec(item: Codec): StructCodec {
 /**
  * Writes and reads a nested noun, which begins with a marker byte. Without the marker, a noun whose values are all zero
  * would have no bytes, and so look like null in a list or map. Null is refused where the declaration does not allow it:
- * the code that gets the value expects a noun, and the bytes may come from anybody who reaches the RPC port. A nullable
- * field needs no exception, because it is not written if it is null.
+ * the code that gets the value expects a noun, and the bytes may come from anybody who reaches the RPC port.
+ * `isNullable` matters only for elements of lists and maps, because a field that is null is not written at all.
  */
 function refCodec(struct: () => Struct, isNullable: boolean): Codec {
   const MARK = 1;

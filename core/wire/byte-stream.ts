@@ -11,7 +11,7 @@ const spare: Uint8Array[] = [];
 
 const SLAB_BYTES = 64 * 1024;
 const SLICE_BYTES_MAX = 2 * 1024;
-/** At seven bits per byte, 2^63 takes ten bytes. */
+/** The maximum length of a varint. At seven bits per byte, 2^63 takes ten bytes. */
 const UINT_BYTES_MAX = 10;
 /** ASCII strings up to the length of a UUID are copied in a loop instead of going through the encoder. */
 const LOOP_CHARACTERS_MAX = 36;
@@ -20,7 +20,10 @@ const FLOAT_BYTES = 8;
 const floatBytes = new Uint8Array(FLOAT_BYTES);
 const float = new DataView(floatBytes.buffer);
 
-/** Reports a number that cannot be written. The checks are on the hottest paths, so they allocate no closures. */
+/**
+ * Reports a number that cannot be written. Callers test the condition themselves, because passing a message closure to
+ * `assert` would allocate on the hottest paths.
+ */
 function refuse(what: string, value: number): never {
   assert(false, `${what}: ${value}`);
 }
@@ -30,7 +33,7 @@ export class Slab {
   #piece = new Uint8Array(0);
   #used = 0;
 
-  /** Returns the current piece and where its free space begins. Call `keep` before anybody else uses it. */
+  /** Returns the current piece and where its free space begins. Call `keep` before another writer uses the slab. */
   get free(): { readonly piece: Uint8Array; readonly from: number } {
     if (this.#used + INITIAL_BYTES > this.#piece.length) {
       this.#piece = new Uint8Array(SLAB_BYTES);
@@ -171,8 +174,8 @@ export class ByteWriter {
   }
 
   /**
-   * Writes the length of everything after `offset` into the `room` bytes reserved there. If the length needs another
-   * width, the content is moved.
+   * Writes the length of everything after `offset` into the `room` bytes reserved there. If the length takes a
+   * different number of bytes, the content is moved.
    */
   #putLength(offset: number, room: number): void {
     const length = this.#length - this.#from - offset - room;
@@ -188,7 +191,10 @@ export class ByteWriter {
     this.#length += length;
   }
 
-  /** Makes room for `extra` bytes. If there is too little, only this writer's content moves to a larger buffer. */
+  /**
+   * Makes room for `extra` bytes. If the buffer is too small, this writer's content is copied to a larger one, without
+   * the other results in a shared slab.
+   */
   #reserve(extra: number): void {
     if (this.#length + extra <= this.#buffer.length) return;
     const length = this.#length - this.#from;

@@ -28,7 +28,8 @@ test.skipIf(!isPresent)("every recorded job survives JSON and the binary form un
   const names = readdirSync(folder).filter((name) => name.endsWith(".server.json"));
   expect(names.length).toBe(204);
   for (const name of names) {
-    // The recording replaces the status with a placeholder. The reader accepts only known statuses, so put one in.
+    // The recording replaces the status with a placeholder. The reader accepts only known statuses, so substitute a
+    // real one.
     const golden = readFileSync(join(folder, name), "utf8").replaceAll('"<status>"', '"running"');
     const parsed = parseJson(golden);
     if (!parsed.ok) throw new Error(parsed.failure.message);

@@ -135,7 +135,10 @@ function readInt(value: unknown, path: string): number {
   return refuse(value, path, isNumber(value) ? "a whole number of at most 2^53" : "a whole number");
 }
 
-/** Reads nanoseconds. Numbers beyond 2^53 must be exact in a double, as whole seconds are. */
+/**
+ * Reads a duration in nanoseconds. A number beyond 2^53 is accepted only if a double can hold it exactly, as is the
+ * case for a whole number of seconds up to about 146 years.
+ */
 function readDuration(value: unknown, path: string): number {
   if (typeof value === "number" && Number.isSafeInteger(value)) return value;
   const literal =

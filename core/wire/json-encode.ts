@@ -85,7 +85,7 @@ function isEmpty(value: unknown): boolean {
   return typeof value === "object" && Object.keys(value).length === 0;
 }
 
-/** Says whether all fields of a noun are null. */
+/** Whether all fields of a noun are null. */
 function isBlank(value: unknown): boolean {
   return value === null || Object.values(value as object).every((item) => item === null);
 }
@@ -151,13 +151,16 @@ function writeInt(value: unknown): string {
   return String(value);
 }
 
-/** Durations beyond 2^53 ns (104 days) are usually whole seconds or milliseconds, which a double holds exactly. */
+/**
+ * Writes a duration in nanoseconds. Unlike `writeInt`, it accepts values beyond 2^53 (104 days). Such durations are
+ * usually whole seconds or milliseconds, which a double holds exactly.
+ */
 function writeDuration(value: unknown): string {
   assert(Number.isInteger(value), () => `not a whole number of nanoseconds: ${String(value)}`);
   return BigInt(value as number).toString();
 }
 
-/** Formats a number as Go does. JavaScript gives the same text, except for -0. */
+/** Formats a number as Go does. JavaScript gives the same string, except for -0. */
 function writeNumber(value: number): string {
   assert(Number.isFinite(value), () => `not a JSON number: ${value}`);
   return Object.is(value, -0) ? "-0" : String(value);

@@ -1,6 +1,6 @@
 /**
- * Values that are nested more deeply stay on one line. Otherwise each byte of a deeply nested list would become
- * thousands of spaces. No object of the API is nested as deeply.
+ * The maximum depth that is indented. Values below it stay on one line, because each byte of a deeply nested list would
+ * otherwise become thousands of spaces. No object of the API reaches this depth.
  */
 const INDENTED_DEPTH_MAX = 24;
 

@@ -5,10 +5,11 @@ export interface JsonLimits {
   readonly depthMax: number;
 }
 
+/** Matches a number that may have more digits than a double can hold. */
 const LONG_NUMBER = /[\d.]{16}/;
 /**
- * A short number can only leave the range of a double with an exponent of three digits or more. UUIDs and base64 often
- * contain the same characters, so the pattern also requires what must follow a number.
+ * Matches an exponent of three or more digits, which is the only way for a short number to leave the range of a double.
+ * UUIDs and base64 often contain similar sequences, so the pattern also requires a delimiter after the digits.
  */
 const LONG_EXPONENT = /[eE][+-]?\d\d\d+(?:[ \t\r\n,\]}]|$)/;
 const DEPTH_MAX = 1000;
@@ -43,8 +44,8 @@ function nestsDeeperThan(text: string, depthMax: number): boolean {
 }
 
 /**
- * Says whether a text has too many values, or an object with too many members, without parsing it. The commas and the
- * opening brackets outside of strings stand for the values, and the colons for the members.
+ * Says whether a JSON document has too many values, or an object with too many members, without parsing it. It
+ * estimates the values by counting commas and opening brackets outside strings, and the members by counting colons.
  */
 export function hasMoreJsonValues(text: string, valuesMax: number, membersMax: number): boolean {
   if (text.length <= Math.min(valuesMax, membersMax)) return false;
@@ -102,6 +103,7 @@ const NUMBER_AT = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y;
 const STRING_AT = /"(?:[^"\\]|\\(?:["\\/bfnrt]|u[0-9a-fA-F]{4}))*"/y;
 const SPACE_AT = /[ \t\r\n]*/y;
 
+/** A recursive descent parser that keeps long numbers exact and words its errors like Go's decoder. */
 class ExactParser {
   readonly #text: string;
   readonly #depthMax: number;

@@ -1,7 +1,7 @@
 /**
- * Converts nouns to and from JSON and the binary form. JSON follows the conventions of Go's encoding/json. Field names
- * are spelt as in Go, by one rule and a table of exceptions. The binary form is Drover's own and identifies fields by
- * their numbers.
+ * Converts nouns (the types declared with `core/schema`) to and from JSON and the binary form. JSON follows the
+ * conventions of Go's encoding/json. Field names are spelt as in Go, by one rule and a table of exceptions. The binary
+ * form is Drover's own and identifies fields by their numbers.
  */
 export { decodeBinary, encodeBinary, encodeShortLived, readBinary, writeBinary } from "./binary.ts";
 export { ByteReader, ByteWriter, Slab } from "./byte-stream.ts";

@@ -19,7 +19,7 @@ const nouns = new Set(
 );
 for (const noun of nouns) for (const inner of noun.entries.flatMap(([, { type }]) => nounIn(type))) nouns.add(inner);
 
-/** Builds a value that contains every nested noun, with `secret` in every field that is marked. */
+/** Builds a value that contains every nested noun, with `secret` in every field that is marked as secret. */
 function filled(noun: Struct, secret: Secret, outer: readonly Struct[] = []): unknown {
   if (outer.includes(noun)) return null;
   const valueOf = (type: FieldType): unknown => {
@@ -30,7 +30,7 @@ function filled(noun: Struct, secret: Secret, outer: readonly Struct[] = []): un
   return Object.fromEntries(noun.entries.map(([name, field]) => [name, field.secret ? secret : valueOf(field.type)]));
 }
 
-test("the JSON of a noun does not depend on its secrets, unless they are asked for", () => {
+test("only encodeJsonWithSecrets reveals anything about the secrets of a noun", () => {
   const forms = (noun: Struct, value: unknown): string =>
     [
       encodeJson(noun, value),

@@ -5,7 +5,7 @@ const DAY_MS = 86_400_000;
 /** Times must lie in the years 1 to 9999, because the API cannot express others. */
 export const TIME_MIN_MS = -62_135_596_800_000;
 export const TIME_MAX_MS = 253_402_300_799_999;
-/** Nomad's API writes instants as nanoseconds in 64 bits. */
+/** The latest instant that Nomad's API can express, because it writes instants as nanoseconds in 64 bits. */
 export const INSTANT_MAX_MS = 9_223_372_036_854;
 const RFC3339 = /^(\d{4})-(\d\d)-(\d\d)[Tt](\d\d):(\d\d):(\d\d)(?:\.(\d{1,9}))?(?:[Zz]|([+-])(\d\d):(\d\d))$/;
 
@@ -24,8 +24,8 @@ export function formatTime(timeMs: number): string {
 }
 
 /**
- * Returns the milliseconds of an RFC 3339 timestamp, or undefined if it is malformed. Fractions of a millisecond are
- * cut off. Exactly `0001-01-01T00:00:00Z` gives 0, which means "not set".
+ * Parses an RFC 3339 timestamp into milliseconds since 1970, or returns undefined if it is malformed. Fractions of a
+ * millisecond are cut off. Exactly `0001-01-01T00:00:00Z` gives 0, which means "not set".
  */
 export function parseTime(text: string): number | undefined {
   const match = RFC3339.exec(text);

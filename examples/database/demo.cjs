@@ -137,6 +137,7 @@ Ctrl-C ends everything and leaves nothing behind.
 `);
 }
 
+/** Returns the message to print when shop does not answer. */
 async function explainSilence(error) {
   const job = await call(`${env.DROVER_ADDR}/v1/job/shop`).then(JSON.parse, () => undefined);
   return job?.Stop ? "shop was stopped, as you asked. Ctrl-C ends the demo." : `shop does not answer: ${error.message}`;

@@ -9,7 +9,7 @@ const { delimiter, join } = require("node:path");
 const { setTimeout: pause } = require("node:timers/promises");
 
 const WAIT_MS = 90_000;
-const LEAVE_MS = 30_000;
+const KILL_AFTER_MS = 30_000;
 const OUTPUT_MAX = 4000;
 const DEBIAN_POSTGRES = "/usr/lib/postgresql";
 
@@ -45,11 +45,11 @@ class Programs {
   #abort = new AbortController();
 
   constructor() {
-    // PostgreSQL may run as another user.
+    // PostgreSQL may run as another user, who must be able to enter this folder.
     chmodSync(this.folder, 0o711);
   }
 
-  /** Aborts when the demo has to end. Its reason is an error if a server has failed. */
+  /** A signal that is aborted when the demo has to end. Its reason is an error if a server has failed. */
   get signal() {
     return this.#abort.signal;
   }
@@ -71,6 +71,7 @@ class Programs {
     if (code !== 0) throw new Error(`${command} ${args.join(" ")} failed:\n${output}`);
   }
 
+  /** Runs a server in the background. If it fails, the demo ends. */
   serve(words, options) {
     this.run(words, options).catch((error) => this.#abort.abort(error));
   }
@@ -94,7 +95,7 @@ class Programs {
   async stop() {
     this.interrupt();
     for (const child of [...this.#running].toReversed()) {
-      const timer = setTimeout(() => child.kill("SIGKILL"), LEAVE_MS);
+      const timer = setTimeout(() => child.kill("SIGKILL"), KILL_AFTER_MS);
       if (child.kill("SIGINT")) await once(child, "exit");
       clearTimeout(timer);
     }

@@ -1,6 +1,6 @@
 "use strict";
-// Answers each request with a greeting and the name under which PostgreSQL knows this process. It reads its settings
-// each time, so it keeps serving while its database user is replaced.
+// Answers each request with a greeting and the name of its database user. It reads its settings for each request, so it
+// keeps serving while that user is replaced.
 const { execFile } = require("node:child_process");
 const { readFileSync } = require("node:fs");
 const { createServer } = require("node:http");

@@ -64,7 +64,7 @@ async function end(code, message) {
   }
   isEnding = true;
   if (message) process.stderr.write(`${message}\n`);
-  // Stop the sidecars first, since they still need Consul to deregister.
+  // Stop the processes in reverse order, because the sidecars still need Consul to deregister.
   for (const child of children.toReversed()) {
     if (child.exitCode !== null || child.signalCode !== null) continue;
     const ended = new Promise((resolve) => child.once("exit", resolve));

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { addressFrom } from "./address.ts";
 
-test("a token file on the command line wins over the environment, and a token over the file", () => {
+test("a token flag wins over -token-file, which wins over the environment", () => {
   const folder = mkdtempSync(join(tmpdir(), "drover-token-"));
   const tokenFile = join(folder, "token");
   writeFileSync(tokenFile, "from-file\n");

@@ -71,7 +71,7 @@ export function tokenFrom(flags: AddressFlags, env: Environment): Result<Secret 
   return ok(token === "" ? undefined : new Secret(token));
 }
 
-/** The token variable takes precedence over the file variable. */
+/** Returns the token file that the environment names, unless `CONSUL_HTTP_TOKEN` is set, which takes precedence. */
 function fileOf(env: Environment): string | undefined {
   return (env["CONSUL_HTTP_TOKEN"] ?? "") === "" ? env["CONSUL_HTTP_TOKEN_FILE"] : undefined;
 }

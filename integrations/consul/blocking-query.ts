@@ -15,5 +15,6 @@ export interface BlockingQuery {
   readonly by: "index" | "hash";
   /** Replaces the token of the transport. Only queries with the same token are shared. */
   readonly token?: Secret | undefined;
+  /** The ACL rule that the query needs. If the token lacks the rule, the error names it. */
   readonly needs?: string;
 }

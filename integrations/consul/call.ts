@@ -66,7 +66,8 @@ export function refusalOf({ status, text }: ConsulAnswer, { method, path, needs 
   if (status === 404) return failure("not_found", said === "" ? message : said);
   if (status === 429) return failure("too_many", message);
   if (status === 409) return failure("conflict", message);
-  // Check this before the patterns below, because the answer to an invalid request quotes strings from a job.
+  // Check for status 400 before the patterns below. Such an answer may quote strings from a job, which could match
+  // them.
   if (status === 400) return failure("bad_request", message);
   if (/No cluster leader|rpc error|No path to datacenter|connection refused|Not ready to serve consistent/i.test(said))
     return failure("unavailable", message, { hint: "Consul's servers do not answer at the moment" });
@@ -74,7 +75,8 @@ export function refusalOf({ status, text }: ConsulAnswer, { method, path, needs 
 }
 
 /**
- * Finds the missing ACL rule in Consul's message. Consul 1.8 names it only for registrations, newer versions always.
+ * Finds the missing ACL rule in Consul's message. Consul 1.8 names the rule only when it refuses a registration. Newer
+ * versions always name it.
  */
 const missingRule = /Missing ([a-z]+:[a-z]+) on (\S+)|lacks permission '([a-z]+:[a-z]+)' on "([^"]+)"/;
 

@@ -67,9 +67,7 @@ export async function writeEntry(transport: Transport, entry: ConfigEntry, modif
   });
 }
 
-/**
- * Deletes an entry, whatever its state: unlike writes, Consul's deletion ignores the parameter `cas` (compare-and-set).
- */
+/** Deletes an entry unconditionally. Consul honours the parameter `cas` (compare-and-set) only for writes. */
 export function deleteEntry(transport: Transport, kind: string, name: string): Promise<Result<void>> {
   return callVoid(transport, {
     method: "DELETE",
@@ -98,11 +96,11 @@ export async function clearEntry(
   return deleteEntry(transport, kind, name);
 }
 
-const identity = new Set(["Kind", "Name", "Namespace", "CreateIndex", "ModifyIndex"]);
+const identityFields = new Set(["Kind", "Name", "Namespace", "CreateIndex", "ModifyIndex"]);
 
 /** Returns the settings of an entry in a comparable form, without the empty fields that Consul adds. */
 function settingsIn(entry: ConfigEntry): string {
-  const rows = Object.entries(entry).filter(([name, value]) => !identity.has(name) && !isEmpty(value));
+  const rows = Object.entries(entry).filter(([name, value]) => !identityFields.has(name) && !isEmpty(value));
   return JSON.stringify(rows.toSorted(([left], [right]) => (left < right ? -1 : 1)));
 }
 

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { parseIntentions } from "#integrations/consul";
 
-test("a service without intentions has none, whatever its name", () => {
+test("a service named `constructor` gets no intentions from an empty answer", () => {
   expect(parseIntentions("{}", "constructor")).toEqual([]);
 });

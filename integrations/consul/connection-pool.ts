@@ -3,10 +3,10 @@ import { Agent as HttpsAgent, request as requestHttps } from "node:https";
 import type { ConsulAddress } from "./address.ts";
 import { BODY_BYTES_MAX, tlsOptions } from "./transport.ts";
 
-/** The maximum number of idle connections. It is small, because each one counts towards the agent's limit. */
+/** The maximum number of idle connections. It is small, because each one counts towards Consul's connection limit. */
 const IDLE_MAX = 2;
 
-/** The longest time without an answer. No blocking query waits that long. */
+/** The timeout for a request that gets no answer. It is longer than the wait of any blocking query. */
 const SILENCE_MAX_MS = 60_000;
 
 export interface RelayedRequest {

@@ -15,8 +15,8 @@ export function chainQuery(service: string, datacenter?: string): BlockingQuery 
 
 /**
  * Asks for the sidecars (or instances with built-in mesh support) of a target, including critical ones. The option
- * `OnlyPassing` is not passed on to Consul: after Consul was unreachable, the state of the checks must be visible here
- * to be corrected.
+ * `OnlyPassing` is not passed on to Consul, because Drover filters the instances itself. That lets it ignore checks
+ * that are critical only because Consul was unreachable.
  */
 export function targetQuery({ Service: service, Datacenter: datacenter, Subset: subset }: ChainTarget): BlockingQuery {
   return healthQuery("connect", service, { datacenter, filter: subset?.Filter });

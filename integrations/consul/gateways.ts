@@ -42,7 +42,7 @@ export async function unseenServices(
 ): Promise<readonly string[]> {
   const entry = await readEntry(transport, kind, gateway);
   const rows = await callJson<readonly GatewayService[]>(transport, requestOf(gatewayServicesQuery(gateway)));
-  // If a query is not permitted at all, the watch that asks it reports that.
+  // Ignore failures. If the token may not read the gateway's services at all, the gateway's watch reports that.
   if (!entry.ok || !rows.ok) return [];
   const seen = new Set(rows.value?.map((row) => row.Service.Name));
   return namesIn(entry.value).filter((name) => name !== "*" && !seen.has(name));

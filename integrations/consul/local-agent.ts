@@ -81,6 +81,7 @@ export class LocalAgent {
     return updateTtl(this.#with(access), CheckID, Status, Output);
   }
 
+  /** Lists the services of a node in the catalogue, or returns undefined if Consul does not know the node. */
   async catalogue(node: CatalogueNode): Promise<Result<ListedService[] | undefined>> {
     const found = await this.#get<NodeServices>(requestOf(this.#catalogueQuery(node)));
     return found.ok ? ok(found.value?.Node ? (found.value.Services ?? []) : undefined) : found;
@@ -98,6 +99,7 @@ export class LocalAgent {
     });
   }
 
+  /** Lists the instances of a service across datacenters, those with the fewest failing checks first. */
   async instances(service: string): Promise<Result<ListedService[]>> {
     const datacenters = await this.#get<string[]>({ path: "/catalog/datacenters" });
     if (!datacenters.ok) return datacenters;
@@ -157,7 +159,7 @@ export class LocalAgent {
     return callExisting<T>(this.#with({}), { ...request, method: "GET" });
   }
 
-  /** Only Consul Enterprise accepts a namespace. */
+  /** Returns the namespace to send with a request, or undefined unless the agent is Consul Enterprise. */
   #namespaceOf({ namespace }: Access): string | undefined {
     return this.#features.isEnterprise ? namespace || this.#options.namespace : undefined;
   }

@@ -13,6 +13,7 @@ export type ReadMode = "stale" | "consistent";
 export interface LoginToken {
   readonly secret: Secret;
   readonly accessorId: string;
+  /** A string that is equal for tokens with the same permissions. */
   readonly rights: string;
   readonly ttlMs: number | undefined;
 }

@@ -18,7 +18,7 @@ class FixedTransport implements Transport {
   close(): void {}
 }
 
-test("a token that may not read the catalogue is recognized because entries that always exist are missing", async () => {
+test("missing read access is detected when a list lacks an entry that always exists", async () => {
   const blind = new FixedTransport({ "/agent/members": "[]", "/catalog/services": "{}" });
   expect(await checkReadAccess(blind, "nothing")).toMatchObject({ ok: true });
   expect(await checkReadAccess(blind, "nodes")).toMatchObject({ failure: { code: "denied" } });

@@ -5,14 +5,14 @@ import { bodyOf, ConnectionPool, type RelayedAnswer, type RelayedRequest } from 
 
 /**
  * The maximum number of blocking queries that wait at the agent. An agent accepts 200 connections from one client
- * address. The connections of a relay that was killed count until their queries end, so there must be room for the next
- * relay and for other programs.
+ * address, and keeps counting those of a killed relay until their queries end. This limit leaves enough connections for
+ * the next relay and for other programs.
  */
 const BLOCKING_MAX = 80;
 const READS_AT_ONCE = 6;
 /**
- * Connections that are reserved for writes, so that proxies can report their health even when the agent accepts no more
- * connections.
+ * The number of connections that are reserved for writes, so that proxies can report their health even when the agent
+ * accepts no more connections.
  */
 const WRITES_AT_ONCE = 2;
 /**
@@ -27,9 +27,9 @@ const REFUSAL_WINDOW_MS = 1_000;
 const RETRY_MS = 50;
 const TRIES_MAX = 40;
 
-/** The path at which a relay answers as long as its process works. */
+/** The path of the relay's liveness check. The relay answers it without asking Consul. */
 export const ALIVE_PATH = "/alive";
-/** The header of an answer that does not come from Consul: the relay could not reach it, for the reason in the body. */
+/** This header marks an answer from a relay that could not reach Consul. The body contains the reason. */
 export const UNREACHED = "x-drover-unreached";
 
 export interface RelayOptions {
@@ -128,8 +128,8 @@ export class Relay {
   }
 
   /**
-   * Repeats a request until the agent accepts it. The first failure may also mean that Consul has just exited; only a
-   * second one counts as a refusal.
+   * Repeats a request until the agent accepts it, at most `TRIES_MAX` times. The first failure may just mean that
+   * Consul has exited, so only later ones count as refusals and lower the limit on blocking queries.
    */
   async #sendWithRetries(pool: ConnectionPool, request: RelayedRequest): Promise<RelayedAnswer> {
     if (this.#clock.monotonicMs() - this.#refusedMs >= REGROW_MS) pool.isCrowded = false;
@@ -161,8 +161,8 @@ export class Relay {
 }
 
 /**
- * Sends a request. An agent that accepts no more connections closes a new one immediately; newer versions answer with
- * status 429 first.
+ * Sends a request, and returns "refused" if the agent accepts no more connections. Such an agent closes the new
+ * connection immediately; newer versions answer with status 429 first.
  */
 async function attempt(pool: ConnectionPool, request: RelayedRequest): Promise<RelayedAnswer | "refused"> {
   try {

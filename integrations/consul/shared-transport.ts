@@ -79,12 +79,13 @@ export class SharedTransport implements Transport {
     this.#checkTimer?.cancel();
     void this.#way?.then((way) => {
       if (way.ok) way.value.transport.close();
-      // A relay that was about to start has started by now.
+      // End the relay again, in case one was still starting when `close` was called.
       this.#endRelay();
     });
     this.#endRelay();
   }
 
+  /** Turns the relay's report that it could not reach Consul into a failure. */
   #unpacked(answer: ConsulAnswer, { path }: ConsulRequest): Result<ConsulAnswer> {
     if (answer.headers[UNREACHED] === undefined) return ok(answer);
     return { ok: false, failure: unreachable(this.#address, path, answer.text) };
@@ -194,9 +195,10 @@ export class SharedTransport implements Transport {
 }
 
 /**
- * Whether a request may be repeated after the relay was lost. A write may have been carried out although its answer was
- * lost. A blocking query must report the interruption to its caller, because Consul may have been unreachable as well,
- * and the caller then asks for a consistent answer next.
+ * Whether a request may be repeated after the relay was lost. That is safe if it was never sent, or if it is a plain
+ * read. A write is not repeated, because it may have been carried out although its answer was lost. A blocking query is
+ * not repeated either: Consul may have been unreachable too, so the caller must see a failure and ask for a consistent
+ * answer next.
  */
 function mayRepeat(lost: Failure, { method, query }: ConsulRequest): boolean {
   const code = codeOf(lost);

@@ -33,8 +33,8 @@ export interface WatchesOptions {
  */
 export const WAIT_MS = 30_000;
 /**
- * The time by which a request's timeout exceeds `WAIT_MS`. It allows for a slow network, and is added to Consul's own
- * jitter of up to a sixteenth.
+ * The allowance for a slow network in the timeout of a blocking query. The timeout is the sum of `WAIT_MS`, Consul's
+ * own jitter of up to a sixteenth of that, and this margin.
  */
 const MARGIN_MS = 10_000;
 const RETRY_FIRST_MS = 250;
@@ -49,9 +49,9 @@ const IDLE_INTERVAL_MS = 1_000;
 const POLL_TIMEOUT_MS = 10_000;
 const POLL_PAUSE_MS = 500;
 
-/** One query with all its observers. */
+/** Repeats one blocking query, or polls it, and passes each new answer to all its observers. */
 export class SharedWatch {
-  /** The number of observers of each owner. */
+  /** The number of observers of each owner. An owner is a party that watches the query, such as an allocation. */
   readonly owners = new Map<string, number>();
   readonly #blockingQuery: BlockingQuery;
   readonly #options: WatchesOptions;
@@ -86,7 +86,7 @@ export class SharedWatch {
     if (!this.#observers.has(observer)) this.owners.set(owner, (this.owners.get(owner) ?? 0) + 1);
     this.#observers.set(observer, owner);
     const last = this.#last;
-    // Call the observer asynchronously, just as the first observer is called. A newer answer may reach it before that.
+    // Send the last answer asynchronously, as the first observer got it. Skip it if a newer answer arrives first.
     const isDue = (): boolean => this.#observers.has(observer) && this.#last === last;
     if (last) this.#options.timers.after(0, () => isDue() && observer.changed(last));
     if (this.#degraded) observer.degraded(this.#degraded);
@@ -194,6 +194,7 @@ export class SharedWatch {
     return this.#blockingQuery.by === "hash" ? (headers["x-consul-contenthash"] ?? "") : String(indexIn(headers));
   }
 
+  /** Returns the delay before the next query after an unchanged answer. It is a token bucket of size `IDLE_BURST`. */
   #idleMs(): number {
     const nowMs = this.#options.clock.monotonicMs();
     this.#idleCredit = Math.min(IDLE_BURST, this.#idleCredit + (nowMs - this.#creditAtMs) / IDLE_INTERVAL_MS);

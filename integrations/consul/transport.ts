@@ -27,7 +27,8 @@ export interface ConsulRequest {
   readonly timeoutMs?: number;
   readonly signal?: AbortSignal;
   /**
-   * The ACL rule that the request needs, such as `service:write on "api"`. The error names it if the token lacks it.
+   * The ACL rule that the request needs, such as `service:write on "api"`. If the token lacks the rule, the error names
+   * it.
    */
   readonly needs?: string;
 }
@@ -89,7 +90,7 @@ class LimitedBody extends Writable {
 /** A transport that uses the npm package `consul`, with one pool of connections and one token. */
 export class NpmTransport implements Transport {
   readonly #address: ConsulAddress;
-  /** The address that errors name. It differs if another process passes the requests on to Consul. */
+  /** The address that errors name. It differs from `#address` if a relay passes the requests on to Consul. */
   readonly #shown: ConsulAddress;
   readonly #agent: HttpAgent;
   readonly #npm: AnyEndpoint;
@@ -133,7 +134,7 @@ export class NpmTransport implements Transport {
       return { ok: false, failure: this.#unreachable(error as NodeJS.ErrnoException, request) };
     } finally {
       signal?.removeEventListener("abort", cancel);
-      // The package frees the request's resources on either of these events.
+      // The package frees the resources of a request when it receives either "done" or "cancel".
       ended.emit("done");
     }
   }

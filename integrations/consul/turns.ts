@@ -1,4 +1,7 @@
-/** Lets a limited number of callers work at the same time. The others get their turn in the order in which they asked. */
+/**
+ * A semaphore that limits how many callers work at the same time. The others get their turn in the order in which they
+ * asked.
+ */
 export class Turns {
   readonly #waiting: (() => void)[] = [];
   #free: number;

@@ -76,6 +76,7 @@ class ScriptedTransport implements Transport {
   close(): void {}
 }
 
+/** Watches a scripted query until `asks` requests were sent. Returns them, and the calls that the observer got. */
 async function heard(script: (ScriptedAnswer | "away")[], asks: number): Promise<{ said: string[]; asked: string[] }> {
   const transport = new ScriptedTransport(script);
   const watches = new Watches({ transport, clock: systemClock, timers: systemTimers, random: systemRandom });
@@ -137,7 +138,7 @@ function manualWatches(send: Transport["send"]) {
   return { time, watches: new Watches({ transport, clock: time, timers: time, random: systemRandom }) };
 }
 
-test.each(["new", "old"])("an observer that joins just before the answer %j hears only that one", async (next) => {
+test.each(["new", "old"])("an observer that joins just before the answer %j gets it once", async (next) => {
   let answer: (text: string) => void = ignore;
   const { time, watches } = manualWatches(
     () => new Promise((resolve) => (answer = (text) => resolve(ok({ status: 200, headers: {}, text })))),
@@ -200,7 +201,7 @@ test("the hanging queries of one owner do not delay the polls of another, and a 
   expect(asked).toBe(4);
 });
 
-test("owners have equal shares of the blocking queries after one wait", async () => {
+test("owners get equal shares of the connections once the running blocking queries have returned", async () => {
   const open = new Set<string>();
   const { time, watches } = manualWatches(async ({ path, query = {} }) => {
     if (query["index"] !== undefined) {

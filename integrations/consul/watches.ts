@@ -9,8 +9,8 @@ import { Turns } from "./turns.ts";
  */
 const BLOCKING_MAX = 100;
 /**
- * The maximum number of running and cancelled queries together. Consul counts the connection of a cancelled query until
- * its wait is over.
+ * The maximum number of running and cancelled queries together. Consul keeps counting the connection of a cancelled
+ * query until the query's wait time has passed.
  */
 const HELD_CONNECTIONS_MAX = 150;
 /** Queries beyond the limits above are polled. This is the minimum interval between the polling rounds of an owner. */
@@ -98,7 +98,7 @@ export class Watches {
       this.#cancelledUntilMs.push(this.#options.clock.monotonicMs() + WAIT_MS + WAIT_MS / 16);
   }
 
-  /** Files a query in an owner's share as blocking or polled, according to its current mode. */
+  /** Adds a query to an owner's share, as blocking or polled according to its current mode. */
   #join(watch: SharedWatch, owner: string): void {
     const share = this.#shares.get(owner) ?? newShare();
     this.#shares.set(owner, share);
@@ -150,8 +150,9 @@ export class Watches {
   }
 
   /**
-   * Gives the connection of a query to an owner that has fewer, and returns whether it did. This happens between two
-   * requests, because Consul would go on counting a cancelled one.
+   * Gives the connection of a blocking query to an owner that has fewer connections, and returns whether it did. The
+   * query is polled from then on. The handover happens between two requests, because Consul would keep counting the
+   * connection of a cancelled request.
    */
   #handOver(watch: SharedWatch): boolean {
     const next = this.#nextInLine();

@@ -7,6 +7,7 @@ export type Reply = DnsAnswer | undefined;
 /** The reply codes of RFC 1035. */
 const CODES = { found: 0, malformed: 1, failed: 2, unknown: 3, unsupported: 4, refused: 5 } as const;
 
+/** The largest UDP response for a client without EDNS. */
 const PLAIN_BYTES_MAX = 512;
 /** The largest UDP response that avoids IP fragmentation. */
 const UDP_BYTES_MAX = 1_232;
@@ -66,7 +67,7 @@ export function writeReply(query: Query, reply: Reply, domain: string, bytesMax:
       if (part.length <= bytesMax || count === 0) return part;
     }
   } catch {
-    // A job can give its service an address that cannot be written as a name.
+    // Encoding fails if a job has given its service an address that is not a valid DNS name.
     return encode(query, CODES.failed);
   }
 }
@@ -90,7 +91,7 @@ function newOption(): OptAnswer {
   return { ...base, udpPayloadSize: UDP_BYTES_MAX, options: [] };
 }
 
-/** Answers must not be cached, because instances come and go at any time. */
+/** The TTL of all records. They must not be cached, because instances come and go at any time. */
 const TTL_S = 0;
 
 function recordOf(record: DnsRecord): Answer {

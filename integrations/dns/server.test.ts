@@ -46,7 +46,7 @@ async function askTcp(socket: Socket, packet: Packet): Promise<Packet> {
   }
 }
 
-test("a question is answered with its id and records that must not be cached", async () => {
+test("an answer has the id of its question, and its records have a TTL of 0", async () => {
   answer = found(1);
   expect(await askUdp(dnsPacket.encode(question))).toMatchObject({
     id: 7,
@@ -80,12 +80,12 @@ test.each([
   expect(await askUdp(dnsPacket.encode(question))).toMatchObject({ rcode, answers: [] });
 });
 
-test("a question that cannot be answered now fails, so that the program asks another server", async () => {
+test("the answer is SERVFAIL while the services are unknown, so that the client asks another server", async () => {
   answer = undefined;
   expect(await askUdp(dnsPacket.encode(question))).toMatchObject({ rcode: "SERVFAIL" });
 });
 
-test("damaged messages and answers are ignored, and the next question is answered", async () => {
+test("malformed messages and DNS responses are ignored, and the next question is answered", async () => {
   answer = found(1);
   const socket = createSocket("udp4");
   let heard = 0;
@@ -128,7 +128,7 @@ test("a question that is being looked up when the server closes gets no answer",
   socket.close();
 });
 
-test("the error about a port that is in use names the setting for another one", async () => {
+test("if the port is in use, the error names the setting ports.dns", async () => {
   const second = new DnsServer("drover", () => Promise.resolve(undefined));
   expect(await second.listen("127.0.0.1", port)).toMatchObject({ ok: false, failure: { field: "ports.dns" } });
   await second.close();

@@ -50,7 +50,7 @@ export class DnsServer {
       return err("io", `DNS address ${host}:${port}: ${message}`, { cause: cause as Error, field: "ports.dns", hint });
     }
     udp.removeAllListeners("error");
-    // An unreachable caller must not crash the agent.
+    // Ignore socket errors, so that an unreachable caller cannot crash the agent.
     for (const socket of [udp, this.#tcp]) socket.on("error", () => {});
     // A query must never crash the agent, so one that causes an error is dropped.
     udp.on("message", (bytes, from) => void this.#answerOverUdp(udp, bytes, from).catch(() => {}));
@@ -60,7 +60,7 @@ export class DnsServer {
 
   async close(): Promise<void> {
     const udp = this.#udp;
-    // Questions that are being looked up must not be answered any more.
+    // Clearing `#udp` keeps the lookups that are still running from answering on the closed socket.
     this.#udp = undefined;
     udp?.close();
     for (const socket of this.#connections) socket.destroy();

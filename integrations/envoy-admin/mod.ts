@@ -1,5 +1,5 @@
 /**
- * Calls the admin interface of an Envoy. `integrations/envoy` is separate, because loading Envoy's message types takes
- * longer than most commands run.
+ * Calls the admin interface of an Envoy. This module is separate from `integrations/envoy`, which loads Envoy's message
+ * types. Loading them takes longer than most commands need in total.
  */
 export { EnvoyAdmin } from "./admin.ts";

@@ -7,9 +7,9 @@ const TCP_PROXY = "envoy.extensions.filters.network.tcp_proxy.v3.TcpProxy";
 const HTTP_OPTIONS = "envoy.extensions.upstreams.http.v3.HttpProtocolOptions";
 
 /**
- * The backoff between Envoy's attempts to reach its control plane. By default it grows to 30 s, and a new control plane
- * would have to wait that long for the Envoy that it adopts. Frequent attempts cost little, because the socket is on
- * the same machine.
+ * The backoff between Envoy's attempts to reach its control plane. By default it grows to 30 s, so after a restart of
+ * the control plane, an adopted Envoy could take that long to reconnect. Frequent attempts cost little, because the
+ * socket is on the same machine.
  */
 const adsBackOff = { baseInterval: "0.2s", maxInterval: "2s" };
 
@@ -44,7 +44,7 @@ export function bootstrapOf(options: BootstrapOptions): BootstrapJson {
         apiType: "DELTA_GRPC",
         transportApiVersion: "V3",
         grpcServices: [{ envoyGrpc: { clusterName: ADS_CLUSTER, retryPolicy: { retryBackOff: adsBackOff } } }],
-        // A node's description lists over 500 extensions, so Envoy sends it only once for each stream.
+        // Envoy's `Node` message lists over 500 extensions, so have Envoy send it only once for each stream.
         setNodeOnFirstMessageOnly: true,
       },
       cdsConfig: overAds,

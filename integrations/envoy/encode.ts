@@ -54,7 +54,7 @@ export class Encoder {
   readonly #registry = typedConfigRegistry();
   #encoded = 0;
 
-  /** The number of resources that were actually encoded. */
+  /** The number of resources that were encoded, not counting those that came from the cache. */
   get encoded(): number {
     return this.#encoded;
   }

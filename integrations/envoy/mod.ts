@@ -1,7 +1,7 @@
 /**
  * Configures and controls Envoy. The resources that a proxy needs (clusters, endpoints, listeners, routes, secrets) are
- * computed from a snapshot of Consul's data, without any other input. `AdsServer` sends them to Envoy in an order in
- * which each can be used. `bootstrapOf` builds the file with which an Envoy starts.
+ * computed from a snapshot of Consul's data, without any other input. `AdsServer` sends them to Envoy in dependency
+ * order. `bootstrapOf` builds the file with which an Envoy starts.
  */
 export { bootstrapOf } from "./bootstrap.ts";
 export { type EncodedResource, Encoder } from "./encode.ts";

@@ -75,7 +75,8 @@ export interface Upstream {
   /** The time limit for connecting; overrides the one in the discovery chain. */
   readonly connectTimeoutMs: number | undefined;
   /**
-   * Requests to copy to a subset. This is an extension by Drover; Consul's configuration entries have no such setting.
+   * The share of requests that is copied to a subset. This is an extension by Drover; Consul's configuration entries
+   * have no such setting.
    */
   readonly mirror: Mirror | undefined;
 }

@@ -82,8 +82,8 @@ function listenerMistake(listener: ListenerJson, names: Names): string | undefin
   if (chains.length === 0) return "it has no filter chain: every connection would be closed";
   for (const { filters = [] } of chains) {
     if (filters.length === 0) return "a filter chain has no filter";
-    // With this filter, the cluster is chosen by the server name that the client asks for, so there is no cluster name
-    // to check.
+    // The `sni_cluster` filter chooses the cluster by the server name that the client asks for, so there is no cluster
+    // name to check.
     if (filters.some(({ name }) => name === "envoy.filters.network.sni_cluster")) continue;
     for (const { typedConfig } of filters) {
       const wrong = filterMistake(typedConfig as FilterConfig | undefined, names);

@@ -11,7 +11,7 @@ export interface VaultAddress {
   readonly tls: AgentOptions;
 }
 
-/** These settings have the names that they have in the configuration of an agent. */
+/** The settings for the connection to Vault, named as in the agent's configuration. */
 interface VaultSettings {
   readonly address?: string;
   readonly namespace?: string;

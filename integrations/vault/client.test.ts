@@ -44,7 +44,7 @@ test("an answer that is too large is refused", async () => {
   );
 });
 
-test("an https address of a server without TLS is explained", async () => {
+test("the error says so if the server behind an https address does not use TLS", async () => {
   const client = await clientOf((_request, response) => response.end(), "https");
   expect(await client.call("GET", "kv/a")).toHaveProperty(
     "failure.message",

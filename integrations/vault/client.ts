@@ -18,7 +18,9 @@ interface Call {
   readonly json?: object | undefined;
 }
 
-/** Sends requests to Vault. The results are partial, because something other than Vault may have answered. */
+/**
+ * Sends requests to Vault. Every field of a result is optional, because something other than Vault may have answered.
+ */
 export class VaultClient {
   readonly #address: VaultAddress;
   readonly #transport: Transport;
@@ -31,7 +33,7 @@ export class VaultClient {
     this.#transport = new Transport(address.tls);
   }
 
-  /** Uses the token and the namespace of the address. */
+  /** Sends a request with the token and the namespace that this client was created with. */
   call<T>(method: Call["method"], path: string, json?: object): Promise<Result<Partial<T>>> {
     return this.send<T>({ ...this.#address, method, path, json }, this.#callTimeoutMs);
   }
@@ -53,18 +55,19 @@ export class VaultClient {
 
   async #load(): Promise<NodeVault.client> {
     const { default: connect } = await import("node-vault");
-    // The package ignores errors for any path that contains "sys/health", so it is not told the path.
+    // node-vault ignores errors for any path that contains "sys/health", so the response reports an empty path.
     const send = async (exchange: Exchange) => ({
       ...(await this.#transport.exchange(exchange)),
       request: { path: "" },
     });
-    // The package would otherwise print the bodies of requests, which contain keys, whenever DEBUG is set.
+    // `debug` is replaced because node-vault would print request bodies, which contain keys, whenever DEBUG is set.
     const options = {
       endpoint: this.#address.url,
       debug: () => undefined,
       "request-promise": { defaults: () => send },
     };
-    // The package takes these three from the environment, and would add them to the requests of tasks.
+    // Clear the settings that node-vault reads from the agent's environment. It would add them to the requests of
+    // tasks.
     return Object.assign(connect(options), { token: "", namespace: "", pathPrefix: "" });
   }
 

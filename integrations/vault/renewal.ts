@@ -5,7 +5,7 @@ const RETRY_MS = 10_000;
 const SHORTEST_INTERVAL_MS = 500;
 const LONGEST_INTERVAL_MS = 3_600_000;
 
-/** Renews the client's token after half of each lease. Unlike the renewal of node-vault, it continues after errors. */
+/** Renews the client's token after half of each lease. Unlike node-vault's own renewal, it continues after errors. */
 export function keepTokenAlive(client: VaultClient, timers: Timers, logger: Logger): TimerHandle {
   let isCancelled = false;
   let isFailing = false;
@@ -26,7 +26,7 @@ export function keepTokenAlive(client: VaultClient, timers: Timers, logger: Logg
   };
 }
 
-/** Returns the time until the next renewal. */
+/** Renews the token if it is renewable, and returns the time until the next renewal. */
 async function renew(client: VaultClient): Promise<Result<number>> {
   const token = await client.call<{ data: { renewable: boolean } }>("GET", "auth/token/lookup-self");
   if (!token.ok) return token;

@@ -29,7 +29,10 @@ export class TransitWrapper {
     return clear.ok ? ok(Buffer.from(clear.value, "base64")) : clear;
   }
 
-  /** Every failure counts as temporary. A key that seems lost may only mean that the address or namespace is wrong. */
+  /**
+   * Asks the transit engine to encrypt or decrypt. Every failure counts as temporary, even a missing key, because the
+   * cause may just be a wrong address or namespace.
+   */
   async #call(action: "encrypt" | "decrypt", keyPath: string, context: string, input: object): Promise<Result<string>> {
     const path = posix.join(posix.dirname(keyPath), action, posix.basename(keyPath));
     const body = { ...input, associated_data: toBase64(utf8Encode(context)) };

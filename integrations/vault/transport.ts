@@ -35,7 +35,10 @@ export class Transport {
     this.#https = new HttpsAgent({ ...pool, ...tls });
   }
 
-  /** A standby server may redirect to the active one. The token never follows a redirect from HTTPS to HTTP. */
+  /**
+   * Sends a request and follows one redirect, because a standby server may point to the active one. A redirect from
+   * HTTPS to HTTP is not followed, since it would expose the token.
+   */
   async exchange(exchange: Exchange): Promise<Answer> {
     const url = new URL(exchange.uri);
     const response = await this.#send(url, exchange);

@@ -68,7 +68,7 @@ export class RememberingServers implements ServerLink {
     this.regionId = regionId;
   }
 
-  /** These servers have no other node, and so no data to pass on. */
+  /** Yields nothing, because these servers have no other node whose disk they could relay. */
   async *askForDisk(): AsyncGenerator<never> {}
 
   signIdentity(): Promise<Result<string>> {
@@ -111,7 +111,7 @@ export class RememberingServers implements ServerLink {
     };
   }
 
-  /** Sends the complete list of allocations, as after each connection. */
+  /** Sends the complete list of allocations, as real servers do whenever a node connects. */
   list(): void {
     this.#onBatch?.({
       index: this.#index,
@@ -137,7 +137,7 @@ export class RememberingServers implements ServerLink {
     this.place({ ...allocation, desiredStatus: "stop" });
   }
 
-  /** The servers lose their state and come back as another region, without the node noticing. */
+  /** Simulates servers that lose their state and come back as another region. The node is not notified. */
   forgetAll(regionId: string): void {
     this.#allocations.clear();
     this.regionId = regionId;

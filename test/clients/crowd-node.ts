@@ -26,7 +26,7 @@ import { decodeBinary, encodeBinary, encodeShortLived } from "#core/wire";
 import { framed, MessageReader } from "#server/rpc";
 import { realRandom } from "./machine.ts";
 
-/** A real client collects its reports for the same time. */
+/** How long a node collects reports before it sends them. A real client waits equally long. */
 const REPORT_MS = 200;
 const RECONNECT_MS = 1000;
 const JOIN_ATTEMPTS_MAX = 30;
@@ -126,7 +126,7 @@ export class CrowdNode {
     return true;
   }
 
-  /** Resolves with undefined if the stream ends first. */
+  /** Sends a message and resolves with the server's answer, or with undefined if the stream ends first. */
   async #call(up: Partial<NodeUp>): Promise<NodeDown | undefined> {
     if (!this.#stream) return undefined;
     const callId = ++this.#calls;

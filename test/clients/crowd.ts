@@ -3,14 +3,14 @@ import { connect as dial } from "node:net";
 import { splitAddress } from "#server/peers";
 import { CrowdNode, type CrowdTotals, type NodeBehavior } from "./crowd-node.ts";
 
-/** The nodes join in groups, because a server has a limited queue of connections that it has not accepted yet. */
+/** The maximum number of nodes that join at once. More could overflow the listen backlog of a server. */
 const JOINING_AT_ONCE = 250;
 
 export interface CrowdOptions extends NodeBehavior {
   /** The RPC addresses of the servers. The connections are spread evenly over them. */
   readonly servers: readonly string[];
   readonly count: number;
-  /** Real nodes have one connection each. Sharing them saves processor time in tests. */
+  /** The number of nodes that share a connection. Real nodes have one each, but sharing saves CPU time in tests. */
   readonly nodesPerConnection?: number;
 }
 

@@ -1,7 +1,6 @@
 import { randomBytes } from "node:crypto";
 import type { Clock, Logger, LogFields, LogLevel, Random, Timers } from "#core/base";
 
-/** The real clock. */
 export const realClock: Clock = {
   nowMs: () => Date.now(),
   monotonicMs: () => performance.now(),

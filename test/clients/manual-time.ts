@@ -5,7 +5,7 @@ interface Armed {
   readonly run: () => void;
 }
 
-/** A clock that advances only when the test says so. Promises are settled between two timers. */
+/** A clock that advances only when the test says so. After each timer, pending promise callbacks run. */
 export class ManualTime implements Clock, Timers {
   #nowMs = 0;
   #clockAheadMs = 0;

@@ -28,7 +28,8 @@ describe.each(kinds)("the recorded $kind cases", ({ kind, folder, ending, run })
         .map((name) => name.slice(0, -ending.length));
       const names = only ? all.filter((name) => only.includes(name)) : all;
       const known = only ? Object.fromEntries(Object.entries(ledger).filter(([name]) => only.includes(name))) : ledger;
-      // While the list is written, every step gets its full time. Otherwise a busy machine would record fewer steps.
+      // While the list is being rewritten, no step gets the short timeout for known failures. Otherwise a busy machine
+      // would record too few passing steps.
       const play = (name: string): Promise<CaseResult> =>
         run(name, (writes ? undefined : ledger[name]?.[0]) ?? Number.POSITIVE_INFINITY);
       const results = await runAll(names, AT_ONCE, play);

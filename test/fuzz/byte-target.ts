@@ -5,7 +5,7 @@ import type { Verdict } from "./hcl-target.ts";
 /** A damaged input, and the function that reads it. */
 export interface ByteCase {
   readonly bytes: Uint8Array;
-  /** Reads the input. The verdict describes any data in the result that was never written. */
+  /** Reads the input. It returns a description of the problem if the result contains data that was never written. */
   readonly read: () => Verdict;
 }
 
@@ -17,8 +17,8 @@ export interface ByteTarget {
 const HANG_MS = 100;
 const ALLOCATION_FACTOR = 4;
 /**
- * The memory that any input may allocate. Reading takes some for buffers and short-lived objects, and the engine counts
- * in whole pages.
+ * The number of bytes that reading may allocate however small the input is. It covers buffers and short-lived objects,
+ * and allows for V8 counting memory in whole pages.
  */
 const ALLOCATION_BASE = 1024 * 1024;
 const SHOWN_BYTES = 400;

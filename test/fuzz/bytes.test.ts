@@ -9,7 +9,7 @@ it.each([
   ["gossip-packet", () => new GossipTarget(), 5_000],
   ["log-image", () => new LogImageTarget(), 300],
 ] as const)(
-  "damaged inputs of %s do no harm",
+  "damaged %s inputs cause no exception, wrong data or excessive use of time or memory",
   (name, target, count) => {
     let said = "";
     const run = { write: (text: string) => void (said += text), count, seed: 3 };

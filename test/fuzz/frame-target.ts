@@ -9,8 +9,8 @@ const configuration = configurationOf([{ id: "server-a", address: "10.0.0.1:4647
 const RAFT_HEADER_BYTES = 16;
 
 /**
- * Damages Raft frames. A damaged frame must be dropped. If its checksum was corrected afterwards, it may be read as
- * another well-formed message.
+ * Damages Raft frames, which the decoder must then drop. Some frames are "sealed" with a correct length and checksum
+ * after the damage, and those may be decoded as a different well-formed message.
  */
 export class RaftFrameTarget implements ByteTarget {
   next(random: Prng): ByteCase {

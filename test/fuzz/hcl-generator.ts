@@ -104,7 +104,7 @@ export class HclGenerator {
 
   private traversal(depth: number): string {
     const steps = this.list(3, () => this.pick([".name", "[0]", `["k"]`, "[*]", ".0", `[${this.flat(depth - 1)}]`]));
-    // A splat that consists of attributes cannot contain another one.
+    // An attribute-only splat (`.*`) cannot contain another one, so it appears only as the first step.
     return (this.chance(20) ? ".*" : "") + steps.join("");
   }
 

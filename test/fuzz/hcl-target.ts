@@ -44,7 +44,7 @@ const alphabet = [
   "-",
 ];
 
-/** Checks that a text does not make the job language crash or contradict itself. */
+/** Checks that parsing, validating and formatting an input do not throw, and that their results are consistent. */
 export function checkHcl(text: string): Verdict {
   const parsed = parseHcl(text, "fuzz.hcl");
   const wrong = parsed.diagnostics
@@ -58,7 +58,7 @@ export function checkHcl(text: string): Verdict {
   return hasErrors(parsed.diagnostics) ? undefined : checkFormat(text);
 }
 
-/** Returns the syntax tree without its offsets, so that texts with the same meaning have equal results. */
+/** Returns the syntax tree without its offsets, so that sources that differ only in layout compare equal. */
 function withoutPlaces(body: Body): string {
   return JSON.stringify(body, (name, value: unknown) =>
     name === "start" || name === "end" ? undefined : bigText(value),
@@ -81,7 +81,7 @@ function misplaced({ range }: Diagnostic, text: string): Verdict {
   return fits ? undefined : `a diagnostic lies outside the text: ${JSON.stringify(range)}`;
 }
 
-/** The maximum length of a text whose syntax trees are compared. Longer ones would overflow the stack. */
+/** The maximum length of an input whose syntax tree is compared after formatting. More could overflow the stack. */
 const COMPARED_MAX = 50_000;
 
 function checkFormat(text: string): Verdict {
@@ -95,7 +95,7 @@ function checkFormat(text: string): Verdict {
   return before === after ? undefined : `formatting changes the meaning:\n${text}\n---\n${once.text}`;
 }
 
-/** Creates an input. It is either generated, or a known text with a few changes. */
+/** Creates an input: either a valid generated file, or a generated file or corpus file with a few mutations. */
 export function nextHcl(random: Prng, corpus: readonly string[]): string {
   const generator = new HclGenerator(random);
   const kind = random.below(10);

@@ -7,7 +7,7 @@ import { checkHcl, nextHcl } from "./hcl-target.ts";
 
 const folder = join(import.meta.dirname, "corpus/hcl");
 
-test("every text of the corpus gives a result or a diagnostic within a second", () => {
+test("every file of the corpus gives a result or a diagnostic within a second", () => {
   for (const file of readdirSync(folder)) {
     const text = readFileSync(join(folder, file), "utf8");
     const before = process.cpuUsage();
@@ -17,7 +17,7 @@ test("every text of the corpus gives a result or a diagnostic within a second", 
   }
 });
 
-test("hundreds of generated texts give a result or a diagnostic", () => {
+test("hundreds of generated inputs give a result or a diagnostic", () => {
   const corpus = readdirSync(folder)
     .filter((file) => !/deep|doubling|ranges|nested/.test(file))
     .map((file) => readFileSync(join(folder, file), "utf8"));

@@ -6,10 +6,10 @@ import { hostileTexts } from "./hostile.ts";
 /** On Linux, the first number in this file is the processor time that the reading thread has used, in nanoseconds. */
 const THREAD_TIME = "/proc/thread-self/schedstat";
 
-test.each(Object.entries(hostileTexts))("an expensive text is read or refused in time: %s", (_, text) => {
+test.each(Object.entries(hostileTexts))("an expensive job file is parsed or refused in time: %s", (_, text) => {
   const before = processorMs();
   expect(checkHcl(text)).toBeUndefined();
-  // The time covers reading the text, and formatting it twice if that is possible.
+  // The time covers parsing the file, and formatting it twice if that is possible.
   expect(processorMs() - before).toBeLessThan(4000);
 });
 

@@ -1,7 +1,10 @@
 import { constants, generateKeyPairSync, publicEncrypt } from "node:crypto";
 import type { FileAccess } from "#core/hcl";
 
-/** Valid arguments for functions. `TEXT`, `NUMBER` and `LIST` stand for random expressions; the numbers are 2 to 9. */
+/**
+ * Maps space-separated function names to arguments that are valid for them. `TEXT`, `NUMBER` and `LIST` stand for
+ * random expressions, and a `NUMBER` is always between 2 and 9.
+ */
 const argumentsByFunctions = {
   "abs ceil floor": "-NUMBER / 4",
   "signum range": "NUMBER",

@@ -11,7 +11,7 @@ import { type RegionBook, regionBook, sampleNode } from "#test/support";
 import { files } from "./job-calls.ts";
 
 const options = { newId: randomUUID, allowsMultiregion: true };
-/** Creating a region costs more than checking a job, so this many jobs share one. */
+/** The number of jobs that share one region. Creating a region costs more than checking a job. */
 const JOBS_PER_REGION = 100;
 const resources = {
   cpu: { cpuShares: 1e6, totalCpuCores: 4, reservableCpuCores: null },
@@ -47,7 +47,7 @@ function parsed(text: string): JobDraft {
   return job ?? fail(diagnostics.map(diagnosticLine).join("\n"));
 }
 
-/** The formatter leaves JSON as it is, so JSON files are indented here. */
+/** Formats a job file. The formatter leaves JSON as it is, so a JSON file is re-indented with `JSON.stringify`. */
 function formatted(text: string): string {
   if (text.startsWith("{")) return JSON.stringify(JSON.parse(text), null, 1);
   return formatHcl(text, "job.hcl").text ?? fail("the formatter refuses the file");

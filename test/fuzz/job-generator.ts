@@ -33,12 +33,12 @@ const operands: Readonly<Record<string, readonly string[]>> = {
   LIST: ['["b","a" , ]', "[var.text]", '[for i,v in ["x","y"]:"${ i }${v}" if i>=0]', '([{a="z"}][*].a)'],
 };
 
-/** These blocks have many members, so each is chosen less often. That keeps jobs small. */
+/** Blocks with many members. Each of their members is chosen less often, which keeps the jobs small. */
 const wideBlocks = new Set(["job", "group", "task"]);
 
 /** Writes valid job files by walking the schema, so that new arguments and blocks are covered without a change here. */
 export class JobGenerator {
-  /** The members of each block that have been written. The others are preferred. */
+  /** The members of each block that have been written so far. The generator prefers members that are still missing. */
   readonly written = new Map<BlockSpec, Set<string>>();
   readonly #random: Prng;
   #recipes: ReadonlyMap<string, Recipe> = new Map();
@@ -64,7 +64,7 @@ export class JobGenerator {
     return random.below(4) === 0 ? jsonText(blocks) : nativeText(blocks, random);
   }
 
-  /** `parents` lists the enclosing blocks from the inside out, with the members that they have so far. */
+  /** Generates a block. `parents` lists the enclosing blocks, innermost first, with the members generated so far. */
   #block(type: string, spec: BlockSpec, parents: readonly Tree[]): Tree {
     const tree: Tree = { type, label: spec.label && this.#label(type, parents), attributes: [], blocks: [] };
     const written = this.written.get(spec) ?? new Set();
@@ -154,10 +154,10 @@ export class JobGenerator {
     return this.#random.below(5) > 0 ? pick(this.#random, texts) : { expression: `jsonencode( ${this.#call()})` };
   }
 
-  /** Returns a call of the next function. They are used round-robin, so that even a short run calls all of them. */
+  /** Returns a call of the next function. The functions take turns, so that even a short run calls all of them. */
   #call(): string {
     const call = calls[this.#callCount++ % calls.length] as string;
-    // Two of these calls in dynamic blocks would exceed the limit on the steps of a file.
+    // A file gets at most one costly call. Inside dynamic blocks, two would exceed the limit on evaluation steps.
     const isCostly = /^(?:bcrypt|rsadecrypt)\(/.test(call);
     if (isCostly && this.#hasCostlyCall) return this.#call();
     this.#hasCostlyCall ||= isCostly;
@@ -179,14 +179,17 @@ function inOrder(spec: BlockSpec): [string, NestedSpec][] {
   return [...spec.blocks].sort(([left], [right]) => rank(left) - rank(right));
 }
 
-/** Returns the most specific key of a recipe for a block. */
+/** Returns the most specific key under which a block may have a recipe, such as `group.service`. */
 function roleOf(type: string, [parent]: readonly Tree[]): string {
   if (type === "task" && child(parent, "task")) return "second task";
   if (type === "check" && child(child(parent, "connect"), "sidecar_service")) return "proxied check";
   return `${parent?.type ?? ""}.${type}`;
 }
 
-/** A task can only mount a volume of its group, and cannot have secrets if the group has some. */
+/**
+ * Returns the rules that the enclosing group imposes on a block. A task can only mount a volume of its group, and
+ * cannot have secrets if the group has some.
+ */
 function demandsOfGroup(type: string, parents: readonly Tree[]): Variant {
   const group = parents.find((parent) => parent.type === "group");
   const volume = child(group, "volume")?.label;

@@ -6,7 +6,10 @@
  */
 export type Choices = readonly (string | number | boolean | readonly string[])[];
 
-/** Members that fit together. They are always written, unless their name ends with `?` or they have no choices. */
+/**
+ * Members that are valid together. A name that ends with `?` is optional, and a member without choices is never
+ * written. All other members are always written.
+ */
 export type Variant = Readonly<Record<string, Choices>>;
 
 /** A block gets `common` and one of the variants. Members that only the other variants name are left out. */

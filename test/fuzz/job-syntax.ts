@@ -9,7 +9,7 @@ export interface Tree {
   readonly label?: string | undefined;
   readonly attributes: [name: string, value: Term][];
   readonly blocks: Tree[];
-  /** Whether the block may also be written as an argument with an object. */
+  /** Whether the block may also be written as an argument whose value is an object. */
   readonly isMap?: boolean;
 }
 

@@ -7,7 +7,7 @@ import type { Verdict } from "./hcl-target.ts";
 
 const options = { newId: () => "id" };
 
-/** Checks that a JSON text is either refused with a reason, or can be completed, checked and compared like any job. */
+/** Checks that a JSON job is either refused with a reason, or can be canonicalised, validated and diffed. */
 export function checkJob(text: string): Verdict {
   const read = readApiJob(text);
   if (!read.ok) return read.failure.message === "" ? "refused without a reason" : undefined;
@@ -47,7 +47,7 @@ export function nextJob(random: Prng, corpus: readonly string[]): string {
   return JSON.stringify(value);
 }
 
-/** Replaces one value somewhere inside another. */
+/** Replaces one randomly chosen value at any depth inside `value`. */
 function change(value: unknown, random: Prng): void {
   if (typeof value !== "object" || value === null) return;
   const holder = value as Record<string, unknown>;

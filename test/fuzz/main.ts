@@ -38,7 +38,7 @@ const SLOW_MS = 1000;
 const SHOWN_MAX = 4000;
 /** The maximum length of a corpus file that is mutated into new inputs. Larger ones would take most of the time. */
 const CHANGED_MAX = 4000;
-/** These files are expensive to read. They are used for new inputs too, but less often. */
+/** Matches the names of corpus files that are expensive to parse. They are mutated less often than the others. */
 const costly = /deep|doubling|ranges|nested|shared/;
 const CHEAP_SHARE = 20;
 
@@ -61,8 +61,8 @@ function fuzz(name: string, target: Target, { count, seed }: Options): number {
     const before = performance.now();
     const verdict = attempt(target, input);
     const elapsed = performance.now() - before;
-    // Processor time shows whether the parser is slow or the machine is busy. Measuring it costs as much as an input,
-    // so it is measured only after a slow one.
+    // If an input seems slow, run it again and measure the CPU time, which a busy machine does not inflate. Measuring
+    // it for every input would double the cost of a run.
     const took = elapsed > SLOW_MS ? processorMs(() => attempt(target, input)) : elapsed;
     slowest = Math.max(slowest, took);
     if (verdict !== undefined || took > SLOW_MS) {

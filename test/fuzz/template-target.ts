@@ -128,7 +128,7 @@ const limits = {
 };
 const world = worldOf({ consul: { kv: { a: "1", "b/c": "2" } } }, host);
 
-/** Checks that parsing and rendering a template always end, and with the same outcome each time. */
+/** Checks that parsing and rendering a template always terminate, and give the same outcome each time. */
 export function checkTemplate(source: string): Verdict {
   const template = parseTemplate(source, { limits });
   const handlebars = parseHandlebars(source, { limits });
@@ -142,7 +142,10 @@ export function checkTemplate(source: string): Verdict {
   return outcome(renderWith(template.value, world, options)) === first ? undefined : "two passes differ";
 }
 
-/** Checks that `problemsOf` finds a syntax error exactly if parsing fails, and that each problem has a valid place. */
+/**
+ * Checks that `problemsOf` finds a syntax error if and only if parsing fails, and that each problem has a valid
+ * location.
+ */
 function checkDisagrees(source: string, isParsed: boolean): Verdict {
   const problems = problemsOf(source, { file: "f", dialect: "go" });
   const hasSyntaxFault = problems.some(({ message }) => message.startsWith("f: parse: "));

@@ -22,7 +22,7 @@ async function put(path: string, body: object): Promise<string> {
   return (await fetch(`${agent.address}/v1/${path}`, { method: "PUT", body: JSON.stringify(body) })).text();
 }
 
-test.concurrent("a job cannot hide a setting from the servers by interpolating its name", async () => {
+test.concurrent("a job cannot hide a setting from the servers by interpolating the setting's name", async () => {
   const task = { Config: { "comm${meta.none}and": "/bin/true" } };
   await agent.call("/v1/jobs", scriptJob("hidden", "", { type: "batch", task }));
   const rows = () => agent.call<AllocRow[]>("/v1/job/hidden/allocations");
@@ -54,7 +54,7 @@ test.concurrent("a job of a deleted namespace cannot be scaled", async () => {
   );
 });
 
-test.concurrent("the policy in the guide refuses tasks that outlive their share of the quota", async () => {
+test.concurrent("the policy in docs/teams.md refuses long shutdown delays and poststop tasks", async () => {
   const guide = readFileSync(new URL("../../docs/teams.md", import.meta.url), "utf8");
   const policy = { Name: "shop", Policy: /# shop.policy.hcl[^`]+/.exec(guide)?.[0], Namespaces: ["shop"] };
   await put("admission/policy/shop", { ...policy, EnforcementLevel: "hard-mandatory" });
@@ -78,7 +78,7 @@ function pipelined(path: string, count: number): Promise<number> {
   return new Promise((resolve) => socket.once("close", () => resolve(received.split("HTTP/1.1 200").length - 1)));
 }
 
-test.concurrent("one connection cannot hold many requests open", async () => {
+test.concurrent("one connection cannot pipeline many blocking queries", async () => {
   expect(await pipelined("/v1/namespaces", 17)).toBe(17);
   expect(await pipelined("/v1/namespaces?index=999999&wait=2s", 18)).toBe(0);
 });

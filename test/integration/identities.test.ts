@@ -16,7 +16,7 @@ import {
 
 // These tests share a server and a client, and each one continues from the state that the previous one left.
 const ISSUER = "https://drover.example.test";
-/** Each run appends its tokens to the file `starts`, and ends when the file `quit` appears. */
+/** On each start, the script appends its tokens to the file `starts`. It exits when the file `quit` appears. */
 const SCRIPT = `cd $NOMAD_TASK_DIR; trap 'echo >> signals' HUP; echo "$NOMAD_TOKEN$NOMAD_TOKEN_my_db" >> starts
 until [ -e quit ]; do sleep 0.2; done; rm quit; exit 1`;
 const database = { Name: "my-db", Audience: ["db"], TTL: 10e9 };

@@ -8,7 +8,7 @@ import { realClock } from "#test/clients";
 
 const MIB = 2 ** 20;
 
-// Node refuses to read a file of more than 2 GiB in one piece.
+// Node.js refuses to read a file of more than 2 GiB in one piece.
 test("a snapshot of more than 2 GiB can be read back", async () => {
   const path = mkdtempSync(join(tmpdir(), "drover-large-snapshot-"));
   onTestFinished(() => rmSync(path, { recursive: true }));

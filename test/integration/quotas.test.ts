@@ -68,7 +68,7 @@ test.concurrent("the commands show how a quota holds a job back", async () => {
   expect(await command("quota delete shop")).toContain("Successfully deleted");
 });
 
-test.concurrent("the example can be applied", async () => {
+test.concurrent("the example from `quota init` can be applied", async () => {
   await command("quota init -json");
   await command("quota apply -json spec.json");
   expect(await command("quota list")).toContain("default-quota");
@@ -78,7 +78,7 @@ test.concurrent("the example can be applied", async () => {
   });
 });
 
-test.concurrent("dispatched jobs take turns", async () => {
+test.concurrent("dispatched jobs run one after another if the quota has room for only one", async () => {
   await limit("queue", { CPU: 20 });
   const lock = join(folder, "lock");
   const { Job } = scriptJob("work", `mkdir ${lock} && sleep 0.2 && rmdir ${lock}`, { type: "batch" }) as {
@@ -95,7 +95,7 @@ test.concurrent("dispatched jobs take turns", async () => {
   expect(await statuses()).toEqual(["complete", "complete", "complete"]);
 });
 
-test.concurrent("concurrent variable writes respect the quota, and variables may shrink while over it", async () => {
+test.concurrent("concurrent variable writes respect the quota, and shrinking works above the limit", async () => {
   await limit("vars", { Storage: { VariablesMB: 1 } });
   const write = (path: number, length: number) =>
     put(`/v1/var/${path}?namespace=vars`, { Items: { key: "x".repeat(length) } });
@@ -110,7 +110,7 @@ test.concurrent("concurrent variable writes respect the quota, and variables may
   expect(await write(20, 11)).toMatch(/^400/);
 });
 
-test.concurrent("volumes are charged when they are created and when they grow", async () => {
+test.concurrent("volumes count against the quota when they are created and when they grow", async () => {
   await limit("disks", { NodePools: [{ NodePool: "default", Storage: { HostVolumesMB: 10 } }] });
   const create = (Name: string, sizeMib: number, ID = "") =>
     put("/v1/volume/host/create?namespace=disks", {

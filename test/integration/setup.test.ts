@@ -47,7 +47,7 @@ describe.skipIf(!component("bao") || !component("consul")).concurrent("setup", (
     rmSync(folder, { recursive: true, force: true });
   });
 
-  test("a task reads only its own secrets from Vault, even if another namespace has a job of its name", async () => {
+  test("a task reads only its own secrets from Vault, even if its job name exists in another namespace", async () => {
     expect((await setup("vault")).out).toContain("Nothing was changed");
     const missing = await setup("vault", "-check", "-y");
     expect([missing.code, missing.out]).toEqual([1, expect.stringContaining("role nomad-workloads")]);

@@ -24,12 +24,12 @@ const SEEDS = (process.env["DROVER_TAKEOVER_SEEDS"] ?? "1,2,3").split(",").map(N
 const TASKS = 8;
 const AGENT_KILLS = 20;
 const SUPERVISOR_KILLS = 5;
-/** The time limit for each step. It is long, because two dozen writers and their agents run beside other tests. */
+/** The time limit for each step. It is long, because 24 tasks that write logs run beside other tests. */
 const PATIENCE_MS = 60_000;
 const TRIAL_MS = 10 * PATIENCE_MS;
 const allocId = (number: number): string => `00000000-0000-4000-8000-${String(number).padStart(12, "0")}`;
 
-/** An agent with its directory. */
+/** The agent of one seed, and its data directory. */
 class Trial {
   readonly directory = mkdtempSync(join(tmpdir(), "drover-takeover-"));
   readonly places = supervisorPlaces(join(this.directory, "state", "supervisor"));

@@ -6,7 +6,8 @@ import { text } from "node:stream/consumers";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { AgentProcess, drover, killStrays, scriptJob, SplitRegion, until } from "#test/support";
 
-// The region has no access control, and its client runs no server. The last two tests restart the client and stop the task.
+// The region has no access control, and the client and the server are separate agents. The order of the tests matters:
+// the last two restart the client and stop the task.
 const folder = mkdtempSync(join(tmpdir(), "drover-task-api-"));
 const SCRIPT = `cd ${folder}; trap 'touch stopping' INT TERM
 echo "$NOMAD_UNIX_ADDR $NOMAD_TOKEN $NOMAD_ALLOC_ID" >new; mv new values; while [ -e values ]; do sleep 0.1; done`;
@@ -48,7 +49,7 @@ test.each(["jobs", "agent/health", "agent/self", "agent/servers", "client/metada
   },
 );
 
-test("a task cannot hide where a request comes from", async () => {
+test("a task cannot avoid the token check by hiding that a request came through its socket", async () => {
   const many = Array.from({ length: 2100 }, (_, at) => `${at.toString(36)}:`);
   const hidden = 'PUT /v1/namespace HTTP/1.1\r\nHost: localhost\r\nContent-Length: 17\r\n\r\n{"Name":"hidden"}';
   const exec = `GET /v1/client/allocation/${allocId}/exec`;
@@ -81,7 +82,7 @@ test("a restarted agent serves the socket again", async () => {
   await until("the socket answers", async () => (await asTask("GET /v1/jobs")).includes('"ID":"caller"'));
 });
 
-test("the socket works while the task shuts down, and closes when it has ended", async () => {
+test("the socket works while the task shuts down, and closes when the task has exited", async () => {
   await region.server.call("/v1/job/caller", undefined, "DELETE");
   await until("the task shuts down", () => existsSync(join(folder, "stopping")));
   expect(await asTask("GET /v1/jobs")).toContain("HTTP/1.1 200");

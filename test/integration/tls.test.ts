@@ -66,7 +66,10 @@ function optionsWith(name: string): AgentOptions {
   return { settings: { tls }, region: "global" } as AgentOptions;
 }
 
-/** Creates a certificate whose only role in the region is the compatible name of `role`. */
+/**
+ * Creates a certificate for `otherRegion` that is valid in the test's region only through its Nomad-style name, such as
+ * `server.global.nomad`.
+ */
 async function createCompatible(role: string, otherRegion: string): Promise<{ cert: Buffer; key: Buffer }> {
   await run(`tls cert create -${role} -region ${otherRegion} -additional-dnsname ${role}.global.nomad`);
   const name = `${otherRegion}-${role}-drover`;
@@ -117,7 +120,7 @@ test("RPC accepts only agents, and only servers as peers", async () => {
   expect(await callAsPeer("https", files("server"))).toContain("greeting");
 });
 
-test("RPC accepts the compatible names of servers and clients", async () => {
+test("RPC accepts server and client certificates with Nomad-style names", async () => {
   const [server, node] = await Promise.all([createCompatible("server", "old"), createCompatible("client", "old")]);
   const { ca } = files("cli");
   expect(await callAsPeer("https", { ca, ...server })).toContain("greeting");
@@ -178,7 +181,7 @@ test("SIGHUP keeps open requests, and loads only usable certificates", async () 
   expect(await waiting).toContain("[]");
 });
 
-test("after SIGHUP, a new RPC connection gets the new certificate, and the caller accepts its compatible name", async () => {
+test("after SIGHUP, new RPC connections get the new certificate, and accept its Nomad-style name", async () => {
   const tls = orThrow(AgentTls.open(optionsWith("global-client-drover"), systemClock)) as AgentTls;
   const { host, port } = splitAddress(leader.rpcAddress);
   const socket = tls.connect(host, port) as TLSSocket;

@@ -71,7 +71,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 }, 60_000);
 
-test("the update commands keep what their options do not name", async () => {
+test("the update commands keep the fields for which no option is given", async () => {
   const { ID } = await newRole("team");
   const token = await newToken({ Name: "kept", Global: true, ExpirationTTL: "1h", Roles: [{ ID }] });
   const updated: unknown = JSON.parse(await acl(`token update -json -policy two ${token.AccessorID}`));
@@ -172,7 +172,7 @@ test("tokens survive a crash, although their secrets are not on the disk", async
   expect(await call(`acl/token/${token.AccessorID}`)).toEqual(token);
 });
 
-test("a file with the right index allows exactly one more bootstrap", async () => {
+test("a reset file with the right index allows exactly one more bootstrap", async () => {
   const { CreateIndex } = await call<Token>("acl/token/self");
   const bootstrapWith = async (content: string | number): Promise<string> => {
     writeFileSync(join(folder, "data/server/acl-bootstrap-reset"), `${content}\n`);

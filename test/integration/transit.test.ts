@@ -69,7 +69,7 @@ describe.skipIf(!component("bao"))("the wrapping key in Vault", () => {
       .toHaveProperty("data.last_renewal");
   });
 
-  test("a running server needs no Vault, and a new one says what it waits for", async () => {
+  test("a running server works while Vault is sealed, and a restarted one says that it waits for Vault", async () => {
     await vault.call("transit/keys/drover/rotate", {});
     await vault.call("sys/seal", {});
     expect(await read()).toMatchObject({ Items });

@@ -13,7 +13,8 @@ import { allocPlaces, makeAllocDirectory, makeTaskDirectory, taskPlaces } from "
 
 const NOBODY = { uid: 65_534, gid: 65_534 };
 
-// This file also runs in an emulated guest, where loading the usual helpers of tests would take minutes.
+// This file also runs in a slow emulated guest, so its timers take `SLOWNESS` times as long. It defines its own
+// helpers, because loading the usual test helpers there would take minutes.
 const SLOWNESS = 20;
 const WAIT_MS = 120_000;
 const silent: Logger = { log: () => {}, child: () => silent };
@@ -103,7 +104,7 @@ export class DriverHarness {
     };
   }
 
-  /** Rejects with the driver's message if the task cannot be started. */
+  /** Starts a task. The promise rejects with the driver's message if that fails. */
   async start(request: LaunchRequest, driver = this.exec): Promise<StartedTask> {
     let report: (exit: Exit) => void;
     const exited = new Promise<Exit>((resolve) => (report = resolve));
@@ -115,7 +116,7 @@ export class DriverHarness {
     return { runId: request.runId, pid: started.pid, exited, output, printed };
   }
 
-  /** Runs a script to its end. */
+  /** Runs a script and waits until it exits. */
   async run(script: string, more: Partial<LaunchRequest> = {}, driver = this.exec): Promise<Exit & { output: string }> {
     const task = await this.start(this.request(script, more), driver);
     return { ...(await task.exited), output: task.output() };

@@ -10,7 +10,10 @@ import { type DriverHarness, until } from "./harness.ts";
 
 const MIB = 1024 * 1024;
 
-/** These checks must hold under both versions of control groups, so they also run in a virtual machine, without vitest. */
+/**
+ * The checks of resource limits. They must pass under both cgroup v1 and v2, so they also run in a virtual machine,
+ * without vitest.
+ */
 export const limitChecks: ReadonlyMap<string, (harness: DriverHarness) => Promise<void>> = new Map([
   ["a task that exceeds its memory is reported as killed for that reason", memoryLimit],
   ["memory_max is the hard limit", memoryMax],

@@ -4,7 +4,10 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { component, rootComponents } from "#test/support";
 
-/** Modules are loaded in several rounds, because some of them need others. */
+/**
+ * The first part of every guest's init script. It tries the kernel modules in several rounds, because some depend on
+ * others.
+ */
 const BOOT = `#!/bin/busybox sh
 /bin/busybox --install -s /bin
 mkdir -p /proc /sys /dev

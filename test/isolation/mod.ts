@@ -1,4 +1,7 @@
-/** Helpers for tests and soak runs of exec, java and qemu: a real driver, checks of limits, a jar and a virtual machine. */
+/**
+ * Helpers for tests and soak runs of the exec, java and qemu drivers: a driver harness, checks of resource limits, a
+ * sample jar and a virtual machine.
+ */
 export { DriverHarness } from "./harness.ts";
 export { buildJar, jarTask } from "./jar.ts";
 export { limitChecks } from "./limits.ts";

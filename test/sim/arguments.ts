@@ -11,7 +11,7 @@ export interface SimArguments {
   readonly minutes: number | undefined;
   readonly untilFailure: boolean;
   readonly script: string | undefined;
-  /** The file for the history of one seed's clients, written as JSON lines. */
+  /** The file to which the client history of a single seed is written, as JSON lines. */
   readonly history: string | undefined;
   readonly jobs: number;
   readonly mutant: string | undefined;

@@ -46,7 +46,10 @@ export class SimulatedDisk implements Disk {
   readonly #names = new Map<string, Inode>();
   readonly #durableNames = new Map<string, Inode>();
   #nameChanges: NameChange[] = [];
-  /** Throw here to make an operation fail. `growth` is the number of bytes by which a write makes its file longer. */
+  /**
+   * A hook that is called before each operation. If it throws, the operation fails. `growth` is the number of bytes by
+   * which a write makes its file longer.
+   */
   onOperation: (operation: DiskOperation, name: string, growth: number) => void = () => {};
 
   list(): readonly string[] {
@@ -73,6 +76,7 @@ export class SimulatedDisk implements Disk {
     try {
       this.onOperation("write", name, Math.max(0, end - (this.size(name) ?? 0)));
     } catch (error) {
+      // A failed write still stores the first half of its bytes.
       this.#put(name, offset, bytes.subarray(0, bytes.length >> 1));
       throw error;
     }
@@ -155,7 +159,7 @@ export class SimulatedDisk implements Disk {
     inode.syncedLength = Math.min(inode.syncedLength, length);
   }
 
-  /** Removes a file together with its name. */
+  /** Makes a file disappear, so that not even a crash brings it back. */
   lose(name: string): void {
     this.#names.delete(name);
     this.#durableNames.delete(name);
@@ -206,7 +210,7 @@ function settle(inode: Inode, write: PendingWrite): void {
   inode.syncedLength = Math.max(inode.syncedLength, write.offset + write.bytes.length);
 }
 
-/** Keeps none, all, the first, or a random selection of the unsynced sectors. */
+/** Keeps none, all, a prefix or a random selection of the unsynced sectors. */
 function loseUnsynced(inode: Inode, random: Random): void {
   const mode = random.below(4);
   const kept = mode === 0 ? 0 : mode === 1 ? inode.pending.length : random.below(inode.pending.length + 1);

@@ -4,7 +4,7 @@ import { search, type SearchResult } from "./exhaustive/search.ts";
 import { exitCodes, type SimOutput } from "./output.ts";
 
 const STATES_MAX = 60_000_000;
-/** A run that leaves a scope incomplete counts as a pass only if it has visited this many states. */
+/** A run that leaves a scope incomplete counts as a pass only if it has visited at least this many states. */
 const STATES_WANTED = 10_000_000;
 const MINUTES = 60;
 /** The fraction of the time budget that goes to the narrow scopes. */

@@ -20,7 +20,7 @@ it("0 means that nothing was found, and the counts are printed", () => {
   expect([code, out]).toEqual([0, expect.stringMatching(/12 seeds \(\d+ counting\), .* 0 violations/)]);
 });
 
-it("0 is also the code if the history of a seed is written as JSON lines", () => {
+it("--history writes the history of a seed as JSON lines, and exits with 0", () => {
   expect(sim("raft", "--seed", "3", "--history", "h.jsonl").code).toBe(0);
   expect(JSON.parse(readFileSync(join(folder, "h.jsonl"), "utf8").split("\n")[0] as string)).toHaveProperty("action");
 });

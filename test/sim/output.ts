@@ -7,7 +7,7 @@ export interface SimOutput {
 
 export const exitCodes = { clean: 0, usage: 1, safety: 2, liveness: 3, crash: 4, void: 5 } as const;
 
-/** The folder for reduced cases that fail. */
+/** The folder in which failing cases are saved after they have been shrunk. */
 export const FAILURE_FOLDER = "sim-failures";
 
 /** The reason why a run failed. Each type has its own exit code. */

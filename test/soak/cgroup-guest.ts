@@ -10,10 +10,16 @@ import { type Fault, Skip } from "./fault.ts";
 const QEMU = "/usr/bin/qemu-system-x86_64";
 const DEBOOTSTRAP = "/usr/sbin/debootstrap";
 const GUEST_MS = 1_800_000;
-/** The disk takes minutes to make, so it is kept. It contains nothing of Drover, and guests never change it. */
+/**
+ * The image of the guest's root file system. It takes minutes to build, so it is cached between runs. It contains
+ * nothing of Drover, and guests never change it.
+ */
 const SYSTEM_DISK = `/var/cache/drover-tests/bookworm-node-${process.version}.img`;
 
-/** debootstrap has its own mount namespace, so that it leaves no mounts behind if it is killed. */
+/**
+ * Builds `SYSTEM_DISK`. debootstrap runs in its own mount namespace, so that it leaves no mounts behind if it is
+ * killed.
+ */
 const MAKE_SYSTEM_DISK = `set -e
 unshare --mount ${DEBOOTSTRAP} --variant=minbase --include=runc,libatomic1 bookworm system
 cp "$1" system/usr/bin/node

@@ -40,8 +40,8 @@ export const damagedIdentity: Fault = {
 };
 
 /**
- * Cuts off the file at a random byte, or changes a random byte. The last byte is left alone, because it is only a line
- * end.
+ * Truncates the content at a random byte, or changes a random byte. The last byte is left alone, because it is only a
+ * newline.
  */
 function damaged(content: Buffer, random: Prng): Buffer {
   const offset = random.below(content.length - 1);

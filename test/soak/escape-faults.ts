@@ -90,7 +90,8 @@ function checkHarmless(folder: string, top: string): void {
   assert(paths.length <= RULES.filesMax, `${folder} has too many files`);
   for (const path of paths) {
     const stats = lstatSync(path);
-    // The task planted the target itself, so a link to it gives the task no new access.
+    // The `planted` entries stand for links that the task has made itself, so a link to one gives the task no new
+    // access.
     if (stats.isSymbolicLink() && readlinkSync(path).startsWith("planted")) continue;
     assert(!existsSync(path) || isWithin(top, realpathSync.native(path)), `${path} leads out`);
     if (stats.isSymbolicLink()) continue;

@@ -5,9 +5,9 @@ import type { Figures } from "./figures.ts";
 export interface Trial {
   readonly folder: string;
   readonly random: Prng;
-  /** The number of rounds, for a fault that kills an agent again and again. */
+  /** The number of times that the takeover trial kills the agent. */
   readonly kills: number;
-  /** Replaces the number of rounds that a fault of a region has by default. */
+  /** Overrides the default number of rounds of a region fault or of the secrets fault. */
   readonly rounds: number | undefined;
   readonly figures: Figures;
   /**
@@ -21,11 +21,11 @@ export interface Fault {
   readonly name: string;
   /** Describes the fault and the state that must hold afterwards. */
   readonly what: string;
-  /** A long trial runs only if `-only` names it. */
+  /** Whether the fault takes so long that it runs only if `-only` selects it. */
   readonly isLong?: boolean;
   /**
-   * Throws an error if something that was acknowledged is lost, if a task is killed or runs twice, or if the agent does
-   * not say what happened.
+   * Runs one trial. Throws an error if something that was acknowledged is lost, if a task is killed or runs twice, or
+   * if the agent does not say what happened.
    */
   run(trial: Trial): Promise<void>;
 }

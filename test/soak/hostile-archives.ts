@@ -2,7 +2,10 @@ import { execFileSync } from "node:child_process";
 import { crc32, deflateRawSync, gzipSync } from "node:zlib";
 import type { Prng } from "#core/base";
 
-/** The types are those of tar: file, hard link, symbolic link, two kinds of devices, folder, and pipe. */
+/**
+ * An entry of an archive. `type` is tar's type flag, from 0 to 6: file, hard link, symbolic link, character device,
+ * block device, folder, and pipe.
+ */
 interface Entry {
   readonly type: "0" | "1" | "2" | "3" | "4" | "5" | "6";
   readonly name: string;

@@ -55,7 +55,7 @@ async function damageLog({ folder, random }: Trial, damage: (path: string, writt
   const path = server.segmentOf(DATA);
   damage(path, readFileSync(path).findLastIndex((byte) => byte !== 0) + 1);
   const { code } = await server.verify(DATA);
-  // Damage to the marker after the last batch looks like a torn write, which is a finding but no loss.
+  // Damage to the marker after the last batch looks like a torn write. `verify` reports that, but no job is lost.
   if (code === 0 || code === 2) return expectJobs(server, count);
   await server.acceptLoss(DATA, await server.startInVain(DATA));
   const left = await jobsOf(await server.start(DATA));

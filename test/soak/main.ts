@@ -38,7 +38,7 @@ const groups: readonly (readonly Fault[])[] = [
   [secretsMatrix],
 ];
 
-/** Several trials can run at the same time, because they mostly wait. */
+/** The default number of concurrent trials. Trials mostly wait, so they can share the processors. */
 const TRIALS_AT_ONCE = 3;
 const SEED_END = 1_000_000;
 
@@ -116,7 +116,7 @@ async function main(argv: readonly string[]): Promise<number> {
   write(`${faults.length} faults, each ${times} times, from seed ${seed}`);
   const what = only === takeover.name ? `${only} with ${kills} kills in each trial` : (only ?? "all faults");
   const run = isShort ? undefined : { started: new Date(), commit: currentCommit(), what, seed };
-  // These faults start many agents or an emulator, or never wait, and so keep the processors busy by themselves.
+  // These faults need no artificial load. They start many agents or an emulator, or run in a tight loop.
   const busy = [
     shortRegionFault,
     ...regionFaults,

@@ -7,8 +7,8 @@ import { type Instance, ThreeNodes, until, WebJob } from "#test/support";
 import type { Fault } from "./fault.ts";
 
 /**
- * With this grace period, no node counts as down while its agent restarts, so any extra replacement of an allocation is
- * a bug.
+ * The heartbeat grace period. It is so long that no node counts as down while its agent restarts, so any extra
+ * replacement of an allocation is a bug.
  */
 const GRACE_SECONDS = 300;
 /** Each kill is delayed by a random time up to this long, so that it interrupts different writes. */
@@ -110,7 +110,7 @@ class Rollouts {
     await server.call(`/v1/deployment/promote/${ID}`, { DeploymentID: ID, All: true });
   }
 
-  /** Waits for the instance of a version that is not healthy yet. */
+  /** Waits until the version has an instance that is not healthy yet, and returns that instance. */
   #next(version: number): Promise<Instance> {
     return until(`version ${version} gets its next instance`, async () => {
       const all = await this.#region.instances("web");

@@ -3,8 +3,12 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { DatabaseJob, SecretsWorld, until } from "#test/support";
 import { type Fault, Skip, type Trial } from "./fault.ts";
 
+/** Vault stays sealed for at least this many lease durations. */
 const SEALED_LEASES = 3;
-/** The server holds no secrets and is costly to start, so it is killed less often than the client. */
+/**
+ * The share of the client's kills that also kill the server. It is small, because the server holds no secrets and is
+ * costly to start.
+ */
 const SERVER_KILL_SHARE = 0.1;
 
 export const secretsMatrix: Fault = {
@@ -148,7 +152,10 @@ class MatrixPass {
     this.#trial.figures.time("until the catalogue is correct", performance.now() - startMs);
   }
 
-  /** The delay is measured in leases, so that it grows with the slowness of the machine. */
+  /**
+   * Kills the client, and sometimes the server, after a random delay of up to `leases` lease durations. Leases are
+   * longer on a slow machine, so the delay is too.
+   */
   async #killAgentWithin(leases: number): Promise<void> {
     await sleep(this.#trial.random.fraction() * leases * this.#leaseSeconds * 1000);
     const { server, client } = this.#world;

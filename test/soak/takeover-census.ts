@@ -39,7 +39,7 @@ function readProcess(pid: string): Running[] {
     const namespaces = ["net", "mnt", "pid", "ipc"].map((kind) => readlinkSync(`/proc/${pid}/ns/${kind}`));
     return [{ pid: Number(pid), parent, name: read("comm").trim(), command: read("cmdline"), cgroups, namespaces }];
   } catch {
-    // The process has ended in the meantime.
+    // The process has exited in the meantime.
     return [];
   }
 }
@@ -80,8 +80,8 @@ export function cgroupParent(folder: string): string {
 }
 
 /**
- * Records the control groups of the simulated machine's containers, because that machine shares its cgroup hierarchy
- * with the real one.
+ * Records the control groups of the simulated machine's containers. That machine shares its cgroup hierarchy with the
+ * real one, so the record is needed to tell which groups to count and remove.
  */
 export function noteCgroups(folder: string): void {
   const own = readProcess(String(process.pid))[0]?.cgroups ?? [];
@@ -91,7 +91,7 @@ export function noteCgroups(folder: string): void {
   writeFileSync(join(folder, "cgroups"), [...new Set([...notedCgroups(folder), ...seen])].join("\n"));
 }
 
-/** Removes the control groups of a machine that has ended, as a real reboot would. */
+/** Removes the control groups of a simulated machine that has shut down, as a real reboot would. */
 export function removeCgroups(folder: string): void {
   for (const path of [...cgroupFolders(folder), ...inHierarchies(cgroupParent(folder))])
     if (existsSync(path)) rmdirSync(path);

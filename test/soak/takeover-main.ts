@@ -9,7 +9,10 @@ import { type Census, noteCgroups } from "./takeover-census.ts";
 import { TakeoverNode } from "./takeover-node.ts";
 import { compileCounter, type Counter, DRIVERS, EXIT_CODE, prepareJob, tellToExit, VOLUME } from "./takeover-tasks.ts";
 
-/** Starting and removing a task costs more than a takeover, so only some rounds do it. */
+/**
+ * One in this many rounds also starts a task and lets it exit. Doing so in every round would cost more than the
+ * takeovers.
+ */
 const ROUNDS_PER_EXIT = 5;
 const ROUNDS_PER_CENSUS = 25;
 
@@ -46,7 +49,8 @@ async function firstBoot(): Promise<void> {
   const volumePath = (await node.agent.call<{ Volume: { HostPath: string } }>("/v1/volume/host/create", specification))
     .Volume.HostPath;
   compileCounter(volumePath);
-  // The first tasks also create what all later ones share, such as the bridge. Those things do not count as leftovers.
+  // Run one batch task for each driver before the first census. These tasks create the resources that all later ones
+  // share, such as the bridge, which then do not count as leftovers.
   const first = lasting.map(
     (counter): Counter => ({ ...counter, id: `first-${counter.driver}`, type: "batch", isBridged: !counter.isBridged }),
   );
@@ -87,7 +91,7 @@ async function submit(node: TakeoverNode, counters: readonly Counter[], volumePa
   for (const counter of counters) await node.agent.call("/v1/jobs", prepareJob(counter, volumePath));
 }
 
-/** Lets tasks end while no agent runs. The next agent must learn their exit codes. */
+/** Makes tasks exit while no agent runs. The next agent must learn their exit codes. */
 async function exitUnseen(node: TakeoverNode, counters: readonly Counter[], volumePath: string): Promise<void> {
   for (const counter of counters) await node.expectOutput(counter);
   noteCgroups(folder);
@@ -153,7 +157,10 @@ async function killDaemons(node: TakeoverNode, { busy }: BootRecord, pids: reado
   say("the tasks outlasted dockerd and the Podman service");
 }
 
-/** Output may be lost while the disk is full, so the logs only have to continue afterwards. */
+/**
+ * Fills the disk, restarts the agent, and frees the disk again. Output may be lost while the disk is full, so the logs
+ * may have gaps, but must continue afterwards.
+ */
 async function fillDisk(node: TakeoverNode, { busy }: BootRecord, pids: readonly number[][]): Promise<void> {
   const ballast = join(folder, "disk/ballast");
   const { blocks, bsize } = statfsSync(join(folder, "disk"));

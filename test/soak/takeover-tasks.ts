@@ -8,6 +8,7 @@ export const DRIVERS = ["raw_exec", "exec", "java", "qemu", "docker", "podman"] 
 export const EXIT_CODE = 43;
 export const VOLUME = "control";
 
+/** A job whose only task prints numbered lines. */
 export interface Counter {
   /** The id of the job. */
   readonly id: string;

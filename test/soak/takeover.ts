@@ -62,7 +62,7 @@ async function runMachine(folder: string, ...args: string[]): Promise<void> {
   const program = [process.execPath, join(import.meta.dirname, "takeover-main.js"), folder, ...args];
   const child = spawn("unshare", [...namespaces, "sh", "-c", BOOT, "init", ...program], {
     cwd: folder,
-    // Podman refuses the long path of the trial's folder.
+    // The path of the trial's folder is too long for Podman, so the daemons use a bind mount with a short path.
     env: { ...process.env, TMPDIR: "/run/daemons" },
     stdio: ["ignore", "inherit", "pipe"],
   });

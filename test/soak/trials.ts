@@ -14,7 +14,7 @@ export type Outcome =
 /** The folders of the trials that are running. */
 const open = new Set<string>();
 
-/** Ends all processes of the trials that are running, and removes their folders. */
+/** Kills all processes of the trials that are running, and removes their folders. */
 export function abandonTrials(): void {
   for (const folder of open) {
     killStrays(folder);

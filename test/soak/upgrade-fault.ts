@@ -14,7 +14,10 @@ import {
 import type { Fault } from "./fault.ts";
 import { buildCommit, lastRelease } from "./released-build.ts";
 
-/** With such a short log, the old and the new version have to read each other's snapshots. */
+/**
+ * The log is kept short, so that a restarted server catches up from a snapshot. The old and the new version thus have
+ * to read each other's snapshots.
+ */
 const config = "server {\n raft_snapshot_threshold = 20\n raft_trailing_logs = 5\n}";
 const WRITES_PER_STEP = 20;
 const WRITE_PAUSE_MS = 10;
@@ -88,7 +91,7 @@ class RepeatingWriter {
 
   constructor(region: ServerRegion, random: Prng) {
     this.#writing = this.#keepWriting(() => region.servers[random.below(region.servers.length)] as RegionServer);
-    // `progress` and `stop` report the failure.
+    // Prevent an unhandled rejection. `progress` and `stop` report the failure.
     this.#writing.catch(() => undefined);
   }
 

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { checkout } from "./checkout.ts";
 import { freeTcpPorts } from "./free-ports.ts";
 
-/** The time limit for an agent to become ready. Long runs on an overloaded machine can raise it. */
+/** The time limit for an agent to become ready. Raise it for long runs on an overloaded machine. */
 const READY_MS = Number(process.env["DROVER_TEST_READY_MS"] ?? 60_000);
 const LEAVE_MS = 15_000;
 const OUTPUT_MAX = 40_000;
@@ -43,7 +43,7 @@ export class AgentProcess {
   }
 
   /**
-   * Starts an agent with these arguments. Resolves when it has reached the state `until`. `wrapper` is a
+   * Starts an agent with these arguments. Resolves when it has reached the state that `until` names. `wrapper` is a
    * command such as nsenter, which replaces itself with the agent.
    */
   static async start(
@@ -79,7 +79,7 @@ export class AgentProcess {
     return this.#child.exitCode === null && this.#child.signalCode === null;
   }
 
-  /** Sends a signal to the process. Tests use this to stop and continue it. */
+  /** Sends a signal to the process. Tests use this to pause and resume it. */
   signal(signal: NodeJS.Signals): void {
     this.#child.kill(signal);
   }
@@ -120,7 +120,7 @@ export class AgentProcess {
     const startMs = Date.now();
     while (Date.now() < startMs + READY_MS && this.isAlive) {
       if (await this.#hasReached(wanted)) return true;
-      // A slow start means a busy machine, on which frequent polls would slow the agent down further.
+      // Poll less often the longer the start takes, because frequent polls would slow a busy machine down further.
       await new Promise((resolve) => setTimeout(resolve, Math.max(50, (Date.now() - startMs) / 20)));
     }
     return false;

@@ -13,7 +13,7 @@ export function component(name: "bao" | "chromium" | "consul" | "envoy" | "minio
   return undefined;
 }
 
-/** Whether these programs are installed and the tests run as root, which they need. In CI, anything else is an error. */
+/** Whether the tests run as root and these programs are installed. In CI, this throws instead of returning false. */
 export function rootComponents(...paths: readonly string[]): boolean {
   const isUsable = process.getuid?.() === 0 && paths.every((path) => existsSync(path));
   if (isUsable || !process.env["CI"]) return isUsable;

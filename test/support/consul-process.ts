@@ -10,7 +10,7 @@ export interface ConsulOptions {
   readonly datacenter?: string;
   /** Further configuration, as in Consul's configuration files. */
   readonly config?: Readonly<Record<string, unknown>>;
-  /** Switches on ACLs that deny everything by default. The initial token is then used. */
+  /** Enables ACLs that deny everything by default. `call` and `env` then use the management token `CONSUL_TOKEN`. */
   readonly acl?: boolean;
   /** Adds an HTTPS port that demands a client certificate. `agentBlock` and `env` then use it. */
   readonly tls?: boolean;
@@ -80,7 +80,7 @@ export class ConsulProcess {
     return this.#output;
   }
 
-  /** The variables with which commands manage this Consul. */
+  /** The environment variables that give commands full access to this Consul. */
   get env(): Record<string, string> {
     const { cert_file: cert, key_file: key } = this.#tlsFiles;
     return {
@@ -102,7 +102,8 @@ export class ConsulProcess {
 
   /** Creates the same objects as `drover setup consul`, for the region of this agent. */
   async trust(agentAddress: string): Promise<void> {
-    // A new region may still be generating its key, and the request that makes Consul fetch the key has a short timeout.
+    // Fetch the keys first. A new region may still be generating its signing key, and the request that makes Consul
+    // fetch it could time out.
     await (await fetch(`${agentAddress}/.well-known/jwks.json`)).text();
     const { consulSetup } = await import("#cli/setup");
     const setup = consulSetup(this.env, { url: `${agentAddress}/.well-known/jwks.json`, caPem: "" });

@@ -38,11 +38,11 @@ async function run(program: string, ...args: string[]): Promise<string> {
 export class ContainerDaemon {
   readonly kind: Kind;
   readonly endpoint: string;
-  /** Another process can restart the daemon with these values. */
+  /** The values that another process passes to `afterReboot` to start this daemon again. */
   readonly home: { readonly kind: Kind; readonly unique: number; readonly folder: string };
   readonly #folder: string;
   readonly #bridge: string;
-  /** The first three numbers of the addresses on the bridge. */
+  /** The first three octets of the addresses on the bridge. */
   readonly #subnet: string;
   #child: ChildProcess | undefined;
 
@@ -104,15 +104,15 @@ export class ContainerDaemon {
     await this.command("import", ...flags, this.#path("image.tar"), name);
   }
 
-  /** Ends the daemon. Its containers keep running. */
+  /** Kills the daemon. Its containers keep running. */
   async kill(signal: NodeJS.Signals = "SIGKILL"): Promise<void> {
     if (this.#child?.kill(signal) === true) await once(this.#child, "exit");
   }
 
-  /** Starts the daemon. Without `liveRestore`, dockerd ends the containers that it finds. */
+  /** Starts the daemon. Without `liveRestore`, dockerd stops the containers that are still running. */
   async resume({ liveRestore } = { liveRestore: true }): Promise<void> {
-    // A killed daemon leaves these files behind, and the next one would mistake a zombie with that pid for a running
-    // process.
+    // Remove the files that a killed daemon leaves behind. If a pid file named a zombie, the new daemon would take that
+    // for a running process.
     for (const file of ["pid", "api.sock", "run/containerd/containerd.pid"]) rmSync(this.#path(file), { force: true });
     const log = openSync(this.#path("log"), "a");
     const args = this.kind === "docker" ? this.#dockerArguments(liveRestore) : this.#podmanArguments();

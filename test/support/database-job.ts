@@ -7,7 +7,7 @@ import { recordingTask, SecretsJob } from "./secrets-job.ts";
 const LONG_LEASE_SECONDS = 3600;
 const REVOCATION_MS = 5_000;
 
-/** A job that is registered in Consul and draws credentials from a database role of its own. */
+/** A job that is registered in Consul and gets its credentials from a database role of its own. */
 export class DatabaseJob extends SecretsJob {
   /** Returns a task that gets the credentials both in a file and in its environment. */
   task(name: string, vault: object = {}, template: object = {}, script?: string): object {
@@ -58,7 +58,9 @@ export class DatabaseJob extends SecretsJob {
     });
   }
 
-  /** Sends requests until the current user has been replaced and dropped. None may fail. Returns their number. */
+  /**
+   * Sends requests until the current user has been replaced and dropped. None may fail. Returns the number of requests.
+   */
   async servesThroughRotation(): Promise<number> {
     const first = await this.servesWithNewUser();
     let requests = 0;
@@ -84,12 +86,13 @@ export class DatabaseJob extends SecretsJob {
     return tookMs;
   }
 
+  /** Waits until Vault has no lease for the job, and checks that no database user is left. */
   async isRevoked(): Promise<void> {
     await this.until("Vault has no lease", async () => (await this.leases()).length === 0);
     assert.deepEqual(await this.users(), [], `${this.id} has left a database user for which Vault has no lease`);
   }
 
-  /** Checks that the tasks have started once, and still have the only user and the only lease of the job. */
+  /** Checks that the tasks have started only once, and still have the only user and the only lease of the job. */
   async isUndisturbed(...tasks: readonly string[]): Promise<void> {
     await this.until("Vault has one lease", async () => (await this.leases()).length === 1);
     const users = await this.users();

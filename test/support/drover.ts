@@ -5,15 +5,15 @@ import { checkout } from "./checkout.ts";
 const LIMIT_MS = 120_000;
 
 export interface CommandResult {
-  /** Null when a signal ended the command. */
+  /** The exit code, or null if a signal killed the command. */
   readonly code: number | null;
-  /** Both streams, in the order in which they were read. */
+  /** The standard output and standard error, interleaved in the order in which they were read. */
   readonly out: string;
 }
 
 /**
- * Runs a command of the real command line to its end. With the address of an agent, the command gets only that address
- * and the search path as its environment.
+ * Runs `bin/drover` and waits until it exits. If `address` is given, the command talks to that agent, and inherits no
+ * environment variable except `PATH`.
  */
 export function drover(args: readonly string[], folder: string, address?: string): Promise<CommandResult> {
   const env = { PATH: process.env["PATH"] ?? "", DROVER_ADDR: address, DROVER_CLI_SHOW_HINTS: "0" };

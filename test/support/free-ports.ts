@@ -3,8 +3,8 @@ import { createServer, type Server } from "node:net";
 
 /**
  * The range of ports that tests use. It is below the ports that the kernel assigns to connections and those that Drover
- * assigns to tasks and sidecars. Neither can therefore take a free port before a test uses it. It begins above
- * 10080, to which `fetch` refuses to connect.
+ * assigns to tasks and sidecars, so neither can take a free port before a test uses it. The range begins above 10080,
+ * because `fetch` refuses to connect to that port.
  */
 const PORT_FIRST = 10_100;
 const PORT_END = 19_000;
@@ -18,8 +18,9 @@ export function freeTcpPorts(count: number): Promise<number[]> {
 }
 
 /**
- * Returns the first port of a block, because `npm start` also uses the ports after the one that it is given. The last port
- * of the block stays occupied as a claim, which keeps other processes away while the test starts or restarts its program.
+ * Reserves a block of ports and returns the first one. A block is needed because `npm start` also uses the ports after
+ * the one that it is given. This process keeps listening on the last port, so that other test processes skip the block
+ * while the test starts or restarts its program.
  */
 async function freeTcpPort(): Promise<number> {
   for (let tries = 0; tries < TRIES_MAX; tries++) {

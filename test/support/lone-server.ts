@@ -5,7 +5,7 @@ import { type AgentPorts, AgentProcess, freePorts } from "./agent-process.ts";
 import { type CommandResult, drover } from "./drover.ts";
 import { scriptJob } from "./script-job.ts";
 
-/** The only server of a region. Tests damage its data directories while it does not run. */
+/** The only server of a region. Tests damage its data directories while it is not running. */
 export class LoneServer {
   readonly folder: string;
   readonly #ports: AgentPorts;
@@ -54,7 +54,7 @@ export class LoneServer {
   async acceptLoss(data: string, refused: CommandResult): Promise<void> {
     assert.equal(refused.code, 1, refused.out);
     assert.match(refused.out, /raft log in .*: 000000000001\.wal at offset \d+: /);
-    // If the file was cut off within its last batch, nothing tells which entries it had.
+    // The second wording is for a file that was cut off within its last batch, where the lost entries are unknown.
     assert.match(refused.out, /Entr(y|ies) \d+.* acknowledged and cannot be read|Entries after \d+, if there were any/);
     const command = /drover (operator raft accept-loss -after \d+ \S+)`/.exec(refused.out)?.[1];
     assert.ok(command, `the start names no command to continue:\n${refused.out}`);
@@ -66,7 +66,10 @@ export class LoneServer {
     assert.match(accepted.out, /raft-damaged-/);
   }
 
-  /** Runs `operator raft log -verify`. It exits with 0 for a clean log, 2 for a finding without a loss, and 3 for a loss. */
+  /**
+   * Runs `operator raft log -verify`. It exits with 0 for a clean log, 2 for a problem that loses no data, and 3 for
+   * data loss.
+   */
   verify(data: string): Promise<CommandResult> {
     return drover(["operator", "raft", "log", "-verify", data], this.folder);
   }

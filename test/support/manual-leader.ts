@@ -24,8 +24,9 @@ interface HeldWrite {
 }
 
 /**
- * Runs a leader with a real state machine and without a log. Instead, the test decides what happens to plans,
- * evaluations and lost nodes: they are applied at once, refused, or held back until the test releases or loses them.
+ * Runs a leader with a real state machine and without a log. Through `plans`, the test decides what happens to the
+ * commands that write plans, update evaluations, and change the status of nodes or remove them. They are applied at
+ * once, refused, or held back until the test calls `release` or `lose`.
  */
 export class ManualLeader {
   readonly clock = new ManualTime();

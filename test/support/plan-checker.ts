@@ -12,7 +12,7 @@ export function soundPlan(store: Store, decision: Decision): Decision {
 }
 
 /**
- * Checks a plan against the rules that every plan must keep, and returns those that it breaks. The checker adds up the
+ * Checks a plan against the rules that every plan must obey, and returns the violations. The checker adds up the
  * allocations itself, so that it does not inherit a mistake in the scheduler's totals.
  */
 export function planFaults(store: Store, decision: Decision): string[] {
@@ -63,7 +63,7 @@ class Aftermath {
     return this.decision.placed.filter(({ group }) => group.name === name).flatMap(({ placements }) => placements);
   }
 
-  /** Returns the node of each old and new allocation of the group that runs. */
+  /** Returns the node of each allocation of the group that runs after the plan, whether it is old or new. */
   nodesOf(job: Job, group: TaskGroup): number[] {
     const { allocations } = this.store;
     const live = this.staying(job, group).filter((slot) => allocations.isLiveAt(slot));
@@ -112,9 +112,9 @@ function systemFaults(after: Aftermath, job: Job, group: TaskGroup): string[] {
 }
 
 /**
- * A group never runs more than its count and its canaries, apart from allocations on nodes that cannot be reached. It
- * never has fewer than its count either, including allocations that have ended or wait for room. Only a rollout that
- * cannot proceed may hold some back.
+ * Checks the number of allocations of a group. At most its count plus its canaries may run, apart from allocations on
+ * unreachable nodes. The group must also reach its count, for which ended allocations and those that wait for room are
+ * included. It may fall short only while its rollout cannot proceed.
  */
 function countFaults(after: Aftermath, job: Job, group: TaskGroup): string[] {
   const { store, decision } = after;
@@ -163,8 +163,8 @@ function spreadFaults(after: Aftermath, job: Job, group: TaskGroup): string[] {
 }
 
 /**
- * Returns the attribute of an even spread, if that is the group's only placement rule. The scheduler's model checks the
- * other cases.
+ * Returns the attribute of an even spread, if that is the group's only placement rule. The model in test/sim/scheduler
+ * checks the other cases.
  */
 function evenAttribute(job: Job, group: TaskGroup): string | undefined {
   const [spread, ...others] = [...(job.spreads ?? []), ...(group.spreads ?? [])];

@@ -10,7 +10,7 @@ import { freeTcpPorts } from "./free-ports.ts";
 const run = promisify(execFile);
 const HOME = "/usr/lib/postgresql";
 const NOBODY = 65_534;
-/** PostgreSQL refuses to run as root. */
+/** PostgreSQL refuses to run as root, so tests that run as root start it as the user `nobody`. */
 const user = process.getuid?.() === 0 ? { uid: NOBODY, gid: NOBODY } : undefined;
 
 /** Returns the path of a program of Debian's PostgreSQL, or undefined if it is missing. In CI, that is an error. */
@@ -25,7 +25,7 @@ export function postgresProgram(name: "initdb" | "postgres" | "psql"): string | 
 /** A real PostgreSQL server. Connections over TCP need a password. */
 export class PostgresProcess {
   readonly port: number;
-  /** The address of the superuser. */
+  /** The connection URL for the superuser. */
   readonly url: string;
   readonly #folder: string;
   readonly #child: ChildProcess;
@@ -60,7 +60,7 @@ export class PostgresProcess {
     return postgres;
   }
 
-  /** Returns one line for each row. */
+  /** Runs a query as the superuser, and returns one line for each row. */
   async query(sql: string): Promise<string[]> {
     const flags = ["-h", this.#folder, "-p", String(this.port), "-U", "postgres", "-XAtc", sql];
     const { stdout } = await run(postgresProgram("psql") ?? "psql", flags);

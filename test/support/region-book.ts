@@ -19,7 +19,7 @@ export interface RegionBook extends LogBook {
   decide(job?: Partial<Evaluation>): Decision;
   /** Schedules the job and writes the plan. */
   run(job?: Partial<Evaluation>): Decision;
-  /** Reports a status of these allocations in the name of their nodes, and the services that each of them offers. */
+  /** Reports the status and the services of these allocations, as their nodes would. */
   report(clientStatus: ClientStatus, slots: readonly number[], services?: readonly OfferedService[]): void;
   /** Returns the slots of a job's allocations. */
   slots(jobId?: string): number[];

@@ -40,9 +40,9 @@ export class RolloutWorld {
   readonly #machine = new StateMachine(new Store());
   readonly #reports = new Heap<Report>((left, right) => left.atMs < right.atMs);
   readonly #waiting = new Map<string, Evaluation>();
-  /** The ids of the evaluations whose time has not come. */
+  /** The ids of the evaluations whose `waitUntilMs` is still in the future. */
   readonly #delayed = new Set<string>();
-  /** The jobs that have not found room for everything. */
+  /** The jobs that have allocations waiting for room. */
   readonly #blocked = new Set<string>();
   readonly #lines: string[] = [];
   #watcher: DeploymentWatcher;
@@ -114,7 +114,7 @@ export class RolloutWorld {
     this.#settle();
   }
 
-  /** Replaces the leader. The new one knows only the state. */
+  /** Replaces the leader. The new one knows only what is in the store. */
   changeLeader(): void {
     this.#watcher = this.#newWatcher();
     this.#delayed.clear();

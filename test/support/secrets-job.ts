@@ -7,7 +7,7 @@ import type { SecretsWorld } from "./secrets-world.ts";
 /** The file `local/starts` gets one line for each start, with the value of `SHOWN`. */
 const RECORD_START = 'echo "$SHOWN" >>local/starts';
 
-/** Returns a task in the form of the API. */
+/** Returns a task in the form of the API. The task records each of its starts, and then runs `script`. */
 export function recordingTask(name: string, more: object, script = "exec sleep 3600"): object {
   const Config = { command: "/bin/sh", args: ["-c", `${RECORD_START}; ${script}`] };
   return { Name: name, Driver: "raw_exec", Config, Resources: { CPU: 10, MemoryMB: 16 }, ...more };

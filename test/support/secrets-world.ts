@@ -66,7 +66,10 @@ export class SecretsWorld {
     }
   }
 
-  /** Starts the agents, and lets their tasks log in. The Vault role `database` may draw all database credentials. */
+  /**
+   * Starts the agents, and sets up Vault and Consul so that tasks can log in. The Vault role `database` may request all
+   * database credentials.
+   */
   async connect(moreConfig = ""): Promise<void> {
     const { vault, consul, postgres } = this;
     const shared = vault.agentBlock() + consul.agentBlock() + moreConfig;
@@ -102,7 +105,7 @@ export class SecretsWorld {
     return this.shortLeaseSeconds * 60;
   }
 
-  /** Starts the client, and before it the server unless that is running. */
+  /** Starts the server if it is not running, and then the client. */
   async startAgents(): Promise<void> {
     const [serverPorts, clientPorts] = this.#ports;
     if (!this.#server?.isAlive)
@@ -141,7 +144,7 @@ export class SecretsWorld {
     });
   }
 
-  /** The signals are sent before the first `await`, so this also works when an interrupted run exits. */
+  /** Kills all processes. The signals are sent before the first `await`, so this also works in an `exit` handler. */
   readonly #killAll = (): Promise<unknown> =>
     Promise.all([
       this.#server?.kill(),

@@ -53,7 +53,7 @@ export class RegionServer {
       .serverId;
   }
 
-  /** Resolves when the server answers, even if it has no leader yet. */
+  /** Starts the server. Resolves when it reports that it has started, even if it has no leader yet. */
   async start(): Promise<void> {
     const files = this.config.flatMap((text, position) => {
       const path = `${this.dataDir}-${position}.hcl`;

@@ -11,7 +11,7 @@ export class SmallDisk {
     this.path = path;
   }
 
-  /** Mounts the disk. Returns the reason if that fails, for example because it needs root. */
+  /** Mounts the disk. Returns the reason if that fails, for example because the process is not root. */
   static mount(path: string, sizeMib: number): SmallDisk | string {
     mkdirSync(path, { recursive: true });
     const { status, stderr, error } = spawnSync("mount", ["-t", "tmpfs", "-o", `size=${sizeMib}m`, "tmpfs", path]);

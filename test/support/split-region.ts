@@ -58,7 +58,7 @@ export class SplitRegion {
     return client;
   }
 
-  /** Kills the server and starts it on a data directory, which may be another one. */
+  /** Kills the server and starts it again. `data` can name another data directory. */
   async restartServer(data = "server"): Promise<void> {
     await this.server.kill();
     this.server = await startServer(this.#folder, this.#ports, data);

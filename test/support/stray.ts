@@ -7,7 +7,7 @@ export function killStrays(folder: string): void {
     try {
       if (readFileSync(`/proc/${pid}/cmdline`, "latin1").includes(folder)) process.kill(Number(pid), "SIGKILL");
     } catch {
-      // The process has ended in the meantime.
+      // The process has exited in the meantime.
     }
   }
 }

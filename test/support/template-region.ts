@@ -43,7 +43,9 @@ export class TemplateRegion {
     this.#ports = ports;
   }
 
-  /** `config` must contain the `vault` block. */
+  /**
+   * Starts Consul and the agent. `config` is added to the agent's configuration, and must contain the `vault` block.
+   */
   static async start(vault: VaultProcess, config: string): Promise<TemplateRegion> {
     const region = new TemplateRegion(await ConsulProcess.start({ acl: true, tls: true }), await freePorts());
     writeFileSync(join(region.folder, "agent.hcl"), CONFIG + region.consul.agentBlock() + config);
@@ -56,7 +58,7 @@ export class TemplateRegion {
 
   async #connect(vault: VaultProcess): Promise<void> {
     await this.startAgent();
-    // On a busy machine, the first signing key takes longer than Vault waits for it.
+    // Fetch the keys first. On a busy machine, generating the first signing key takes longer than Vault would wait.
     await this.agent.call("/.well-known/jwks.json");
     await Promise.all([this.consul.trust(this.agent.address), vault.trust(this.agent.address)]);
   }
@@ -114,8 +116,8 @@ export class TemplateRegion {
   }
 
   /**
-   * Stops all jobs and collects their allocations, because only the agent removes the mounts and control groups of
-   * isolated tasks.
+   * Stops all jobs and garbage collects their allocations, because only the agent removes the mounts and control groups
+   * of isolated tasks.
    */
   async #removeAllocations(): Promise<void> {
     const jobs = await this.agent.call<{ ID: string; Namespace: string }[]>("/v1/jobs?namespace=*");

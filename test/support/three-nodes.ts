@@ -5,7 +5,10 @@ import { type CommandResult, drover } from "./drover.ts";
 import { killStrays } from "./stray.ts";
 
 const NODES = ["one", "two", "three"];
-/** The nodes share one address, so each gets its own ports. They lie above those that the kernel and other tests use. */
+/**
+ * The first dynamic port for tasks. The nodes share one address, so each gets its own range of ports. The ranges lie
+ * above the ports that the kernel and other tests use.
+ */
 const TASK_PORTS_FIRST = 61_000;
 const TASK_PORTS_PER_NODE = 300;
 const TASK_PORT_RANGES = 5;

@@ -37,7 +37,7 @@ export class WatchedJob {
     return eventLines(await this.allocation());
   }
 
-  /** Reads a file by its path from the folder of the allocation. A missing file counts as empty. */
+  /** Reads a file by its path relative to the folder of the allocation. A missing file counts as empty. */
   read(path = "alloc/logs/main.stdout.0"): string {
     return existsSync(join(this.folder, path)) ? readFileSync(join(this.folder, path), "utf8") : "";
   }
@@ -50,7 +50,7 @@ export class WatchedJob {
     return this.#until(`an event says ${text}`, async () => (await this.events()).find((line) => line.includes(text)));
   }
 
-  /** Resolves with the final status. */
+  /** Waits until the allocation has ended, and returns its final status. */
   ends(): Promise<string> {
     return this.#until("the allocation ends", async () => {
       const { ClientStatus } = await this.allocation();

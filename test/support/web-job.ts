@@ -55,7 +55,10 @@ export class WebJob {
     return (await this.#region.server.call<{ Port: number }[]>(`/v1/service/${this.id}`)).map(({ Port }) => Port);
   }
 
-  /** Waits until the state, the processes of the machine and the answers of the service all show exactly these releases. */
+  /**
+   * Waits until the instances of the job answer with exactly these releases, and the processes on the machine match the
+   * allocations that the server lists.
+   */
   async untilServing(...releases: string[]): Promise<void> {
     let seen = "";
     const isServing = async (): Promise<boolean> => {
@@ -137,7 +140,7 @@ function commandOf(pid: string): string[] {
   try {
     return readFileSync(`/proc/${pid}/cmdline`, "utf8").split("\0");
   } catch {
-    // The process has ended in the meantime.
+    // The process has exited in the meantime.
     return [];
   }
 }

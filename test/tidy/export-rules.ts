@@ -5,7 +5,7 @@ import { coreLayers } from "./layers.ts";
 import { homeOf } from "./places.ts";
 import { walk } from "./syntax.ts";
 
-/** `bin/drover` is a plain script that imports these from the built modules. */
+/** These exports count as used, because the plain script `bin/drover` imports them from the built modules. */
 const usedByScripts = new Set(["cli/shell/mod.ts runProcess"]);
 
 const moduleEntry = /^core\/[^/]+\/mod\.ts$/;

@@ -52,7 +52,7 @@ const standaloneEntries: readonly RegExp[] = [
   /\/([a-z-]+-)?(main|worker)\.ts$/,
 ];
 
-/** Refuses files that no entry point imports, neither directly nor through other files. */
+/** Refuses files that no entry point imports, either directly or through other files. */
 export function checkUnused(files: readonly SourceFile[]): Finding[] {
   const graph = graphOf(files);
   const reached = new Set<string>();

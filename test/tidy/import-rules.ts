@@ -93,7 +93,10 @@ function refuseSurface(toArea: string, toModule: string): string | undefined {
   return "commands may import only the modules of core in surfaceModules";
 }
 
-/** Refuses packages that the table does not allow the module, and modules of Node in core. */
+/**
+ * Refuses imports of packages that `allowedPackages` does not list for the module, and imports of Node's built-in
+ * modules in core.
+ */
 export function checkPackages(file: SourceFile): Finding[] {
   const home = homeOf(file.path);
   if (home === undefined || home.isTest || home.area === "bench") return [];

@@ -19,8 +19,9 @@ import { checkComparisons, checkFragments } from "./wording-rules.ts";
 export type { Finding } from "./finding.ts";
 
 /**
- * `sources` maps paths to texts: TypeScript, plain scripts (.cjs) and documents (.md). `paths` are all files of the
- * repository that a reference may name; without it, these are the sources.
+ * Checks the sources against all rules. `sources` maps the paths of TypeScript files, plain scripts (.cjs) and
+ * documents (.md) to their contents. `paths` lists all files that a reference may name, and defaults to the paths of
+ * `sources`.
  */
 export function checkTree(sources: ReadonlyMap<string, string>, paths: Iterable<string> = sources.keys()): Finding[] {
   const parsed = [...sources]
@@ -44,7 +45,7 @@ export function checkTree(sources: ReadonlyMap<string, string>, paths: Iterable<
   return [...perFile, ...graph, ...checkProse(sources, parsed, paths)];
 }
 
-/** Checks the texts that people read: the documents, and the comments of every source. */
+/** Checks the prose: the documents, and the comments of every source. */
 function checkProse(
   sources: ReadonlyMap<string, string>,
   files: readonly SourceFile[],

@@ -35,7 +35,7 @@ const aliases: Readonly<Record<string, string>> = {
   "#test/": "test/",
 };
 
-/** The module that `#core/raft` names, or undefined for anything that is not an internal name. */
+/** Returns the module that an alias such as `#core/raft` names, or undefined if `name` is not such an alias. */
 export function moduleNamed(name: string): string | undefined {
   for (const [alias, folder] of Object.entries(aliases)) {
     if (name.startsWith(alias)) return folder + name.slice(alias.length);

@@ -1,13 +1,13 @@
 import { lineAt, type SourceFile } from "./finding.ts";
 
-/** A text for readers: a document, or one comment of a source file. */
+/** A piece of prose: a document, or one comment of a source file. */
 export interface Prose {
   readonly path: string;
   readonly text: string;
   readonly isDocument: boolean;
-  /** Whether it documents a declaration. */
+  /** Whether this is a doc comment. */
   readonly isDoc: boolean;
-  /** The line in the file at an offset in `text`. */
+  /** Converts an offset in `text` to a line number in the file. */
   lineAt(offset: number): number;
 }
 

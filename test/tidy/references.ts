@@ -8,7 +8,7 @@ import type { Prose } from "./prose.ts";
  */
 const publications = /(?:\bRFC \d+|\bpaper|\bthesis|\bSWIM|\bLifeguard|\b(?:19|20)\d\d|\.md)\b[^;]{0,30}$/i;
 
-/** Documents that a reader of the repository does not have. */
+/** Matches references to documents that a reader of the repository does not have. */
 const foreignDocuments = /\.\.\/shared\b|\bthe plan (?:names|says|asks|wants|demands)\b/gi;
 
 const folders = "core|services|integrations|cli|bin|test|bench|docs|examples|\\.ci";

@@ -18,7 +18,7 @@ test("two modules that follow the rules give no findings", () => {
   ).toEqual([]);
 });
 
-test("an import against the layer table is reported", () => {
+test("an import that violates the layer table is reported", () => {
   expect(rulesBroken({ "core/base/mod.ts": 'import "#core/values";\n', "core/values/mod.ts": "export {};\n" })).toEqual(
     ["layer"],
   );
@@ -55,7 +55,7 @@ test("inside a service a module may import only those listed before it", () => {
   expect(rulesBroken({ "services/server/http/mod.ts": 'import "#server/log";\n' })).toEqual(["layer"]);
 });
 
-test("a relative import that leaves its module is reported, also from a test", () => {
+test("a relative import that leaves its module is reported, even in a test", () => {
   expect(rulesBroken({ "core/values/mod.ts": 'import "../base/heap.ts";\n' })).toEqual(["entry-point"]);
   expect(rulesBroken({ "core/values/a.test.ts": 'import "../base/heap.ts";\n' })).toEqual(["entry-point"]);
 });
@@ -229,13 +229,13 @@ test("a doc comment that begins as a clause and is not a sentence is reported", 
     expect(rulesBroken({ "core/base/mod.ts": `/** ${comment} */\nexport const a = 1;\n` }), comment).toEqual([]);
 });
 
-test("a doc comment that compares without a name is reported", () => {
+test("a doc comment that makes a comparison with an unnamed declaration is reported", () => {
   const source = (comment: string): string => `/** ${comment} */\nexport const a = 1;\n`;
   expect(rulesBroken({ "core/base/mod.ts": source("The same for gateways.") })).toEqual(["comparison"]);
   expect(rulesBroken({ "core/base/mod.ts": source("The same as `snapshots`, but for gateways.") })).toEqual([]);
 });
 
-test("the baseline tolerates what it counts, and never grows", () => {
+test("the baseline tolerates findings up to its numbers, and those numbers never grow", () => {
   const found = (path: string): Finding => ({ rule: "fragment", path, line: 1, message: "" });
   const [first, second, other] = [found("core/base/a.ts"), found("core/base/b.ts"), found("core/wire/c.ts")];
   const baseline = { fragment: { "core/base": 2, "core/hcl": 1 } };

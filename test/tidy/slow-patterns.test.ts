@@ -2,7 +2,10 @@ import { expect, test } from "vitest";
 import { patternsIn, slowTextFor } from "./slow-patterns.ts";
 import { trackedFiles, trackedSources } from "./tracked-sources.ts";
 
-/** The files whose slow expressions never see a long text that a stranger has chosen, each with the reason. */
+/**
+ * The files that may contain slow regular expressions, because those never run on long untrusted input. Each entry
+ * gives the reason.
+ */
 const EXCEPTIONS: ReadonlyMap<string, string> = new Map([
   ["core/hcl/functions/files.ts", "Only the command line has files, and the pattern is its user's own."],
   ["integrations/vault/client.ts", "The text is an error of Node's TLS library."],
@@ -18,7 +21,7 @@ test("quadratic and exponential expressions are recognised", () => {
   expect(patternsIn(source).map((pattern) => slowTextFor(pattern) !== undefined)).toEqual([true, true, false]);
 });
 
-test("no regular expression of an agent is slow on a long text", () => {
+test("no regular expression of an agent is slow on long input", () => {
   const paths = trackedFiles().filter(
     (path) => /^(?:core|services|integrations|cli\/agent)\/.*(?<!\.test)\.ts$/.test(path) && !EXCEPTIONS.has(path),
   );

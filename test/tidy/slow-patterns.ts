@@ -1,10 +1,19 @@
-/** Finds regular expressions whose time grows faster than the length of the text, by trying texts made for each. */
+/**
+ * Finds regular expressions whose running time grows faster than linearly, by timing each on inputs that are generated
+ * for it.
+ */
 
-/** The lengths grow in steps, so that an exponential expression is found before a text would occupy it for ever. */
+/**
+ * The lengths of the inputs. Short ones come first, so that an exponential expression is caught before a long input
+ * makes it run for ever.
+ */
 const LENGTHS = [18, 26, 150, 900, 5000, 24_000];
-/** A linear expression needs a small part of this for the longest text, and a quadratic one several times as much. */
+/**
+ * The time from which a match counts as slow. On the longest input, a linear expression needs a fraction of it, and a
+ * quadratic one several times as much.
+ */
 const SLOW_MS = 15;
-/** The machine may be busy, so a text counts as slow only if it is slow each time. */
+/** The machine may be busy, so an input counts as slow only if it is slow in this many attempts. */
 const ATTEMPTS = 5;
 const SAMPLES = Array.from("a0 A/.-=:\n\"'_!");
 const ENDING = "\u0001\n!";
@@ -13,7 +22,7 @@ const LITERAL = /(?:[(,=:!&|?[]|return|=>|^) ?\/((?![*/])(?:[^/\\[]|\\.|\[(?:[^\
 const TOKEN =
   /(\(\?<?[=!:]|\(\?<\w+>|[(|^$]|\\[bB])|(\[(?:[^\]\\]|\\.)*\]|\\p\{\w+\}|\\u\w{4}|\\.|.)([*+?]|\{[\d,]+\})?\??/g;
 
-/** Returns the regular expressions with a repetition that a source file writes as literals. */
+/** Returns the regular expression literals in a source file that contain an unbounded repetition. */
 export function patternsIn(source: string): RegExp[] {
   const lines = source.split("\n").map((line) => line.trim());
   return lines
@@ -30,7 +39,10 @@ function compile(body: string, flags: string): RegExp[] {
   }
 }
 
-/** Returns a beginning that leads to each repetition, together with a piece that keeps the repetition going. */
+/**
+ * Returns pairs of a prefix and a piece from which to build inputs. The prefix leads the expression to one of its
+ * repetitions, and the piece is repeated to keep that repetition matching.
+ */
 function families({ source, unicode }: RegExp): (readonly [string, string])[] {
   const found = new Map<string, readonly [string, string]>();
   const add = (start: string, piece: string): unknown => piece && found.set(`${start}\0${piece}`, [start, piece]);
@@ -60,7 +72,7 @@ function isSlowOn(pattern: RegExp, text: string): boolean {
   return true;
 }
 
-/** Describes a text on which the expression is slow, or returns undefined if none was found. */
+/** Describes an input on which the expression is slow, or returns undefined if none was found. */
 export function slowTextFor(pattern: RegExp): string | undefined {
   for (const [start, piece] of families(pattern))
     for (const length of LENGTHS)

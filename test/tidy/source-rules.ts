@@ -23,7 +23,7 @@ const forbiddenNames = new Set([
 ]);
 const forbiddenMembers = new Set(["Math.random", "Date.now", "crypto.randomUUID"]);
 const forbiddenConstructors = new Set(["Date"]);
-/** Time zones need the tables of the platform, so this file of core may use `Intl`. */
+/** The forbidden names that single files of core may use. Time zone calculations need the platform's time zone data. */
 const exceptions: Readonly<Record<string, readonly string[]>> = {
   "core/values/time-zone.ts": ["Intl", "new Date"],
 };
@@ -111,8 +111,8 @@ export function checkNames(file: SourceFile): Finding[] {
 }
 
 /**
- * Refuses `table[name]` if the table is a constant of the module with the type `Record<string, …>`. If somebody else
- * chose the name, it may be `constructor`, which every object inherits. A `Map` contains only its own entries.
+ * Refuses `table[name]` if the table is a constant of the module with the type `Record<string, …>`. If the name comes
+ * from outside, it may be `constructor`, which every object inherits. A `Map` contains only its own entries.
  */
 export function checkTables(file: SourceFile): Finding[] {
   if (homeOf(file.path)?.isTest !== false) return [];

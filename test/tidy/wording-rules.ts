@@ -2,7 +2,7 @@ import type { Finding } from "./finding.ts";
 import type { Prose } from "./prose.ts";
 
 const opening = /^\s*(Of|What|Who|Whoever|Those|How|Where|Which|Why)\b/;
-/** The end of the first statement. */
+/** Matches the punctuation that ends the first statement of a comment. */
 const statementEnd = /[.:;](?:\s|$)/;
 /** A clause that begins with one of these words has a verb of its own, which is not the main verb. */
 const sideClause =

@@ -23,9 +23,9 @@ export interface RunCounts extends Counts {
 }
 
 /**
- * Prints a line for each test file that ends, and the output of the tests. At the end, it prints all failures again,
- * and then the line that CI reads: `N passed, N failed, N skipped`. CI shows only the end of the output, so the
- * failures must be there.
+ * Prints a line for each finished test file, and the output of the tests. At the end, it prints all failures again, and
+ * then the line that CI reads: `N passed, N failed, N skipped`. CI shows only the end of the output, so the failures
+ * must be there.
  */
 export default class ClosingLineReporter implements Reporter {
   onUserConsoleLog(log: { readonly content: string }): void {

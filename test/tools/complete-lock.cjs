@@ -1,7 +1,7 @@
 "use strict";
 // Adds the optional packages that npm has left out of the lock file. That happens if the registry lacks the binaries of
-// other platforms, and `npm ci` then refuses the file. The name of a package says which platform it is for. Run this
-// after every `npm install`: node test/tools/complete-lock.cjs [folder …]
+// other platforms, and `npm ci` then refuses the file. The script infers the platform of a package from its name. Run
+// this after every `npm install`: node test/tools/complete-lock.cjs [folder …]
 const { readFileSync, writeFileSync } = require("node:fs");
 const { join } = require("node:path");
 

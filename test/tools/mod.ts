@@ -1,3 +1,3 @@
-/** Tools that only checks need, from the packages of `test/tools/package.json`. */
+/** Tools that only the project's checks need. They use the packages of `test/tools/package.json`. */
 export { type ParsedModule, parseModule, type SyntaxNode } from "./parse-module.ts";
 export type { RunCounts } from "./closing-line-reporter.ts";

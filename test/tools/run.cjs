@@ -1,6 +1,6 @@
 "use strict";
 // Runs `npm test`, `npm run check`, `sim`, `bench`, `fuzz` and `soak`. It first installs and builds what the command
-// needs. Nothing may be installed yet when this file starts, so it uses no packages.
+// needs. This file uses no packages, because it must run before any are installed.
 const { spawn, spawnSync } = require("node:child_process");
 const { createHash } = require("node:crypto");
 const { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } = require("node:fs");
@@ -78,8 +78,8 @@ const REPEATS_MS = 15 * 60_000;
 const SOAK_MS = 15 * 60_000;
 const BENCH_MS = 5 * 60_000;
 /**
- * Each part is a vitest project with a filter. The short ones come last, so that the three parallel lanes finish at
- * about the same time.
+ * The parts of the test suite that run in parallel. Each is a vitest project with a filter. The short ones come last,
+ * so that the three parallel lanes finish at about the same time.
  */
 const PARTS = [
   ["system"],
@@ -163,7 +163,7 @@ function runCounted(name, command, args, { folder, timeout }) {
   });
 }
 
-/** Gives a benchmark the same second attempt as a test file, and adds it to `unsteady` if only that one passes. */
+/** Runs a benchmark, and repeats it once if it fails. Adds it to `unsteady` if only the second attempt passes. */
 function repeatedBench(name, unsteady) {
   const first = benchAsTest(name);
   if (!first.hasFailed) return first;

@@ -1,5 +1,5 @@
 "use strict";
-// `npm run tidy -- sample 20 --seed 7` prints the paths of twenty files for somebody who wants to read them as a stranger.
+// `npm run tidy -- sample 20 --seed 7` prints the paths of twenty random files to check for readability.
 // `npm run tidy -- baseline` lowers the numbers of test/tidy/baseline.json to the findings that are left.
 const { execFileSync, spawnSync } = require("node:child_process");
 const { createHash } = require("node:crypto");
@@ -8,7 +8,10 @@ const { parseArgs } = require("node:util");
 
 const root = join(__dirname, "../..");
 
-/** Orders the files by a hash of their path and the seed, so that a new file hardly changes the sample of a seed. */
+/**
+ * Picks `count` files. They are ranked by a hash of their path and the seed, so that adding a file to the repository
+ * hardly changes the sample of a seed.
+ */
 function sample(count, seed) {
   const listed = execFileSync("git", ["ls-files"], { cwd: root, encoding: "utf8" }).trim().split("\n");
   const readable = listed.filter(

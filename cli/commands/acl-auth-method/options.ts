@@ -57,7 +57,10 @@ async function readConfig(context: Context, option: string): Promise<Result<unkn
   return refuseUnknownKey(config.value ?? {}) ?? config;
 }
 
-/** The API ignores unknown keys, so a misspelt BoundAudiences would silently admit tokens for every audience. */
+/**
+ * Refuses a configuration with an unknown key. The API ignores such keys, so a misspelt BoundAudiences would silently
+ * admit tokens for every audience.
+ */
 function refuseUnknownKey(config: object): Result<never> | undefined {
   const known = AuthMethodConfig.entries.map(([name, field]) => wireName(AuthMethodConfig, name, field).toLowerCase());
   const unknown = Object.keys(config).find((key) => !known.includes(key.toLowerCase()));

@@ -40,8 +40,8 @@ async function run(context: Context): Promise<number> {
 }
 
 /**
- * Returns the workloads that get the policy. A namespace in the environment does not count, because it would give the
- * policy to tasks by accident.
+ * Returns the workloads that get the policy. Only `-namespace` counts here. A namespace from an environment variable
+ * could give the policy to tasks by accident.
  */
 function bindingOf({ flags }: Context): object | null {
   if (!flags.text("namespace")) return null;

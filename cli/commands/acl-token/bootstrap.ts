@@ -30,7 +30,8 @@ async function run(context: Context): Promise<number> {
   const body = JSON.stringify({ BootstrapSecret: secret.value.trim() });
   const answer = await context.api.call("acl.bootstrap", { body });
   const code = await showToken(context, answer, "Error bootstrapping: ");
-  // A second bootstrap is not possible, so a mistake in a template must not lose the secret.
+  // If the `-t` template has failed, print the raw response. Bootstrapping works only once, so the secret would be
+  // lost.
   if (answer.ok && code !== 0) context.io.out(`${answer.value.body}\n`);
   if (answer.ok && !wantsFormatted(context))
     hint(context, "keep the Secret ID in a safe place, and set DROVER_TOKEN to it");

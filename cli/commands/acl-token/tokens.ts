@@ -23,7 +23,7 @@ export function roleLinks(flags: Flags): object[] {
   return [...ids.map((id) => ({ ID: id })), ...names.map((name) => ({ Name: name }))];
 }
 
-/** As with Nomad, `-json` prints a token on a single line. */
+/** Prints a token. As with Nomad, `-json` prints it on a single line. */
 export async function showToken(context: Context, answer: Result<ApiResponse>, prefix: string): Promise<number> {
   const { api, flags, io } = context;
   if (answer.ok && flags.bool("json") && !flags.has("t")) {
@@ -36,7 +36,10 @@ export async function showToken(context: Context, answer: Result<ApiResponse>, p
   });
 }
 
-/** The API accepts policies that do not exist yet, so a misspelt name would otherwise go unnoticed. */
+/**
+ * Prints a hint for each `-policy` that does not exist. The API accepts such names, so a misspelt name would otherwise
+ * go unnoticed.
+ */
 export async function hintAtMissingPolicies(context: Context): Promise<void> {
   for (const name of context.flags.list("policy").filter(Boolean)) {
     const policy = await context.api.call("acl.policy.read", { params: { name } });

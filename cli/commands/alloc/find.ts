@@ -36,7 +36,7 @@ export function isTooShort(wanted: string): boolean {
   return wanted.length < 2;
 }
 
-/** The options with which `chooseAllocation` takes any allocation of a job. */
+/** The options that make `chooseAllocation` treat the argument as a job, and pick one of its allocations. */
 export const byJobFlags: readonly Flag[] = [
   { name: "group", type: "text", value: "name", help: "With -job: chooses an allocation of this group." },
   { name: "job", type: "bool", help: "The argument is a job. One of its allocations is chosen." },

@@ -53,7 +53,10 @@ function printTable({ flags, io }: Context, entries: readonly AllocFileInfo[]): 
   return 0;
 }
 
-/** Reads the file in frames, because the endpoint for plain content reports some errors as if they were content. */
+/**
+ * Prints a file. It uses the endpoint that sends JSON frames, because the endpoint for plain content reports some
+ * errors as if they were content.
+ */
 async function printFile(context: Context, { id, namespace }: Allocation, path: string): Promise<number> {
   const { flags, io, api, signal } = context;
   const [tail, follow] = [tailOf(context), flags.bool("f")];
@@ -74,7 +77,7 @@ interface Frame {
   readonly FileEvent?: string;
 }
 
-/** Frames are flat JSON objects without a separator. A brace inside a string does not end one. */
+/** Matches one frame. Frames are flat JSON objects without a separator, and their strings may contain braces. */
 const FRAME = /^\s*\{(?:[^"}]|"[^"\\]*(?:\\.[^"\\]*)*")*\}/;
 
 function frameReader(onFrame: (frame: Frame) => void): (bytes: Uint8Array) => void {

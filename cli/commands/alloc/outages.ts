@@ -1,7 +1,10 @@
 import { type Allocation, Node, type Outage, outagesOf, usedClusters } from "#core/model";
 import type { Context } from "#cli/shell";
 
-/** Returns the outages that concern an allocation. Callers who may not read nodes learn of them from task events. */
+/**
+ * Returns the outages of Consul and Vault that affect an allocation. The result is empty for a user who may not read
+ * nodes; such a user still sees outages in the task events.
+ */
 export async function readOutages({ api }: Context, alloc: Allocation): Promise<Outage[]> {
   const group = alloc.job?.taskGroups?.find(({ name }) => name === alloc.taskGroup);
   if (!group || !["pending", "running"].includes(alloc.clientStatus)) return [];

@@ -23,7 +23,7 @@ async function run(context: Context): Promise<number> {
   if (wanted === undefined || args.length > 2)
     return failUsage(context, "This command takes up to two arguments: <alloc-id> <task>");
   const signal = flags.text("s") ?? "SIGKILL";
-  // A node sends SIGINT instead of a signal that it does not know, so a misspelled name would stop the task.
+  // If a node does not know a signal, it sends SIGINT instead, so a misspelled name would stop the task.
   if (context.program !== product.compatibleName && !isSignal(signal))
     return failUsage(context, `${JSON.stringify(signal)} is not the name of a signal, such as SIGHUP`);
   const alloc = await chooseAllocation(context, wanted);

@@ -17,7 +17,9 @@ export function tailOf({ flags }: Context): { bytes: number; lines: number | und
   return { bytes: lines * BYTES_PER_LINE, lines };
 }
 
-/** Passes on what a task writes. With a number of lines, the output begins with the last lines that exist. */
+/**
+ * Forwards the output of a task. If `lines` is set, only the last `lines` lines of the existing output are forwarded.
+ */
 export class Tail {
   readonly #lines: number | undefined;
   readonly #follows: boolean;

@@ -30,7 +30,7 @@ export async function showTemplates(
   return code;
 }
 
-/** Renders in one running allocation of a job after the other. An allocation that fails does not stop the rest. */
+/** Renders the templates of each running allocation of a job in turn. A failure in one does not stop the others. */
 export async function renderInJob(context: Context): Promise<number> {
   const [wanted, task = ""] = context.args;
   if (wanted === undefined || context.args.length > 2)

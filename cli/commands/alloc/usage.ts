@@ -4,7 +4,9 @@ import type { Context } from "#cli/shell";
 
 export type UsageByTask = ReadonlyMap<string, ResourceUsage | null>;
 
-/** Asks the node what the tasks of an allocation use. Returns undefined, and says why, if the node does not answer. */
+/**
+ * Asks the node for the resource usage of an allocation's tasks. If that fails, it prints why and returns undefined.
+ */
 export async function readUsage(
   { api, io }: Context,
   { id, namespace, clientStatus }: Allocation,

@@ -2,7 +2,10 @@ import { actionFlags, actOnDeployment, type DeploymentAction } from "#cli/comman
 import { type Command, type Context, fail, failUsage } from "#cli/shell";
 import { findDeployment } from "./find.ts";
 
-/** The options and the action of a command whose argument is the id of a deployment. */
+/**
+ * Returns the common parts of the commands that act on a deployment. `doing` is the verb for the error message, such as
+ * "pausing".
+ */
 export function deploymentAction(
   doing: string,
   action: Omit<DeploymentAction, "failure">,

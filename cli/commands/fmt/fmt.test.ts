@@ -103,7 +103,7 @@ test("text from standard input goes to standard output", async () => {
   expect(await fmt(["-check", "-"], neat)).toBe("[exit 0]");
 });
 
-test("a file that cannot be read is reported and left as it is, and the others are formatted", async () => {
+test("a file that cannot be read or parsed is reported and left as it is, and the others are formatted", async () => {
   const broken = 'job "x" {\n  type = \n}\n';
   writeFileSync(at("a.hcl"), broken);
   writeFileSync(at("b.hcl"), Buffer.from([0x61, 0x20, 0x3d, 0x20, 0x22, 0xff, 0x22, 0x0a]));

@@ -32,7 +32,8 @@ async function run(context: Context): Promise<number> {
   const task = existingTask(alloc.value, flags.text("task"));
   if (!task.ok) return fail(context, "", task.failure);
   const { id, jobId, namespace } = alloc.value;
-  // The server refuses an allocation that belongs to another job.
+  // `-job` may be a prefix of the id. If the allocation belongs to another job, send `-job` as it is, so that the
+  // server refuses the request.
   const params = { id: jobId.startsWith(job) ? jobId : job };
   const query = { namespace, action, task: task.value, allocID: id };
   return runRemoteCommand(context, (tty) => api.pathOf("job.action", { params, query: { ...query, tty } }));

@@ -48,8 +48,8 @@ export async function actOnDeployment(
   const { evalId, revertedJobVersion } = answer.value;
   const reverted = revertedJobVersion === null ? "" : `. Auto-reverted to job version ${revertedJobVersion}`;
   if (done !== undefined) io.out(`Deployment ${JSON.stringify(id)} ${done}${reverted}\n`);
-  // After `deployment fail`, monitoring would report the requested failure as an error. There is nothing to follow
-  // unless the job reverts to another version.
+  // After `deployment fail`, there is nothing to follow unless the job reverts to another version. Monitoring would
+  // only report the requested failure as an error.
   const isOver = endpoint === "deployment.fail" && revertedJobVersion === null;
   if (evalId === "" || (isOver && context.program !== product.compatibleName)) return 0;
   if (!flags.bool("detach")) return monitorEvaluation(context, evalId, flags.bool("verbose"));

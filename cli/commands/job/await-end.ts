@@ -5,7 +5,10 @@ import { explainFailure } from "./failed-allocation.ts";
 
 const POLL_MS = 1000;
 
-/** Waits until a batch job has ended, including all attempts to reschedule it. The exit code is 0 if all its work is done. */
+/**
+ * Waits until a batch job has ended, including all attempts to reschedule it. The exit code is 0 if all its work is
+ * done.
+ */
 export async function awaitEnd(context: Context, id: string, namespace: string): Promise<number> {
   const { api, io, signal } = context;
   const request = { params: { id }, query: { namespace } };

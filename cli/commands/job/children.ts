@@ -4,7 +4,7 @@ import { columns, keyValues, timestamp } from "#cli/render";
 import { type Context, fail } from "#cli/shell";
 import { statusText } from "./find.ts";
 
-/** Says when a periodic job is launched next. The result is undefined if its schedule will not launch it. */
+/** Returns the formatted time of a periodic job's next launch, or undefined if none is scheduled. */
 export function nextLaunch(job: Job, nowMs: number): string | undefined {
   const nextMs = isScheduled(job) ? nextPeriodicLaunchMs(job.periodic, nowMs) : undefined;
   return nextMs === undefined ? undefined : timestamp(nextMs);

@@ -90,8 +90,8 @@ async function follow(
 }
 
 /**
- * Describes the metadata and the payload that a job accepts. The result is empty if the job cannot be dispatched at
- * all.
+ * Returns a hint that shows the metadata and the payload that a job accepts. The result is empty if the job cannot be
+ * dispatched at all.
  */
 async function usageOf({ api }: Context, id: string, namespace: string): Promise<string> {
   const job = await api.read("job.read", Job, { params: { id }, query: { namespace } });

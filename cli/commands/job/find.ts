@@ -18,7 +18,8 @@ export async function findJob(
   { kind, isWanted }: Kind = ANY,
 ): Promise<Result<Pick<JobListStub, "id" | "namespace"> & Partial<JobListStub>>> {
   const found = await context.api.list("jobs.list", JobListStub, { query: { prefix: wanted } });
-  // A token may be allowed to dispatch, scale or stop a job although it may not list jobs.
+  // A token may be allowed to dispatch, scale or stop a job without being allowed to list jobs. The argument is then
+  // taken as the exact id.
   if (!found.ok && found.failure.code === "denied" && context.namespace !== "*")
     return ok({ id: wanted, namespace: context.namespace || "default" });
   if (!found.ok) return found;
@@ -55,7 +56,7 @@ export function statusText(job: { readonly status: string; readonly stop: boolea
   return job.stop ? `${job.status} (stopped)` : job.status;
 }
 
-/** The web UI identifies a job by its id and its namespace. */
+/** Returns the path of a job's page in the web UI. */
 export function jobPage(job: { readonly id: string; readonly namespace: string }): string {
   return `jobs/${encodeURIComponent(job.id)}@${job.namespace || "default"}`;
 }

@@ -6,15 +6,15 @@ import { explainFailure } from "./failed-allocation.ts";
 import { explainWaiting } from "./placement-failure.ts";
 
 const POLL_MS = 1000;
-/** A rollout that shows no change for this long may be waiting for room. */
+/** If a rollout shows no change for this long, the command checks whether it is waiting for room. */
 const QUIET_MS = 5000;
 /** The longest wait for the deployment of a revert. A version with `max_parallel = 0` never gets one. */
 const REVERT_MS = 15_000;
 
 /**
- * Follows a deployment until it ends, and prints every change. The exit code is 0 if it succeeds. When it is called as
- * `drover`, the command also exits with 0 if the canaries await manual promotion, because a CI pipeline must not wait
- * for that.
+ * Follows a deployment until it ends, and prints every change. The exit code is 0 if it succeeds. Unless the program
+ * was invoked as `nomad`, the command also exits with 0 if the canaries await manual promotion, because a CI pipeline
+ * must not wait for that.
  */
 export async function followDeployment(
   context: Context,
@@ -82,7 +82,10 @@ async function finish(context: Context, deployment: Deployment, verbose: boolean
   return 1;
 }
 
-/** Waits for the deployment that returns to the stable version, so that the next step of a pipeline does not interrupt it. */
+/**
+ * Waits for the deployment that reverts to the stable version to appear, and returns it. The caller follows it to its
+ * end, so that the next step of a CI pipeline does not interrupt the revert.
+ */
 async function revertOf(context: Context, failed: Deployment): Promise<Deployment | undefined> {
   if (!hasReverted(failed)) return undefined;
   const options = { params: { id: failed.jobId }, query: { namespace: failed.namespace } };
@@ -103,8 +106,8 @@ function unhealthyCount({ taskGroups }: Deployment): number {
 }
 
 /**
- * Says why an instance does not work: the newest that is unhealthy, or else one that has failed and may still become
- * healthy.
+ * Prints why an allocation of the deployment does not work. It picks the newest unhealthy one, or else one that has
+ * failed and may still become healthy.
  */
 async function explain({ api, io, program }: Context, id: string, verbose: boolean): Promise<void> {
   if (program === product.compatibleName) return;

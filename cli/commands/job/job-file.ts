@@ -31,9 +31,9 @@ export interface ReadJob {
   readonly job: JobDraft;
   readonly source: string;
   readonly format: string;
-  /** Holds the text of all variable files. */
+  /** The contents of all variable files, joined by newlines. */
   readonly variables: string;
-  /** Finds the place of a part of the job in the file. It is undefined if the file has the API's JSON form. */
+  /** Locates a part of the job in the file. It is undefined if the file is in the API's JSON format. */
   readonly placeOf: ParsedJob["placeOf"];
 }
 
@@ -76,7 +76,10 @@ function namespaces({ flags }: Context): Partial<JobDraft> {
   return { ...(consulNamespace && { consulNamespace }), ...(vaultNamespace && { vaultNamespace }) };
 }
 
-/** Shows each problem with its source line, or in a single line if the program runs under the name `nomad`. */
+/**
+ * Returns the failure for an invalid job file. Each problem is shown with its source line, or on a single line if the
+ * program was invoked as `nomad`.
+ */
 function parseRefusal({ program }: Context, path: string, diagnostics: readonly Diagnostic[]): Result<never> {
   const show = program === product.compatibleName ? compatibleLine : renderDiagnostic;
   const problems = diagnostics.map((diagnostic) => show(diagnostic)).join("\n");

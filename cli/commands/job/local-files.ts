@@ -15,7 +15,7 @@ export function localFiles(workingDirectory: string, home: string | undefined): 
   };
 }
 
-/** A file that cannot be read is treated as if it did not exist. */
+/** Calls `read`, and returns `otherwise` if it throws. An unreadable file is thus treated as a missing one. */
 function readable<T>(read: () => T, otherwise: T): T {
   try {
     return read();

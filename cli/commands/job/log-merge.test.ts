@@ -4,7 +4,8 @@ import type { LogPage, WantedLog } from "#core/model";
 import { LogMerge } from "./log-merge.ts";
 
 /**
- * The instances take turns writing the current time, one line per millisecond. The clock of node N is N hours ahead.
+ * Creates a `LogMerge` over a fake cluster. The instances take turns writing the current time, one line per
+ * millisecond. The clock of node N is N hours ahead.
  */
 function cluster(instances: number, nodes: number) {
   const world = { nowMs: 0, requests: 0, downNode: "", printed: [] as number[], failed: [] as string[] };
@@ -40,7 +41,7 @@ function cluster(instances: number, nodes: number) {
   return { world, merge };
 }
 
-test("1,000 instances are merged in order across pages and clocks, and a quiet round asks each node once", async () => {
+test("merges 1,000 paged logs in order despite clock skew, and an idle poll asks each node only once", async () => {
   const { world, merge } = cluster(1000, 20);
   world.nowMs = 5000;
   await merge.printNewLines(false);

@@ -8,9 +8,15 @@ import {
   type WantedLog,
 } from "#core/model";
 
-/** A command has four connections to its agent, and one of them waits for new allocations. */
+/**
+ * The maximum number of concurrent log requests. A command has four connections to its agent, and one of them is taken
+ * by the request that waits for new allocations.
+ */
 const REQUESTS_AT_ONCE_MAX = 3;
-/** After a failed request, a node is skipped for this many times the request's duration, so that it rarely delays others. */
+/**
+ * After a failed request, a node is skipped for this many times the duration of that request. A node that times out
+ * therefore rarely delays the logs of the others.
+ */
 const BACKOFF_FACTOR = 5;
 
 /** One output stream of one task. */
@@ -28,7 +34,7 @@ export interface MergePorts {
   readonly read: (nodeId: string, logs: readonly WantedLog[]) => Promise<Result<LogPages>>;
   readonly print: (log: TaskLog, lines: LogLines) => void;
   readonly warn: (log: TaskLog, message: string) => void;
-  /** Called when a node stops answering, but not again until it has answered. */
+  /** Called once when a node stops answering. It is called again only if the node recovers and then fails again. */
   readonly nodeFailed: (nodeId: string, reason: Failure) => void;
   readonly nowMs: () => number;
   readonly signal: AbortSignal;
@@ -38,15 +44,15 @@ interface Reader {
   log: TaskLog;
   readonly lastLines: number | null;
   next: LogPosition | null;
-  /** The lines that were read but not printed, with times on the clock of this machine. */
+  /** The lines that have been read but not yet printed. Their times are converted to the clock of this machine. */
   readonly waiting: LogLines[];
   hasMore: boolean;
   isDone: boolean;
 }
 
 /**
- * Prints many logs in the order of their times, with about one page of each in memory. The agents keep no state for it: it
- * asks for the lines after the positions that it has reached, so nothing is lost or repeated when an agent restarts.
+ * Merges many logs and prints their lines in chronological order, with about one page of each log in memory. This class
+ * tracks the position in each log and the agents keep no state, so no line is lost or repeated when an agent restarts.
  */
 export class LogMerge {
   readonly #ports: MergePorts;
@@ -58,7 +64,10 @@ export class LogMerge {
     this.#ports = ports;
   }
 
-  /** Sets the logs to read. A new one begins with its last lines, or at its start if `lastLines` is null. */
+  /**
+   * Sets the logs to read. A newly added log is read from its last `lastLines` lines, or from its start if that is
+   * null.
+   */
   setLogs(logs: readonly TaskLog[], lastLines: number | null): void {
     const before = this.#readers;
     this.#readers = new Map([...before].filter(([, { waiting }]) => waiting.length > 0));
@@ -114,7 +123,8 @@ export class LogMerge {
     }
     this.#failedNodes.delete(nodeId);
     const { pages, time: nodeMs } = answer.value;
-    // The node read its clock during the request, so a time before or after the request reveals clock skew.
+    // The node read its clock during the request. If that reading lies outside the request's time span, the difference
+    // is clock skew.
     const skewMs = nodeMs - Math.min(Math.max(nodeMs, sentMs), nowMs());
     // A line dated in the future would block the rest of its log, so it gets time 0 and is printed at once.
     const localTime = (timeMs: number): number => (timeMs > nodeMs ? 0 : timeMs - skewMs);

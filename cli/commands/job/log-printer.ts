@@ -24,6 +24,7 @@ export class LogPrinter {
     this.#isColoured = wantsColour(context);
   }
 
+  /** Widens the label column to fit the labels of these logs. */
   makeRoomFor(logs: readonly TaskLog[]): void {
     for (const log of logs) this.#width = Math.max(this.#width, labelOf(log).length);
   }

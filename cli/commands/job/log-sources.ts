@@ -13,7 +13,7 @@ interface Instance extends Pick<KeptAllocation, "id" | "name" | "nodeId" | "task
   readonly startedTasks: readonly string[];
 }
 
-/** The members of a listed allocation that matter here. */
+/** The fields of an entry in the allocation list that this file uses. */
 interface ListedAllocation {
   readonly ID: string;
   readonly Name: string;

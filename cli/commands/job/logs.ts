@@ -8,10 +8,16 @@ import { LogSources } from "./log-sources.ts";
 import { whyCommand } from "./why-hint.ts";
 
 const FOLLOWED_LINES = 10;
-/** The pause between two rounds is as long as a round, within these limits, so that large jobs cause little load. */
+/**
+ * The limits of the pause between two polls. Within them, the pause lasts as long as the previous poll took, so a large
+ * job is polled less often.
+ */
 const PAUSE_MS_MIN = 250;
 const PAUSE_MS_MAX = 3000;
-/** The minimum time between two warnings about nodes. If the agent is unreachable, all nodes fail at once. */
+/**
+ * The minimum time between two warnings about nodes. Without it, an unreachable agent would cause a warning for every
+ * node at once.
+ */
 const WARNING_PAUSE_MS = 5000;
 const EXIT_INCOMPLETE = 2;
 

@@ -1,4 +1,4 @@
-/** Other commands use these functions to show jobs. The tests of job files run the commands. */
+/** The helpers that other commands share with the job commands, and the commands that the job file tests run. */
 export {
   actionFlags,
   actOnDeployment,

@@ -5,7 +5,10 @@ import { empty } from "#core/schema";
 import type { Context } from "#cli/shell";
 import { monitorEvaluation } from "./monitor.ts";
 
-/** A context whose server answers with this evaluation, and then with these lists of allocations. */
+/**
+ * Returns a context whose fake API serves `evaluation`, and one of the allocation `lists` per request. The last list
+ * repeats.
+ */
 function contextOf(
   lists: unknown[],
   evaluation: Partial<Evaluation> = {},
@@ -36,7 +39,7 @@ test("succeeds once the allocations have run steadily for a while", async () => 
   expect(await monitorEvaluation(contextOf([running]).context, "e", false)).toBe(0);
 });
 
-test("goes on when the agent answers again after a restart", async () => {
+test("keeps monitoring when the agent answers again after a restart", async () => {
   const away = err("unavailable", "connection refused");
   const { context, written } = contextOf([running, away, away, away, running]);
   expect(await monitorEvaluation(context, "e", false)).toBe(0);

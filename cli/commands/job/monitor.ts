@@ -30,7 +30,7 @@ const NO_DRIVER_HINT =
 interface Seen {
   readonly clientStatus: ClientStatus;
   readonly restarts: number;
-  /** Holds the time at which the status or the number of restarts last changed. */
+  /** The time at which the status or the number of restarts last changed. */
   readonly sinceMs: number;
 }
 
@@ -75,7 +75,7 @@ class Monitor {
       if (!isEvaluationOver(evaluation.value)) continue;
       const code = this.#finish(evaluation.value);
       if (code !== 0) return code;
-      // The deployment says more reliably whether the tasks work.
+      // If there is a deployment, follow it: it shows more reliably than the allocations whether the tasks work.
       const { deploymentId } = evaluation.value;
       return deploymentId === "" ? this.#settle(allocs) : followDeployment(this.#context, deploymentId, this.#verbose);
     }
@@ -166,7 +166,7 @@ class Monitor {
     this.#restarts(alloc, known);
   }
 
-  /** Reports restarts. A task that fails again and again does not change the status of its allocation. */
+  /** Reports task restarts. They need a check of their own, because they do not change the status of the allocation. */
   #restarts(alloc: AllocListStub, known: Seen | undefined): void {
     const { id, clientStatus, taskStates } = alloc;
     const restarts = restartsOf(alloc);
@@ -223,7 +223,10 @@ function restartsOf({ taskStates }: AllocListStub): number {
   return Object.values(taskStates ?? {}).reduce((sum, state) => sum + state.restarts, 0);
 }
 
-/** Whether a group found no node because of its driver. Nodes that are full have the driver. */
+/**
+ * Whether a group could not be placed because no node has its driver. If a node was rejected as full, that node does
+ * have the driver.
+ */
 function lacksDriver({ constraintFiltered, nodesExhausted }: AllocMetric): boolean {
   return nodesExhausted === 0 && constraintFiltered?.["missing drivers"] !== undefined;
 }

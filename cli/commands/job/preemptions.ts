@@ -21,7 +21,7 @@ function allocationRows(allocations: readonly AllocListStub[]): string[][] {
   ];
 }
 
-/** The jobs that would lose the most allocations come first. */
+/** Returns a table with one row per job. The jobs that would lose the most allocations come first. */
 function jobRows(allocations: readonly AllocListStub[]): string[][] {
   const jobs = new Map<string, { readonly names: readonly string[]; count: number }>();
   for (const { jobId, namespace, jobType } of allocations) {

@@ -7,7 +7,7 @@ export interface RestartOptions {
   readonly tasks: readonly string[];
   /** Returns the number of allocations in a batch, given the total number. */
   readonly batchSize: (allocations: number) => number;
-  /** The time between two batches in milliseconds. */
+  /** The time between two batches in milliseconds, or "ask" to prompt the user before each further batch. */
   readonly batchWait: number | "ask";
   /** Says what happens when a batch has failed. */
   readonly onError: "ask" | "fail" | "continue";

@@ -7,7 +7,7 @@ import { findJob } from "./find.ts";
 import { readRestartOptions, type RestartOptions } from "./restart-options.ts";
 
 const POLL_MS = 1000;
-/** A batch whose tasks do not run again within this time has failed. */
+/** The maximum wait for the tasks of a batch to run again. After it, the batch counts as failed. */
 const BATCH_MS_MAX = 5 * 60_000;
 
 export const command: Command = {
@@ -106,7 +106,7 @@ class Restart {
     return hasFailed ? 1 : 0;
   }
 
-  /** Waits between two batches. */
+  /** Pauses between two batches, or prompts the user. Returns false if the user declines or interrupts the command. */
   async #mayContinue(): Promise<boolean> {
     const { batchWait } = this.#options;
     if (batchWait === "ask") return this.#ask("Proceed with the next batch?");

@@ -72,8 +72,8 @@ interface JobAddress {
 }
 
 /**
- * `-json` and `-t` show the allocations, evaluations, deployment and summary of a job, but not the job itself, as in
- * Nomad's command.
+ * Prints the output for `-json` and `-t`: the allocations, evaluations, latest deployment and summary of a job. As in
+ * Nomad's command, the job itself is left out.
  */
 async function showParts(context: Context, { params, query }: JobAddress): Promise<number> {
   const all = context.flags.bool("all-allocs") || undefined;
@@ -127,7 +127,7 @@ function basics(job: Job, { flags, nowMs }: Context): string {
   return keyValues(pairs);
 }
 
-/** Returns the blocks of the job that have no effect in this version. */
+/** Returns the blocks of the job that have no effect in this version of Drover. */
 function inertBlocks(job: Job): string[] {
   return [...new Set(missingFeatures(job, () => true).map(({ block }) => block))].sort((left, right) =>
     left < right ? -1 : 1,
@@ -196,7 +196,7 @@ function evaluationTable(evaluations: readonly Evaluation[], verbose: boolean): 
   return columns([["ID", "Priority", "Triggered By", "Status", "Placement Failures"], ...rows]);
 }
 
-/** Explains the most recent failure among the allocations of this version. */
+/** Explains the most recent failure among the allocations of this version of the job. */
 function latestFailure(allocs: readonly AllocListStub[], version: number): string | undefined {
   const isBroken = ({ clientStatus, deploymentStatus }: AllocListStub): boolean =>
     clientStatus === "failed" || deploymentStatus?.healthy === false;

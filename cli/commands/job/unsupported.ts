@@ -17,17 +17,16 @@ export function validateOnServer(context: Context, { job }: ReadJob): Promise<Re
 }
 
 /**
- * Names the blocks and settings of a job that keep it from running. The result is empty if there are none.
- *
- * The server has the last word on missing features, because it may be newer or know a node with the driver. Under the
- * name `nomad`, nothing is refused here, because scripts expect such jobs to be accepted; the server's answer contains
- * a warning instead. A caller that has already called `validateOnServer` passes the result as `known`.
+ * Describes the blocks and settings that keep a job from running, or returns an empty string if there are none. A
+ * feature counts as missing only if the server agrees or the request to it fails, because the server may be newer or
+ * know a node with the driver. A caller that has already called `validateOnServer` passes the result as `known`.
  */
 export async function explainUnsupported(
   context: Context,
   read: ReadJob,
   known?: Result<JobValidateResponse>,
 ): Promise<string> {
+  // Scripts written for Nomad expect such jobs to be accepted. They get a warning from the server instead.
   if (context.program === product.compatibleName) return "";
   const missing = (await confirmedMissing(context, read, known)).map((each) => diagnosticOf(each, read));
   return [...wrongSettings(read), ...missing].map((diagnostic) => renderDiagnostic(diagnostic)).join("\n");
@@ -44,7 +43,10 @@ async function confirmedMissing(
   return answer.ok ? missing.filter(({ field }) => answer.value.warnings.includes(`${field}: `)) : missing;
 }
 
-/** Finds settings that a driver would refuse. Otherwise, only the node would notice, after the job has been registered. */
+/**
+ * Finds settings that a driver would refuse. Without this check, they would fail only on a node, after the job has been
+ * registered.
+ */
 function wrongSettings({ job, placeOf }: ReadJob): Diagnostic[] {
   const tasks = (job.taskGroups ?? []).flatMap((group) =>
     (group.tasks ?? []).map((task) => ({ task, group: group.name ?? "" })),
@@ -58,7 +60,7 @@ function wrongSettings({ job, placeOf }: ReadJob): Diagnostic[] {
   );
 }
 
-/** Prints one line with the blocks of a job that have no effect in this version. */
+/** Warns about the blocks of a job that have no effect in this version of Drover. */
 export function warnOfIgnored({ program, io }: Context, { job, placeOf }: ReadJob): void {
   if (program === product.compatibleName) return;
   const ignored = missingFeatures(job, () => true).filter(({ effect }) => effect === "ignored");

@@ -34,7 +34,10 @@ async function run(context: Context): Promise<number> {
   return show(context, located(error, read.value), located(warnings, read.value), unsupported !== "");
 }
 
-/** Checks a job when no server answers. Unlike a server, it does not know which namespaces and node pools exist. */
+/**
+ * Checks a job locally when no server answers. Unlike a server, this check cannot tell which namespaces and node pools
+ * exist.
+ */
 function validateHere(context: Context, job: JobDraft): Pick<JobValidateResponse, "error" | "warnings"> {
   const name = context.program === product.compatibleName ? "Nomad" : product.displayName;
   context.io.out(`Driver configuration not validated since connection to ${name} agent couldn't be established.\n\n`);

@@ -13,7 +13,10 @@ export function hintAtWhy(context: Context, job: JobName): void {
   hint(context, `\`${whyCommand(job)}\` says what keeps each node from taking the missing allocations`);
 }
 
-/** Prints the obstacles that `job why` finds now. Under the compatible name it prints nothing, because scripts compare the output. */
+/**
+ * Prints the obstacles that `job why` finds now. It prints nothing if the program was invoked as `nomad`, because
+ * scripts expect Nomad's output.
+ */
 export async function showObstacles(context: Context, job: JobName): Promise<void> {
   const { api, io, program } = context;
   if (program === product.compatibleName) return;

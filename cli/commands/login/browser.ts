@@ -12,7 +12,7 @@ const CALLBACK_PATH = "/oidc/callback";
 const BROWSER_WAIT_MS = 600_000;
 const AuthUrlResponse = struct("AuthUrlResponse", { authUrl: text(1) });
 
-/** Sends the user to the provider, and receives the provider's redirect on a local port. */
+/** Opens the identity provider's sign-in page, and receives its redirect on a local port. */
 export async function signInWithBrowser(context: Context, methodName: string): Promise<Result<ApiResponse>> {
   const server = createServer();
   try {

@@ -12,7 +12,7 @@ import {
 } from "#cli/mesh";
 import type { Flags } from "#cli/shell";
 
-/** Builds the plan of a new rollout from the options. Returns undefined if they do not ask for a new one. */
+/** Builds the plan of a new rollout from the options. Returns undefined if the options do not ask for a new rollout. */
 export function planOf(flags: Flags, service: string, file: CanaryFile | undefined): Result<CanaryPlan | undefined> {
   const [from, to] = [flags.text("from"), flags.text("to")];
   if (from === undefined && to === undefined && !flags.bool("explain")) return ok(undefined);

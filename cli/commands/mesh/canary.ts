@@ -129,7 +129,7 @@ interface Given {
   readonly file: CanaryFile | undefined;
 }
 
-/** Combines the options with those of the file. The command line wins. */
+/** Merges the command-line options with the settings in the canary file. The command line takes precedence. */
 async function allFlags({ flags, args }: Context): Promise<Result<Given>> {
   const file = await fileOf(flags.text("file"));
   if (!file.ok) return file;
@@ -156,7 +156,10 @@ async function explain(context: Context, flags: Flags, plan: CanaryPlan | undefi
   return 0;
 }
 
-/** Passes a command on to the running controller. Without one, this process carries out an abort itself. */
+/**
+ * Passes a command to the process that controls the canary. If there is no such process, this one carries out an abort
+ * itself, and any other command fails.
+ */
 async function ask(context: Context, flags: Flags, asked: CanaryCommand, service: string): Promise<number> {
   const mesh = systemMesh(context.env, { level: "error", json: false });
   const taken = await askCanary({ consul: consulOf(flags), service, command: asked }, mesh);
@@ -213,7 +216,10 @@ const keys: ReadonlyMap<string, CanaryCommand> = new Map(
   }),
 );
 
-/** Turns keys and signals into commands. A second signal ends the process and leaves the canary as it is. */
+/**
+ * Turns key presses and signals into commands. The first signal aborts the canary. A second one exits the process and
+ * leaves the canary as it is.
+ */
 function listen(hasKeys: boolean, inbox: CanaryCommand[]): void {
   let signals = 0;
   const abort = (): void => void (++signals === 1 ? inbox.push("abort") : process.exit(130));

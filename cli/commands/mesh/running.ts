@@ -3,7 +3,7 @@ import { parseLevel } from "#cli/platform";
 import { type MeshContext, type RunningProxy, systemMesh } from "#cli/mesh";
 import { type Context, fail } from "#cli/shell";
 
-/** Builds the context of a long-running mesh command, with the log settings of its options. */
+/** Builds the context of a long-running mesh command, with the log settings from the command line. */
 export function meshContext({ flags, env }: Context): Result<MeshContext> {
   const wanted = flags.text("log-level") ?? "info";
   const level = parseLevel(wanted);

@@ -36,7 +36,10 @@ async function run(context: Context): Promise<number> {
   return 0;
 }
 
-/** A name cannot contain a dot or a slash, so such an input is a file even if it does not exist. */
+/**
+ * Whether the input names a file or standard input. A namespace name cannot contain a dot or a slash, so an input with
+ * either counts as a file even if the file does not exist.
+ */
 function isFile(input: string): boolean {
   if (input === "-" || /[./]/.test(input)) return true;
   try {

@@ -1,7 +1,7 @@
 import { Namespace } from "#core/model";
 import { encodeJson } from "#core/wire";
 
-/** Nomad's commands print a namespace with its fields in alphabetical order and without its hash. */
+/** Encodes a namespace as Nomad's commands print it: with its fields in alphabetical order and without its hash. */
 export function namespaceJson(namespace: Namespace): string {
   const fields = Object.entries(JSON.parse(encodeJson(Namespace, namespace)) as object).filter(
     ([name]) => name !== "Hash",

@@ -28,7 +28,7 @@ const poolSchema: BodySchema = {
   ]),
 };
 
-/** Reads the file of a node pool, and returns the pool in the form of the API. The failure lists all problems of the file. */
+/** Parses a node pool file and returns the pool in the API's format. A failure lists all problems in the file. */
 export function readPool(text: string, file: string): Result<object> {
   const parsed = parseHcl1(text, file);
   if (hasErrors(parsed.diagnostics)) return refused(parsed.diagnostics);

@@ -7,7 +7,7 @@ import { findChosenNode } from "./find.ts";
 import { monitorDrain } from "./monitor-drain.ts";
 
 const HOUR_NS = 3600 * 1e9;
-/** Any negative deadline moves everything at once. */
+/** The deadline for `-force`. Any negative value makes the drain move all allocations at once. */
 const AT_ONCE_NS = -1e9;
 
 export const command: Command = {

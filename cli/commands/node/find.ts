@@ -4,7 +4,7 @@ import { canBeginId, searchablePrefix } from "#cli/render";
 import type { Context, Flag } from "#cli/shell";
 import { nodeTable } from "./table.ts";
 
-/** Returns the id of the node that runs in the agent that answers, or an empty string if the agent runs none. */
+/** Returns the node id of the agent that the command talks to, or an empty string if that agent runs no client. */
 export async function ownNodeId(context: Context): Promise<string> {
   const self = await context.api.call("agent.self");
   const stats = self.ok
@@ -14,8 +14,8 @@ export async function ownNodeId(context: Context): Promise<string> {
 }
 
 /**
- * Finds the only node that has this name, or whose id begins with it. When invoked as `nomad`, only ids are matched,
- * and `named` is the wording for the error message.
+ * Finds the only node whose name is `wanted` or whose id begins with it. If the program was invoked as `nomad`, only
+ * ids are matched, and `named` completes the error message "No node(s) with ... found".
  */
 export async function findNodeStub(
   context: Context,

@@ -2,7 +2,10 @@ import { HostStats, type Node } from "#core/model";
 import { columns, percentText, sizeText } from "#cli/render";
 import type { Context } from "#cli/shell";
 
-/** Returns the sections of `node status` about what the machine uses now. There are none if its client does not answer. */
+/**
+ * Returns the sections of `node status` that show the machine's current resource usage. There are none if the client
+ * does not answer.
+ */
 export async function hostUsage({ api, flags, io }: Context, node: Node): Promise<string[]> {
   if (node.status !== "ready") return [];
   const stats = await api.read("client.stats", HostStats, { query: { node_id: node.id } });

@@ -5,7 +5,7 @@ import { empty } from "#core/schema";
 import type { Context } from "#cli/shell";
 import { monitorDrain } from "./monitor-drain.ts";
 
-test("a stalled drain names the jobs that it waits for, once", async () => {
+test("the monitor of a stalled drain names the remaining jobs only once", async () => {
   const stop = new AbortController();
   const written: string[] = [];
   const write = (text: string): void => void written.push(text);

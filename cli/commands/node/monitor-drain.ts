@@ -51,7 +51,8 @@ class DrainMonitor {
         io.out(`No drain strategy set for node ${this.#nodeId}\n`);
         return 0;
       }
-      // The allocations are read after the node, so that the last changes are printed before the end.
+      // The allocations are read after the node. When the node shows that the drain is over, the list therefore has the
+      // final changes too.
       const allocs = await untilAnswered(this.#context, () => api.list("node.allocations", Allocation, { params }));
       if (!allocs.ok) return fail(this.#context, "Error monitoring allocations: ", allocs.failure);
       const startedAtMs = node.value.lastDrain?.startedAtMs ?? 0;

@@ -38,7 +38,7 @@ async function run(context: Context): Promise<number> {
   if (!answer.ok) return fail(context, "Error performing request: ", answer.failure);
   if (flags.bool("verbose")) io.err(`< HTTP ${answer.value.status}\n`);
   io.out(answer.value.body);
-  // Scripts for Nomad expect success whenever there is a response.
+  // Scripts written for Nomad expect exit code 0 even if the response has an error status.
   if (answer.value.status < 400 || context.program === product.compatibleName) return 0;
   const hint = answer.value.header("x-drover-hint");
   if (hint !== undefined) io.err(`hint: ${hint}\n`);
@@ -71,8 +71,8 @@ function curlCommand(context: Context, method: string, target: string, hasBody: 
 }
 
 /**
- * Returns a setting as a word for the shell. An environment variable appears as `$NAME`, so that the output does not
- * reveal a token.
+ * Returns a setting as a shell word. A setting that comes from an environment variable appears as `$NAME`, so that the
+ * output does not reveal a token.
  */
 function settingWord({ flags, env }: Context, flag: string, variable: string): string | undefined {
   const given = flags.text(flag);

@@ -26,7 +26,7 @@ async function run(context: Context): Promise<number> {
   const answer = await context.send("GET", context.api.pathOf("autopilot.health", {}), undefined);
   if (!answer.ok) return fail(context, prefix, answer.failure);
   const { status, body } = answer.value;
-  // The report about an unhealthy region has the status 429.
+  // If the region is unhealthy, the status is 429, but the body still holds the report.
   if (![200, 429].includes(status) || !body.startsWith("{"))
     return fail(context, prefix, failureOfResponse(answer.value));
   if (wantsFormatted(context)) return showFormatted(context, body);

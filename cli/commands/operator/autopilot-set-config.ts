@@ -50,7 +50,7 @@ async function run(context: Context): Promise<number> {
   return 0;
 }
 
-/** Nomad prints the reason twice. */
+/** Reports an invalid duration. The reason is printed twice to match Nomad's output. */
 function refuseDuration({ flags, io, program }: Context, name: string): number {
   const text = JSON.stringify(flags.text(name));
   const reason = `invalid value ${text} for flag -${name}: time: invalid duration ${text}`;

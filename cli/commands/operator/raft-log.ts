@@ -96,7 +96,7 @@ function words(payload: string | undefined): string {
   return payload === undefined ? "" : `: ${payload}`;
 }
 
-/** Returns the content of a command, if `-payload` asks for it. */
+/** Returns the payload of a log entry that holds a command, if `-payload` asks for it. */
 function payloadOf(isWanted: boolean, record: InspectedRecord): string | undefined {
   if (!isWanted || record.type !== "entry") return undefined;
   return record.kind === "command" ? entryText(record.data) : undefined;
@@ -130,7 +130,10 @@ function summaryText(folder: string, summary: InspectSummary): string {
   return [basics, ...findings].join("\n");
 }
 
-/** Finds the newest snapshot in the folder beside the log. Its name begins with the index of its last entry. */
+/**
+ * Returns the last log index that the newest snapshot covers, or 0 if there is no snapshot. The index is read from the
+ * file names in the `snapshots` folder beside the log.
+ */
 function latestSnapshotIndex(folder: string): number {
   const snapshots = join(folder, "../snapshots");
   if (!existsSync(snapshots)) return 0;

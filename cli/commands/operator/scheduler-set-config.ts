@@ -110,7 +110,10 @@ function changed(current: SchedulerConfiguration, flags: Flags): Result<Schedule
   });
 }
 
-/** Reads an option that may be written as `-name=true` and as `-name true`. */
+/**
+ * Parses the value of a boolean option. These options are declared as text, so that both `-name=true` and `-name true`
+ * work. Returns undefined if the value is missing or invalid.
+ */
 function readBool(flags: Flags, name: string): { readonly isOn: boolean } | undefined {
   const text = (flags.text(name) ?? "").toLowerCase();
   if (text === "true" || text === "1" || text === "t") return { isOn: true };

@@ -49,7 +49,7 @@ async function run(context: Context): Promise<number> {
   return 0;
 }
 
-/** A misspelt name would leave the intended namespace without the policy. */
+/** Warns about namespaces that do not exist, because a typo would leave the intended namespace without the policy. */
 async function hintAtUnknownNamespaces(context: Context, patterns: readonly string[]): Promise<void> {
   for (const name of patterns.filter((pattern) => !pattern.endsWith("*"))) {
     const namespace = await context.api.read("namespace.read", Namespace, { params: { name } });

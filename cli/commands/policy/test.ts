@@ -47,7 +47,7 @@ async function run(context: Context): Promise<number> {
   return lines.length === 0 ? 0 : EXIT_VIOLATED;
 }
 
-/** Adds the defaults that a server would add before it evaluates the rules. */
+/** Reads and validates a job file, and fills in the defaults that a server would add before it evaluates the rules. */
 async function readCompleted(context: Context, path: string): Promise<Result<ReadJob & { readonly completed: Job }>> {
   const read = await readJob(context, path);
   if (!read.ok) return read;

@@ -2,7 +2,7 @@ import { ok, type Result } from "#core/base";
 import { QuotaSpec, QuotaUsage } from "#core/model";
 import { chooseByName, type Context } from "#cli/shell";
 
-/** Reads the quota that has this name, or the only one whose name begins with it. */
+/** Finds the quota named `prefix`, or else the only one whose name begins with `prefix`, and reads its usage. */
 export async function findQuota(
   { api }: Context,
   prefix: string,

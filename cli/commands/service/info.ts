@@ -46,17 +46,17 @@ async function run(context: Context): Promise<number> {
 
 function table(instances: readonly ServiceRegistration[]): string {
   const show = idShower(false);
-  // Nomad's command does not have the last column. It appears only if some instance is not ready.
-  const isMixed = instances.some(({ notReady }) => notReady);
+  // The "Checks" column is an addition to Nomad's output, so it appears only if some instance is not ready.
+  const hasFailing = instances.some(({ notReady }) => notReady);
   const rows = instances.map((row) => [
     row.jobId,
     addressOf(row),
     tagsText(row.tags),
     show(row.nodeId),
     show(row.allocId),
-    ...(isMixed ? [row.notReady ? "failing" : "passing"] : []),
+    ...(hasFailing ? [row.notReady ? "failing" : "passing"] : []),
   ]);
-  const head = ["Job ID", "Address", "Tags", "Node ID", "Alloc ID", ...(isMixed ? ["Checks"] : [])];
+  const head = ["Job ID", "Address", "Tags", "Node ID", "Alloc ID", ...(hasFailing ? ["Checks"] : [])];
   return `${columns([head, ...rows])}\n`;
 }
 
@@ -76,7 +76,7 @@ function full(row: ServiceRegistration): string {
   return `${facts}\n\n`;
 }
 
-/** A service without a port is just an address. */
+/** Formats the address and port of an instance, or only the address if it has no port. */
 function addressOf({ address, port }: ServiceRegistration): string {
   if (port === 0) return address;
   return address.includes(":") ? `[${address}]:${port}` : `${address}:${port}`;

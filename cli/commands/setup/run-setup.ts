@@ -14,7 +14,10 @@ export const setupFlags: readonly Flag[] = [
   { name: "y", type: "bool", help: "Does not ask for confirmation." },
 ];
 
-/** Creates the resources that are missing, or removes those that exist. After a failure, another run continues the work. */
+/**
+ * Creates the resources that are missing or, with `-destroy`, removes those that exist. After a failure, running the
+ * command again continues the work.
+ */
 export async function runSetup(context: Context, open: (keys: KeySource) => Result<Setup>): Promise<number> {
   const keys = keySourceOf(context);
   if (!keys.ok) return fail(context, "Error: ", keys.failure);

@@ -26,7 +26,7 @@ async function inspect(context: Context, file: Readable): Promise<number> {
   return 0;
 }
 
-/** For a file that is not compressed, Nomad's whole error message is "EOF". */
+/** Replaces the error for a file that is not compressed with the one that Nomad prints, which is just "EOF". */
 function asNomadSays(reason: Failure): Failure {
   return reason.message.endsWith("gzip: invalid header") ? { ...reason, message: "EOF" } : reason;
 }

@@ -48,7 +48,7 @@ async function download({ api, flags, stream, signal }: Context, path: string): 
   const answer = await stream(source, AbortSignal.any([signal, writing.signal]), (bytes) => {
     hash.update(bytes);
     try {
-      // A blocking write keeps a fast server from filling the memory.
+      // The write is synchronous, so data cannot pile up in memory if the server sends faster than the disk writes.
       appendFileSync(file.fd, bytes);
     } catch (error) {
       writing.abort(error);

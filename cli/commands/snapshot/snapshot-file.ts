@@ -3,7 +3,7 @@ import type { Readable } from "node:stream";
 import { failureOf } from "#core/base";
 import { type Context, failUsage } from "#cli/shell";
 
-/** Passes the file that the command's only argument names to `use`. Returns the exit code. */
+/** Opens the file named by the command's only argument and passes it to `use`. Returns the exit code. */
 export async function withSnapshotFile(context: Context, use: (file: Readable) => Promise<number>): Promise<number> {
   const [path, ...others] = context.args;
   if (path === undefined || others.length > 0) return failUsage(context, "This command takes one argument: <filename>");

@@ -56,7 +56,10 @@ interface Found {
   readonly failure?: string;
 }
 
-/** Jobs are searched in one namespace. A UUID is unique, so it is searched in all of them unless the user names one. */
+/**
+ * Finds the objects whose id begins with `prefix`. Jobs are searched in one namespace. The other kinds have UUIDs,
+ * which are unique across namespaces, so all namespaces are searched unless the user names one.
+ */
 async function search({ api, namespace }: Context, prefix: string): Promise<Found> {
   const kinds: Kind[] = /^[0-9a-f-]{2,36}$/.test(prefix) ? ["jobs", "allocs", "nodes", "evals"] : ["jobs"];
   const matches: (readonly [Kind, string])[] = [];

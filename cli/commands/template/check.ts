@@ -39,7 +39,10 @@ async function run(context: Context): Promise<number> {
   return wrong === 0 ? 0 : 1;
 }
 
-/** A template may produce a job file. Its author shows that with another extension or by naming the language. */
+/**
+ * Whether the user has passed a job file by mistake. A template that produces a job file is still accepted if it has an
+ * extension other than `.hcl` or `.nomad`, or if a dialect or delimiter option is given.
+ */
 function isJobFile({ flags }: Context, file: string, source: string): boolean {
   if (sourceFlags.some(({ name }) => flags.has(name))) return false;
   return /\.(hcl|nomad)$/.test(file) && /^[ \t]*job[ \t]+"[^"\n]+"[ \t]*\{/m.test(source);

@@ -3,8 +3,8 @@ import { checkTemplate, dialectOf, TemplateCache } from "#core/template";
 import { explainProblem } from "./explain.ts";
 
 /**
- * Explains the mistakes in the `data` of a template block. They are fatal if a node could not parse the template. Any
- * others are warnings, because they may be in a branch that never runs.
+ * Describes the errors in the `data` of a template block. They are fatal if a node would fail to parse the template.
+ * Otherwise they are warnings, because they may be in a branch that never runs.
  */
 export function checkInline(block: TemplateDraft): { readonly text: string; readonly isFatal: boolean } {
   const source = block.embeddedTmpl ?? "";

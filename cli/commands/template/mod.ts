@@ -1,2 +1,5 @@
-/** The commands that read job files check their templates with this function. It loads the whole template engine. */
+/**
+ * The commands that read job files check inline templates with this function. Importing it loads the whole template
+ * engine.
+ */
 export { checkInline } from "./inline.ts";

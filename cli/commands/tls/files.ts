@@ -6,7 +6,7 @@ import { systemRandom } from "#cli/platform";
 import { columns } from "#cli/render";
 import { type Context, fail, failUsage, readInput } from "#cli/shell";
 
-/** A new certificate is valid from this long ago, because the clocks of machines differ. */
+/** A new certificate is backdated by this much, so that a machine whose clock is behind accepts it too. */
 const BACKDATE_MS = 300_000;
 const DAYS_MAX = 36_500;
 

@@ -7,7 +7,10 @@ const FORWARDED = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT"] as const;
 const EXIT_BY_SIGNAL = 128;
 const POLL_MS = 50;
 
-/** A command in a process group of its own, so that signals also reach the programs that a shell has started. */
+/**
+ * Runs a command in its own process group. Signals go to the whole group, so they also reach any programs that the
+ * command has started.
+ */
 export class Child {
   /** Resolves with the exit code. */
   readonly ended: Promise<Result<number>>;
@@ -25,7 +28,7 @@ export class Child {
     });
   }
 
-  /** Ends all processes that are left in the group. */
+  /** Sends SIGTERM to the processes that are left in the group, and kills those that still run after `graceMs`. */
   async stop(graceMs: number): Promise<void> {
     const deadlineMs = performance.now() + graceMs;
     this.#signal("SIGTERM");
@@ -33,7 +36,7 @@ export class Child {
     this.#signal("SIGKILL");
   }
 
-  /** Returns false if the group has no process any more. */
+  /** Sends a signal to the group. Returns false if no process is left in it. */
   #signal(signal: NodeJS.Signals | 0): boolean {
     try {
       return this.#pid !== undefined && process.kill(-this.#pid, signal);

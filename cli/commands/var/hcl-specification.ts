@@ -42,7 +42,7 @@ export function readHclVariable(text: string, file: string): Result<Variable> {
   });
 }
 
-/** The message does not quote the file, because its lines contain secrets. */
+/** Turns diagnostics into a failure. The message does not quote source lines, because they may contain secrets. */
 function refused(problems: readonly Diagnostic[]): Result<never> {
   return err("invalid", problems.map(diagnosticLine).join("\n"));
 }

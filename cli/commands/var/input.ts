@@ -28,7 +28,10 @@ export function splitArguments(args: readonly string[]): Arguments {
   return { path, specification: isReference(rest[0]) ? rest.shift() : undefined, rest };
 }
 
-/** The path and the option `-namespace` take precedence over the specification. */
+/**
+ * Builds the variable that the arguments describe. The path argument and `-namespace` take precedence over the
+ * specification.
+ */
 export async function variableOf(context: Context, { path, specification }: Arguments): Promise<Result<Variable>> {
   const read = specification === undefined ? ok(empty(Variable)) : await readSpecification(context, specification);
   if (!read.ok) return read;
@@ -51,7 +54,7 @@ async function readSpecification(context: Context, reference: string): Promise<R
   return readHclVariable(text.value, reference.slice(1) || "<stdin>");
 }
 
-/** Reads arguments of the form `key=value`. Messages do not repeat an argument, because it may be a secret. */
+/** Reads arguments of the form `key=value`. Error messages do not quote an argument, because it may be a secret. */
 export async function itemsOf(
   context: Context,
   { specification, rest }: Arguments,

@@ -42,8 +42,8 @@ export class Lease {
   }
 
   /**
-   * Moves the deadline after a successful request. The TTL is counted from when the request was sent, because the
-   * server cannot have started its own timer any earlier.
+   * Extends the deadline after the lock was acquired or renewed. The TTL is counted from when the request was sent. The
+   * server cannot have started its own timer any earlier, so the lock never expires there first.
    */
   #confirm(askedAtMs: number): void {
     this.#confirmedAtMs = Math.max(this.#confirmedAtMs, askedAtMs);

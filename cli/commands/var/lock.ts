@@ -109,7 +109,8 @@ async function runWhileHeld(context: Context, lease: Lease, words: readonly stri
     err(reason.code, `the command was stopped: ${reason.message}`, { hint: reason.hint }),
   );
   const ended = await Promise.race([child.ended, lost]);
-  // The grace period is shorter than the lock delay, because the next holder may start once that delay has passed.
+  // The command must have exited before the lock delay is over, because the next holder may start then. The grace
+  // period is therefore at most half of that delay.
   await child.stop(Math.min(lease.delayMs / 2, GRACE_MS_MAX));
   const released = await lease.release();
   if (!ended.ok) return fail(context, "Lock error: ", ended.failure);

@@ -4,7 +4,7 @@ import { encodeJson, indentJson } from "#core/wire";
 import { answerText, keyValues, timestamp } from "#cli/render";
 import { type Context, fail, type Flag, uiHint } from "#cli/shell";
 
-/** The formats of a command, and the one that it uses on a terminal. */
+/** The output formats that a command supports, and its default format on a terminal. */
 export interface Formats {
   readonly all: readonly string[];
   readonly onTerminal: string;
@@ -77,7 +77,10 @@ function hclOf({ namespace, path, modifyIndex, items }: Variable): string {
   ].join("\n");
 }
 
-/** HCL lacks two escape sequences of JSON, and treats `${` and `%{` as the start of a template expression. */
+/**
+ * The replacements that turn a JSON string literal into an HCL one. HCL has no `\b` or `\f`, and it treats `${` and
+ * `%{` as the start of a template expression.
+ */
 const HCL_ESCAPES: ReadonlyMap<string, string> = new Map([
   ["\\b", "\\u0008"],
   ["\\f", "\\u000c"],

@@ -48,14 +48,14 @@ export async function deleteVariable(
   );
 }
 
-/** The message of a conflict is complete without the prefix. */
+/** Reports a failed write. A conflict is printed without `prefix`, because its message is self-explanatory. */
 export function failWrite(context: Context, prefix: string, reason: Failure): number {
   return fail(context, reason.code === "conflict" ? "" : prefix, reason);
 }
 
 /**
- * Turns an error response into a failure. Unlike other bodies, that of a conflict must not become the message, because
- * it contains the variable's current items.
+ * Turns an error response into a failure. The body usually becomes the message, but the body of a conflict contains the
+ * variable's current items and must not be printed.
  */
 function accepted(answer: Result<ApiResponse>, cas: number | undefined): Result<ApiResponse> {
   if (!answer.ok || answer.value.status < 400) return answer;

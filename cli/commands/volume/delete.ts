@@ -21,7 +21,8 @@ async function run(context: Context): Promise<number> {
   if (wanted === undefined || args.length > 1) return failUsage(context, "This command takes one argument: <volume>");
   const type = typeOf(context);
   if (!type.ok) return fail(context, "", type.failure);
-  // In Nomad's command, the type defaults to CSI. A script that relies on this must not destroy a host volume.
+  // In Nomad's command, the type defaults to CSI. Drover keeps that default when it is invoked as `nomad`, so that a
+  // script that means a CSI volume cannot destroy a host volume.
   if (type.value === "csi" || (type.value === "" && program === product.compatibleName)) {
     const hint = "this version has only host volumes; use -type host";
     return fail(

@@ -21,7 +21,7 @@ export function noVolume(wanted: string): string {
   return `no volumes with prefix or ID ${JSON.stringify(wanted)} found`;
 }
 
-/** Finds the only volume that has this name, or whose id begins with it. */
+/** Finds the only volume named `wanted`, or else the only one whose id begins with `wanted`. */
 export async function findVolume({ api, program }: Context, wanted: string): Promise<Result<HostVolumeStub>> {
   const list = (query: Readonly<Record<string, string>>) =>
     api.list("volumes.list", HostVolumeStub, { query: { type: "host", ...query } });

@@ -43,7 +43,7 @@ async function run(context: Context): Promise<number> {
   if (!type.ok) return fail(context, "", type.failure);
   if (type.value === "csi") return showNoCsi(context, wanted);
   const code = await (wanted === undefined ? list(context) : show(context, wanted));
-  // Scripts for Nomad's command expect a part about CSI volumes too.
+  // Without `-type`, scripts written for Nomad also expect a section about CSI volumes. The lines below add it.
   if (type.value === "host" || program !== product.compatibleName || wantsFormatted(context)) return code;
   if (wanted !== undefined) return code === 0 ? 0 : showNoCsi(context, wanted);
   io.out("\n");

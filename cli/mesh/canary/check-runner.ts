@@ -13,15 +13,15 @@ import type { Env } from "./secrets.ts";
 
 export type CheckedEvent = Extract<CanaryEvent, { readonly type: "checked" }>;
 
-/** Runs the further checks of a canary: Prometheus queries, HTTP requests and programs. */
+/** Runs the user-defined checks of a canary: Prometheus queries, HTTP requests and programs. */
 export interface CheckRunner extends Disposable {
-  /** Starts a run. `about` is added to the environment of a program. */
+  /** Starts one run of a check. If the check is a program, the variables in `about` are added to its environment. */
   start(run: CheckRun, about: Env): void;
   /** Returns the runs that ended since the previous call. */
   ended(): CheckedEvent[];
 }
 
-/** Runs checks in parallel with the rollout. Each check runs at most once at a time. */
+/** Runs checks in the background while the rollout continues. Starting a check cancels any earlier run of it. */
 export class SystemCheckRunner implements CheckRunner {
   readonly #checks: ReadonlyMap<string, FurtherCheck>;
   readonly #intervalMs: number;

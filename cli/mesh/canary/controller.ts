@@ -72,8 +72,8 @@ export class CanaryController {
   }
 
   /**
-   * Resolves with the end of the rollout. Resolves with undefined if the lock was lost; the stored state must then be
-   * read again, because another process may have changed it.
+   * Drives the rollout and resolves with its outcome. Resolves with undefined if the lock was lost; the stored state
+   * must then be read again, because another process may have changed it.
    */
   async run(): Promise<Result<CanaryEnd | undefined>> {
     const begun = await this.#take({ type: "begin" });
@@ -87,8 +87,8 @@ export class CanaryController {
   }
 
   /**
-   * Performs one turn: renew the lock, take a command, take the outcomes of checks, observe the callers. While Consul
-   * is unreachable the turn waits, so nothing is decided and the shares stay as they are.
+   * Performs one turn of the control loop: it renews the lock, handles a command and any finished checks, and polls the
+   * callers. While Consul is unreachable the turn waits, so nothing is decided and the shares stay as they are.
    */
   async #turn(): Promise<Result<void>> {
     const renewed = await this.#renew();
@@ -125,7 +125,7 @@ export class CanaryController {
   async #renew(): Promise<Result<void>> {
     const nowMs = this.#options.context.clock.monotonicMs();
     if (nowMs - this.#renewedMs < RENEW_MS) return ok(undefined);
-    const renewed = await this.#insist(() => this.#options.record.renew());
+    const renewed = await this.#withRetries(() => this.#options.record.renew());
     if (renewed.ok) this.#renewedMs = nowMs;
     return renewed;
   }
@@ -133,9 +133,9 @@ export class CanaryController {
   async #nextCommand(): Promise<Result<CanaryCommand | undefined>> {
     const own = this.#options.inbox.shift();
     if (own !== undefined) return ok(own);
-    const asked = await this.#insist(() => this.#options.record.pendingCommand());
+    const asked = await this.#withRetries(() => this.#options.record.pendingCommand());
     if (!asked.ok || asked.value === undefined) return asked;
-    const forgotten = await this.#insist(() => this.#options.record.clearCommand());
+    const forgotten = await this.#withRetries(() => this.#options.record.clearCommand());
     return forgotten.ok ? asked : forgotten;
   }
 
@@ -148,7 +148,7 @@ export class CanaryController {
     const effects = this.#canary.take(event, clock.nowMs());
     const { state } = this.#canary;
     if (state !== this.#stored) {
-      const written = await this.#insist(() => this.#options.record.write(state));
+      const written = await this.#withRetries(() => this.#options.record.write(state));
       if (!written.ok) return written;
       this.#stored = state;
     }
@@ -166,14 +166,14 @@ export class CanaryController {
         watcher.notice(effect.notice, context.clock.nowMs());
         return ok(undefined);
       case "weights":
-        return this.#insist(() => shares.write(effect.canaryPercent));
+        return this.#withRetries(() => shares.write(effect.canaryPercent));
       case "routes":
-        return this.#insist(() => sideRoutes.set(effect));
+        return this.#withRetries(() => sideRoutes.set(effect));
       case "check":
         this.#options.checks.start(effect, this.#about());
         return ok(undefined);
       case "settle": {
-        const settled = await this.#insist(() => shares.settle());
+        const settled = await this.#withRetries(() => shares.settle());
         return settled.ok ? this.#take({ type: "settled", statement: settled.value }) : settled;
       }
       case "end":
@@ -186,7 +186,7 @@ export class CanaryController {
    * Repeats a call until Consul answers. The watcher is told once when Consul becomes unreachable, and once when it
    * answers again.
    */
-  async #insist<T>(call: () => Promise<Result<T>>): Promise<Result<T>> {
+  async #withRetries<T>(call: () => Promise<Result<T>>): Promise<Result<T>> {
     for (;;) {
       const done = await call();
       const isAway = !done.ok && (done.failure.code === "unavailable" || done.failure.code === "timeout");

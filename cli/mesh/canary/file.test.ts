@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { checkCanaryPlan, defaultPlan, noticeKinds } from "#core/canary";
 import { readCanaryFile } from "./file.ts";
 
-test("a file sets the same values as the options, under the options' names with underscores", () => {
+test("a file sets the same values as the command-line options, with underscores in place of dashes", () => {
   const text = `canary "api" {
   from          = "v1"
   to            = "v2"
@@ -118,7 +118,7 @@ test.each([
   ['canary "a" {}\ncanary "b" {}', "A file may contain only one canary block."],
   ['canary "api" {', "canary.hcl"],
   ["canary {}", "canary.hcl"],
-])("the file %j is refused with its reason", (text, message) => {
+])("the file %j is refused with an explanation", (text, message) => {
   const read = readCanaryFile(text, "canary.hcl");
   expect(read.ok ? "" : read.failure.message).toContain(message);
 });

@@ -36,7 +36,9 @@ const inside = new Map<string, readonly string[]>([
   ["webhook", ["url"]],
 ]);
 
-/** Reads a file with a block such as `canary "api" { from = "v1" … }`. The error lists every problem with its place. */
+/**
+ * Parses a file with a block such as `canary "api" { from = "v1" … }`. A failure lists every problem with its location.
+ */
 export function readCanaryFile(text: string, file: string): Result<CanaryFile> {
   const parsed = parseHcl(text, file);
   const diagnostics = new Diagnostics(parsed.source);

@@ -7,7 +7,7 @@ export interface HttpRequest {
   readonly headers: ReadonlyMap<string, Secret>;
   readonly body?: string;
   readonly timeoutMs: number;
-  /** The largest answer that is accepted, in bytes. With 0 the body is not read at all. */
+  /** The maximum size of the response body in bytes. With 0, the body is not read at all. */
   readonly bodyMax: number;
   readonly signal: AbortSignal;
 }
@@ -60,12 +60,12 @@ async function readAnswer(answer: Response, bodyMax: number): Promise<Result<Htt
   return ok({ status, text: Buffer.concat(chunks).toString("utf8") });
 }
 
-/** Error codes that mean that nobody listens there, or that the connection was closed without an answer. */
-const silent: readonly string[] = ["ECONNREFUSED", "ECONNRESET", "EPIPE", "UND_ERR_SOCKET"];
+/** The error codes for a refused connection, and for one that was closed without a response. */
+const unavailableCodes: readonly string[] = ["ECONNREFUSED", "ECONNRESET", "EPIPE", "UND_ERR_SOCKET"];
 
 /** Describes an error by its code only, because its message may contain parts of the request. */
 function unreachable(error: unknown): Failure {
   const { cause } = error as { readonly cause?: { readonly code?: unknown } };
   const code = typeof cause?.code === "string" ? cause.code : "no connection";
-  return failure(silent.includes(code) ? "unavailable" : "io", code);
+  return failure(unavailableCodes.includes(code) ? "unavailable" : "io", code);
 }

@@ -26,7 +26,7 @@ class CommandRun {
   readonly #resolve: (outcome: CheckOutcome) => void;
   #child: ChildProcess | undefined;
   #output = "";
-  #isLate = false;
+  #hasTimedOut = false;
 
   constructor(source: CommandSource, context: ProbeContext, resolve: (outcome: CheckOutcome) => void) {
     this.#source = source;
@@ -40,11 +40,11 @@ class CommandRun {
     try {
       this.#child = spawn(program, args, { stdio: ["ignore", "pipe", "pipe"], detached: true, env });
     } catch (error) {
-      return this.#unstarted(error as NodeJS.ErrnoException);
+      return this.#failToStart(error as NodeJS.ErrnoException);
     }
     const stop = (): void => this.#stop();
     const timer = timers.after(timeoutMs, () => {
-      this.#isLate = true;
+      this.#hasTimedOut = true;
       stop();
     });
     signal.addEventListener("abort", stop, { once: true });
@@ -62,7 +62,7 @@ class CommandRun {
       });
     child.once("error", (error: NodeJS.ErrnoException) => {
       forget();
-      this.#unstarted(error);
+      this.#failToStart(error);
     });
     child.once("exit", (code, signal) => {
       forget();
@@ -90,7 +90,7 @@ class CommandRun {
     try {
       process.kill(-pid, signal);
     } catch {
-      // The process group has ended already.
+      // All processes in the group have already exited.
     }
   }
 
@@ -98,12 +98,12 @@ class CommandRun {
     this.#child?.stdout?.destroy();
     this.#child?.stderr?.destroy();
     const said = lastLine(this.#output);
-    if (!this.#isLate) return this.#resolve(outcomeOfExit(code, signal, said));
+    if (!this.#hasTimedOut) return this.#resolve(outcomeOfExit(code, signal, said));
     const reason = `not ended within ${this.#context.timeoutMs / 1000} s${said === "" ? "" : `: ${said}`}`;
     this.#resolve({ verdict: "inconclusive", reason });
   }
 
-  #unstarted({ code }: NodeJS.ErrnoException): void {
+  #failToStart({ code }: NodeJS.ErrnoException): void {
     this.#resolve({ verdict: "inconclusive", reason: `${this.#source.args[0]} cannot be started: ${code}` });
   }
 }

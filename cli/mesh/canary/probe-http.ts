@@ -21,18 +21,18 @@ export interface ProbeContext {
 const BODY_MAX = 1024 * 1024;
 
 /**
- * Requests a web page and compares its status. If the page does not answer, the check fails. If the request could not
- * be sent for a reason on this side, the outcome is inconclusive.
+ * Requests a web page and checks its status code. The check fails if the status is wrong or the page does not answer.
+ * Any other error, such as a missing secret, makes the outcome inconclusive.
  */
 export async function probeWeb(source: WebSource, context: ProbeContext): Promise<CheckOutcome> {
   const headers = resolveHeaders(source, context.env);
-  if (!headers.ok) return unknown(headers.failure.message);
+  if (!headers.ok) return inconclusive(headers.failure.message);
   const { timers, timeoutMs, signal } = context;
   const url = new Secret(source.url);
   const answer = await sendHttp({ method: "GET", url, headers: headers.value, timeoutMs, signal, bodyMax: 0 }, timers);
   if (answer.ok) return outcomeOfStatus(answer.value.status, source.status);
   const { code, message } = answer.failure;
-  return code === "timeout" || code === "unavailable" ? { verdict: "fail", reason: message } : unknown(message);
+  return code === "timeout" || code === "unavailable" ? { verdict: "fail", reason: message } : inconclusive(message);
 }
 
 /**
@@ -41,7 +41,7 @@ export async function probeWeb(source: WebSource, context: ProbeContext): Promis
  */
 export async function probePrometheus(source: PrometheusSource, context: ProbeContext): Promise<CheckOutcome> {
   const headers = resolveHeaders(source, context.env);
-  if (!headers.ok) return unknown(headers.failure.message);
+  if (!headers.ok) return inconclusive(headers.failure.message);
   const { timers, timeoutMs, signal } = context;
   const query = new URLSearchParams({ query: source.query, timeout: `${Math.ceil(timeoutMs)}ms` });
   const url = new Secret(`${source.address.replace(/\/+$/, "")}/api/v1/query?${query.toString()}`);
@@ -49,9 +49,9 @@ export async function probePrometheus(source: PrometheusSource, context: ProbeCo
     { method: "GET", url, headers: headers.value, timeoutMs, signal, bodyMax: BODY_MAX },
     timers,
   );
-  if (!answer.ok) return unknown(`Prometheus: ${answer.failure.message}`);
+  if (!answer.ok) return inconclusive(`Prometheus: ${answer.failure.message}`);
   const samples = samplesIn(answer.value.text);
-  if (typeof samples === "string") return unknown(`Prometheus: status ${answer.value.status}: ${samples}`);
+  if (typeof samples === "string") return inconclusive(`Prometheus: status ${answer.value.status}: ${samples}`);
   return outcomeOfSamples(samples, source);
 }
 
@@ -90,6 +90,6 @@ function sampleOf(pair: unknown): number {
   return text === "" ? Number.NaN : Number(text);
 }
 
-function unknown(reason: string): CheckOutcome {
+function inconclusive(reason: string): CheckOutcome {
   return { verdict: "inconclusive", reason };
 }

@@ -70,7 +70,7 @@ test("a web check passes with the expected status, and fails with another status
   expect((await probeWeb(refused, context())).verdict).not.toBe("pass");
 });
 
-test("a secret header is read from its place and never appears in an outcome", async () => {
+test("a secret header is read from the environment or a file, and never appears in an outcome", async () => {
   const source = { kind: "web", url: base, status: 404, headers: { "x-a": "1" } } as const;
   asked = [];
   writeFileSync(join(folder, "token"), "from-a-file\n");
@@ -86,7 +86,7 @@ test("a secret header is read from its place and never appears in an outcome", a
   expect(broken).toEqual({ verdict: "inconclusive", reason: expect.not.stringContaining("hush") });
 });
 
-test("a query passes or fails by its limits, and is inconclusive if Prometheus gives no usable samples", async () => {
+test("a Prometheus query is checked against its limits, and is inconclusive without usable samples", async () => {
   expect(await query("one", { below: 0.5 })).toEqual({ verdict: "pass", reason: "0.25 is below 0.5" });
   expect(await query("one", { above: 0.5 })).toEqual({ verdict: "fail", reason: "0.25 is not above 0.5" });
   expect((await query("two", { below: 5 })).verdict).toBe("fail");

@@ -47,7 +47,9 @@ export async function readCallers(root: string, measured: Measured): Promise<Cal
   return (await Promise.all(found)).flat().toSorted((left, right) => (left.id < right.id ? -1 : 1));
 }
 
-/** The requests of all callers on this machine to a service, whatever its version, since their proxies started. */
+/**
+ * The request counts of all callers on this machine for all versions of a service, since the callers' proxies started.
+ */
 export interface Totals {
   readonly callers: readonly string[];
   readonly completed: number;
@@ -86,7 +88,7 @@ async function readCaller(
   const silent = { ...id, appliedPercent: undefined, refusal: undefined, canary: nothing, stable: nothing };
   if (!listeners.ok) return mayCall(folder, measured.service) ? silent : undefined;
   if (!isCallerOf(listeners.value, measured.service)) return undefined;
-  // The counters are read last, so that they include the endpoints of every version in the configuration.
+  // The counters are read after the configuration, so they are at least as recent and cover every version in it.
   const held = await heldBy(admin, folder.path);
   const stats = await admin.json<Stats>(statsPath(measured));
   if (!held || !stats.ok) return silent;
@@ -125,7 +127,10 @@ function concerns({ kind, name }: HeldResource, service: string): boolean {
   return name === service || name.startsWith(`${service}:`);
 }
 
-/** Asks for Envoy's finest histogram bins. Its default bins do not distinguish 12 from 22 ms. */
+/**
+ * Returns the admin path for the statistics of both versions. It requests Envoy's finest histogram bins, because the
+ * default bins do not distinguish 12 from 22 ms.
+ */
 function statsPath({ service, from, to }: Measured): string {
   const clusters = `(failover-target~[0-9]+~)?(${escapeRegex(from)}|${escapeRegex(to)})\\.${counterPattern(service)}\\..*\\.consul`;
   const names = "(retry\\.)?upstream_rq_(completed|5xx)|upstream_rq_(total|active|time)|membership_healthy";
@@ -149,7 +154,7 @@ function readingOf({ stats }: Stats, service: string, version: string): VersionR
   return {
     started: sum("upstream_rq_total") ?? 0,
     active: sum("upstream_rq_active") ?? 0,
-    // Envoy counts retried attempts separately. Each attempt is an answer of the version, so they are added.
+    // Envoy counts retried attempts separately. The version has answered those too, so they are added.
     completed: (sum("upstream_rq_completed") ?? 0) + retries,
     errors: (sum("upstream_rq_5xx") ?? 0) + (sum("retry.upstream_rq_5xx") ?? 0),
     retries,

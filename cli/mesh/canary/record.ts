@@ -16,7 +16,10 @@ import {
  * controller.
  */
 const ROOT = "drover-mesh/canary";
-/** The shortest lifetime of a session that Consul accepts. Consul may keep a session for up to twice as long. */
+/**
+ * The TTL of the lock's session, and the minimum that Consul accepts. Consul may keep a session for up to twice as
+ * long.
+ */
 const SESSION_TTL_MS = 10_000;
 const LOCK_DELAY_MS = 1_000;
 
@@ -99,8 +102,8 @@ export class CanaryRecord {
 
   async unlock(): Promise<void> {
     if (this.#session === undefined) return;
-    // Release the lock explicitly, so that it is free immediately. If only the session ended, Consul would keep it for
-    // another second.
+    // Release the lock explicitly, so that it is free immediately. After merely destroying the session, Consul would
+    // block the lock for `LOCK_DELAY_MS`.
     await writeKey(this.#transport, this.#key("lock"), new Uint8Array(), { release: this.#session });
     await destroySession(this.#transport, this.#session);
     this.#session = undefined;

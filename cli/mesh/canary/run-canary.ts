@@ -61,8 +61,8 @@ interface Writers {
 }
 
 /**
- * Controls the rollout whenever this process holds the lock. If the lock is lost, the process waits for it again,
- * because the next holder may exit too.
+ * Controls the rollout whenever this process holds the lock. If the lock is lost, this process waits for it again, so
+ * that it can take over if the new holder exits before the rollout ends.
  */
 async function control(
   run: CanaryRun,
@@ -137,7 +137,8 @@ async function awaitLock(
     if (stoodBy && inbox.includes("abort")) return err("cancelled", "no longer standing by; the canary goes on");
     const text = holder.ok ? `standing by: ${describe(holder.value)}` : holder.failure.message;
     if (text !== said) watcher.remark((said = text));
-    // If this process's session has expired, renewing it shows that, and the next attempt creates a new one.
+    // Keep the session alive while waiting. If it has already expired, `renew` discards it, and the next attempt to
+    // lock creates a new one.
     await record.renew();
     await new Promise<void>((resolve) => void timers.after(LOCK_RETRY_MS, resolve));
   }
@@ -179,7 +180,10 @@ function checkFits({ plan, service, inbox }: CanaryRun, state: CanaryState | nul
   });
 }
 
-/** Checks that this machine has callers to measure and that the service can be split, before anything changes. */
+/**
+ * Prepares Consul's entries for a new rollout. Fails if this machine has no callers to measure, or if the service
+ * cannot be split.
+ */
 async function begin(
   { service, plan }: CanaryRun,
   context: MeshContext,

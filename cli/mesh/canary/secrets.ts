@@ -33,8 +33,7 @@ function fromFile(path: string): Result<string> {
 }
 
 /**
- * Returns all headers of a request. Plain headers are treated as secrets as well, because a user may have put one
- * there.
+ * Returns all headers of a request. Plain headers are treated as secrets too, in case a user has put a secret in one.
  */
 export function resolveHeaders({ headers, secretHeaders }: Headers, env: Env): Result<ReadonlyMap<string, Secret>> {
   const all = new Map(Object.entries(headers).map(([name, value]) => [name, new Secret(value)]));

@@ -58,7 +58,7 @@ export class ShareWriter {
     return written.ok ? this.#remember(canaryPercent) : written;
   }
 
-  /** Cleans up after a promotion and returns, in words, what remains in Consul. */
+  /** Cleans up after a promotion, and returns a message that tells the user what remains in Consul. */
   async settle(): Promise<Result<string>> {
     const { service, to, from, keep } = this.#plan;
     const kept = ok(`service-splitter/${service} stays at ${from}=0 ${to}=100`);
@@ -76,7 +76,7 @@ export class ShareWriter {
   }
 
   /**
-   * Whether settling may remove the splitter: Drover wrote it, and it either sends everything to the new version or has
+   * Whether `settle` may remove the splitter: Drover wrote it, and it either sends everything to the new version or has
    * no subsets any more.
    */
   #isAtEnd({ Meta: meta, Splits: splits }: ServiceSplitter): boolean {

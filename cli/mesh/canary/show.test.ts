@@ -102,7 +102,7 @@ test("with -json each event is a JSON object on its own line", () => {
   });
 });
 
-test("an explanation says which steps have too little traffic", () => {
+test("the output of -explain marks the steps that have too little traffic", () => {
   const step = { requestsToPass: 885, requestsToFail: 424 };
   const text = explanationText(
     {

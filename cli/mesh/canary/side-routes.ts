@@ -14,7 +14,7 @@ import {
 import { mirrorKey, mirrorValue } from "../proxy/mirrors.ts";
 import { OWNER } from "../split/entries.ts";
 
-/** The additional routes of a plan that should be in force. */
+/** Says which of a plan's additional routes should be active. */
 export interface WantedRoutes {
   readonly testers: boolean;
   readonly mirror: boolean;
@@ -41,16 +41,16 @@ interface ServiceRouter extends ConfigEntry {
   readonly Routes?: readonly RouterRoute[] | null;
 }
 
-/** The settings of a router that Drover is about to delete: it has no routes, so it changes nothing. */
+/** The contents that `clearEntry` writes to a router before deleting it. A router without routes has no effect. */
 const neutral = { Meta: { owner: OWNER } };
 
 /** The maximum number of attempts to change the router while somebody else keeps changing it. */
 const TRIES_MAX = 5;
 
 /**
- * Sends requests to the new version in addition to its share. Testers are routed by the service's router entry in
- * Consul, which every Envoy under Consul's control obeys. Mirrored requests are configured by a key in Consul's
- * key-value store, which only Envoys started by Drover obey.
+ * Manages the routes that send requests to the new version on top of its share. Requests of testers, which carry a
+ * given header or cookie, are routed by the service's router entry in Consul, which every Envoy under Consul's control
+ * obeys. Mirroring is configured by a key in Consul's key-value store, which only Envoys started by Drover obey.
  */
 export class SideRoutes {
   readonly #transport: Transport;
@@ -140,7 +140,8 @@ export class SideRoutes {
   }
 
   /**
-   * Ends mirroring. The key is read first, because a rollout without mirroring should not need permission to write it.
+   * Ends mirroring by deleting its key. The key is deleted only if it exists, so that a rollout without mirroring needs
+   * no write permission for it.
    */
   async #unmirror(): Promise<Result<void>> {
     const key = mirrorKey(this.#plan.service);

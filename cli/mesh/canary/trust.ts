@@ -8,10 +8,12 @@ import { type CanaryPlan, type FurtherCheck, type Headers, isReference, type Web
  * Therefore such checks and webhooks are accepted only if the user's own canary file contains the same ones.
  */
 export function checkTrust(stored: CanaryPlan, own: CanaryPlan | undefined): Result<void> {
-  const [strange] = stored.checks.filter((check) => needsTrust(check) && !isIn(check, own?.checks));
-  const hooks = stored.webhooks.some((hook) => !isTrusted(hook, own));
-  if (!strange && !hooks) return ok(undefined);
-  const what = strange ? `the check ${strange.name} runs a program or sends a secret` : "a webhook is sent a secret";
+  const [untrusted] = stored.checks.filter((check) => needsTrust(check) && !isIn(check, own?.checks));
+  const hasUntrustedHook = stored.webhooks.some((hook) => !isTrusted(hook, own));
+  if (!untrusted && !hasUntrustedHook) return ok(undefined);
+  const what = untrusted
+    ? `the check ${untrusted.name} runs a program or sends a secret`
+    : "a webhook is sent a secret";
   return err("denied", `the canary of ${stored.service} can only be continued with its file: ${what}`, {
     hint: `start it with the same file as before: mesh canary -file FILE; only mesh canary abort ${stored.service} works without it`,
   });

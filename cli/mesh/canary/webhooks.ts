@@ -14,10 +14,10 @@ export interface WebhookContext {
  * that does not answer cannot make the queue grow without bound.
  */
 const QUEUE_MAX = 100;
-/** The longest time that the process waits for events to be delivered before it exits. */
+/** The maximum time that the process waits for events to be delivered before it exits. */
 const CLOSE_MS = 10_000;
 
-/** Sends events to the webhooks, each in order, in parallel with the rollout. */
+/** Sends events to the webhooks in the background. Each webhook receives its events in order. */
 export class Webhooks {
   readonly #lanes: readonly Lane[];
   readonly #timers: Timers;

@@ -38,7 +38,7 @@ export class IngressSource implements Disposable {
     this.#options = options;
     this.#place = place;
     this.#observer = observer;
-    this.#set = new WatchSet(watches, observer, () => this.#tell());
+    this.#set = new WatchSet(watches, observer, () => this.#publish());
     this.#chains = new ChainWatches(this.#set, {
       datacenter: place.datacenter,
       gatewayService: options.gatewayService,
@@ -57,7 +57,7 @@ export class IngressSource implements Disposable {
     this.#set[Symbol.dispose]();
   }
 
-  #tell(): void {
+  #publish(): void {
     const [roots, leaf, rows] = [this.#roots, this.#leaf, this.#rows];
     if (!roots || !leaf || !rows || !this.#chains.isComplete()) return;
     this.#observer.changed(

@@ -44,7 +44,7 @@ export class MeshSource implements Disposable {
     this.#options = options;
     this.#place = place;
     this.#observer = observer;
-    this.#set = new WatchSet(watches, observer, () => this.#tell());
+    this.#set = new WatchSet(watches, observer, () => this.#publish());
     this.#set.watchRoots((roots) => (this.#roots = roots));
     this.#set.watch("datacenters", datacentersQuery, (text) => {
       this.#datacenters = JSON.parse(text ?? "[]") as readonly string[];
@@ -74,8 +74,8 @@ export class MeshSource implements Disposable {
   }
 
   /**
-   * Returns the services and subsets that can be reached through the gateway. The catalogue also lists sidecars under
-   * names of their own; they are left out, because nobody calls them by these names.
+   * Returns the services and subsets that can be reached through the gateway. Sidecars appear in the catalogue as
+   * services too, but they are left out, because callers address a service and never its sidecar.
    */
   #served(): Map<string, Served> {
     const resolvers = new Map((this.#resolvers ?? []).map((each) => [each.Name, each]));
@@ -95,6 +95,9 @@ export class MeshSource implements Disposable {
     this.#follow("service ", this.#served(), ({ name, filter }) => connectQuery(name, filter));
   }
 
+  /**
+   * Keeps one watch of instances for each entry in `wanted`, and stops all other watches whose keys have this prefix.
+   */
   #follow<T>(
     prefix: string,
     wanted: ReadonlyMap<string, T>,
@@ -106,10 +109,10 @@ export class MeshSource implements Disposable {
   }
 
   /**
-   * Builds the configuration when the data of this datacenter is complete. The gateways of another datacenter are added
-   * as soon as it answers.
+   * Builds the configuration once the data of this datacenter is complete. It does not wait for other datacenters,
+   * whose gateways are added when their data arrives.
    */
-  #tell(): void {
+  #publish(): void {
     const roots = this.#roots;
     if (!roots || !this.#datacenters || !this.#names || !this.#resolvers) return;
     const served = [...this.#served()];

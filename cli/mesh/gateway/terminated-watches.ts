@@ -63,7 +63,9 @@ export class TerminatedWatches {
     });
   }
 
-  /** Returns the service as the gateway needs it, or undefined while any of its data is missing. */
+  /**
+   * Returns the data that the gateway's configuration needs for this service, or undefined while any of it is missing.
+   */
   service(row: GatewayService): TerminatedService | undefined {
     const [leaf, intentions, permissions] = [this.#leaf, this.#intentions, this.#permissions];
     if (!leaf || !intentions || permissions === undefined || !this.#subsets) return undefined;

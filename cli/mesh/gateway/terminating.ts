@@ -32,7 +32,7 @@ export class TerminatingSource implements Disposable {
     this.#options = options;
     this.#place = place;
     this.#observer = observer;
-    this.#set = new WatchSet(watches, observer, () => this.#tell());
+    this.#set = new WatchSet(watches, observer, () => this.#publish());
     this.#set.watchRoots((roots) => (this.#roots = roots));
     this.#set.watch("services", gatewayServicesQuery(options.service), (text) => {
       this.#rows = text === undefined ? [] : parseGatewayServices(text);
@@ -52,12 +52,12 @@ export class TerminatingSource implements Disposable {
       if (!this.#services.has(name)) this.#services.set(name, new TerminatedWatches(this.#set, name));
   }
 
-  #tell(): void {
+  #publish(): void {
     const [roots, rows] = [this.#roots, this.#rows];
     if (!roots || !rows) return;
     const services = rows.map((row) => this.#services.get(row.Service.Name)?.service(row));
     const known = services.flatMap((service) => service ?? []);
-    // Wait until the data of every service has arrived. That takes no longer than the first answers to its queries.
+    // Wait until the data of every service has arrived. The wait is short, because each query only has to return once.
     if (known.length < rows.length) return;
     const policies = [...this.#services.values()].flatMap((each) => each.defaultPolicy ?? []);
     const defaultAllow = policies[0] === undefined ? this.#place.defaultAllow : policies[0] !== "deny";

@@ -8,7 +8,7 @@ export interface CheckCommand {
   readonly consul: AddressFlags;
   readonly source: string;
   readonly destination: string;
-  /** The HTTP request. Without it, the question is whether the connection is allowed. */
+  /** The HTTP request to check. If it is undefined, only the connection is checked. */
   readonly request: { readonly method: string; readonly path: string } | undefined;
   /** Whether to accept services that are not in the catalogue. */
   readonly force: boolean;

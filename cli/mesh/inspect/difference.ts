@@ -17,7 +17,7 @@ export async function configOf(
   const root = findRunRoot(env);
   if (!root.ok) return root;
   const proxies = await proxiesOf(root.value);
-  // A complete ID must name its proxy even if it is also the beginning of another ID.
+  // An exact match wins, even if the same ID is also a prefix of another proxy's ID.
   const exact = proxies.filter(({ record }) => record.proxyId === name);
   const found =
     exact.length > 0

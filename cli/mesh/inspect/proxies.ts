@@ -93,8 +93,8 @@ export async function heldBy(admin: EnvoyAdmin, folder: string): Promise<readonl
 }
 
 /**
- * Adds the refusals that only the control plane knows. Envoy's dump does not show refused routes, nor resources that
- * were refused from the start.
+ * Adds the refusals that only the control plane has recorded. Envoy's dump omits refused routes, and any resource of
+ * which it has never accepted a version.
  */
 function withRefusals(held: readonly HeldResource[], folder: string): HeldResource[] {
   const refused = new Map(readRefused(folder).map((each) => [`${each.kind} ${each.name}`, each]));
@@ -129,7 +129,7 @@ function resourcesIn({ configs = [] }: Dump): HeldResource[] {
   );
 }
 
-/** Whether a listener was removed and only finishes its open connections. */
+/** Whether a listener has been removed and is only draining its open connections. */
 function isLeaving(row: Readonly<Record<string, unknown>>): boolean {
   const isUsed = ["active_state", "warming_state", "error_state"].some((state) => row[state] !== undefined);
   return row["draining_state"] !== undefined && !isUsed;

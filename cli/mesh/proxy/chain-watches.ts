@@ -4,7 +4,7 @@ import { gatewayDatacenter, type Mirror, throughGateways } from "#integrations/e
 import { MIRROR_ROOT, parseMirrors } from "./mirrors.ts";
 import type { WatchSet } from "./watch-set.ts";
 
-/** A service that is called, perhaps in another datacenter. */
+/** A service that the proxy calls, possibly in another datacenter. */
 export interface Called {
   readonly service: string;
   readonly datacenter: string | undefined;
@@ -39,7 +39,7 @@ export class ChainWatches {
     this.#gatewayService = options.gatewayService;
   }
 
-  /** Replaces the set of services that are called. */
+  /** Sets the services that the proxy calls, and starts or stops watches to match. */
   follow(called: readonly Called[]): void {
     this.#called = new Map(called.map((each) => [chainKey(each), each]));
     for (const [key, each] of this.#called)
@@ -55,8 +55,8 @@ export class ChainWatches {
   }
 
   /**
-   * Whether all data has arrived. The instances of a new target must be known before routes lead to it; until then,
-   * Envoy would answer its requests with status 503.
+   * Whether all data has arrived. Envoy must not get a route to a new target before the target's instances are known,
+   * or it would answer requests on that route with status 503.
    */
   isComplete(): boolean {
     return [...this.#called.keys()].every((key) => {
@@ -107,7 +107,10 @@ export class ChainWatches {
     this.#set.watch("mirrors", prefixQuery(MIRROR_ROOT), take, { isOptional: true });
   }
 
-  /** Keeps one watch for each target and each datacenter with gateways, and ends the watches of those that are gone. */
+  /**
+   * Keeps one watch for each target and for each datacenter whose gateways are needed, and stops the watches that are
+   * no longer needed.
+   */
   #watchTargets(): void {
     const targets = new Map<string, ChainTarget>();
     for (const key of this.#called.keys())

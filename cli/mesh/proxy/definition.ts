@@ -56,8 +56,8 @@ export function parseUpstream(text: string): Result<UpstreamOption> {
 }
 
 /**
- * Refuses two upstreams on the same port. Envoy would refuse one of them, and that service would be unreachable without
- * an error.
+ * Refuses two upstreams with the same address and port. Otherwise Envoy would reject one of the two listeners, and that
+ * service would be unreachable without a visible error.
  */
 export function checkUpstreams(upstreams: readonly UpstreamOption[]): Result<void> {
   const seen = new Map<string, string>();

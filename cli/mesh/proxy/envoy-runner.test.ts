@@ -29,6 +29,6 @@ test.each([
     0,
   ],
   ["a request to a service called admin", { "http.upstream.admin.downstream_rq_active": 1 }, 1],
-])("%s is counted correctly", (_what, gauges, open) => {
+])("openIn counts the open requests and connections for %s", (_what, gauges, open) => {
   expect(openIn(new Map(Object.entries(gauges)))).toBe(open);
 });

@@ -15,9 +15,12 @@ const RESTART_MAX_MS = 5_000;
 const STEADY_MS = 60_000;
 /** The time that Envoy keeps the connections of a listener whose configuration was replaced. */
 const DRAIN_SECONDS = 5;
-/** Callers learn from Consul within this time that the proxy is gone. Until then, it accepts their connections. */
+/**
+ * How long a proxy that is shutting down keeps accepting connections. Callers need this time to learn from Consul that
+ * the proxy is gone.
+ */
 const FAREWELL_MS = 1_000;
-/** The longest time to wait for open requests. It is longer than 15 s, after which Envoy itself ends requests by default. */
+/** The maximum wait for open requests. It is longer than Envoy's default request timeout of 15 s. */
 const FINISH_MS = 20_000;
 const END_MS = 2_000;
 const POLL_MS = 50;
@@ -34,7 +37,7 @@ export interface EnvoyRunnerOptions {
   readonly changed: (envoy: ProcessIdentity | undefined) => void;
 }
 
-/** Finds Envoy on the PATH, or at the given place, and checks its version. */
+/** Finds Envoy on the PATH, or at the given path, and checks its version. */
 export function findEnvoy(named: string | undefined, path: string | undefined): Result<string> {
   const places = named === undefined ? (path ?? "").split(delimiter).map((folder) => join(folder, "envoy")) : [named];
   const binary = places.find((place) => existsSync(place));
@@ -88,12 +91,12 @@ export class EnvoyRunner {
     this.#watch();
   }
 
-  /** Lets Envoy finish its open requests while it refuses new connections, then ends it. */
+  /** Lets Envoy finish its open requests while it refuses new connections, then stops it. */
   async end(): Promise<void> {
     this.#stopWatching();
     const envoy = this.#envoy;
     if (!envoy || !isSame(envoy)) return;
-    // From now on, Envoy asks its clients to close their connection after the next answer.
+    // From now on, Envoy asks its clients to close their connection after the next response.
     await this.admin.call("/healthcheck/fail", "POST");
     await this.#pause(FAREWELL_MS);
     await this.admin.call("/drain_listeners", "POST");
@@ -103,7 +106,7 @@ export class EnvoyRunner {
     await this.#goneWithin(END_MS);
   }
 
-  /** Ends Envoy at once and aborts its open requests. */
+  /** Kills Envoy at once, which aborts its open requests. */
   kill(): void {
     this.#stopWatching();
     if (this.#envoy && isSame(this.#envoy)) this.#signal("SIGKILL");
@@ -184,14 +187,14 @@ export class EnvoyRunner {
     try {
       if (this.#envoy) process.kill(this.#envoy.pid, name);
     } catch {
-      // The process has already ended.
+      // The process has already exited.
     }
   }
 }
 
 /**
- * Counts the open HTTP requests and TCP connections in Envoy's statistics. HTTP connections without a request do not
- * count, because clients keep them open for later. Neither do those of the admin interface.
+ * Counts the open HTTP requests and TCP connections in Envoy's statistics. Idle HTTP connections do not count, because
+ * clients keep them open for reuse. Connections to the admin interface do not count either.
  */
 export function openIn(gauges: ReadonlyMap<string, number>): number {
   const sum = (pattern: RegExp): number =>

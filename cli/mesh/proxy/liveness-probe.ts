@@ -11,8 +11,8 @@ export interface LivenessProbeOptions {
 }
 
 /**
- * Finds out whether Envoy hangs. An Envoy that was stopped or that waits for ever keeps its connections and its listener,
- * so neither the control plane nor a health check by TCP notices that its requests get no answer.
+ * Detects a hung Envoy. A suspended or deadlocked Envoy keeps its connections and its listener open, so neither the
+ * control plane nor a TCP health check notices that it no longer answers requests.
  */
 export class LivenessProbe {
   readonly #options: LivenessProbeOptions;
@@ -35,7 +35,8 @@ export class LivenessProbe {
     this.#isAsking = false;
     const wasSilent = this.isSilent;
     if (answer.ok) this.#misses = 0;
-    // Other failures, such as a deleted socket, do not show that requests get no answer.
+    // Only a timeout counts as a miss. After other failures, such as a deleted admin socket, Envoy may still be serving
+    // requests.
     else if (answer.failure.code === "timeout") this.#misses++;
     if (this.isSilent !== wasSilent) this.#report();
   }

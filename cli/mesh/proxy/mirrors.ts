@@ -4,7 +4,7 @@ import type { Mirror } from "#integrations/envoy";
 
 /**
  * The prefix of the keys that say which requests are mirrored, one key for each service. They are kept in the key-value
- * store because Consul's configuration entries have no setting for it.
+ * store because Consul's configuration entries have no setting for mirroring.
  */
 export const MIRROR_ROOT = "drover-mesh/mirror/";
 

@@ -22,8 +22,8 @@ function listeningSockets(table: string, port: number): string[] {
   const rows = textOf(table).split("\n").slice(1);
   return rows.flatMap((row) => {
     const columns = row.trim().split(/\s+/);
-    const isIt = columns[1]?.endsWith(suffix) === true && columns[3] === LISTENING;
-    return isIt ? [`socket:[${columns[9]}]`] : [];
+    const isListening = columns[1]?.endsWith(suffix) === true && columns[3] === LISTENING;
+    return isListening ? [`socket:[${columns[9]}]`] : [];
   });
 }
 

@@ -58,12 +58,15 @@ function claim(port: number): boolean {
   if (create(file)) return true;
   const holder = holderOf(file);
   if (holder && isSame(holder)) return holder.pid === process.pid;
-  // The process that reserved the port has ended, and nobody listens there.
+  // The reservation is stale: its process has exited, and `choosePort` has found the port free.
   rmSync(file, { force: true });
   return create(file);
 }
 
-/** Creates the file; returns false if it exists already. If the disk is full, the port is used without a reservation. */
+/**
+ * Creates a reservation file, and returns false if it already exists. After any other error, such as a full disk, it
+ * returns true, and the port is used without a reservation.
+ */
 function create(file: string): boolean {
   try {
     writeFileSync(file, JSON.stringify(ownProcess()), { flag: "wx", mode: 0o600 });

@@ -7,8 +7,8 @@ const WRITABLE_BY_OTHERS = 0o022;
 const OWN_FOLDER = "set DROVER_MESH_RUN to a folder of your own";
 
 /**
- * Creates a folder that only this user may enter. If the folder exists already, it must pass `checkPrivateFolder`: in a
- * shared directory such as /tmp, another user may have prepared it.
+ * Creates a folder that only this user may enter. An existing folder must pass `checkPrivateFolder`, because in a
+ * shared directory such as /tmp an attacker may have created it in advance.
  */
 export function makePrivateFolder(path: string): Result<string> {
   const whole = resolve(path);

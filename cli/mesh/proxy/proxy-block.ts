@@ -10,7 +10,10 @@ export interface ProxyBlock {
   readonly exposedPaths: readonly ExposedPath[];
 }
 
-/** The supported fields. Any other field is refused rather than silently ignored. */
+/**
+ * The supported fields of each block, with "" for the top level. Any other field is refused rather than silently
+ * ignored.
+ */
 const fields: ReadonlyMap<string, readonly string[]> = new Map(
   Object.entries({
     "": ["Config", "Upstreams", "Expose", "MeshGateway"],
@@ -46,8 +49,8 @@ export function parseProxyBlock(text: string): Result<ProxyBlock> {
   const upstreams = listOf(block["Upstreams"]);
   const paths = listOf((block["Expose"] as Opaque | undefined)?.["Paths"]);
   const wrong =
-    strangeField(block, "", "") ??
-    strangeField((block["Expose"] ?? {}) as Opaque, "Expose", "Expose") ??
+    unknownFieldMistake(block, "", "") ??
+    unknownFieldMistake((block["Expose"] ?? {}) as Opaque, "Expose", "Expose") ??
     firstWrong(upstreams, "Upstreams", upstreamMistake) ??
     firstWrong(paths, "Paths", pathMistake) ??
     modeMistake(block["MeshGateway"]);
@@ -82,16 +85,16 @@ function firstWrong(
   mistake: (item: Opaque) => string | undefined,
 ): string | undefined {
   for (const [at, item] of items.entries()) {
-    const wrong = strangeField(item, kind, "") ?? mistake(item);
+    const wrong = unknownFieldMistake(item, kind, "") ?? mistake(item);
     if (wrong !== undefined) return `${kind}[${at}]: ${wrong}`;
   }
   return undefined;
 }
 
-function strangeField(block: Opaque, kind: string, place: string): string | undefined {
+function unknownFieldMistake(block: Opaque, kind: string, place: string): string | undefined {
   const known = fields.get(kind) ?? [];
-  const strange = Object.keys(block).find((name) => !known.includes(name));
-  return strange && `${place === "" ? "" : `${place}.`}${strange} is not supported; known are ${known.join(", ")}`;
+  const extra = Object.keys(block).find((name) => !known.includes(name));
+  return extra && `${place === "" ? "" : `${place}.`}${extra} is not supported; known are ${known.join(", ")}`;
 }
 
 function upstreamMistake(each: Opaque): string | undefined {

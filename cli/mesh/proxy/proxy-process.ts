@@ -40,8 +40,8 @@ import type { ProxyRole } from "./role.ts";
 
 const CHECK_MS = 1_000;
 /**
- * The pause between attempts to report while Consul is unreachable. It is short, because a restarted Consul agent
- * treats a check whose TTL has expired as critical until the next report.
+ * The pause between attempts to report the proxy's health while Consul is unreachable. It is short, because a restarted
+ * Consul agent treats a check whose TTL has expired as critical until the next report.
  */
 const CHECK_AWAY_MS = 200;
 const RETRY_MS = 1_000;
@@ -67,7 +67,7 @@ export interface ProxyParts {
   readonly timers: Timers;
   readonly random: Random;
   readonly logger: Logger;
-  /** Called when the service that the proxy belongs to was deregistered, so that the proxy ends too. */
+  /** Called when the service that the proxy belongs to was deregistered, so that the proxy shuts down too. */
   readonly gone: () => void;
 }
 
@@ -156,7 +156,7 @@ export class ProxyProcess {
     return this.#port;
   }
 
-  /** Ends the proxy. It is deregistered first, so that nobody sends new requests while Envoy finishes the open ones. */
+  /** Stops the proxy. It is deregistered first, so that no new requests arrive while Envoy finishes the open ones. */
   async leave(): Promise<Result<void>> {
     this.#isLeaving = true;
     this.#beat?.cancel();
@@ -170,7 +170,7 @@ export class ProxyProcess {
     return gone;
   }
 
-  /** Ends Envoy at once and removes all files, because this process is about to exit. */
+  /** Kills Envoy and removes the proxy's files. It is called just before this process exits. */
   kill(): void {
     this.#isLeaving = true;
     this.#runner.kill();
@@ -220,14 +220,14 @@ export class ProxyProcess {
   }
 
   /**
-   * Keeps the registration up to date. It repeats the metadata, tags, weights and address of the service that the proxy
-   * belongs to.
+   * Writes the proxy's registration again if it has changed, and retries after a failure. A sidecar's registration
+   * copies the metadata, tags, weights and address of its service, so it changes whenever they do.
    */
   async #keepRegistered(): Promise<void> {
     const done = await this.#register();
     if (done.ok || this.#isLeaving) return;
     this.#parts.logger.log("warn", `the proxy is not registered: ${done.failure.message}`);
-    // Each change of the configuration calls this method, so an earlier retry must not remain beside the new one.
+    // Every configuration change calls this method. Cancel any pending retry, so that the retries do not multiply.
     this.#retry?.cancel();
     this.#retry = this.#parts.timers.after(RETRY_MS, () => void this.#keepRegistered());
   }
@@ -272,8 +272,8 @@ export class ProxyProcess {
   }
 
   /**
-   * Writes a file that other commands read. The proxy works without it, so a full disk is only reported, and the file is
-   * written as soon as there is room.
+   * Writes a file that other commands read. The proxy works without the file, so a failure such as a full disk is only
+   * logged, and `#check` retries the write.
    */
   #store(name: string, text: string): void {
     const { folder, logger } = this.#parts;
@@ -316,6 +316,10 @@ export class ProxyProcess {
     this.#beat = this.#parts.timers.after(delayMs, () => void this.#check());
   }
 
+  /**
+   * Reports the proxy's health to Consul's TTL check, and schedules the next report. It also retries failed file
+   * writes.
+   */
   async #check(): Promise<void> {
     if (this.#isLeaving) return;
     for (const [name, text] of Array.from(this.#unwritten)) this.#store(name, text);

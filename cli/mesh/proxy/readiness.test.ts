@@ -18,7 +18,7 @@ test("an Envoy is ready once it has accepted the listener, and stays so for 10 s
   expect(readiness.isReady(undefined, running)).toBe(false);
 });
 
-test("an adopted Envoy counts as ready for 10 s, in which it can connect; an Envoy that has ended does not", () => {
+test("an adopted Envoy counts as ready for 10 s before it connects, unless it has exited", () => {
   let nowMs = 0;
   const readiness = new Readiness(() => nowMs, running);
   expect(readiness.isReady(undefined, undefined)).toBe(true);

@@ -1,12 +1,15 @@
 import { isSame, type ProcessIdentity } from "#client/process";
 
-/** Envoy reconnects to its control plane within two seconds; on a busy machine it may take longer. */
+/**
+ * The maximum time for which an Envoy counts as ready without a connection to its control plane. It normally reconnects
+ * within two seconds, but may take longer on a busy machine.
+ */
 const AWAY_MAX_MS = 10_000;
 
 /**
  * Decides whether a proxy is reported as healthy: Envoy must run and have accepted its listener. An Envoy that was just
- * adopted, or that lost its control plane a moment ago, still serves requests. It keeps its state for a while, because
- * reporting it as unhealthy would take a working service out of use.
+ * adopted, or that lost its control plane a moment ago, still serves requests. Such an Envoy counts as ready for a
+ * while, because reporting it as unhealthy would take a working service out of use.
  */
 export class Readiness {
   readonly #nowMs: () => number;

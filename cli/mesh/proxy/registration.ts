@@ -3,8 +3,8 @@ import type { ExposedPath } from "#integrations/envoy";
 import { registeredUpstreams, type SidecarOptions } from "./definition.ts";
 
 /**
- * The time within which a proxy must report to its Consul agent. If the agent is down for longer, it treats every proxy
- * as critical until the next report. Half a minute is enough for the agent to restart on a busy machine.
+ * The time within which a proxy must report to its Consul agent. After a longer outage, the agent treats every proxy as
+ * critical until that proxy reports again. Half a minute is enough for the agent to restart on a busy machine.
  */
 const CHECK_TTL = "30s";
 /** Consul removes a proxy whose own check has been critical for this long. */
@@ -71,8 +71,8 @@ export function registrationOf(
         CheckID: `${checkId(sidecarId(options))}:alias`,
         Name: `Health of ${parent.ID}`,
         AliasService: parent.ID,
-        // Without this, every new registration would take a healthy service out of use for a moment, for example after
-        // the Consul agent restarts.
+        // The check starts as passing. Otherwise every new registration would take a healthy service out of use for a
+        // moment, for example after the Consul agent restarts.
         Status: "passing",
       },
     ],

@@ -3,12 +3,14 @@ import type { ServiceRegistration, ReadAccess, Watches } from "#integrations/con
 import type { Resource } from "#integrations/envoy";
 import type { NamedPort } from "./ports.ts";
 
-/** The place in which a proxy runs. */
+/** The port, datacenter and default policy with which a proxy runs. */
 export interface Place {
   /** The port of the proxy, or 0 if it has none of its own. */
   readonly port: number;
   readonly datacenter: string;
-  /** Whether calls are allowed if no intention matches. It applies if Consul's answers do not say so themselves. */
+  /**
+   * Whether calls are allowed if no intention matches. It is used only if Consul's answers contain no default policy.
+   */
   readonly defaultAllow: boolean;
 }
 
@@ -33,7 +35,7 @@ export interface ProxyRole {
   readonly name: string;
   readonly bindAddress: string;
   readonly bindPort: number | undefined;
-  /** The parts of the catalogue that its token must be allowed to read. */
+  /** The parts of the catalogue that the proxy's token must be allowed to read. */
   readonly readAccess: ReadAccess;
   /** Ports that the user named for other listeners. */
   readonly namedPorts: readonly NamedPort[];

@@ -28,7 +28,10 @@ export function ownProcess(): ProcessIdentity {
   return own;
 }
 
-/** Folder names are short, because the path of a Unix socket may have at most 107 bytes. */
+/**
+ * The length of the name of a proxy's folder. It is short, because the path of a Unix socket may have at most 107
+ * bytes.
+ */
 const NAME_CHARACTERS = 12;
 
 /**

@@ -20,9 +20,9 @@ export interface RunningProxy {
   readonly folder: string;
   /** Resolves once the service that the proxy belongs to has been deregistered. */
   readonly gone: Promise<void>;
-  /** Deregisters the proxy, lets its open requests finish, and ends it. */
+  /** Deregisters the proxy, lets its open requests finish, and stops it. */
   leave(): Promise<Result<void>>;
-  /** Ends the proxy at once and aborts its open requests. */
+  /** Stops the proxy at once and aborts its open requests. */
   kill(): void;
 }
 

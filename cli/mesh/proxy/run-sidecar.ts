@@ -6,7 +6,7 @@ import { bootstrapText, type ProxyCommand, type RunningProxy, runProxy } from ".
 import { meantText } from "../service-names.ts";
 import { SidecarRole } from "./sidecar.ts";
 
-/** The maximum number of instances that an error names. */
+/** The maximum number of instances that are listed in an error message. */
 const INSTANCES_SHOWN = 5;
 
 export interface SidecarCommand extends ProxyCommand {

@@ -56,8 +56,8 @@ interface UpstreamConfig {
 }
 
 /**
- * Combines the caller's service-defaults for all upstreams, those for this upstream, and the upstream's own
- * configuration. Later ones win.
+ * Combines three layers of settings: the defaults for all upstreams and the override for this upstream, both from the
+ * caller's service-defaults entry, and then the upstream's own configuration. Later ones win.
  */
 export function upstreamSettings(serviceDefaults: ConfigEntry | null, option: UpstreamOption): UpstreamSettings {
   const { Defaults: all, Overrides: overrides } = (serviceDefaults?.["UpstreamConfig"] ?? {}) as UpstreamConfig;
@@ -96,7 +96,7 @@ function plainNames(group: unknown): Opaque {
   return Object.fromEntries(named) as Opaque;
 }
 
-/** Reads a duration, which Consul writes as text or as a number of nanoseconds. */
+/** Reads a duration, which Consul writes as a string or as a number of nanoseconds. */
 function durationMs(value: unknown): number | undefined {
   const valueNs = typeof value === "string" ? parseDuration(value) : value;
   return typeof valueNs === "number" && valueNs > 0 ? valueNs / 1e6 : undefined;

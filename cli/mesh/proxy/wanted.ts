@@ -28,8 +28,8 @@ export function wantedOf(resources: readonly Resource[], set: ResourceSet): Want
 }
 
 /**
- * Returns the sorted addresses of an endpoint assignment, such as `127.0.0.1:21000 127.0.0.1:21001`. Both JSON
- * spellings of the field names are understood.
+ * Returns the sorted addresses of an endpoint assignment, such as `127.0.0.1:21000 127.0.0.1:21001`. Field names may be
+ * in camel case or in snake case.
  */
 export function addressesIn(assignment: unknown): string {
   const found: string[] = [];

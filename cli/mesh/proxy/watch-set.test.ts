@@ -11,7 +11,7 @@ function row(status: string): HealthRow {
   };
 }
 
-test("after the restart of another machine's agent, a proxy has some seconds to report before it counts as critical", () => {
+test("after a remote Consul agent restarts, its proxies get a grace period before they count as critical", () => {
   const answer: { changed?: (text: string) => void } = {};
   const due: (() => void)[] = [];
   const watches = {

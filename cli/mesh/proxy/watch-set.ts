@@ -12,7 +12,7 @@ import {
 
 /**
  * The grace period in which proxies can report their health after a Consul outage. They try five times a second, but on
- * a busy machine it may take some seconds until all have succeeded.
+ * a busy machine it may take several seconds until all have succeeded.
  */
 const REPORT_MS = 10_000;
 /** The time that programs have to register their services again after a Consul agent has lost its data. */
@@ -55,7 +55,7 @@ export class WatchSet implements Disposable {
 
   /**
    * Watches a query until it is no longer wanted. `take` receives the text of each answer, or undefined for status 404.
-   * The observer is not told if an optional query is not answered.
+   * The failure of an optional query is not reported to the observer.
    */
   watch(
     name: string,
@@ -130,7 +130,7 @@ export class WatchSet implements Disposable {
     });
   }
 
-  /** Ends the queries with this prefix that are no longer wanted, and returns their names. */
+  /** Stops the queries whose names have this prefix and are not in `wanted`, and returns their names. */
   keepOnly(prefix: string, wanted: { has(name: string): boolean }): string[] {
     const gone = [...this.#open.keys()].filter((name) => name.startsWith(prefix) && !wanted.has(name));
     for (const name of gone) {

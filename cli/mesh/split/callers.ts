@@ -73,8 +73,9 @@ export function isCallerOf(listeners: string, service: string): boolean {
 }
 
 /**
- * Whether an Envoy that does not answer may have the service as an upstream, judged by what it was last sent. If every
- * silent Envoy counted as a caller, a single one that hangs would block the splits and canaries of all services.
+ * Whether an Envoy that does not answer may have the service as an upstream, judged by the listeners that it was last
+ * sent. If every silent Envoy counted as a caller, a single one that hangs would block the splits and canaries of all
+ * services.
  */
 export function mayCall(folder: RunFolder, service: string): boolean {
   const listeners = readWanted(folder.path).flatMap(({ kind, name }) => (kind === "listener" ? [name] : []));

@@ -8,7 +8,7 @@ const TRIES_MAX = 5;
 
 /**
  * Refuses to split while a canary is under way, because the canary would stop when somebody else changes its shares. A
- * canary that is starting holds the lock before it has stored a state, so both are checked.
+ * canary that is starting holds the lock before it has stored a state, so both the lock and the state are checked.
  */
 export async function checkNoCanary(transport: Transport, service: string): Promise<Result<void>> {
   const record = new CanaryRecord(transport, service);
@@ -34,8 +34,8 @@ function canaryStarts(service: string, holder: string): Result<void> {
 }
 
 /**
- * Ends a canary that is under way, because its shares are about to be overwritten. Otherwise a process that continues it
- * would restore the old shares.
+ * Ends a canary that is under way, because its shares are about to be overwritten. Otherwise a process that resumes the
+ * canary would restore the old shares.
  */
 export async function endCanary(transport: Transport, service: string): Promise<Result<void>> {
   const record = new CanaryRecord(transport, service);
@@ -47,7 +47,8 @@ export async function endCanary(transport: Transport, service: string): Promise<
     const ended = await record.write({ ...state.value, phase: "ended", pausedSinceMs: undefined, ending });
     if (!ended.ok && ended.failure.code === "cancelled" && tries < TRIES_MAX) continue;
     if (!ended.ok) return unlessDenied(ended);
-    // A running controller notices the new state only when it next tries to store its own. A command makes it do so.
+    // A running controller notices the new state only when it next tries to store its own. Sending it the command
+    // `abort` triggers that write.
     const holder = await record.holder();
     if (holder.ok && holder.value !== undefined) await record.sendCommand("abort");
     return new SideRoutes(transport, state.value.plan, true).set({ testers: false, mirror: false });

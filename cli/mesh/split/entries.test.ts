@@ -3,7 +3,7 @@ import { ok } from "#core/base";
 import type { ConsulRequest, Transport } from "#integrations/consul";
 import { writeSubsets } from "./entries.ts";
 
-test("a subset is written to the resolver, whatever its name", async () => {
+test("a subset is written to the resolver even if its name is a property of Object.prototype", async () => {
   const sent: ConsulRequest[] = [];
   const transport: Transport = {
     send: (request) => {

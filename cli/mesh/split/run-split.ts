@@ -33,7 +33,10 @@ const POLL_MS = 50;
 const REQUESTS_MIN = 200;
 /** The longest time to wait for enough traffic after the callers have applied the shares. */
 const CONFIRM_MS = 5_000;
-/** The tolerated deviation in standard deviations. Correct shares deviate by more only once in millions of splits. */
+/**
+ * The number of standard deviations by which the measured shares may differ from the configured ones. Chance alone
+ * exceeds this only about once in a million splits.
+ */
 const DEVIATIONS = 5;
 
 export async function runSplit(command: SplitCommand, context: MeshContext): Promise<Result<SplitOutcome>> {

@@ -29,7 +29,8 @@ export interface SplitRequest {
   readonly key: string;
   readonly force: boolean;
   /**
-   * Whether subsets without a share need a healthy instance as well, because a canary is about to send requests to them.
+   * Whether subsets with a share of 0 need a healthy instance too. A canary sets this, because it is about to send
+   * requests to them.
    */
   readonly needsAll?: boolean;
   /**
@@ -165,7 +166,8 @@ async function checkShare(
       hint: values.length === 0 ? `none has the key ${key} at all: see -subset-by` : `there are ${values.join(", ")}`,
     });
   if (percent === 0 && !needsAll) return ok(undefined);
-  // Only Consul can evaluate a filter that somebody else wrote.
+  // If somebody else wrote the subset's filter, ask Consul for the matching instances, because Drover cannot evaluate
+  // arbitrary filters.
   const isForeign = known.subset !== undefined && known.subset.Filter !== subsetFilter(key, subset);
   const rows = isForeign
     ? await readInstances(transport, service, known.subset?.Filter)

@@ -28,7 +28,7 @@ import {
   wholeOf,
 } from "./define.ts";
 
-/** Returns a list if the source is a list or set, whose items have one type. Otherwise it returns a tuple. */
+/** Wraps `items` in a list if `source` is a list or a set, and in a tuple otherwise. */
 function listOrTuple(source: Value, items: readonly Value[]): Value {
   return source.kind === "list" || source.kind === "set" ? listValue(items, source.element) : tupleValue(items);
 }

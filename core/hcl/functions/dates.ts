@@ -29,7 +29,7 @@ const twelve = (hour: number): number => hour % 12 || 12;
 
 type Sequence = (reading: ClockReading, offsetMinutes: number) => string;
 
-/** Maps each sequence of letters in a date format to its meaning. */
+/** Maps each sequence of letters in a date format to the function that formats it. */
 const sequences: ReadonlyMap<string, Sequence> = new Map<string, Sequence>([
   ["YY", ({ year }) => two(year % 100)],
   ["YYYY", ({ year }) => String(year).padStart(4, "0")],

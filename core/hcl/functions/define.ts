@@ -5,6 +5,7 @@ import { FunctionFault, type Parameter, type PlainFunction } from "../scope.ts";
 import { dynamicType, numberType, stringType, type Type } from "../type.ts";
 import { aTypeName, type Value } from "../value.ts";
 
+/** Defines an HCL function. If `rest` is given, it describes any number of further arguments. */
 export function define(
   parameters: readonly Parameter[],
   call: (values: readonly Value[], budget: Budget) => Value,
@@ -26,8 +27,8 @@ export function textOf(value: Value | undefined): string {
 }
 
 /**
- * Counts the length of all strings inside a value against the budget. This must happen before the value is written out,
- * because it may contain the same long string many times.
+ * Counts the length of all strings inside a value against the budget. Call it before serializing the value, because a
+ * value that refers to the same long string many times can produce a huge result.
  */
 export function chargeTexts(value: Value | undefined, budget: Budget): void {
   if (value === undefined) return;
@@ -41,7 +42,7 @@ export function numberOf(value: Value | undefined): HclNumber {
   return value.value;
 }
 
-/** Returns a whole number that JavaScript holds exactly. */
+/** Returns the number in an argument that must be a safe integer. `argument` is its position, for the error message. */
 export function wholeOf(value: Value | undefined, argument: number): number {
   const number = numberOf(value);
   const plain = toFloat64(number);

@@ -76,7 +76,7 @@ export function globExpression(pattern: string): RegExp {
   }
 }
 
-/** Returns the functions that read files. Only callers that may read files can supply `files`. */
+/** Returns the functions that read files. Callers that must not read files use `disabledFileFunctions` instead. */
 export function fileFunctions(files: FileAccess): FunctionTable {
   const path = (apply: (path: string) => string): HclFunction =>
     define([aString("path")], ([value]) => stringValue(apply(textOf(value))));

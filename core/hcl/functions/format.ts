@@ -43,7 +43,7 @@ export function formatText(template: string, values: readonly Value[], budget: B
       next += 1;
       highest = Math.max(highest, next);
       const spec = { letter, flags: flags ?? "", width: Number(width ?? 0), precision: precisionOf(precision) };
-      // The cost is counted before the text is created, because a format may repeat the same argument many times.
+      // Charge the budget before the string is built, because a format may repeat the same argument many times.
       budget.walk(value);
       // The time to find the digits of a number grows faster than their count.
       if (value.kind === "number") budget.step((budget.weigh(value) ** 2) >> 7);

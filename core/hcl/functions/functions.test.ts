@@ -48,7 +48,7 @@ test.each([
   expect(() => computed(`yamldecode(${JSON.stringify(text)})`)).toThrow(reason);
 });
 
-test("yamldecode counts the size of a number each time that an alias repeats it", () => {
+test("yamldecode charges the budget for a number each time that an alias repeats it", () => {
   const repeated = (number: string): unknown => computed(`yamldecode("[&a ${number}${",*a".repeat(1000)}]")`);
   expect(repeated("0.1")).toHaveLength(1001);
   expect(() => repeated("1e-999")).toThrow("more steps than allowed");

@@ -22,7 +22,7 @@ function one(apply: (value: HclNumber) => HclNumber): HclFunction {
   return define([aNumber("num")], ([value]) => numberValue(apply(numberOf(value))));
 }
 
-/** Rounding gives an integer, and integers have no negative zero. */
+/** Defines a rounding function. It turns a result of -0 into 0, because integers have no negative zero. */
 function rounding(round: (value: HclNumber) => HclNumber): HclFunction {
   return one((value) => {
     const whole = round(value);

@@ -8,7 +8,10 @@ import { toHex } from "#core/base";
 export type RandomBytes = (count: number) => Uint8Array;
 
 const COST_DEFAULT = 10;
-/** A cost of 12 already takes about a third of a second. A higher one would exceed the time limit of a file. */
+/**
+ * The maximum bcrypt cost. A hash takes about a third of a second at this cost, and a higher cost would exceed the time
+ * allowed for evaluating a file.
+ */
 const COST_MAX = 12;
 
 function bcrypt(random: RandomBytes, text: string, cost: number): string {

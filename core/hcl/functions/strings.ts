@@ -15,7 +15,7 @@ function two(second: string, apply: (text: string, other: string) => string): Hc
   return define([aString("str"), aString(second)], ([a, b], budget) => made(apply(textOf(a), textOf(b)), budget));
 }
 
-/** Returns the text as a value and counts its length against the budget. */
+/** Wraps a newly built string in a value and counts its length against the budget. */
 export function made(text: string, budget: Budget): Value {
   budget.text(text.length);
   return stringValue(text);
@@ -54,7 +54,10 @@ function trimmedEnd(text: string, kind: RegExp): string {
   return text.slice(0, end);
 }
 
-/** As in Go, only white space and ASCII characters other than letters, digits and `_` separate words. */
+/**
+ * Matches the first letter of a word if title case changes it. As in Go, only white space and ASCII characters other
+ * than letters, digits and `_` separate words.
+ */
 const wordStart = /(?<=^|\p{White_Space}|[^\w\P{ASCII}])\p{Changes_When_Titlecased}/gu;
 
 function trimSet(text: string, cut: string): string {

@@ -1,7 +1,7 @@
 import { Composer, CST, type Document, Lexer, Parser } from "yaml";
 import { FunctionFault } from "../scope.ts";
 
-/** Parses a text that must hold exactly one document. All scalars stay strings. */
+/** Parses YAML source that must hold exactly one document. All scalars stay strings. */
 export function parseYamlDocument(text: string): Document {
   // The check for unique keys takes quadratic time, so it is turned off.
   const composer = new Composer({ schema: "failsafe", resolveKnownTags: false, logLevel: "silent", uniqueKeys: false });
@@ -25,8 +25,9 @@ function* tokensOf(text: string): Generator<CST.Token> {
 }
 
 /**
- * Nomad ignores the indentation of lines between brackets. The library insists on it and has no option for that, so
- * the indentation that its lexer requires is set to zero until the bracket closes.
+ * Splits YAML source into lexemes. Nomad ignores the indentation of lines between brackets, but the `yaml` package
+ * enforces it and has no option to turn that off. So this function sets the lexer's required indentation to zero until
+ * the bracket closes.
  */
 function* lexemesOf(text: string): Generator<string> {
   const lexer = new Lexer();
@@ -42,7 +43,7 @@ function* lexemesOf(text: string): Generator<string> {
   }
 }
 
-/** The library reports a stack overflow as if it were a mistake in the text. */
+/** Returns the message to show for an error. It rewords a stack overflow, which `yaml` reports like a syntax error. */
 function reasonOf({ message }: Error): string {
   return message.includes("call stack") ? "values are nested too deeply" : message;
 }

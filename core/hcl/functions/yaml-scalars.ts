@@ -34,7 +34,8 @@ export function readScalar(node: Scalar, budget: Budget): Value {
   if (read === undefined) throw unsupportedTag(node);
   const value = node.type === "PLAIN" || node.type === undefined ? read(text) : stringValue(text);
   if (value === undefined) throw new FunctionFault(`${JSON.stringify(text)} does not fit its tag ${tag}`, 0);
-  // A short text such as 1e-999 can stand for a number that is slow to compute, and slower still to format as a key.
+  // Charge for the size of the number. A short literal such as 1e-999 can be slow to compute, and slower still to
+  // format as a key.
   if (value.kind === "number") budget.walk(value);
   return value;
 }
@@ -49,13 +50,13 @@ const words: ReadonlyMap<string, Value> = new Map([
   ...["", "~", "null"].map((word) => [word, nullValue] as const),
 ]);
 
-/** Nomad reads words by the rules of YAML 1.1. */
+/** Reads a boolean or null. Like Nomad, it follows YAML 1.1, in which words such as `yes` and `off` are booleans. */
 function readWord(text: string): Value | undefined {
   const isOneCase = text === text.toLowerCase() || text === text.toUpperCase() || /^[A-Z][a-z]*$/.test(text);
   return isOneCase ? words.get(text.toLowerCase()) : undefined;
 }
 
-/** Nomad reads numbers by the rules of YAML 1.2, in which a leading zero does not make a number octal. */
+/** Reads a number. Like Nomad, it follows YAML 1.2, in which a leading zero does not make a number octal. */
 function readNumber(text: string): Value | undefined {
   if (/^(\.(nan|NaN|NAN)|[+-]?\.(inf|Inf|INF))$/.test(text))
     throw new FunctionFault(`${text} is not a finite number; put it in quotes if it is a string`, 0);
@@ -73,7 +74,7 @@ function unsigned64(value: bigint): HclNumber | undefined {
 
 const timestamp = /^(\d{4}-\d\d?-\d\d?)(?:([Tt]| +)(\d\d?:\d\d?:\d\d?)(?:\.\d+)?(Z|[+-]\d\d:\d\d)?)?$/;
 
-/** Turns a date or timestamp into RFC 3339 text. A time after `T` needs a zone, and a time after a space has none. */
+/** Converts a date or timestamp to RFC 3339. A time after `T` must have a zone, and a time after a space must not. */
 function readTimestamp(text: string): Value | undefined {
   const [, date, separator = " ", clock = "0:0:0", zone] = timestamp.exec(text) ?? [];
   if (date === undefined || separator.startsWith(" ") !== (zone === undefined)) return undefined;

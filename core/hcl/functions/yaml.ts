@@ -8,6 +8,7 @@ import { encodeJsonValue } from "./json-functions.ts";
 import { parseYamlDocument } from "./yaml-document.ts";
 import { quotedScalar, readScalar, tagOf, unsupportedTag } from "./yaml-scalars.ts";
 
+/** Converts the nodes of a parsed YAML document to HCL values. It resolves aliases and merge keys (`<<`). */
 class YamlReader {
   readonly #budget: Budget;
   readonly #anchors = new Map<string, Node>();
@@ -40,14 +41,20 @@ class YamlReader {
     return objectValue(entries);
   }
 
-  /** A node that is read again through an alias must not replace a later anchor of the same name. */
+  /**
+   * Records the anchor of a node on the first visit only. A node that is read again through an alias must not replace a
+   * later anchor of the same name.
+   */
   private noteAnchor(node: Node): void {
     if (node.anchor === undefined || this.#anchoredNodes.has(node)) return;
     this.#anchoredNodes.add(node);
     this.#anchors.set(node.anchor, node);
   }
 
-  /** The library's `resolve` is not used, because it walks through the whole document for each alias. */
+  /**
+   * Returns the node that an alias refers to. The `yaml` package has `resolve` for this, but that walks the whole
+   * document for each alias.
+   */
   private targetOf(alias: Alias): Node {
     const target = this.#targets.get(alias) ?? this.#anchors.get(alias.source);
     if (target === undefined) throw new FunctionFault(`unknown alias "${alias.source}"`, 0);
@@ -71,7 +78,9 @@ class YamlReader {
   }
 }
 
-/** The YAML library creates several objects for each significant character. */
+/**
+ * The budget steps charged for each character of YAML. The parser creates several objects per significant character.
+ */
 const STEPS_PER_CHARACTER = 12;
 
 function decodeYaml(text: string, budget: Budget): Value {
@@ -79,7 +88,7 @@ function decodeYaml(text: string, budget: Budget): Value {
   return new YamlReader(budget).value(parseYamlDocument(text).contents);
 }
 
-/** A block scalar cannot hold characters that need an escape, or a space at the end of a line. */
+/** Matches strings that cannot be block scalars, because a character needs an escape or a line ends with a space. */
 const needsQuotes = /[^\n -~\u00a0-\u2027\u202a-\ud7ff\ue000-\ufefe\uff00-\ufffd]| \n| $/;
 
 /**
@@ -125,14 +134,17 @@ class YamlWriter {
   }
 }
 
-/** The header states the indentation if the first line does not show it, and which final line breaks count. */
+/**
+ * Returns the header of a block scalar, such as `|2-`. The digit states the indentation if the first line does not show
+ * it. A `-` strips the final line break, and a `+` keeps all trailing line breaks.
+ */
 function blockHeader(text: string): string {
   const start = /^[ \n]/.test(text) ? "|2" : "|";
   if (!text.endsWith("\n")) return `${start}-`;
   return text === "\n" || text.endsWith("\n\n") ? `${start}+` : start;
 }
 
-/** A document that is only a scalar without quotes gets an end marker, as in Nomad. */
+/** Encodes a value as YAML. As in Nomad, a document that is just an unquoted scalar gets the end marker `...`. */
 function encodeYaml(value: Value, budget: Budget): string {
   const isPlain = value.kind === "number" || value.kind === "bool" || value.kind === "null";
   return new YamlWriter(budget).text(value, "") + (isPlain ? "...\n" : "");

@@ -64,7 +64,7 @@ describe("makeCertificate", () => {
     );
   });
 
-  it("writes times from 2050 on in the longer form that they need", () => {
+  it("writes times from 2050 on as GeneralizedTime, with a four-digit year", () => {
     const late = made({ ...request, days: 365 * 40 });
     expect(new X509Certificate(late.certPem).validTo).toContain("2066");
   });

@@ -31,7 +31,7 @@ export interface CertificateRequest {
   readonly keyKind: Signature["algorithm"];
   /** The private key that the certificate is for. Without it, a new key is created. */
   readonly keyPem?: string;
-  /** The certificate authority that signs the certificate. Without it, the certificate signs itself. */
+  /** The certificate authority that signs the certificate. Without it, the certificate is self-signed. */
   readonly authority?: Certificate;
 }
 
@@ -56,7 +56,7 @@ const ids = {
 
 const DAY_MS = 86_400_000;
 const SERIAL_BYTES = 16;
-/** The start of the year 2050. Later times must be written in a longer form (RFC 5280, section 4.1.2.5). */
+/** The start of the year 2050. Later times must be written with a four-digit year (RFC 5280, section 4.1.2.5). */
 const UTC_TIME_END_MS = 2_524_608_000_000;
 const LINE = 64;
 

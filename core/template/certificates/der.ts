@@ -35,8 +35,8 @@ export function sequence(...parts: readonly Uint8Array[]): Uint8Array {
 
 /** Encodes a positive integer. Its bytes are given with the most significant first. */
 export function integer(bytes: Uint8Array): Uint8Array {
-  const isNegative = ((bytes[0] ?? 0) & 0x80) !== 0;
-  return encode(Tag.integer, isNegative ? Uint8Array.of(0) : Uint8Array.of(), bytes);
+  const needsLeadingZero = ((bytes[0] ?? 0) & 0x80) !== 0;
+  return encode(Tag.integer, needsLeadingZero ? Uint8Array.of(0) : Uint8Array.of(), bytes);
 }
 
 /** Encodes an object identifier, such as `1.2.840.113549`. */

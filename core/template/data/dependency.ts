@@ -7,13 +7,16 @@ interface ConsulScope {
 }
 
 /**
- * A value that a template needs from outside, such as a key in Consul. The name identifies it, and messages show `shownName`.
- * `form` says what happens if a key or variable does not exist: with `block` the template waits, `exists` only asks
- * whether it exists, and `default` uses a default value.
+ * A value that a template needs from outside, such as a key in Consul. `name` identifies it; for messages, use the
+ * function `shownName` instead. `form` says what happens if a key or variable does not exist: with `block` the template
+ * waits, `exists` only asks whether it exists, and `default` uses a default value.
  */
 export type Dependency = {
   readonly name: string;
-  /** The secrets that the name contained when it was rendered. They stay hidden after their source has changed. */
+  /**
+   * The secrets that the name contained when it was rendered. Messages keep hiding them even after the values that they
+   * came from have changed.
+   */
   readonly secrets?: readonly string[];
 } & (
   | (ConsulScope & { readonly kind: "key"; readonly path: string; readonly form: "block" | "exists" | "default" })

@@ -70,8 +70,8 @@ function withScope(name: string, { datacenter, namespace, partition, peer, samen
 const noScope: Scope = { datacenter: "", namespace: "", partition: "", peer: "", samenessGroup: "" };
 
 /**
- * Creates the dependency for a key without options. Large templates ask for many of these, so they skip the general
- * syntax.
+ * Creates the dependency for a key without options. This fast path skips the general query parser, because large
+ * templates ask for many such keys.
  */
 function plainKey(path: string, form: "block" | "exists" | "default"): DependencyOf<"key"> {
   const verb = form === "default" ? "get" : form;

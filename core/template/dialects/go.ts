@@ -8,7 +8,7 @@ import { parseTree } from "../syntax/parser.ts";
 import { functionNames, functionTable } from "./function-table.ts";
 import type { ParsedTemplate } from "./template.ts";
 
-/** Parses a template in the language of Go's text/template. If this fails, the failure names the place. */
+/** Parses a template in the language of Go's text/template. If this fails, the failure includes the location. */
 export function parseTemplate(
   source: string,
   options: { readonly file?: string; readonly delimiters?: Delimiters; readonly limits?: Limits } = {},

@@ -22,8 +22,8 @@ interface HelperOptions {
 }
 
 /**
- * Functions that are not helpers in Handlebars: it has partials instead of `executeTemplate`, and no function values to
- * `call`.
+ * The functions that are not registered as helpers. Handlebars has partials instead of `executeTemplate`, and no
+ * function values that `call` could call.
  */
 const notHelpers: ReadonlySet<string> = new Set(["executeTemplate", "call"]);
 
@@ -90,8 +90,8 @@ class HandlebarsProgram {
   };
 
   /**
-   * Rewords an error about an unknown name. The original message prints the whole object that lacks the name, which may
-   * contain secrets.
+   * Converts an error of Handlebars to a `TemplateFault`. An error about an unknown name is reworded, because the
+   * original message prints the whole object that lacks the name, and that object may contain secrets.
    */
   #faultOf(error: Error): TemplateFault {
     const unknown = /^(?=[\s\S]* - \d+:\d+$)"([\s\S]*?)" not defined in [\s\S]* - (\d+):(\d+)$/.exec(error.message);
@@ -114,7 +114,8 @@ class HandlebarsProgram {
   #register(instance: typeof Handlebars, declared: TemplateFunction): void {
     instance.registerHelper(declared.name, (...given: unknown[]) => {
       const { loc, data } = given.pop() as HelperOptions;
-      // Handlebars calls the helper `key` for `@key`. Without arguments, the template means the variable of the loop.
+      // Handlebars calls the helper `key` even for the loop variable `@key`. A call without arguments therefore returns
+      // the loop variable of that name, if there is one.
       if (given.length === 0 && data !== undefined && Object.hasOwn(data, declared.name)) return data[declared.name];
       const session = this.#session as Session;
       session.position = loc === undefined ? 0 : this.#positionOf(loc.start.line) + loc.start.column;

@@ -15,7 +15,7 @@ const typeNames: Readonly<Record<Param, string>> = {
   "map[string]interface {}": "map[string]interface {}",
 };
 
-/** An argument does not have the type of its parameter. The message says why. */
+/** The error for an argument that does not have the type of its parameter. */
 export class ArgumentMismatch extends Error {}
 
 function takesNil(param: Param): boolean {

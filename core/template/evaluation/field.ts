@@ -44,7 +44,7 @@ export function fieldOf(
   );
 }
 
-/** Writes a hint that names a similar field or method, or lists all of them. */
+/** Returns a hint that names a similar field or method, or lists all of them. */
 function nearField(receiver: Value, name: string): string | undefined {
   if (!(receiver instanceof Struct)) return "only objects and maps have fields";
   const { fields, methods = {} } = receiver.type;

@@ -7,7 +7,7 @@ import type { Value } from "../values/value.ts";
 export const UNSET = Symbol("unset");
 type Slot = Value | typeof UNSET;
 
-/** The maximum number of characters of a node that an error message quotes. */
+/** The maximum number of characters that an error message quotes from a syntax node. */
 const NODE_SHOWN_MAX = 1000;
 
 /** The state of a running program: its output, and the node that is being evaluated. */

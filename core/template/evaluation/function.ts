@@ -25,7 +25,7 @@ export interface TemplateFunction {
   /** The heading under which the documentation lists the function. */
   readonly group: string;
   readonly params: readonly Param[];
-  /** The type of any number of further arguments. */
+  /** The type of the remaining arguments, if the function is variadic. */
   readonly variadic?: Param;
   readonly result: string;
   readonly summary: string;

@@ -8,7 +8,7 @@ import { type Frame, type Run, UNSET } from "./frame.ts";
 import type { Param, TemplateFunction } from "./function.ts";
 import type { Scope } from "./scope.ts";
 
-/** Says that no value is piped into a command. `undefined` cannot say this, because it is a value that can be piped. */
+/** Marks a command into which no value is piped. `undefined` cannot be the marker, because it can be piped too. */
 const NOT_PIPED = Symbol("not piped");
 type Piped = Value | typeof NOT_PIPED;
 type Evaluate = (run: Run, frame: Frame, dot: Value) => Value;
@@ -325,8 +325,8 @@ function mismatched(run: Run, error: unknown): never {
 }
 
 /**
- * Compiles a literal argument. The value is computed once, except for nil: nil can become a map, and the function might
- * write to it.
+ * Compiles a literal argument. The value is computed once, except for nil: nil may be converted to an empty map, which
+ * the function might write to, so each call needs a new one.
  */
 function fixedArgument(operand: Operand, param: Param): Evaluate {
   const settled = operand.type === "nil" ? undefined : settle(operand, param);
@@ -353,7 +353,7 @@ function bounded(value: Value, { session }: Run): Value {
   return value;
 }
 
-/** Turns an error of a function into an error at the place of the call. */
+/** Rethrows a function's error as a template error at the location of the call. */
 function refused(run: Run, at: AnyNode, name: string, error: unknown): never {
   if (!(error instanceof CallFault)) throw error;
   run.node = at;

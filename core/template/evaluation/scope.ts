@@ -8,6 +8,7 @@ export class Scope {
     return this.#size;
   }
 
+  /** Returns a mark for `release`, which hides all variables that were declared after the mark. */
   mark(): number {
     return this.#names.length;
   }

@@ -10,7 +10,10 @@ const DEPTH_MAX = 200;
  */
 const POINTER = "0xc000000000";
 
-/** The type of a variable's items. Reading an item that does not exist prints nothing, unlike other nil pointers. */
+/**
+ * The type of the items of a Nomad variable. A missing item is a nil pointer of this type. Unlike other nil pointers,
+ * it prints as an empty string.
+ */
 const VARIABLE_ITEM = "*dependency.NomadVarItem";
 
 export const months = [
@@ -75,8 +78,8 @@ function showComplex({ real, imaginary }: Complex): string {
 }
 
 /**
- * Formats a value as an action such as `{{ .Name }}` prints it. Unlike `%v`, a pointer prints its struct without `&`,
- * and a missing value prints `<no value>`.
+ * Formats a value as an action such as `{{ .Name }}` prints it. Unlike `%v`, it prints a pointer to a struct without
+ * `&`, and a missing value as `<no value>`.
  */
 export function showForOutput(value: Value): string {
   if (typeof value === "string") return value;

@@ -3,7 +3,7 @@ import { GoMap, JsonNumber, List, type Value } from "../values/value.ts";
 const DEPTH_MAX = 1000;
 const loneSurrogate = /[\uD800-\uDBFF](?![\uDC00-\uDFFF])|(?<![\uD800-\uDBFF])[\uDC00-\uDFFF]/g;
 
-/** An error in a JSON text. The message is the one that Go's decoder gives. */
+/** An error in JSON input. The message is the one that Go's decoder gives. */
 export class JsonFault extends Error {}
 
 /** Parses JSON. Numbers become float64 values, or `JsonNumber` values with their digits if `keepsNumbers` is set. */

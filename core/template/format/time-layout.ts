@@ -157,7 +157,7 @@ function readerOf(form: string): Reader {
   return readers.get(form) ?? [form === "002" ? "\\d{3}" : " {0,2}\\d{1,3}", () => undefined];
 }
 
-/** Parses a time by a Go layout. Returns an error message if the text does not match. */
+/** Parses a time by a Go layout. Returns an error message if the input does not match. */
 export function parseTime(layout: string, text: string): Moment | string {
   const into: Parsed = {
     year: 0,
@@ -177,7 +177,8 @@ export function parseTime(layout: string, text: string): Moment | string {
   const source = pattern.replace(new RegExp(piece.source.replaceAll("[.,]", "\\\\\\."), "g"), (form) => {
     const [expression, store] = readerOf(form);
     stores.push(store);
-    // As in Go, a piece never gives back what it has read. Trying all other splits would take exponential time.
+    // As in Go, a piece never backtracks: the lookahead and the backreference form an atomic group. Trying every way to
+    // split the input would take exponential time.
     return `(?=(${expression}))(?:\\${stores.length})`;
   });
   const found = new RegExp(`^${source}$`).exec(text);

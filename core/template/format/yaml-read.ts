@@ -48,7 +48,7 @@ function integer(digits: string): Value {
   return value > 0n && value < 2n ** 64n ? intOf("uint64", value) : Number(digits);
 }
 
-/** Parses the first document of a YAML text. Keys of mappings can have any type. */
+/** Parses the first document in a YAML string. Keys of mappings can have any type. */
 export function readYaml(text: string): Value {
   const document = parseDocument(text, { version: "1.1", schema: "failsafe", merge: false, uniqueKeys: false });
   const [problem] = document.errors;

@@ -107,6 +107,7 @@ function canBePlain(text: string): boolean {
   return !/^\s|\s$|:\s|:$|\s#|\t/.test(text) && text !== "---" && text !== "..." && !/^(?:---|\.\.\.)\s/.test(text);
 }
 
+/** Writes a multi-line string as a literal block scalar, which begins with `|`. */
 function literal(text: string, indent: number): string {
   const chomp = text.endsWith("\n\n") || text === "\n" ? "+" : text.endsWith("\n") ? "" : "-";
   const hint = /^[ \n]/.test(text) ? "2" : "";

@@ -21,7 +21,7 @@ import { group } from "./define.ts";
 
 const declare = group("Built-in");
 
-/** Returns the text that `html`, `js` and `urlquery` escape: their arguments as `print` would join them. */
+/** Returns the string that `html`, `js` and `urlquery` escape: their arguments as `print` would join them. */
 function joined(args: readonly Value[]): string {
   const [only] = args;
   return args.length === 1 && typeof only === "string" ? only : sprint(args);
@@ -102,7 +102,10 @@ function elementAt(current: Value, key: Value): Value {
   return refuse(`can't index item of type ${typeName(current)}`);
 }
 
-/** Checks an index. An index equal to the length is allowed, because `slice` may end there; `index` checks again. */
+/**
+ * Checks an index argument of `index` or `slice`. An index equal to the length passes, because a slice may end there.
+ * `elementAt` rejects that case itself.
+ */
 function indexArgument(key: Value, length: number): number {
   if (key == null) return refuse("cannot index slice/array with nil");
   if (!(key instanceof Int)) return refuse(`cannot index slice/array with type ${typeName(key)}`);

@@ -28,7 +28,7 @@ function isSame(item: Value, wanted: Value): boolean {
   if (item instanceof Int && wanted instanceof Int)
     return kindOf(item) === kindOf(wanted) && item.value === wanted.value;
   if (item instanceof JsonNumber && wanted instanceof JsonNumber) return item.text === wanted.text;
-  // consul-template never finds booleans in a list, so this does not either.
+  // consul-template never finds booleans in a list, so this function does not either.
   return typeof item !== "boolean" && item === wanted;
 }
 

@@ -29,8 +29,8 @@ const files = group("Files", "data");
 const KEY_PAIR = "*dependency.KeyPair";
 
 /**
- * Returns the value of a dependency. While there is none, returns `none` and makes the template wait, even if the
- * source has said that the value does not exist.
+ * Returns the value of a dependency. If the value is not known yet, or its source has reported that it does not exist,
+ * returns the placeholder `none` and makes the template wait.
  */
 function ask(session: Session, dependency: Dependency, none: Value): Value {
   const answer = session.ask(dependency);
@@ -49,7 +49,8 @@ function variableScopeOf({ host }: Session): VariableScope {
 
 function variableOfPath(session: Session, path: Value, form: "block" | "exists"): Dependency {
   const scope = variableScopeOf(session);
-  // The key includes the scope, because tasks of different namespaces share the cache if their templates are the same.
+  // The cache key includes the scope, because tasks with identical templates share the query cache, even if they are in
+  // different namespaces.
   return session.queries.get(`variable.${form}@${scope.namespace}.${scope.region}`, text(path), (query) =>
     variableQuery(query, form, scope),
   );
@@ -61,12 +62,13 @@ function keyOrDefault([path, other]: readonly Value[], session: Session): Value 
   return answer?.kind === "value" && answer.value !== "" ? answer.value : other;
 }
 
-/** Whether a dependency has a value. An answer that is not known yet counts as no. */
+/** Whether a dependency has a value. The result is false while the answer is not known yet. */
 function exists(session: Session, dependency: Dependency): Value {
   const answer = session.ask(dependency);
   return answer?.kind === "value";
 }
 
+/** Returns the code of `ls` or `tree`, or with `isSafe` that of `safeLs` or `safeTree`. */
 function pairs(kind: "ls" | "tree", isSafe: boolean) {
   return ([path]: readonly Value[], session: Session): Value => {
     const none = new List([], KEY_PAIR);

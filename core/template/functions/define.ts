@@ -42,8 +42,8 @@ export function group(title: string, kind: TemplateFunction["kind"] = "pure", is
 }
 
 /**
- * Converts an argument to a string. Like the functions below, it does not check, because the evaluator has already
- * compared the argument with the declared type.
+ * Casts an argument to a string. Neither this cast nor those below check the type, because the evaluator has already
+ * checked the argument against its declared type.
  */
 export function text(value: Value): string {
   return value as string;

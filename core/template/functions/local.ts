@@ -79,12 +79,12 @@ function plugin([command, ...args]: readonly Value[], { host }: Session): Value 
 const writeFlags = ["create-dest-dirs", "append", "newline"];
 
 /**
- * Implements `writeToFile`. It only records the file; the caller of the rendering writes it after the rendering has
- * succeeded.
+ * Implements `writeToFile`. It only records the write in the session. The caller of `render` writes the file once
+ * rendering has succeeded.
  */
 function writeToFile(args: readonly Value[], session: Session): Value {
   const given = args as readonly string[];
-  const [path = "", user = "", owners = "", mode = ""] = given;
+  const [path = "", user = "", ownerGroup = "", mode = ""] = given;
   const flags = (given.length === 6 ? (given[4] as string) : "").split(",").filter((flag) => flag !== "");
   const content = given.at(-1) ?? "";
   if (given.length < 5 || given.length > 6)
@@ -92,13 +92,13 @@ function writeToFile(args: readonly Value[], session: Session): Value {
   const unknown = flags.find((flag) => !writeFlags.includes(flag));
   if (unknown !== undefined) return refuse(`writeToFile: invalid flag ${JSON.stringify(unknown)}`);
   if (!/^[0-7]{1,12}$/.test(mode)) return refuse(`strconv.ParseUint: parsing ${JSON.stringify(mode)}: invalid syntax`);
-  const problem = refusedOwner(session, user, owners);
+  const problem = refusedOwner(session, user, ownerGroup);
   if (problem !== undefined) return refuse(problem);
   const write: FileWrite = {
     path,
     content: flags.includes("newline") && !content.endsWith("\n") ? `${content}\n` : content,
     user,
-    group: owners,
+    group: ownerGroup,
     mode: Number.parseInt(mode, 8),
     createsFolders: flags.includes("create-dest-dirs"),
     appends: flags.includes("append"),
@@ -107,10 +107,10 @@ function writeToFile(args: readonly Value[], session: Session): Value {
   return "";
 }
 
-function refusedOwner({ host }: Session, user: string, owners: string): string | undefined {
+function refusedOwner({ host }: Session, user: string, ownerGroup: string): string | undefined {
   return (
     (user === "" ? undefined : host.refuseOwner("user", user)) ??
-    (owners === "" ? undefined : host.refuseOwner("group", owners))
+    (ownerGroup === "" ? undefined : host.refuseOwner("group", ownerGroup))
   );
 }
 

@@ -13,8 +13,8 @@ interface Operation {
 }
 
 /**
- * Calculates with two numbers. The second argument is the left operand, so that `10 | subtract 2` is 8. The result is a
- * float if either operand is one.
+ * Applies an arithmetic operation to two numbers. The second argument is the left operand, so that `10 | subtract 2` is
+ * 8. The result is a float if either operand is one.
  */
 function calculate(name: string, operation: Operation, second: Value, first: Value): Value {
   for (const operand of [first, second]) {

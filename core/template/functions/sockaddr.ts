@@ -93,7 +93,7 @@ function mask(bits: number, prefixLength: number): bigint {
   return ((1n << BigInt(prefixLength)) - 1n) << BigInt(bits - prefixLength);
 }
 
-/** Whether `include` keeps this address and `exclude` drops it. */
+/** Whether an address matches the selector of an `include` or `exclude` call. */
 function selects(selector: string, wanted: string, address: NetworkAddress, session: Session): boolean {
   switch (selector) {
     case "name":

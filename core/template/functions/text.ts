@@ -23,7 +23,7 @@ function mapCase(value: string, change: (character: string) => string): string {
 export const toUpper = (value: string): string => mapCase(value, (character) => character.toUpperCase());
 export const toLower = (value: string): string => mapCase(value, (character) => character.toLowerCase());
 
-/** Changes the first letter of each word to upper case. Words are separated as in Go's `strings.Title`. */
+/** Changes the first letter of each word to upper case. Apostrophes and underscores do not separate words. */
 export function toTitle(value: string): string {
   let previous = " ";
   let result = "";
@@ -71,8 +71,8 @@ export function pattern(source: string, session: Session): Regex {
 }
 
 /**
- * The regex engine reports its work in state transitions. One takes about an eighth of the time of a template step, so
- * the count is shifted right by three bits.
+ * The regex engine reports its work in state transitions. A transition takes about an eighth of the time of a template
+ * step, so the count is shifted right by three bits.
  */
 const WORK_SHIFT = 3;
 

@@ -18,8 +18,8 @@ const TEMPLATES_MAX = 500;
 const CHARACTERS_MAX = 4 * 1024 * 1024;
 
 /**
- * Remembers parsed templates, so that a change of data does not parse them again. When the cache is full, the least
- * recently used templates are dropped. Templates that cannot be parsed are not stored.
+ * Caches parsed templates, so that they are not parsed again whenever their data changes. When the cache is full, the
+ * least recently used templates are dropped. Templates that cannot be parsed are not stored.
  */
 export class TemplateCache {
   readonly #templates = new Map<string, ParsedTemplate>();
@@ -57,7 +57,10 @@ export class TemplateCache {
   }
 }
 
-/** A template is Handlebars if its file extension says so, or if it begins with `{{!`, which is invalid in Go. */
+/**
+ * Returns the dialect of a template. It is Handlebars if the file extension says so, or if the source begins with
+ * `{{!`, which is invalid in a Go template.
+ */
 export function dialectOf(file: string, source: string, leftDelimiter = "{{"): TemplateText["dialect"] {
   const beginsWithComment = leftDelimiter === "{{" && source.trimStart().startsWith("{{!");
   return beginsWithComment || /\.(hbs|handlebars)$/.test(file) ? "handlebars" : "go";

@@ -69,7 +69,7 @@ function problemAt({ message, place, hint }: Failure, source: string, length?: n
   return { message, place: { file, line, column: start + 1 }, length: clamped, hint };
 }
 
-/** Converts a column in bytes, as errors report it in Go's manner, to a UTF-16 index into the line. */
+/** Converts a byte offset in a line to a UTF-16 index. Template errors count columns in bytes, as Go does. */
 function unitOfByte(line: string, byte: number): number {
   let bytes = 0;
   let at = 0;

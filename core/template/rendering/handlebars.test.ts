@@ -25,7 +25,7 @@ describe("a Handlebars template", () => {
     expect(run('{{key "a"}} {{toUpper "<b>"}} {{#each (loop 2)}}{{this}}{{/each}}')).toBe("x <B> 01");
   });
 
-  it("chooses the missing value in `and`, because it counts as false", () => {
+  it("treats a missing value as false in `and`", () => {
     expect(run('{{#if (and (secret "") "x")}}true{{else}}false{{/if}}')).toBe("false");
     expect(run('{{and "x" "y"}}{{or "" "z"}}')).toBe("yz");
   });
@@ -34,14 +34,14 @@ describe("a Handlebars template", () => {
     expect(run('{{key "b"}}')).toBe("waits for kv.block(b)");
   });
 
-  it("reports an unknown name with its place", () => {
+  it("reports an unknown name with its location", () => {
     expect(run("{{nope}}")).toMatch(
       /template: :1:2: "nope" is not defined \(expected a field of the data here, or a helper/,
     );
     expect(run('{{#with (sprig_dict "ab" 1)}}\n{{ac}}{{/with}}')).toContain('template: :2:2: "ac" is not defined');
   });
 
-  it("does not print the object that lacks a name, which may hold secrets", () => {
+  it("reports an unknown field without printing its object, which may hold secrets", () => {
     const text = run('{{#with (secret "s")}}{{user}}{{/with}}');
     expect(text).toContain('"user" is not defined');
     expect(text).not.toContain("pw");

@@ -30,15 +30,18 @@ export function shownName(dependency: Dependency, others: readonly string[] = []
   return withoutSecrets(withoutHash(dependency), [...(dependency.secrets ?? []), ...others]);
 }
 
-/** The hash of the values of a write would let a reader test guesses of a password. */
+/**
+ * Returns the name of a dependency without the hash of the parameters that it writes to Vault. Anyone who sees that
+ * hash could use it to test guesses of a password.
+ */
 function withoutHash(dependency: Dependency): string {
   if (dependency.kind === "certificate") return `vault.pki(${dependency.path})`;
   return dependency.kind === "secret" && dependency.parameters ? `vault.write(${dependency.path})` : dependency.name;
 }
 
 /**
- * Returns a function that notes in a dependency which of these secrets its name contains. A template may have thousands of
- * both, so the secrets are looked up by their first characters and their length.
+ * Returns a function that records in a dependency which of the given secrets occur in its name. A template may have
+ * thousands of secrets and dependencies, so the secrets are indexed by their first characters and their length.
  */
 export function secretMarker(secrets: readonly string[]): (dependency: Dependency) => Dependency {
   const forms = new Set(secretForms(secrets).filter((form) => form.length >= LENGTH_MIN));
@@ -60,7 +63,10 @@ export function secretMarker(secrets: readonly string[]): (dependency: Dependenc
   };
 }
 
-/** Returns the secrets together with what remains of them in a path, which is trimmed and ends before `?` or `@`. */
+/**
+ * Returns the secrets and the forms that they take when a template uses them in a path. A path is trimmed of whitespace
+ * and slashes, and is cut off at the first `?` or `@`.
+ */
 export function secretForms(secrets: readonly string[]): string[] {
   const forms = new Set<string>();
   for (const secret of secrets)
@@ -72,7 +78,10 @@ export function secretForms(secrets: readonly string[]): string[] {
   return [...forms];
 }
 
-/** Removes whitespace and slashes from both ends. A pattern that is anchored at the end would take quadratic time. */
+/**
+ * Removes whitespace and slashes from both ends. The pattern matches the part to keep, because searching for the
+ * trailing characters with `$` would take quadratic time.
+ */
 function trimmed(text: string): string {
   return /[^\s/](?:.*[^\s/])?/s.exec(text)?.[0] ?? "";
 }
@@ -83,10 +92,13 @@ function longestFirst(texts: readonly string[]): string[] {
 
 /** Matches quoted strings. The closing quote may be missing, because long messages are cut off. */
 const QUOTED = /"((?:[^"\\]|\\.)*)(?:"|$)|`([^`]*)(?:`|$)|(?<!\w)'([^']*)'/g;
-/** These messages continue with a value that has no quotes. */
+/** Matches the error messages that end in an unquoted value. */
 const UNQUOTED =
   /(can't iterate over|can't use|non-comparable type|improper constraint:|explode:|password template|out of range:|yaml:(?: line \d+:)?) .*/s;
-/** Finds where the reason of an error begins: after `at <NODE>` for Go templates, after the position for Handlebars. */
+/**
+ * Finds where the reason begins in an error message: after `at <NODE>` for Go templates, after the position for
+ * Handlebars.
+ */
 const REASON = />: |execute: template: :[\d:]+ (?!executing)/;
 
 /**
@@ -106,7 +118,7 @@ function redactDerived(text: string, source: string): string {
 
 function replaceSecret(text: string, secret: string): string {
   let cleaned = text;
-  // The escaped form comes first, because it may contain the plain one.
+  // The escaped form is replaced first, because it may contain the plain one.
   for (const form of new Set([JSON.stringify(secret).slice(1, -1), secret]))
     cleaned = form.length >= LENGTH_MIN ? cleaned.replaceAll(form, MARK) : cleaned.replaceAll(`"${form}"`, `"${MARK}"`);
   return cleaned;

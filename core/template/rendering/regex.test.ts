@@ -38,7 +38,7 @@ describe("a pattern that is very slow in a backtracking engine", () => {
     expect(run(100_000)).toBeLessThan(40 * Math.max(5, run(10_000)));
   });
 
-  test("a search whose matches each read the rest of the text stops at the step limit", () => {
+  test("stops at the step limit if each match has to scan the rest of the input", () => {
     const template = parseTemplate(`{{ regexReplaceAll "a(.*b)?" "x" (sprig_repeat 100000 "a") }}`);
     if (!template.ok) throw new Error(template.failure.message);
     const pass = render(template.value, snapshotOf(new Map()), { host });

@@ -87,8 +87,8 @@ function denier(names: readonly string[]): (name: string) => boolean {
 const PASSES_MAX = 100;
 
 /**
- * Renders a template with a source that can answer immediately. Each rendering can request new dependencies, so this
- * repeats until there are none.
+ * Renders a template with a data source that can answer immediately. Each rendering can request new dependencies, so
+ * the template is rendered repeatedly until the source has no new answers for it.
  */
 export function renderWith(template: ParsedTemplate, source: Snapshot, options: RenderOptions): Result<Pass> {
   const known = new Map<string, Answer>();

@@ -57,7 +57,10 @@ function splay({ splayMs }: { readonly splayMs: number }): string {
   return splayMs === 0 ? "" : ` within ${splayMs} ms`;
 }
 
-/** Plays the owner of a template set. Each call is one moment in time and returns the effects as lines of text. */
+/**
+ * Acts as the owner of a template set. `at` delivers values at a given time, renders the templates that are due, and
+ * returns the effects as strings.
+ */
 class Play {
   readonly set: TemplateSet;
   readonly cache = new TemplateCache();
@@ -99,7 +102,7 @@ describe("a set of templates", () => {
     expect(play.at(4, { "test/url": "u2" })).toEqual(['write a "u2"', "restart for a"]);
   });
 
-  it("restarts the task instead of sending signals, and sends each signal once", () => {
+  it("sends each signal once, and none if the task has to restart anyway", () => {
     const hup: Change = { mode: "signal", signal: "SIGHUP" };
     const play = new Play(
       member("a", '{{ key "a" }}', hup),
@@ -138,7 +141,7 @@ describe("a set of templates", () => {
     expect(play.at(2, { a: "2" })).toEqual([]);
   });
 
-  it("runs scripts, after the first rendering only if asked, and uses the longest splay for all", () => {
+  it("runs scripts on changes, or also at the start if asked, and applies the longest splay to all", () => {
     const play = new Play(
       member("a", '{{ key "a" }}', { mode: "script", ...reload }, { splayMs: 100 }),
       member("b", '{{ key "b" }}', { mode: "script", ...reload, command: "/bin/first", isRunAtFirst: true }),

@@ -25,7 +25,7 @@ export interface SetMember {
   readonly id: string;
   readonly change: Change;
   /**
-   * The longest time to wait before the task is told of a change. The actual time is random, so that not all tasks
+   * The maximum delay before the task is notified of a change. The actual delay is random, so that not all tasks
    * restart at once.
    */
   readonly splayMs: number;
@@ -76,8 +76,8 @@ interface MemberState {
 
 /**
  * Decides what happens with the templates of a task: which dependencies to watch, when to render which template, and
- * what to tell the task. It does nothing itself. Its owner reports answers with `receive`, renders the templates that
- * `due` returns, reports the results with `settle`, and carries out the effects.
+ * what to tell the task. It has no side effects of its own. Its owner reports answers with `receive`, renders the
+ * templates that `due` returns, reports the results with `settle`, and carries out the effects.
  */
 export class TemplateSet {
   readonly #states: readonly MemberState[];
@@ -120,15 +120,15 @@ export class TemplateSet {
     return this.#answers;
   }
 
-  /** The dependencies that keep templates from being rendered. An event of the task lists them. */
+  /** The dependencies that keep templates from being rendered. They are listed in a task event. */
   get missing(): readonly Dependency[] {
     return [...new Map(this.#states.flatMap(({ missing }) => missing).map((one) => [one.name, one])).values()];
   }
 
   /**
    * Stores a new answer. The owner must not report an answer that equals the last one, and should call `due`
-   * afterwards. The first answer to a dependency is rendered without a quiet period (`wait`), because the change that
-   * made the template ask for it has already had one.
+   * afterwards. The first answer to a dependency skips the quiet period (`wait`), because the change that introduced
+   * the dependency has already been delayed by that period.
    */
   receive(dependency: Dependency, answer: Answer, changeTime: ChangeTime): void {
     const time = this.#answers.has(dependency.name) ? changeTime : "urgent";
@@ -301,8 +301,8 @@ function firstScripts(members: readonly SetMember[]): SetEffect[] {
 const NAMED_MAX = 3;
 
 /**
- * Lists the missing dependencies for an event of the task, for example `kv.block(a), kv.block(b), kv.block(c), and 2
- * more`. Names can contain secrets that were read from other dependencies, so secrets are removed.
+ * Lists the missing dependencies for a task event, for example `kv.block(a), kv.block(b), kv.block(c), and 2 more`.
+ * Names can contain secrets that were read from other dependencies, so secrets are removed.
  */
 export function missingText(missing: readonly Dependency[], answers: ReadonlyMap<string, Answer>): string {
   const secrets = [...answers.values()].flatMap((answer) => (answer.kind === "value" ? (answer.secrets ?? []) : []));

@@ -13,7 +13,7 @@ type Interfaces = Readonly<
   Record<string, readonly { readonly cidr: string | null; readonly internal: boolean }[] | undefined>
 >;
 
-/** Converts the network interfaces of a machine, as Node lists them. */
+/** Converts the network interfaces of a machine, as `os.networkInterfaces()` lists them. */
 export function addressesOfInterfaces(interfaces: Interfaces): NetworkAddress[] {
   return Object.entries(interfaces).flatMap(([name, list]) =>
     (list ?? []).map(({ cidr, internal }) => ({

@@ -2,7 +2,7 @@
 export interface Limits {
   /**
    * The maximum number of steps. Each action, iteration and function call is one step, and work on large values counts
-   * for more.
+   * as several.
    */
   readonly stepsMax: number;
   /** The maximum length of the output, in characters. */
@@ -12,8 +12,8 @@ export interface Limits {
   /** The maximum length of a source in Go's template language, in characters. */
   readonly sourceMax: number;
   /**
-   * The maximum length of a Handlebars source, in characters. It is lower because only function calls count as steps in
-   * Handlebars.
+   * The maximum length of a Handlebars source, in characters. It is lower than `sourceMax`, because in Handlebars only
+   * function calls count as steps, so `stepsMax` does not limit the remaining work.
    */
   readonly handlebarsSourceMax: number;
 }

@@ -87,8 +87,8 @@ export class Session {
   }
 
   /**
-   * Counts steps. Throws a `CallFault` if the limit is exceeded. Functions that work on large values count their size,
-   * for example one step for 16 characters, so that every step takes about the same time.
+   * Counts steps. Throws a `CallFault` if the limit is exceeded. Functions that work on large values count steps in
+   * proportion to the size, for example one step for 16 characters, so that every step takes about the same time.
    */
   step(count = 1): void {
     if (!this.spend(count)) throw new CallFault(this.spentText);

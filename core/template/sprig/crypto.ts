@@ -67,7 +67,10 @@ const names = (list: Value): readonly string[] => textsOf(list);
 
 const AES_KEY_BYTES = 32;
 
-/** Sprig uses the password itself as the key, cut off or padded with zeros. This does the same, to stay compatible. */
+/**
+ * Converts a password to an AES key. For compatibility with Sprig, the key is the password itself, truncated or padded
+ * with zeros.
+ */
 function aesKey(password: string): Uint8Array {
   const key = new Uint8Array(AES_KEY_BYTES);
   key.set(bytesOfText(password).subarray(0, AES_KEY_BYTES));

@@ -11,14 +11,14 @@ export function sprig(title: string, kind: TemplateFunction["kind"] = "pure"): D
 }
 
 /**
- * Declares a function under two names. In Sprig, `first` panics if its argument is wrong and `mustFirst` returns an
- * error; here both end in the same error.
+ * Declares a function under two names, such as `first` and `mustFirst`. In Sprig, the former panics if an argument is
+ * wrong and the latter returns an error. Here both fail with the same error.
  */
 export function both(declare: Declare, ...[name, ...rest]: Parameters<Declare>): readonly TemplateFunction[] {
   return [declare(name, ...rest), declare(`must${name.charAt(0).toUpperCase()}${name.slice(1)}`, ...rest)];
 }
 
-/** Converts a value to text, as Sprig's `toString` does. */
+/** Converts a value to a string, as Sprig's `toString` does. */
 export function textOf(value: Value): string {
   return show(value);
 }

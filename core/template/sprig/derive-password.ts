@@ -73,7 +73,7 @@ interface PasswordHashes {
   readonly hmac: (key: Uint8Array, message: Uint8Array) => Uint8Array;
 }
 
-function sized(value: string): Uint8Array {
+function lengthPrefixed(value: string): Uint8Array {
   const bytes = utf8Encode(value);
   return concatBytes([bigEndian(bytes.length), bytes]);
 }
@@ -85,9 +85,9 @@ function bigEndian(value: number): Uint8Array {
 export function derivePassword(request: PasswordRequest, hashes: PasswordHashes): string {
   const choices = templates.get(request.kind);
   if (choices === undefined) return refuse(`cannot find password template ${request.kind}`);
-  const salt = concatBytes([utf8Encode(SCOPE), sized(request.user)]);
+  const salt = concatBytes([utf8Encode(SCOPE), lengthPrefixed(request.user)]);
   const key = hashes.scrypt(utf8Encode(request.password), salt, { N: 32_768, r: 8, p: 2, dkLen: 64 });
-  const message = concatBytes([utf8Encode(SCOPE), sized(request.site), bigEndian(request.counter)]);
+  const message = concatBytes([utf8Encode(SCOPE), lengthPrefixed(request.site), bigEndian(request.counter)]);
   const seed = hashes.hmac(key, message);
   const template = choices[(seed[0] as number) % choices.length] as string;
   return Array.from(template)

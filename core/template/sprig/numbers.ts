@@ -15,7 +15,10 @@ function fold(args: readonly Value[], join: (left: bigint, right: bigint) => big
   return int64(rest.reduce(join, first));
 }
 
-/** Calculates with floats and rounds to 15 digits, so that 0.1 + 0.2 is 0.3. Sprig uses decimal arithmetic for this. */
+/**
+ * Combines the arguments as floats and rounds the result to 15 significant digits, so that 0.1 + 0.2 is 0.3. Sprig gets
+ * that result by using decimal arithmetic.
+ */
 function foldFloat(args: readonly Value[], join: (left: number, right: number) => number): number {
   const [first = 0, ...rest] = args.map(toFloat);
   const made = rest.reduce(join, first);

@@ -21,7 +21,7 @@ const versionType: StructType = {
   ),
 };
 
-/** A version that may lack its last numbers or have `x` in their place. */
+/** Matches a version whose last numbers may be missing or be wildcards, such as `1.2` or `1.x`. */
 const partial = /^[vV]?(\d+|[xX*])(?:\.(\d+|[xX*]))?(?:\.(\d+|[xX*]))?(?:-([0-9A-Za-z.-]+))?(?:\+([0-9A-Za-z.-]+))?$/;
 
 interface Parts {
@@ -51,7 +51,7 @@ function parsed(source: string): { readonly parts: Parts; readonly version: Vers
   return { parts, version: versionOf(parts) };
 }
 
-/** Raises the number at a position and sets those after it to zero: 1.2.3 becomes 1.3.0 at position 1. */
+/** Increments the number at a position and sets those after it to zero: 1.2.3 becomes 1.3.0 at position 1. */
 function above(numbers: readonly (number | undefined)[], position: number): Version {
   const raised = numbers.map((part, index) =>
     index < position ? (part ?? 0) : index === position ? (part ?? 0) + 1 : 0,
@@ -75,8 +75,8 @@ function rangeTest(parts: Parts): Test {
 }
 
 /**
- * Accepts later versions that share the first number that is not zero: `^1.2.3` stops before 2.0.0, and `^0.2.3` stops
- * before 0.3.0.
+ * Accepts the given version and later ones with the same leftmost non-zero number: `^1.2.3` stops before 2.0.0, and
+ * `^0.2.3` stops before 0.3.0.
  */
 function caretTest(parts: Parts): Test {
   const { numbers } = parts;
@@ -85,7 +85,7 @@ function caretTest(parts: Parts): Test {
   return between(versionOf(parts), above(numbers, position));
 }
 
-/** Accepts later versions with the same minor number: `~1.2.3` stops before 1.3.0. */
+/** Accepts the given version and later ones with the same minor number: `~1.2.3` stops before 1.3.0. */
 function tildeTest(parts: Parts): Test {
   return between(versionOf(parts), above(parts.numbers, parts.numbers[1] === undefined ? 0 : 1));
 }

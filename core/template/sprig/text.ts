@@ -11,7 +11,7 @@ import { camelCase, delimited, initials, swapCase, wrap } from "./words.ts";
 const declare = sprig("text");
 const local = sprig("text", "local");
 
-function bounded(size: number, session: Session): void {
+function chargeAndCheckSize(size: number, session: Session): void {
   session.step(size >> 4);
   if (size > session.limits.outputMax) refuse("the text is too long");
 }
@@ -19,7 +19,7 @@ function bounded(size: number, session: Session): void {
 function indented(spaces: number, value: string, session: Session): string {
   const count = Math.max(0, spaces);
   const lines = value.split("\n");
-  bounded(value.length + lines.length * count, session);
+  chargeAndCheckSize(value.length + lines.length * count, session);
   const pad = " ".repeat(count);
   return pad + lines.join(`\n${pad}`);
 }
@@ -81,7 +81,7 @@ function quoted(args: readonly Value[], mark: (value: string) => string): string
 
 function repeated(count: number, value: string, session: Session): string {
   if (count < 0) return refuse("strings: negative Repeat count");
-  bounded(count * value.length, session);
+  chargeAndCheckSize(count * value.length, session);
   return value.repeat(count);
 }
 

@@ -15,7 +15,7 @@ export function placeOf(source: string, position: number): { readonly line: numb
 
 type FaultClass = "parse" | "execute";
 
-/** An error in a template. It ends parsing or rendering; callers outside this module receive a `Failure` instead. */
+/** An error in a template. It aborts parsing or rendering. Callers outside this module receive a `Failure` instead. */
 export class TemplateFault extends Error {
   readonly class: FaultClass;
   readonly position: number;
@@ -37,7 +37,8 @@ export class TemplateFault extends Error {
 }
 
 /**
- * A function or method refuses its arguments. The evaluator adds the place and `error calling NAME: ` to the message.
+ * Thrown when a function or method rejects its arguments. The evaluator adds the location and `error calling NAME: ` to
+ * the message.
  */
 export class CallFault extends Error {}
 

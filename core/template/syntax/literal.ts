@@ -58,7 +58,7 @@ function escaped(found: RegExpExecArray, quote: string): string | undefined {
   return String.fromCharCode(byte < 0x80 ? byte : 0xdc00 + byte);
 }
 
-/** Decodes runs of raw bytes: escapes such as `\xc3\xa9` write one character byte by byte. */
+/** Decodes runs of raw bytes as UTF-8, because escapes such as `\xc3\xa9` can spell one character byte by byte. */
 function joinRawBytes(text: string): string {
   return text.replace(/[\uDC80-\uDCFF]+/g, (run) =>
     textOfBytes(Uint8Array.from(Array.from(run), (character) => character.charCodeAt(0) - 0xdc00)),

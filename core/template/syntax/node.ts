@@ -52,7 +52,7 @@ interface FieldNode extends At {
   readonly type: "field";
   readonly names: readonly string[];
 }
-/** A variable, perhaps with fields, such as `$node.Address`. */
+/** A variable, optionally followed by fields, such as `$node.Address`. */
 interface VariableNode extends At {
   readonly type: "variable";
   readonly variable: string;
@@ -90,7 +90,7 @@ export interface Tree {
 }
 
 /**
- * Prints a node as template source. Error messages quote nodes in this form, and parsing the text gives the same node
+ * Prints a node as template source. Error messages quote nodes in this form, and parsing the result gives the same node
  * again.
  */
 export function printNode(node: AnyNode): string {
@@ -147,7 +147,7 @@ function printList(list: ListNode): string {
   return list.nodes.map(printNode).join("");
 }
 
-/** Prints a complete parsed source. Parsing the text gives the same tree again. */
+/** Prints a complete parsed source. Parsing the result gives the same tree again. */
 export function printTree(tree: Tree): string {
   let text = "";
   for (const [name, body] of tree.templates)

@@ -101,7 +101,10 @@ class Parser {
     );
   }
 
-  /** Runs one step of the parser. If errors are collected, this keeps the error and continues after the action. */
+  /**
+   * Runs one step of the parser. If the step fails while errors are being collected, the error is recorded and parsing
+   * continues after the action.
+   */
   #recovering<T>(parse: () => T): T | undefined {
     if (this.#faults === undefined) return parse();
     const [nesting, variables, rangeDepth] = [this.#nesting, [...this.#variables], this.#rangeDepth];
@@ -148,7 +151,8 @@ class Parser {
   }
 
   /**
-   * Creates an error. Like Go, its text names the line of the last token that was read, even if `at` is an earlier one.
+   * Creates an error. As in Go, its message names the line of the last token that was read, even if `at` is an earlier
+   * one.
    */
   #fault(message: string, hint?: string, at?: Token): TemplateFault {
     const furthest = this.#tokens.token(this.#tokens.furthest);
@@ -161,7 +165,7 @@ class Parser {
     throw this.#fault(message, hint, at);
   }
 
-  /** Reports an error that the parser can step over. If errors are collected, parsing simply continues. */
+  /** Reports an error that the parser can recover from. If errors are collected, parsing simply continues. */
   #note(message: string, hint: string | undefined, at: Token): void {
     if (this.#faults === undefined) this.#fail(message, hint, at);
     else this.#keep(this.#fault(message, hint, at), this.#faults);

@@ -28,7 +28,7 @@ function isLow(text: string, at: number): boolean {
   return code >= 0xdc00 && code <= 0xdfff;
 }
 
-/** Encodes a template's text as UTF-8 and restores the raw bytes that it holds. */
+/** Encodes a template string as UTF-8 and restores the raw bytes that it holds. */
 export function bytesOfText(text: string): Uint8Array {
   if (!rawByte.test(text)) return utf8Encode(text);
   const bytes: number[] = [];

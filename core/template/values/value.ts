@@ -45,7 +45,7 @@ export class Int {
   }
 }
 
-/** Makes an integer of 64 bits. A value that does not fit wraps around, as it does in Go. */
+/** Creates a 64-bit integer. A value that does not fit wraps around, as it does in Go. */
 export function intOf(type: IntType, value: bigint): Int {
   const wrapped = type.startsWith("uint") ? BigInt.asUintN(64, value) : BigInt.asIntN(64, value);
   const isSafe = wrapped <= 9_007_199_254_740_991n && wrapped >= -9_007_199_254_740_991n;
@@ -262,8 +262,8 @@ export function kindOf(value: Value): Kind {
 }
 
 /**
- * Decides what `if` and `with` do: a value is false if it is the zero value of its type or an empty list or map. A
- * struct is always true.
+ * Whether `if` and `with` treat a value as true. A value is false if it is the zero value of its type or an empty list
+ * or map. A struct is always true.
  */
 export function isTrue(value: Value): boolean {
   if (value == null || value === false || value === "" || value === 0) return false;
@@ -277,8 +277,7 @@ export function isTrue(value: Value): boolean {
 }
 
 /**
- * Returns the text of a field or key whose value is known to be a string, number or boolean. Other values give an empty
- * string.
+ * Converts a string, number or boolean, such as a field or a map key, to a string. Other values give an empty string.
  */
 export function plainText(value: Value): string {
   if (typeof value === "string") return value;

@@ -6,7 +6,7 @@ import { GoMap, JsonNumber, List, type Value } from "../values/value.ts";
 export interface WorldTools {
   readonly nowMs: number;
   readonly random: Random;
-  /** Creates the certificates of the service mesh. Without it, `caRoots` and `caLeaf` fail. */
+  /** The operations that create the certificates of the service mesh. Without them, `caRoots` and `caLeaf` fail. */
   readonly cryptography: Cryptography | undefined;
 }
 

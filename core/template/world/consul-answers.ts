@@ -36,7 +36,7 @@ const unsigned = (value: number | undefined): Int => new Int("uint64", value ?? 
 
 /**
  * Converts the body of a response from Consul to the value that templates receive. The body is undefined for status
- * 404, and the values of keys are already decoded.
+ * 404, and the caller has already decoded the values of keys from base64.
  */
 export function consulAnswer(dependency: Dependency, body: unknown): Answer {
   if (dependency.kind === "key") return body === undefined ? absent : found((body as KeyRow[])[0]?.Value ?? "");

@@ -1,6 +1,6 @@
 /** Declares the parts of Consul's responses that templates can see: https://developer.hashicorp.com/consul/api-docs */
 
-/** Consul leaves out some empty fields and sends others as null. */
+/** Makes fields optional and nullable, because Consul omits some empty fields and sends others as null. */
 type Optional<Fields> = { readonly [Name in keyof Fields]?: Fields[Name] | null | undefined };
 type Texts<Name extends string> = Readonly<Record<Name, string>>;
 type Indexes = { readonly CreateIndex: number; readonly ModifyIndex: number };

@@ -97,7 +97,7 @@ export function serviceAnswer(
   const instances = services.filter(
     (one) => one.ServiceName === service && (tag === "" || one.Tags?.includes(tag) === true),
   );
-  // A real agent rejects an empty hash key, so the template would wait forever.
+  // Give no answer for an empty hash key. A real agent rejects such a request, and the template then waits forever.
   if (wanted?.key === "") return undefined;
   const kept = wanted === undefined ? instances : choose(instances, wanted.count, wanted.key);
   return listAnswer(kept.map(registrationValue), "*dependency.NomadService");

@@ -148,7 +148,7 @@ export function vaultAnswer(dependency: Dependency, response: unknown): Answer {
   const data = (body?.["data"] ?? {}) as JsonObject;
   if (dependency.kind === "secretList") return found(strings(textsOf(data["keys"] ?? null).sort(compareText)));
   if (body === undefined) return absent;
-  // Every response has a new request id, which must not count as a change of the secret.
+  // The request id is cleared, because every response has a new one and the secret would otherwise seem to change.
   return dependency.kind === "certificate" ? certificateAnswer(data) : secretAnswer({ ...body, request_id: "" });
 }
 

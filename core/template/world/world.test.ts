@@ -21,7 +21,7 @@ test.each([
   ['{{ sprig_adler32sum (base64Decode "/w==") }}', "16777472"],
   ['{{ parseJSON "1e999" }}', "json: cannot unmarshal number 1e999 into Go value of type float64"],
   ['{{ parseJSON "[1e308, 1e-999]" }}', "[1e+308 0]"],
-])("%s gives the same as in Go", (source, expected) => {
+])("%s gives the same result as in Go", (source, expected) => {
   expect(run(source)).toContain(expected);
 });
 
@@ -32,7 +32,7 @@ test.each([
   ['{{ parseBool "constructor" }}', 'parseBool: strconv.ParseBool: parsing "constructor": invalid syntax'],
   ['{{ sprig_derivePassword 1 "constructor" "p" "u" "s" }}', "cannot find password template constructor"],
   ['{{ sockaddr "GetAllInterfaces | exclude \\"rfc\\" \\"constructor\\" | join \\"name\\" \\",\\"" }}', "lo"],
-])("%s finds nothing that every JavaScript object inherits", (source, expected) => {
+])("%s does not find a property of Object.prototype", (source, expected) => {
   expect(run(source)).toContain(expected);
 });
 
@@ -41,11 +41,11 @@ test("range loops zero times over a group that byTag or byMeta does not have", (
     expect(run(`{{ range index (sprig_list | ${group}) "x" }}some{{ else }}none{{ end }}`)).toBe("none");
 });
 
-test("a secret is removed both as it is and in its escaped form", () => {
+test("a secret is redacted both in its plain and in its escaped form", () => {
   expect(withoutSecrets('pass"word and pass\\"word', ['pass"word'])).toBe("[redacted] and [redacted]");
 });
 
-test("indent counts its spaces once for each line", () => {
+test("indent checks the output limit by the number of lines, not by the length of the input", () => {
   expect(run('{{ sprig_repeat 100000 "x" | indent 10000 | len }}')).toBe("110000");
   expect(run('{{ indent 2000000000 "" }}')).toContain("too long");
 });
@@ -54,7 +54,7 @@ test.each(["TOKEN\n", " /TOKEN/ ", "TOKEN?ns=a", "TOKEN@dc"])("the secret %j is 
   expect(withoutSecrets("vault.read(a/TOKEN)", [secret])).toBe("vault.read(a/[redacted])");
 });
 
-test("writes with different values have different names, and messages show no hash of the values", () => {
+test("Vault writes with different values have different names, and messages show no hash of the values", () => {
   const [first, second] = [secretQuery("p", ["a=1", "a=2"]), secretQuery("p", ["a=2", "a=1"])];
   expect(first.name).not.toBe(second.name);
   expect(first.name).toMatch(/ [0-9a-f]{64}\)$/);

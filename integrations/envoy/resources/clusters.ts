@@ -19,9 +19,9 @@ const DEFAULT_CONNECT_MS = 5_000;
 
 /**
  * The default limit for pending requests, and also for active ones. With Envoy's default of 1,024, requests fail with
- * status 503 if a burst reaches a version to which no connection is open yet, or if the machine is busy. A high limit
- * is safe, because a sidecar serves only one caller. This one is enough for 500 requests a second that all wait until
- * Envoy's 15 s timeout.
+ * status 503 if a burst reaches a version of a service to which no connection is open yet, or if the machine is busy. A
+ * high limit is safe, because a sidecar serves only one caller. This limit is enough for 500 requests a second, even if
+ * they all wait until Envoy's 15 s timeout.
  */
 const REQUESTS_MAX = 8_192;
 const roomForBursts = { maxPendingRequests: REQUESTS_MAX, maxRequests: REQUESTS_MAX } as const;
@@ -100,14 +100,14 @@ export function chainClusters(
 export interface MirrorCluster extends TargetCluster {
   readonly node: ChainNode;
   readonly percent: number;
-  /** The name of the cluster that receives the subset's regular requests. */
+  /** The name of the cluster that receives the regular requests for the mirror's subset. */
   readonly of: string;
 }
 
 /**
  * Returns the cluster for mirrored requests, or undefined if nothing is mirrored or the discovery chain does not lead
- * to the subset. Mirrored requests need a cluster of their own. Otherwise Envoy would count them like regular requests
- * and hold their errors against the endpoints.
+ * to the subset that should receive them. Mirrored requests need a cluster of their own. Otherwise Envoy would count
+ * them like regular requests and hold their errors against the endpoints.
  */
 export function mirrorCluster({ chain, mirror }: Upstream): MirrorCluster | undefined {
   if (mirror === undefined || !isHttp(chain.Protocol)) return undefined;

@@ -17,7 +17,8 @@ export type ResourceKind = keyof typeof typeUrls;
 export const overAds: ConfigSourceJson = { ads: {}, resourceApiVersion: "V3" };
 
 /**
- * Builds a message for a `typed_config` field. Envoy identifies it by this type; the name of a filter is only a label.
+ * Builds a message for a `typed_config` field. Envoy selects the extension by `type`; the name of a filter is only a
+ * label.
  */
 export function typed(type: string, value: object = {}): AnyJson {
   return { "@type": `type.googleapis.com/${type}`, ...value } as unknown as AnyJson;

@@ -42,8 +42,8 @@ export function gatewayDatacenter({ Datacenter: datacenter, MeshGateway: gateway
 }
 
 /**
- * Returns the gateways as endpoints of a target. If no instance behind them is healthy, they are marked as unhealthy
- * too.
+ * Returns the gateways as endpoints of a target. If no instance behind them is healthy, the gateways are marked as
+ * unhealthy too.
  */
 function gatewayEndpoints(rows: readonly HealthRow[], target: ChainTarget, { gateways }: Upstream): LbEndpointJson[] {
   const isLocal = target.MeshGateway?.Mode === "local";

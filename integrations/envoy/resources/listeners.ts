@@ -43,8 +43,8 @@ function tcpInbound(snapshot: ProxySnapshot): NetworkFilterJson[] {
 /**
  * Returns the HTTP filter of a listener with access control. The intentions are sent with the routes instead of the
  * listener: a change then applies to the next request on every open connection, and the listener is not replaced. The
- * listener changes only when the first path rule is added or the last one is removed. Until the routes arrive, every
- * request is denied.
+ * listener changes only when the first path rule is added or the last one is removed, which turns path normalization on
+ * or off. Until the routes arrive, every request is denied.
  */
 export function guardedHttp(name: string, protocol: Protocol, intentions: readonly Intention[]): NetworkFilterJson {
   const manager = {

@@ -94,7 +94,7 @@ describe("intentions as RBAC", () => {
     }
   });
 
-  test("exclude a denied source from a general permission, and escape special characters in names", () => {
+  test("exclude a denied source from a wildcard allow, and escape special characters in names", () => {
     const intentions = [
       { ID: "", SourceName: "we.b", DestinationName: "api", Action: "deny", Precedence: 9 },
       { ID: "", SourceName: "*", DestinationName: "api", Action: "allow", Precedence: 8 },

@@ -25,8 +25,8 @@ export function rbacOf(
     higher.push(intention.SourceName);
     const permissions = hasPermissions(intention) && isHttp ? flatten(intention.Permissions ?? [], wanted) : undefined;
     if (permissions) {
-      // If the permissions never differ from the default, no rule is needed. The source still counts as excluded from
-      // the intentions below.
+      // If the permissions never differ from the default, no rule is needed. The source is still excluded from the
+      // intentions with a lower precedence.
       if (permissions.length > 0)
         policies[`intentions-layer7-${Object.keys(policies).length}`] = { permissions, principals: [principal] };
     } else if (actionOf(intention) === wanted) plain.push(principal);
@@ -48,8 +48,8 @@ function effective(intentions: readonly Intention[]): Intention[] {
 }
 
 /**
- * Returns the action for whole connections. An intention with HTTP permissions denies them, because the requests of a
- * service without HTTP cannot be inspected.
+ * Returns the action for whole connections. An intention with HTTP permissions denies the connection, because such
+ * permissions cannot be checked for a service that does not use HTTP.
  */
 function actionOf(intention: Intention): "allow" | "deny" {
   return !hasPermissions(intention) && intention.Action === "allow" ? "allow" : "deny";

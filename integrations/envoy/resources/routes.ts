@@ -101,8 +101,9 @@ function actionOf(upstream: Upstream, node: ChainNode): RouteActionJson {
 }
 
 /**
- * Mirrors requests to the service itself, but not to other services to which a route may lead. Routes that lead only to
- * the mirrored subset are left out, since it would get each request twice.
+ * Returns the mirror policy of a route that leads to `clusters`. A route gets none if it leads only to other services.
+ * It also gets none if it leads only to the subset that receives the copies, since that subset would get each request
+ * twice.
  */
 function mirroring(upstream: Upstream, clusters: readonly string[]): RouteActionJson {
   const mirror = mirrorCluster(upstream);

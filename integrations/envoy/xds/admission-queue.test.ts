@@ -28,7 +28,7 @@ test("48 connections are admitted in order, and one more for each that is config
   expect(admitted).toEqual(range(53));
 });
 
-test("a closed connection makes room for another one and is not admitted itself", async () => {
+test("a connection that closes frees its place, and one that closes while waiting is skipped", async () => {
   const { admitted, sockets } = world();
   await turn();
   sockets[0]?.destroy();

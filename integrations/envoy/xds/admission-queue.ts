@@ -18,9 +18,9 @@ interface Admission {
 }
 
 /**
- * Admits a few connections at a time. If thousands of Envoys connected at the same time after a restart, the process
- * would do nothing else until all of them were served. Data from waiting connections is not read and stays in the
- * kernel.
+ * Admits a few connections at a time. After a restart, thousands of Envoys may connect at once, and without this queue
+ * the process would do nothing else until all of them were served. Data from waiting connections is not read and stays
+ * in the kernel.
  */
 export class AdmissionQueue {
   readonly #admit: (socket: Socket) => void;

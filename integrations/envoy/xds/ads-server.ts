@@ -58,8 +58,8 @@ interface Session {
   readonly update: (resources: ResourceSet) => void;
   readonly status: (kind: ResourceKind) => KindStatus;
   /**
-   * Returns the accepted version of a resource. The result is undefined for the state-of-the-world protocol, which has
-   * no versions of single resources.
+   * Returns the accepted version of a resource. This function is undefined for the state-of-the-world protocol, which
+   * does not version individual resources.
    */
   readonly acceptedVersion: ((kind: ResourceKind, name: string) => string | undefined) | undefined;
 }
@@ -67,7 +67,7 @@ interface Session {
 /**
  * The server for Envoy's aggregated discovery service (ADS,
  * https://www.envoyproxy.io/docs/envoy/latest/api-docs/xds_protocol). It sends each Envoy the resources of its node, in
- * an order in which Envoy can use them.
+ * dependency order.
  */
 export class AdsServer {
   readonly #options: AdsServerOptions;

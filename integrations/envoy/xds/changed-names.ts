@@ -3,8 +3,8 @@ import type { EncodedResource } from "../encode.ts";
 type Resources = ReadonlyMap<string, EncodedResource>;
 
 /**
- * The known differences between pairs of sets. Thousands of streams may change from the same set to the same other one,
- * and the difference is computed only once.
+ * Caches the difference between each pair of resource sets, because thousands of streams may go through the same
+ * change.
  */
 const found = new WeakMap<Resources, WeakMap<Resources, readonly string[]>>();
 

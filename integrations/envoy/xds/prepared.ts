@@ -30,8 +30,8 @@ export function deltaBytes(response: StreamResponse): Buffer {
 }
 
 /**
- * The last response that begins with each resource. Streams that open at the same time, or that get the same change,
- * mostly need identical responses and can share the bytes.
+ * Caches recent responses and their bytes, keyed by the first resource in the response. Streams that open at the same
+ * time, or that get the same change, mostly need identical responses and can share the bytes.
  */
 const lastResponses = new WeakMap<EncodedResource, { readonly response: StreamResponse; readonly bytes: Buffer }>();
 

@@ -1,9 +1,9 @@
 import { FieldReader } from "./wire.ts";
 
 /**
- * The parts of a request that both variants of the protocol have. Requests are read with `FieldReader` instead of the
- * protobuf library for speed: the first request of each Envoy describes over 500 extensions, only the node's ID matters
- * here, and after a restart thousands of Envoys connect at the same time.
+ * The parts that delta and state-of-the-world requests have in common. Requests are read with `FieldReader` instead of
+ * the protobuf library for speed: the first request of each Envoy describes over 500 extensions, only the node's ID
+ * matters here, and after a restart thousands of Envoys connect at the same time.
  */
 export interface DiscoveryAsked {
   /** The ID of the node, or undefined if the request does not describe the node. */

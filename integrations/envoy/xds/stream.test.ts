@@ -158,7 +158,7 @@ test("a resource may have the name of something that every JavaScript object inh
   ]);
 });
 
-test("an answer to an older response is ignored", () => {
+test("an ACK or NACK of an older response is ignored", () => {
   const stream = settled("cluster a1, listener l1");
   stream.update(setOf("cluster a2, listener l1"));
   expect(lines(stream.request(asking("cluster", { nonce: "1", refusal: "late" })))).toEqual([]);

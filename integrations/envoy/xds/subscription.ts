@@ -33,8 +33,8 @@ export class Subscription {
   /** Resources that the client asked for but that do not exist. The client is told once that they are removed. */
   readonly owedRemovals = new Set<string>();
   /**
-   * Resources to be sent one by one. After Envoy refuses a response with several resources, this shows which one it
-   * refused.
+   * Resources to be sent one by one. After Envoy refuses a response with several resources, sending them separately
+   * reveals which one is at fault.
    */
   readonly alone: string[] = [];
   inFlight: InFlight | undefined;

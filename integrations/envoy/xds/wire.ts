@@ -1,7 +1,7 @@
 /**
  * Reads and writes the protobuf wire format directly (https://protobuf.dev/programming-guides/encoding/). A response
- * consists of a few small fields and of resources that are already encoded. Writing it here lets many streams share the
- * encoded bytes.
+ * consists of a few small fields and of resources that are already encoded. Assembling it without the protobuf library
+ * lets many streams share the encoded bytes.
  */
 const VARINT = 0;
 const FIXED_64 = 1;

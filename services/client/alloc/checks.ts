@@ -54,7 +54,7 @@ export class AllocChecks {
     return new Set(failing.map(({ check }) => check.serviceKey));
   }
 
-  /** Says for how long all the checks that a rollout waits for have passed. */
+  /** The combined health of the checks that a rollout waits for: how long all have been passing, or which one fails. */
   get health(): ChecksHealth {
     const awaited = [...this.#running.values()].filter(({ check }) => check.isAwaited);
     const nowMs = this.#environment.clock.monotonicMs();

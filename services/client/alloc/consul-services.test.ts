@@ -6,7 +6,7 @@ import { ManualTime } from "#test/clients";
 import { type ConsulHooks, ConsulServices } from "./consul-services.ts";
 import type { AllocEnvironment } from "./contract.ts";
 
-/** Lets a check be critical for a minute, and returns the events with the seconds at which they came. */
+/** Keeps a check critical for a minute, and returns the events, each prefixed with the second of its arrival. */
 async function eventsOf(onUpdate: WatchedCheck["onUpdate"], awaitsHealth: boolean): Promise<string[]> {
   const [time, seen] = [new ManualTime(), [] as string[]];
   const registration = { ID: "id", Name: "web", Address: "", Port: 80, Tags: [], Meta: {}, Checks: [] };

@@ -39,7 +39,7 @@ export interface AllocEnvironment {
   readonly timers: Timers;
   readonly random: Random;
   readonly logger: Logger;
-  /** All drivers. A running task needs its driver even after an operator has switched that driver off. */
+  /** All drivers, including those that an operator has switched off, because running tasks still need them. */
   readonly drivers: ReadonlyMap<string, Driver>;
   /** The drivers that may start tasks. */
   readonly usableDrivers: Pick<ReadonlySet<string>, "has">;
@@ -51,7 +51,7 @@ export interface AllocEnvironment {
   readonly disks: Disks;
   readonly networks: Networks;
   readonly signIdentity: (name: WorkloadName, signal: AbortSignal) => Promise<Result<string>>;
-  /** Answers a connection to the API socket of a task. The tasks of one `job` share their limits. */
+  /** Serves a connection to the API socket of a task. Limits apply to all tasks with the same `job` together. */
   readonly serveTask: (socket: Duplex, job: string) => void;
   readonly allocDirectory: string;
   readonly stateDirectory: string;

@@ -7,7 +7,7 @@ import { readOrSetAside } from "#client/state";
 
 /** The format versions of the state files for allocations and jobs. In version 1, an allocation contained its job. */
 export const VERSIONS = { current: 2, oldest: 1 };
-/** Each job is stored twice, because all its allocations on this node depend on it. */
+/** Each job is written to two files, because one damaged file would otherwise affect all its allocations here. */
 const SUFFIXES = [".copy.json", ".job.json"];
 
 /**
@@ -40,7 +40,8 @@ export class JobFiles {
     const key = known ?? createHash("sha256").update(JSON.stringify(body)).digest("hex").slice(0, 32);
     this.#keys.set(job, key);
     if (!this.#stored.has(key)) {
-      // The second file is tried even if the first fails, because only failed writes are retried later.
+      // The second file is tried even if the first fails, because a write that was never attempted is not retried
+      // later.
       const written = this.#paths(key).map((path) => this.#write(path, body));
       if (written.every(Boolean)) this.#stored.add(key);
     }

@@ -7,7 +7,7 @@ const status = (healthy: boolean | null) => empty(AllocDeploymentStatus, { healt
 const allocation = (deploymentId: string, deploymentStatus: AllocDeploymentStatus | null) =>
   empty(Allocation, { deploymentId, deploymentStatus });
 
-test("the health is what the servers know, or what was decided here before they hear of it", () => {
+test("the servers' verdict on health wins, and the node's own applies until they have one", () => {
   const here = allocation("a", status(true));
   expect(knownHealth(here, allocation("a", status(false)), 5)?.healthy).toBe(false);
   expect(knownHealth(here, allocation("a", status(null)), 5)?.healthy).toBe(true);

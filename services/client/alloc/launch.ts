@@ -63,7 +63,7 @@ export function scopeOf(of: TaskInJob, environment: AllocEnvironment, added: Add
     node: environment.node(),
     network: environment.networks.statusOf(of.allocation.id),
     region: environment.region,
-    // The PATH and HOME of the node would hide those of an image.
+    // A task with an image inherits no variables from the node, whose PATH and HOME would override the image's.
     hostEnv: filesystem === "image" ? {} : environment.hostEnv,
     directories:
       filesystem === "none"
@@ -96,7 +96,8 @@ export function launchRequest(
     allocDirectory: alloc.shared,
     env: scope.env,
     user: interpolate(of.task.user, scope),
-    // The names of settings stay as they are, because the servers check settings such as `network_mode` by name.
+    // Only the values of settings are interpolated and not their names, because the servers check settings such as
+    // `network_mode` by name.
     config: Object.fromEntries(
       Object.entries(of.task.config ?? {}).map(([name, value]) => [name, interpolateDeep(value, scope)]),
     ),

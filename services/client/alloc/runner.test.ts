@@ -125,7 +125,7 @@ test("an agent that stops while it takes over a task does not ask about the task
   expect(asked).toBe(1);
 });
 
-test("the clock alone starts and stops a task with a schedule", async () => {
+test("a task with a schedule starts and stops at the scheduled times", async () => {
   const time = new ManualTime();
   await time.pass(3_600_000 - (time.nowMs() % 3_600_000));
   const calls: string[] = [];

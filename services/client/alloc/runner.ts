@@ -154,7 +154,8 @@ export class AllocRunner {
 
   /**
    * Continues an allocation of an earlier agent. That agent may have died after it stored the servers' request to stop
-   * the allocation, and before it recorded that it was stopping. The servers do not repeat the request.
+   * the allocation, and before it recorded that it was stopping. The servers do not repeat the request, so an unwanted
+   * allocation is stopped here.
    */
   resume(): void {
     this.#transition(() => this.#machine.resume(this.#nowMs));
@@ -280,7 +281,8 @@ export class AllocRunner {
   /** The runs of this allocation that may still have a process. */
   claimedRuns(): readonly string[] {
     const open = [...this.#machine.tasks].filter((machine) => !machine.isDead);
-    // A task whose state was lost begins again with run 1, and finds its old process once its hooks have run.
+    // Run 1 is claimed even before it starts. A task whose state was lost begins again with run 1, and finds its old
+    // process once its hooks have run.
     return open.map((machine) => this.#task(machine.spec.name).runId(Math.max(1, machine.run)));
   }
 
@@ -362,8 +364,8 @@ export class AllocRunner {
   }
 
   /**
-   * Decides once whether the allocation is healthy. Its deployment waits for this decision. If the allocation has moved away
-   * from a draining node, the drain waits too.
+   * Decides once whether the allocation is healthy. Its deployment waits for this decision. If the allocation replaces
+   * one on a draining node, the drain waits too.
    */
   #judgeHealth(): void {
     const { deploymentStatus } = this.#allocation;

@@ -28,13 +28,16 @@ interface Found {
   readonly offered: readonly OfferedService[];
 }
 
-/** Follows the services that an allocation offers, and their checks. */
+/** Tracks the services that an allocation offers, and their checks. */
 export class AllocServices {
   readonly #environment: AllocEnvironment;
   readonly #checks: AllocChecks;
   readonly #hooks: ConsulHooks;
   #consul: ConsulServices | undefined;
-  /** Whether the allocation was healthy when this agent took it over, and its services have not been looked at yet. */
+  /**
+   * Whether the allocation was healthy when this agent took it over, and its checks have not been started yet. The
+   * checks then count as passing until they fail.
+   */
   #isTrusted: boolean;
   #found: Found | undefined;
   #network: AllocNetworkStatus | undefined;
@@ -60,7 +63,7 @@ export class AllocServices {
     if (hasServices(of.group, "consul"))
       this.#consul ??= new ConsulServices(of.allocation.id, this.#environment, this.#hooks);
     if (!this.#consul && !hasServices(of.group, "nomad")) return ok(undefined);
-    // A driver knows the address of a task only after it has taken the task over.
+    // Consul is not updated during a takeover, because a driver knows the address of a task only after recovering it.
     const isPremature = isRecovering() && !machine.isStopping;
     const serving = servingNow(machine);
     const addresses = addressesOf();

@@ -12,7 +12,7 @@ test("an allocation whose removal was interrupted does not come back", () => {
   const store = new AllocStore({ stateDirectory: folder, timers: new ManualTime(), logger: new MemoryLogger() });
   const allocation = allocationOf("ended", jobOf("job", "batch", [shellTask("main", "true")]));
   store.writeAllocation(allocation);
-  // A folder cannot be removed like a file, so the removal ends here.
+  // A folder in place of the progress file makes the removal fail halfway.
   const progress = join(folder, "allocs", "ended.progress.json");
   mkdirSync(progress);
   expect(() => store.remove("ended")).toThrow();
@@ -31,7 +31,7 @@ test("a job is stored once for all its allocations, and removed with the last on
   const job = { ...jobOf("large", "batch", [shellTask("main", "true")]), meta: { large: "x".repeat(100_000) } };
   const ids = ["first", "second", "third"];
   const store = new AllocStore(options);
-  // Each message from the servers contains another object for the same job.
+  // Each message from the servers contains its own copy of the job.
   for (const id of ids) store.writeAllocation(allocationOf(id, { ...job }));
   const jobs = readdirSync(join(folder, "jobs"));
   expect(jobs).toHaveLength(2);

@@ -63,7 +63,8 @@ export class AllocStore {
     const body = { jobKey: kept?.key, allocation: encode({ ...rest, job: null }) };
     for (const suffix of [COPY_SUFFIX, ALLOCATION_SUFFIX]) {
       const path = this.#path(allocation.id, suffix);
-      // Without its job, the next agent could not use the allocation. It can use the older file, if there is one.
+      // Defer the write until the job is on disk. The next agent could not use an allocation whose job is missing, but
+      // it can still use the previous version of this file.
       if (kept?.isStored === false) this.#defer(path, body);
       else this.#write(path, body);
     }
@@ -104,7 +105,10 @@ export class AllocStore {
     this.#retry?.cancel();
   }
 
-  /** Removes the allocation before its progress, because an allocation without progress would run again. */
+  /**
+   * Removes the files of an allocation. The progress file goes last, because after an interrupted removal an allocation
+   * without progress would run again.
+   */
   remove(allocId: string): void {
     this.#appendsLeft.delete(allocId);
     this.#ended.delete(allocId);
@@ -164,7 +168,7 @@ export class AllocStore {
   /** Removes the remaining files of allocations that an earlier agent was removing when it was killed. */
   #finishRemovals(): void {
     const names = new Set(readdirSync(this.#directory));
-    // An agent that was killed while it wrote a file has left an incomplete one.
+    // A `.new` file is an incomplete write of an agent that was killed.
     for (const name of names) if (name.endsWith(".new")) rmSync(join(this.#directory, name), { force: true });
     for (const suffix of [COPY_SUFFIX, PROGRESS_SUFFIX])
       for (const name of names)
@@ -185,7 +189,10 @@ export class AllocStore {
     return false;
   }
 
-  /** Remembers a file that must be written later. Files are written in this order, so a job comes before its allocations. */
+  /**
+   * Remembers a file that must be written later. Files are retried in the order of these calls, so a job comes before
+   * its allocations.
+   */
   #defer(path: string, body: unknown): void {
     this.#unwritten.delete(path);
     this.#unwritten.set(path, body);

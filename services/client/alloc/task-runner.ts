@@ -35,7 +35,7 @@ export interface TaskHost {
   recovered(task: string): void;
 }
 
-/** Carries out the decisions about one task with its hooks and its driver. */
+/** Carries out the decisions of one task's state machine, using the task's hooks and its driver. */
 export class TaskRunner implements TaskControl {
   readonly #machine: TaskMachine;
   readonly #host: TaskHost;

@@ -4,8 +4,8 @@ import { addressScope } from "#core/values";
 import type { ArtifactSettings } from "./protocol.ts";
 
 /**
- * Resolves the host of an address, and refuses services that are meant only for the node itself. The caller must
- * connect to these results, because the next lookup could return different addresses.
+ * Resolves the host of a URL. Throws for metadata addresses, and for loopback addresses unless the settings allow them.
+ * The caller must connect to the returned addresses, because another lookup could return different ones.
  */
 export async function allowedAddresses(
   { hostname }: URL,

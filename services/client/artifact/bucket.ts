@@ -78,7 +78,10 @@ export class Bucket {
     return answerTo(url, { ...credentials, ...this.#order.headers }, this.#order);
   }
 
-  /** The token of the node goes only to Google, because a job could otherwise send it to a server of its own. */
+  /**
+   * Returns the header with the node's Google token. Only Google's own endpoint gets it, because a job could otherwise
+   * send it to a server of its own.
+   */
   #googleToken(url: URL): Record<string, string> {
     const token = this.#order.settings.env["GOOGLE_OAUTH_ACCESS_TOKEN"];
     return token && url.origin === GOOGLE ? { authorization: `Bearer ${token}` } : {};

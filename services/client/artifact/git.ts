@@ -32,7 +32,7 @@ export async function cloneInto(tree: Tree, order: Order, progress: Progress): P
 
 /**
  * Creates git's working folder. The agent keeps ownership of the outer folder, so that the user who runs git cannot
- * replace it with a link.
+ * replace that folder with a symbolic link.
  */
 function makeScratch({ scratch, source }: Order): void {
   const [home, key] = [join(scratch, "home"), join(scratch, "home/key")];
@@ -47,7 +47,10 @@ function makeScratch({ scratch, source }: Order): void {
 class Git {
   readonly #order: Order;
   readonly #home: string;
-  /** Git gets these settings through its environment, because everybody can read the arguments of a process. */
+  /**
+   * Git's settings. They may contain credentials, so they are passed in the environment and not as arguments, which
+   * every user can read.
+   */
   readonly #config: (readonly [string, string])[];
 
   constructor(order: Order) {

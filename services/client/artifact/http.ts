@@ -19,7 +19,9 @@ export function successful(answer: IncomingMessage): IncomingMessage {
   throw new Error(`the server answered ${answer.statusCode} ${answer.statusMessage}`);
 }
 
-/** Follows redirects. The headers may contain credentials, so other servers do not get them. */
+/**
+ * Sends a GET request and follows redirects. The headers may contain credentials, so only the first origin gets them.
+ */
 export async function answerTo(first: URL, headers: Headers, order: Order): Promise<IncomingMessage> {
   for (let url = first, count = 0; count <= REDIRECTS_MAX; count++) {
     const answer = await ask(url, url.origin === first.origin ? headers : {}, order);

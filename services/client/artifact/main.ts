@@ -4,7 +4,8 @@ import { install } from "./install.ts";
 import type { Notice, Order } from "./protocol.ts";
 
 /**
- * The delay of the first progress report. It triples after each report, because a task keeps only its last ten events.
+ * The delay of the first progress report. It triples after each report, because every report becomes a task event and a
+ * task keeps only its last ten.
  */
 const FIRST_PROGRESS_MS = 5_000;
 const MESSAGE_LENGTH_MAX = 1000;

@@ -5,7 +5,7 @@ import type { Chunks } from "./streams.ts";
 
 const ERROR_LENGTH_MAX = 600;
 /**
- * An agent that runs as root starts helper programs as the user `nobody`, because they handle the data of jobs. An
+ * The user for helper programs, which handle untrusted data from jobs. It is `nobody` if the agent runs as root. An
  * arbitrary id would not do: ssh needs a user that exists.
  */
 export const helperUser: Owner | undefined = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : undefined;

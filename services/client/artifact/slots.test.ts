@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { Slots } from "./slots.ts";
 
-/** Asks for a slot for each job, calls `meanwhile`, and returns the jobs that have got one by then. */
+/** Asks for a slot for each job, calls `meanwhile`, and returns the jobs that have been granted one by then. */
 async function granted(jobs: readonly string[], meanwhile?: (slots: Slots) => void): Promise<string[]> {
   const [slots, stop] = [new Slots(), new AbortController()];
   const answers = jobs.map(async (job) => ((await slots.take(job, stop.signal)) ? [job] : []));

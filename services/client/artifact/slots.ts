@@ -1,4 +1,4 @@
-/** Each download runs in its own process. Downloads beyond this number wait. */
+/** The maximum number of simultaneous downloads, each of which is a process. Further downloads wait. */
 const DOWNLOADS_MAX = 8;
 /** The higher limit for a job that has no running download, so that slow downloads of other jobs do not block it. */
 const WITH_FIRST_DOWNLOADS_MAX = 32;

@@ -18,13 +18,15 @@ interface TreeRules {
   readonly owner: Owner | undefined;
   readonly filesMax: number;
   readonly bytesMax: number;
-  /** Only entries below this path are written, without the path. `*` stands for any one name. */
+  /**
+   * Only entries below this path are written, and the path is stripped from their names. `*` stands for any one name.
+   */
   readonly subfolder: string;
   /** If this is set, there must be a single file, which gets this name. */
   readonly onlyFile?: string;
 }
 
-/** Files lose the setuid, setgid and sticky bits, and only their owner may change them. */
+/** The mask for the mode of files. It drops setuid, setgid and sticky bits, and lets only the owner write. */
 const PERMISSIONS = 0o755;
 const DEPTH_MAX = 64;
 
@@ -52,7 +54,7 @@ export class Tree implements Disposable {
     if (path !== undefined && this.#rules.onlyFile === undefined) this.#folder(path)[Symbol.dispose]();
   }
 
-  /** Reads all of `content`, even if the file is not wanted. */
+  /** Writes a file. All of `content` is consumed, even if the file is skipped because it is outside `subfolder`. */
   async addFile(name: string, mode: number, content: Chunks): Promise<void> {
     const { onlyFile, owner, bytesMax } = this.#rules;
     const path = this.#admit(name);
@@ -78,7 +80,10 @@ export class Tree implements Disposable {
     this.#replace(path, (place) => symlinkSync(target, place));
   }
 
-  /** A hard link becomes a copy, because the kernel would look up its target by name, which a task can change. */
+  /**
+   * Adds a hard link as a copy of its target. For a real link, the kernel would look up the target by name, and a task
+   * could put another file under that name.
+   */
   async addHardLink(name: string, target: string): Promise<void> {
     if (this.#pathOf(name) === undefined) return void this.#admit(name);
     using original = orThrow(pinInside(this.#top.path, this.#pathOf(target) ?? "."));
@@ -113,8 +118,8 @@ export class Tree implements Disposable {
   }
 
   /**
-   * Removes the entry at `path` and calls `create`, which must fail if the name exists, so that it never follows a
-   * link.
+   * Removes the entry at `path` and calls `create`. `create` must fail if the name exists again, because it could
+   * otherwise follow a link that a task has just put there.
    */
   #replace<T>(path: string, create: (place: string) => T): T {
     using folder = this.#folder(dirname(path));
@@ -130,8 +135,8 @@ export class Tree implements Disposable {
 }
 
 /**
- * Says whether a symbolic link stays inside the artifact. `..` is allowed only at the start of the target: after a
- * name, which may itself be a link, its meaning is unknown.
+ * Says whether a symbolic link stays inside the artifact. `..` is allowed only at the start of the target: in `a/..`,
+ * `a` may itself be a link, so the path could lead anywhere.
  */
 function staysInside(path: string, target: string): boolean {
   const names = namesOf(target);
@@ -159,7 +164,7 @@ function notOneFile(): Error {
   return new Error('with mode = "file", the archive must contain exactly one file');
 }
 
-/** Opens the file only when the first chunk is wanted. */
+/** Yields the content of a file, which is opened only when the first chunk is requested. */
 export async function* contentOf(file: Pinned): Chunks {
   yield* createReadStream(file.path);
 }

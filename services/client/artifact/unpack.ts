@@ -34,8 +34,8 @@ const programs: ReadonlyMap<string, readonly string[]> = new Map([
   ["zst", ["zstd", "-dc"]],
 ]);
 /**
- * The maximum number of header bytes between two entries of a tar archive. Long names and attributes are kept in
- * memory.
+ * The maximum number of header bytes between two entries of a tar archive. The limit is needed because long names and
+ * attributes are kept in memory.
  */
 const HEADER_BYTES_MAX = 4 * 1024 * 1024;
 const LINK_BYTES_MAX = 4096;

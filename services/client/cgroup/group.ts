@@ -65,7 +65,7 @@ export async function removeCgroup(cgroup: string): Promise<boolean> {
 function removeOrKill(folder: string): boolean {
   if (!existsSync(folder) || succeeds(() => rmdirSync(folder))) return true;
   if (!writeControl(folder, "cgroup.kill", "1")) {
-    // Without this limit, processes could fork faster than they are killed.
+    // Forbid new processes first. Otherwise, the processes could fork faster than they are killed.
     writeControl(folder, "pids.max", "0");
     for (const pid of membersOf(folder)) succeeds(() => process.kill(pid, "SIGKILL"));
   }

@@ -3,11 +3,14 @@ import { join } from "node:path";
 
 const MOUNT = "/sys/fs/cgroup";
 
-/** The control groups that a machine offers. A machine that mounts both versions has its controllers in version 1. */
+/**
+ * The cgroup hierarchies of a machine. A machine that mounts both versions counts as version 1, because its controllers
+ * are there.
+ */
 interface Hierarchies {
   readonly version: 1 | 2;
   readonly controllers: readonly string[];
-  /** Version 1 has a tree for each controller, and version 2 one for all. */
+  /** The root folders of the trees. Version 1 has a tree for each controller, and version 2 a single one. */
   readonly roots: readonly string[];
 }
 
@@ -35,8 +38,9 @@ export function controlFolder(cgroup: string, controller: string): string {
 }
 
 /**
- * Returns the folder that keeps track of the processes of a group, and the file to which a process with one thread
- * writes 0 to enter it. In version 1, `tasks` avoids a lock for which `cgroup.procs` waits several milliseconds.
+ * Returns the folder that keeps track of the processes of a group, and its members file. A single-threaded process
+ * joins the group by writing 0 to that file. Version 1 uses `tasks`, because a write to `cgroup.procs` waits several
+ * milliseconds for a lock.
  */
 export function trackingCgroup(cgroup: string): { readonly folder: string; readonly membersFile: string } {
   const folder = controlFolder(cgroup, "pids");

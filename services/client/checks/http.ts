@@ -36,7 +36,8 @@ function send(probe: HttpProbe, signal: AbortSignal): Promise<IncomingMessage> {
       : requestHttp(options);
     request.on("error", reject);
     request.once("response", resolve);
-    // When a service switches protocols, Node emits neither a response nor an error, and ignores the signal from then on.
+    // When a service switches protocols, Node emits neither a response nor an error, and ignores the signal from then
+    // on. Only `close` is left to settle the promise.
     request.once("close", () => reject(new Error("the service switched to another protocol; use a tcp check")));
     for (const [name, values] of Object.entries(headers)) request.setHeader(name, [...values]);
     request.end(body);

@@ -1,6 +1,6 @@
 /**
- * Follows paths that a user has chosen, in folders that a task can change at any moment, without ever leaving a root folder.
- * Everything that reads or writes the files of an allocation goes through `pinInside`.
+ * Resolves user-supplied paths and keeps them inside a root folder, even if a task changes that folder at the same
+ * time. Everything that reads or writes the files of an allocation goes through `pinInside`.
  */
 export { systemFailure } from "./failure.ts";
 export { isWithin, makeNew, type Owner, PATH_ONLY, type Pinned, pinInside, readPinned } from "./pin.ts";

@@ -16,7 +16,10 @@ import { err, ok, type Result } from "#core/base";
 import { codeOf, systemFailure } from "./failure.ts";
 
 const IS_LINUX = process.platform === "linux";
-/** The flag O_PATH, which Node has no name for. It needs no read permission, and has no side effects on devices and pipes. */
+/**
+ * The flag O_PATH, which Node has no name for. Opening a file with it needs no read permission, and has no side effects
+ * on devices and pipes.
+ */
 export const PATH_ONLY = 0o10000000;
 const PIN_FLAGS = IS_LINUX ? PATH_ONLY : constants.O_RDONLY | constants.O_NONBLOCK;
 const FOLDER_MODE = 0o755;
@@ -161,7 +164,7 @@ export function makeNew(folder: string, mode: number): boolean {
 
 /**
  * Reads a regular file up to the size that it had when it was pinned, because the task may have enlarged it since. The
- * open is non-blocking, because a blocking one would wait if the task held a file lease.
+ * file is opened with O_NONBLOCK, because `open` would otherwise wait if the task held a file lease.
  */
 export function readPinned({ path, stats }: Pinned): Buffer {
   const descriptor = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);

@@ -24,7 +24,7 @@ export function warnOfRemovedClusters(
     if (!stored.ok) continue;
     const tokenCount = stored.value.logins.filter(({ secret }) => secret).length;
     if (stored.value.facts || tokenCount > 0) warnAbandoned(ports.logger, entry.name, tokenCount);
-    // The tokens stay, so that an agent with the block can still log them out.
+    // The stored tokens are kept, so that an agent can still log them out if the `consul` block is added again.
     files.writeFacts(undefined);
     files.close();
   }

@@ -33,7 +33,10 @@ export class AgentConsul {
     return [...this.clusters.values()].map((cluster) => cluster.attach(node)).find((each) => !each.ok) ?? ok(undefined);
   }
 
-  /** Call this after the allocations have been restored, because it removes the services that nobody has claimed. */
+  /**
+   * Starts syncing with all clusters. Call this only after the allocations have been restored, because syncing removes
+   * the services that no allocation has claimed.
+   */
   start(): void {
     for (const cluster of this.clusters.values()) cluster.start();
   }

@@ -63,7 +63,7 @@ async function registered(): Promise<Registration[]> {
   return sent.slice(0, 1);
 }
 
-test("a removal that Consul refuses is repeated after a pause, however many rounds there are", async () => {
+test("a removal that Consul refuses is retried after a pause, and not in every round", async () => {
   const listed = (await registered()).map((service) => ({ ...service, Checks: [] }));
   let attempts = 0;
   const { cluster, time } = start({
@@ -233,7 +233,7 @@ test("an agent without a consul block warns once about leftover services, and do
   ]);
 });
 
-test("an agent warns about the tokens of a cluster that has left its configuration", async () => {
+test("an agent warns about the tokens of a cluster that was removed from its configuration", async () => {
   const { cluster, time, logger, stateDirectory } = start({});
   cluster.logins.request(workload);
   await time.pass(1_000);

@@ -12,7 +12,10 @@ import { Registry } from "./registry.ts";
 const SYNC_INTERVAL_MS = 5_000;
 /** The time between two comparisons with Consul during an outage, and while a rollout or `check_restart` depends on checks. */
 const QUICK_INTERVAL_MS = 1_000;
-/** The shortest time between two audits of the version, the tokens and the catalogue. Audits need Consul's servers. */
+/**
+ * The shortest time between two audits of the version, the tokens and the catalogue. Audits are less frequent than
+ * rounds, because they put load on Consul's servers.
+ */
 const AUDIT_INTERVAL_MS = 8_000;
 /** The longest time until an agent without a `consul` block notices a local Consul. */
 const SEARCH_INTERVAL_MS = 15_000;
@@ -41,7 +44,7 @@ export class ConsulCluster {
   #wake = new AbortController();
   #running: Promise<void> | undefined;
   #isClosing = false;
-  /** Whether the agent has needed the cluster since it last found it working and unused. */
+  /** Whether the cluster was configured or in use at the end of the previous round. */
   #wasWanted = false;
   #isGivenUp = false;
 
@@ -58,7 +61,10 @@ export class ConsulCluster {
     return this.#api;
   }
 
-  /** The facts outlast outages and restarts. Otherwise the node would stop meeting the constraints of its own jobs. */
+  /**
+   * The last known facts about the cluster, from which the node's Consul attributes come. They are kept during outages
+   * and restarts, because the node would otherwise stop meeting the constraints of the jobs that it runs.
+   */
   get facts(): ConsulFacts | undefined {
     return this.#facts;
   }
@@ -78,7 +84,7 @@ export class ConsulCluster {
   }
 
   start(): void {
-    // A server without a client has no use for a Consul that nobody has configured.
+    // An agent without a client has no node id. It talks to Consul only if its configuration asks for that.
     if (this.settings.isConfigured || this.#nodeId !== "") this.#running = this.#run();
   }
 
@@ -122,7 +128,7 @@ export class ConsulCluster {
     const isAudit = !this.#isClosing && (nowMs >= this.#auditDueMs || this.#trouble !== undefined);
     const described = isAudit ? await this.#describe(api) : ok(undefined);
     this.#api = api;
-    // Workloads have tokens of their own, so they go on while the token of the agent is refused.
+    // The round continues if Consul refuses the agent's token, because workloads have tokens of their own.
     if (!described.ok && described.failure.code !== "denied") return described;
     if (nowMs >= this.#auditDueMs) {
       this.#auditDueMs = nowMs + AUDIT_INTERVAL_MS;
@@ -156,7 +162,7 @@ export class ConsulCluster {
 
   #report(trouble: Failure | undefined): void {
     if (this.#isClosing) return;
-    // Consul may have lost its state during the outage.
+    // After an outage, audit at once and check all tokens, because Consul may have lost its state.
     if (this.#trouble && !trouble) {
       this.#auditDueMs = 0;
       this.logins.doubtAll();

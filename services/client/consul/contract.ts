@@ -8,12 +8,12 @@ export interface ConsulQuery {
   readonly path: string;
   readonly query?: Readonly<Record<string, string | undefined>>;
   readonly by: "index" | "hash";
-  /** The ACL rule that an error names if the token lacks it. */
+  /** The ACL rule that the query requires. The error message names it if access is denied. */
   readonly needs?: string;
 }
 
 export interface ConsulObserver {
-  /** The text is undefined for status 404. */
+  /** Called with each new answer. The text is undefined for status 404. */
   changed(answer: { readonly text: string | undefined }): void;
   /** Called when the query begins to fail, and possibly again if the reason changes. The last answer remains valid. */
   degraded(reason: Failure): void;
@@ -51,10 +51,10 @@ export interface ConsulApi {
   /** Lists the instances of a service in the nearest datacenters, the healthy ones first. */
   instances(service: string): Promise<Result<ListedService[]>>;
   login(method: string, identity: string, meta: Readonly<Record<string, string>>): Promise<Result<IssuedToken>>;
-  /** With `stale`, any server may answer, including one that has not heard of a new token yet. */
+  /** Checks a token. With `stale`, any server may answer, including one that has not heard of a new token yet. */
   isValid(token: Secret, mode: "stale" | "consistent"): Promise<Result<boolean>>;
   logout(token: Secret): Promise<Result<unknown>>;
-  /** The owners, which are allocations, get equal shares of the connections. */
+  /** Watches a query. `owner` is the id of an allocation, and all owners get equal shares of the connections. */
   watch(query: ConsulQuery, access: Access, observer: ConsulObserver, owner: string): Disposable;
   close(): void;
 }

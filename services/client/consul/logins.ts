@@ -26,7 +26,7 @@ interface Session {
   audit?: number;
   /** Whether the login was skipped because Consul had no ACLs. */
   isSkipped?: boolean;
-  /** Whether the token is about to be deleted, so that no other workload may use it. */
+  /** Whether the token is about to be deleted. No other workload may use it then. */
   isLoggingOut?: boolean;
 }
 
@@ -81,8 +81,8 @@ export class Logins {
   }
 
   /**
-   * Returns the same token for all logins with the same permissions, so that they share their watches. The newest one is
-   * chosen, because a rollout stops it last.
+   * Returns the same token for all logins with the same permissions, so that they share their watches. The newest login
+   * is chosen, because a rollout stops its allocation last.
    */
   sharedToken(own: Login): Secret | undefined {
     const canShare = ({ login, isLoggingOut }: Session): boolean => !isLoggingOut && login?.rights === own.rights;
@@ -103,7 +103,7 @@ export class Logins {
 
   /**
    * Marks the next few tokens for a check, in rotation. Checks are needed because Consul reports no error for a service
-   * whose token was revoked. It only stops updating the catalogue.
+   * whose token was revoked. Consul merely stops updating the catalogue.
    */
   doubtSome(): void {
     const sessions = [...this.#sessions.values()].filter(({ login }) => login?.secret);
@@ -136,7 +136,10 @@ export class Logins {
     this.#ports.wake();
   }
 
-  /** Begins the work that is due. The allocations in `registered` still need their tokens to deregister. */
+  /**
+   * Starts the logins, token checks and logouts that are due. The allocations in `registered` are not logged out yet,
+   * because they still need their tokens to deregister their services.
+   */
   tend(api: ConsulApi, hasAcls: boolean, registered: ReadonlySet<string | undefined>): void {
     const { clock } = this.#ports;
     for (const session of this.#sessions.values()) {
@@ -186,7 +189,7 @@ export class Logins {
     const { clock, random } = this.#ports;
     const delayMs = backoffMs({ firstMs: RETRY_FIRST_MS, longestMs: RETRY_MS_MAX }, session.failures, random);
     session.failure = failure;
-    // A check of the token that has failed must be repeated.
+    // If the failed work was a token check, it must be repeated, so mark the token again.
     if (failure) session.isDoubted = true;
     session.failures = failure ? session.failures + 1 : 0;
     session.retryAtMs = failure ? clock.monotonicMs() + delayMs : 0;
@@ -235,7 +238,8 @@ export class Logins {
     const { login } = session;
     session.isDoubted = false;
     if (!login?.secret) return ok(undefined);
-    // A consistent read occupies Consul's leader and a quorum, which is too costly for all tokens of a region.
+    // Try a stale read first. A consistent read occupies Consul's leader and a quorum, which is too costly to do for
+    // every token of a region.
     const likely = await api.isValid(login.secret, "stale");
     if (!likely.ok || likely.value) return likely;
     const valid = await api.isValid(login.secret, "consistent");

@@ -16,7 +16,7 @@ import type { Workload } from "./files.ts";
 import type { Logins } from "./logins.ts";
 import { type Errand, Turns } from "./turns.ts";
 
-/** The shortest time between two results of a script check with the same status. They only renew the check's TTL. */
+/** The minimum time before a script result with an unchanged status is sent. It only renews the check's TTL. */
 const SCRIPT_RENEWAL_MS = 3_000;
 /** The time until a request that Consul has refused is sent again. */
 const REFUSED_RETRY_MS = 3_000;
@@ -43,7 +43,10 @@ interface Progress {
   retryAtMs?: number;
   /** Removals have their own retry time, so that a refused registration does not delay them. */
   retryRemovalAtMs?: number;
-  /** Whether Consul refused the result of a script. A correct registration does not clear such a refusal. */
+  /**
+   * Whether Consul refused the result of a script. Finding the service correctly registered does not clear such a
+   * refusal.
+   */
   isResultRefused?: boolean;
   /** Whether the service must be registered again although it is unchanged, because the catalogue lacks it. */
   isForced?: boolean;
@@ -88,7 +91,10 @@ export class Registry {
     this.#ports.wake();
   }
 
-  /** A result with an unchanged status only renews the check's TTL, so it waits for the next round. */
+  /**
+   * Records the latest result of a script check. A changed status starts a round at once. An unchanged one only renews
+   * the check's TTL, so it waits for the next round.
+   */
   reportScript(checkId: string, result: Omit<ListedCheck, "CheckID"> | undefined): void {
     if (!result) return void this.#scriptResults.delete(checkId);
     if (this.#scriptResults.get(checkId)?.Status !== result.Status) this.#ports.wake();
@@ -235,7 +241,10 @@ export class Registry {
     );
   }
 
-  /** Returns the token for a request about a service, or undefined while it waits for its login or after a refusal. */
+  /**
+   * Returns the token for a request about a service. Returns undefined while the service waits for its login, and
+   * during the pause after a refusal.
+   */
   #accessNow({ registration, namespace, workload }: Wanted): { access: Access; accessorId: string } | undefined {
     const { clock, logins } = this.#ports;
     const progress = this.#progressOf(registration.ID);

@@ -28,7 +28,7 @@ test.each([
   [true, true, false],
   [false, false, false],
 ])(
-  "with ACLs %j and the agent's token %j, a task without a token is anonymous: %j",
+  "with hasAcls %j and lendsAgentToken %j, a task without a token is reported as anonymous: %j",
   async (hasAcls, lendsAgentToken, expected) => {
     const logins = {
       request: () => ({ login: {} }),

@@ -76,7 +76,7 @@ export class AllocFiles {
     return ok(streamFile({ handle: opened.value, path: join(this.#root, path), name: path }, request, signal));
   }
 
-  /** Reads the log of a task. If it is followed, the stream waits even before the first byte is written. */
+  /** Reads the log of a task. A followed log need not exist yet: the stream waits for its first byte. */
   logs(task: string, stream: LogStream, request: StreamRequest, signal: AbortSignal): AsyncIterable<StreamFrame> {
     return streamLogs({ root: this.#root, prefix: `${task}.${stream}` }, request, signal);
   }

@@ -176,7 +176,7 @@ describe("logs", () => {
     expect(await take(files.logs("main", "stdout", { ...once, offset: 1000 }, never), 1)).toBe("");
   });
 
-  test("a log that is read from 0 bytes before its end begins with its newest file", async () => {
+  test("an offset of 0 from the end starts at the beginning of the newest log file", async () => {
     log().write(Buffer.from(numbered(0, 10)));
     const newest = await take(files.logs("main", "stdout", { ...once, origin: "end" }, never), 40);
     expect([newest.length > 0 && newest.length <= 10, numbered(0, 10).endsWith(newest)]).toEqual([true, true]);

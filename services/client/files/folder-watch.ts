@@ -6,7 +6,7 @@ import { type FSWatcher, watch } from "node:fs";
  */
 const BLIND_MS = 100;
 
-/** Waits for changes in a folder, up to a time that the caller chooses. */
+/** Waits for changes in a folder, with a timeout that the caller chooses. */
 export class FolderWatch implements Disposable {
   #watcher: FSWatcher | undefined;
   #hasChanged = false;

@@ -31,12 +31,13 @@ interface Kept {
 }
 
 /**
- * Keeps the logs of collected allocations, and removes the oldest when they exceed their size or age. The files are
- * copied, because a file that was only moved could be a link, or could still grow through a process of the task.
+ * Keeps the logs of garbage-collected allocations, and removes the oldest when the size or age limit is exceeded. The
+ * files are copied and not moved, because an original could be a link, or a process of the task could still write to
+ * it.
  */
 export class KeptLogs {
   readonly #options: KeptLogsOptions;
-  /** The oldest is first. */
+  /** The kept logs by allocation ID, oldest first. */
   readonly #kept = new Map<string, Kept>();
   #sizeBytes = 0;
   #work: Promise<void> = Promise.resolve();
@@ -136,7 +137,7 @@ export class KeptLogs {
   }
 }
 
-/** Chooses the newest log files that fit into `maxBytes`, with their time marks. Returns their sizes by their paths. */
+/** Chooses the newest log files that fit into `maxBytes`, with their time marks. Returns a map from path to size. */
 function newestFiles(root: string, tasks: readonly string[], maxBytes: number): Map<string, number> {
   const prefixes = tasks.flatMap((task) => [`${task}.stdout`, `${task}.stderr`]);
   const files = prefixes.flatMap((prefix) => logFiles({ root, prefix })).filter(({ sizeBytes }) => sizeBytes > 0);

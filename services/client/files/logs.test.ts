@@ -33,7 +33,7 @@ const read = (wanted: Partial<WantedLog>, pageBytes = 100, from = root) =>
   readLogPage({ root: from, prefix }, { from: null, lastLines: null, waitsForLineEnd: true, ...wanted }, pageBytes);
 const textOf = ({ lines }: LogPage) => lines?.map(({ text }) => text).join("");
 
-test("lines have the time of their end, also across files, and an unfinished one waits", async () => {
+test("a line gets the time at which it ended, even across files, and a partial line is held back", async () => {
   write(100, "one\nt");
   write(200, "wo\nthr");
   write(300, "ee\nfo");
@@ -51,7 +51,7 @@ test.each([1, 5, 10])("pages of %i bytes contain everything once, even with forg
   expect(pages.map(textOf).join("")).toBe("a\n\nrather long line\nend\n");
 });
 
-test("a reader can begin with the last lines, and learns when rotation has overtaken it", async () => {
+test("a reader can begin with the last lines, and is told when rotation has deleted unread lines", async () => {
   write(100, "one\ntwo\nthree\n");
   const tails = await Promise.all([0, 2, 9].map((lastLines) => read({ lastLines })));
   expect(tails.map(textOf)).toEqual(["", "two\nthree\n", "one\ntwo\nthree\n"]);

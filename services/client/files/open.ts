@@ -5,7 +5,8 @@ import { err, ok, type Result } from "#core/base";
 import { type Pinned, pinInside, systemFailure } from "#client/confined";
 
 /**
- * Finds a file or folder of an allocation. Errors are worded as in Nomad's API, in which `call` names the operation.
+ * Finds a file or folder of an allocation. Errors are worded as in Nomad's API, and `call` is the operation that they
+ * name, such as `open` or `stat`.
  */
 export function findInside(root: string, wanted: string, call: string): Result<Pinned> {
   const path = join(root, wanted);

@@ -22,8 +22,9 @@ export async function examineDriver(driver: Driver, nowMs: number): Promise<Driv
 }
 
 /**
- * Examines a driver regularly, and reports the node's record whenever it changes. Each driver has its own timer, so a daemon
- * that hangs delays no other driver. Drivers that the client's options exclude are not in the record, and stay out of it.
+ * Examines a driver regularly, and reports the node's record whenever it changes. Each driver has its own timer, so a
+ * daemon that hangs delays no other driver. Drivers that the client's options exclude are missing from the record, and
+ * are not watched.
  */
 export function watchDriver(driver: Driver, watch: DriverWatch): void {
   const { clock, timers, logger, signal } = watch;

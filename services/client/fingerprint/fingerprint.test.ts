@@ -63,7 +63,7 @@ test("the configuration takes precedence, and everything else is measured", asyn
   );
 });
 
-test("the loopback interface has its addresses, IPv4 first", async () => {
+test("the addresses of the loopback interface are listed with IPv4 first", async () => {
   const { resources, address } = await fingerprint();
   expect(address).toBe("127.0.0.1");
   expect(resources.networks?.map(({ mode, ip, cidr }) => [mode, ip, cidr]).slice(0, 2)).toEqual([

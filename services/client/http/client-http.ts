@@ -98,7 +98,7 @@ export class ClientHttp {
     if (path === "/v1/agent/servers")
       return void this.#ifAllowed(request, response, () => this.#servers(request, response));
     if (!path?.startsWith("/v1/client/")) return this.#forward(request, response, request.url ?? "/");
-    // Without the id, the server would answer for its own node.
+    // Add `node_id` to the query. Without it, the server would answer for its own node.
     const query = queryOf(request);
     const nodeId = query.get("node_id") || this.#ports.nodeId();
     if (nodeId === undefined) return refuse(response, 503, "the client is starting", "try again in a few seconds");
@@ -130,7 +130,7 @@ export class ClientHttp {
   }
 
   #answerOpenly(request: IncomingMessage, response: ServerResponse, answer: () => void): void {
-    // A task needs a valid token, but no permission, just as for the list of regions.
+    // A request from a task needs a valid token but no permission. The endpoint `regions.list` has the same rule.
     if (TASK_HEADER in request.headers) void this.#ifAllowed(request, response, answer, "regions.list");
     else answer();
   }

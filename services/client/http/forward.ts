@@ -49,7 +49,7 @@ export function forwardRequest(request: IncomingMessage, response: ServerRespons
   request.pipe(upstream);
 }
 
-/** Passes a WebSocket on. From here on, this agent only copies bytes. */
+/** Forwards a WebSocket upgrade request. After that, this agent only copies bytes in both directions. */
 export function forwardUpgrade(request: IncomingMessage, caller: Duplex, head: Buffer, server: Duplex): void {
   const headers = { ...forwardedHeaders(request.headers), connection: "Upgrade", upgrade: "websocket" };
   const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`);

@@ -10,11 +10,14 @@ const JOB_CONNECTIONS_MAX = 256;
 const NODE_CONNECTIONS_MAX = 1024;
 const JOB_REQUESTS_MAX = 64;
 /**
- * This limit stays below the 150 blocking queries that a server allows a node by default, because templates need some
- * too.
+ * The maximum number of open requests from all tasks of the node. It stays below the 150 blocking queries that a server
+ * allows a node by default, because templates need some too.
  */
 const NODE_REQUESTS_MAX = 128;
-/** Node ignores headers beyond about a thousand, so a task could otherwise push `TASK_HEADER` out of a request. */
+/**
+ * The maximum number of headers in a task's request. Node ignores all headers after roughly the first thousand, so
+ * without this limit a task could make the API overlook `TASK_HEADER`, which is added last.
+ */
 const HEADERS_MAX = 100;
 const TOO_MANY = "the tasks of this job or this node have too many open requests";
 
@@ -57,7 +60,7 @@ export class TaskApi {
       if (api) forwardUpgrade(request, caller, head, api);
       else refuseUpgrade(caller, 429, TOO_MANY);
     });
-    // Node enforces the timeouts of requests only after this event.
+    // This server never listens on a port, but Node enforces request timeouts only after the `listening` event.
     server.emit("listening");
     return server;
   }
@@ -73,7 +76,10 @@ export class TaskApi {
     }
   }
 
-  /** Marks a request, and returns the connection on which it is passed on. */
+  /**
+   * Adds `TASK_HEADER` to a request and opens the connection for forwarding it. Returns undefined if too many requests
+   * are open.
+   */
   #admit({ socket, headers }: IncomingMessage): Duplex | undefined {
     const { job, requests } = this.#connections.get(socket) as TaskConnection;
     if (!this.#requestQuota.take(job)) return undefined;

@@ -7,7 +7,7 @@ import type { ByteStream } from "./connection.ts";
 /** Answers the requests that servers send to a node. `signal` aborts when the server no longer listens. */
 export type NodeRequests = (open: OpenRequest, signal: AbortSignal) => Promise<Result<NodeAnswer>>;
 
-/** Answers a request from a server. The answer is sent on `stream`, and ends early if the server has read enough. */
+/** Answers a request from a server. The answer is sent on `stream`, and ends early if the server hangs up. */
 export async function answerCall(stream: ByteStream, open: OpenRequest, requests: NodeRequests): Promise<void> {
   const { requestId } = open;
   const hungUp = new AbortController();

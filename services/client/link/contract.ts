@@ -11,15 +11,15 @@ import type {
 import type { AnswerFrame, DiskRequest, IdentityRequest } from "#core/rpc";
 
 /**
- * The client's connection to the servers. It calls the server directly if that is in the same process, and otherwise
- * uses the node stream.
+ * The client's connection to the servers. A server in the same process is called directly, and any other over the node
+ * stream.
  */
 export interface ServerLink {
   /** Registers the node, or updates its registration. */
   register(node: Node, signal: AbortSignal): Promise<Result<Lease>>;
   /**
-   * Tells the servers that the node is alive, and its status. Fails with `not_found` if the servers do not know the
-   * node, or no longer do.
+   * Tells the servers that the node is alive, and reports its status. Fails with `not_found` if the servers do not know
+   * the node.
    */
   heartbeat(beat: Heartbeat, signal: AbortSignal): Promise<Result<Lease>>;
   updateAllocations(updates: readonly AllocationUpdate[], signal: AbortSignal): Promise<Result<void>>;

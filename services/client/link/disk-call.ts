@@ -11,7 +11,7 @@ export async function* callForDisk(
 ): AsyncGenerator<AnswerFrame> {
   const cancel = (): void => stream.cancel();
   signal.addEventListener("abort", cancel);
-  // Cancelling causes an error after the loop has ended.
+  // Ignore the error that cancelling the stream emits after the loop below has ended.
   stream.on("error", () => undefined);
   try {
     stream.write(Buffer.from(encodeBinary(DiskRequest, request)));

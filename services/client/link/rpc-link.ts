@@ -125,8 +125,8 @@ export class RpcLink implements ServerLink {
   }
 
   /**
-   * Asks a server to sign an identity. A refusal says nothing about the health of the link, so it is not recorded as
-   * trouble.
+   * Asks a server to sign an identity. A refusal says nothing about the health of the link, so it is not recorded in
+   * `trouble`.
    */
   async signIdentity(sign: IdentityRequest, signal: AbortSignal): Promise<Result<string>> {
     if (!this.#stream) return err("unavailable", "no server can be reached");
@@ -198,7 +198,7 @@ export class RpcLink implements ServerLink {
 
   async #fulfil(open: OpenRequest): Promise<void> {
     const requests = this.#options.requests();
-    // If the node already answers too many requests, it ignores this one. The server will stop waiting by itself.
+    // If the node is already answering too many requests, it ignores this one. The server will stop waiting by itself.
     if (!requests || !this.#connections || this.#answers >= ANSWERS_AT_ONCE_MAX) return;
     this.#answers++;
     await answerCall(this.#connections.data(methods.nodeCall), open, requests);

@@ -18,7 +18,7 @@ test("different clients begin with different servers", () => {
   expect(firsts).toEqual(new Set(["a", "b", "c"]));
 });
 
-test("a client follows the members of its region, and keeps the configured servers", () => {
+test("the list tracks the current servers of the region, and keeps the configured ones", () => {
   const servers = new Servers(["balancer"], new Prng(1));
   servers.learn(["a", "b"]);
   expect(servers.current).toBe("balancer");

@@ -4,8 +4,9 @@ import { orThrow } from "#core/base";
 import { pinInside } from "#client/confined";
 
 /**
- * Creates a file, or opens it if it is a regular one. A task can put a link or a pipe in the place of a log, and root
- * in a container can even put a device there, through which the output would overwrite a disk of the node.
+ * Creates a file, or opens an existing one only if it is a regular file. A task can replace its log with a link or a
+ * pipe. A task that runs as root in a container can even put a device there, through which the output would overwrite a
+ * disk of the node.
  */
 export function openRegular(path: string): number {
   try {

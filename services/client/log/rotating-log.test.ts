@@ -93,7 +93,7 @@ test("a folder that a task has filled with files is not read to its end", () => 
   expect(logIndexes(folder, "t.stdout")).toHaveLength(10_000);
 });
 
-test("one write does not walk through all the full files that a task has put in its way", () => {
+test("a single write skips only a few of the full log files that a task has created in advance", () => {
   const log = new RotatingLog(rules(3, 1));
   for (let index = 0; index < 100; index++) writeFileSync(join(folder, `t.stdout.${index}`), "x");
   expect(log.write(Buffer.from("a")).error?.message).toContain("already full");

@@ -17,8 +17,8 @@ export interface RotationRules {
 /** Tasks can write to the parent of the log folder, so a symbolic link in the place of that folder is not followed. */
 const FOLDER_FLAGS = constants.O_RDONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW;
 /**
- * The maximum number of rotations in one write. A task can create any number of full files ahead of its log, and every
- * rotation reads the whole folder.
+ * The maximum number of rotations in one write. A task can create any number of full files under the next names of its
+ * log, and every rotation reads the whole folder.
  */
 const ROTATIONS_AT_ONCE_MAX = 2;
 
@@ -35,10 +35,10 @@ export interface Appended {
 }
 
 /**
- * Appends to the newest file, and begins the next one when it is full. All writes are synchronous, so bytes that were
- * read from a task cannot be lost in this process. The position is passed explicitly, because splice(2) does not accept
- * files that were opened with O_APPEND. The size of the file is read each time, because a task may truncate its own
- * log.
+ * Appends to the newest file, and begins the next one when it is full. All writes are synchronous, so no output waits
+ * in a buffer that would be lost if this process died. The position is passed explicitly, because splice(2) does not
+ * accept files that were opened with O_APPEND. The size of the file is read each time, because a task may truncate its
+ * own log.
  */
 export class RotatingLog {
   readonly #rules: RotationRules;

@@ -15,7 +15,10 @@ const MARK_BYTES = 2 * NUMBER_BYTES;
 const RESOLUTION_MS = 10;
 /** The marks of a log file may take at most this many bytes plus a quarter of the log file's size. */
 const FREE_BYTES = 64 * 1024;
-/** The marks file stays open only this long, because descriptors limit how many tasks a node can run. */
+/**
+ * The marks file stays open only this long, because the number of file descriptors limits how many tasks a node can
+ * run.
+ */
 const OPEN_MS = 2000;
 
 /**
@@ -44,7 +47,7 @@ export class TimeMarker {
     try {
       this.#append(isTruncated);
     } catch {
-      // The output matters more than its time. Without a mark, it has the time of the previous one.
+      // A failed mark must not stop the output. The unmarked bytes get the time of the previous mark.
     }
   }
 

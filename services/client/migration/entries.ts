@@ -22,7 +22,7 @@ export interface Details {
   readonly link: string;
 }
 
-/** Returns the folders that move, relative to the folder of their allocation. */
+/** Returns the folders that are migrated, relative to the folder of their allocation. */
 export function treesOf(tasks: readonly string[]): string[] {
   return ["alloc/data", ...tasks.filter(isTaskFolder).map((task) => `${task}/local`)];
 }

@@ -23,7 +23,10 @@ const RETRY_MAX_MS = 5_000;
 const FAULTS_MAX = 5;
 
 const ROOM_CHECK_MS = 1_000;
-/** Quotas and inodes do not show in the free space, so a full disk is tried again after this time in any case. */
+/**
+ * The maximum wait for free space before the transfer is retried anyway. The disk may have run out of quota or inodes,
+ * which the amount of free space does not show.
+ */
 const ROOM_WAIT_MS = 300_000;
 const MIB = 2 ** 20;
 const NO_ROOM = failure("io", "the disk of this node is full; free space on it, or stop the allocation");
@@ -51,7 +54,7 @@ export interface Fetch {
   delayed(reason: Failure): void;
 }
 
-/** Returns the folder that holds the data of an allocation until it is complete. */
+/** Returns the folder that holds the data of an allocation until the transfer is complete. */
 export function stagingOf(root: string): string {
   return `${root}.incoming`;
 }
@@ -66,7 +69,8 @@ export async function fetchDisk(fetch: Fetch): Promise<Result<Received>> {
     const roomBytes = await freeBytes(fetch);
     const fetched = await attempt(fetch, deadlineMs);
     if (!fetched.ok && isDiskFull(fetched.failure)) {
-      // The data still exists, so the tasks must not start without it. The wait ends when the other node discards it.
+      // The other node still has the data, so the tasks must not start without it. Keep retrying until the data fits or
+      // that node discards it.
       if (!wasFull) fetch.delayed(NO_ROOM);
       wasFull = true;
       await awaitRoom(fetch, roomBytes);
@@ -97,7 +101,7 @@ async function attempt(fetch: Fetch, deadlineMs: number): Promise<Result<Receive
     const received = await new DiskWriter(inner, fetch.tasks, await bytesMax(fetch)).write(
       framesWithTimeout(fetch, deadlineMs),
     );
-    // Otherwise, a power failure could keep the rename and lose the content.
+    // Sync before the rename. Otherwise, a power failure could leave the renamed folder without its content.
     await syncTree(inner, fetch.signal);
     await rename(inner, fetch.root);
     return ok(received);

@@ -22,7 +22,10 @@ const ENTRY_BYTES = 512;
 /** The limit for the total length of the paths of hard-linked files, which stay in memory until the transfer ends. */
 const LINKED_PATHS_LENGTH_MAX = 32 * 1024 * 1024;
 const NAME_LENGTH_MAX = 255;
-/** Files lose their setuid and setgid bits, with which one node could gain root on another. */
+/**
+ * The mode bits that a received file keeps. Setuid and setgid are dropped, because they would let the sending node gain
+ * root on this one.
+ */
 const FILE_BITS = 0o777;
 const FOLDER_BITS = 0o3777;
 
@@ -156,7 +159,10 @@ function inFolder(folder: Created | undefined): Created {
   return folder;
 }
 
-/** `allowedBits` is undefined for a symbolic link, because chmod would change its target. */
+/**
+ * Sets the owner, mode and time of an entry. `allowedBits` masks the mode. It is undefined for a symbolic link, because
+ * chmod would change the mode of the link's target.
+ */
 function applyDetails({ path, details }: Created, allowedBits: number | undefined): void {
   if (process.geteuid?.() === 0) lchownSync(path, details.uid, details.gid);
   if (allowedBits !== undefined) chmodSync(path, details.mode & allowedBits);

@@ -50,7 +50,7 @@ async function* readEntry(folder: Pinned, name: string, sent: Sent, depth: numbe
 
 async function* readFile(found: Pinned, name: string, sent: Sent): Frames {
   const { path, stats, descriptor } = found;
-  // Inode numbers can be too large for an ordinary number.
+  // The inode number is read as a bigint, because a JavaScript number may not hold it exactly.
   const key = stats.nlink > 1 ? String(fstatSync(descriptor, { bigint: true }).ino) : "";
   if (sent.has(key)) return yield entry("hardlink", name, stats, key);
   if (key !== "") sent.add(key);

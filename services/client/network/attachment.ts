@@ -10,7 +10,10 @@ import { adoptNamespace, createNamespace, hasNamespace, namespacePath, removeNam
 import type { JsonObject } from "./programs.ts";
 
 const VERSIONS = { current: 1, oldest: 1 };
-/** After this many failed removals, plugins that fail are skipped, so that they cannot keep the namespace forever. */
+/**
+ * After this many failed removals, plugins that fail are skipped, so that they cannot block the removal of the
+ * namespace forever.
+ */
 const REMOVAL_FAILURES_MAX = 3;
 
 /** Describes the network of an allocation completely, so that it can be removed after the configuration has changed. */
@@ -122,7 +125,7 @@ export class Attachment {
     const { plan, refusedAt, failedRemovals = 0 } = this.#progress;
     const deleted = await this.#call("DEL", at);
     if (!deleted.ok) {
-      // A plugin that has refused its arguments once refuses them every time.
+      // The failure is ignored for a plugin that has refused ADD, because it will keep refusing the same arguments.
       if (at !== refusedAt && failedRemovals < REMOVAL_FAILURES_MAX) return deleted;
       logger.log("warn", `the network of ${plan.allocId} is removed although ${deleted.failure.message}`);
     }

@@ -36,7 +36,8 @@ export function bridgeNetwork({ bridgeName, bridgeSubnet, bridgeSubnetIpv6, hasH
 
 /** Returns the rules that all allocations on the bridge share, and that no plugin adds. */
 export function bridgeRules({ bridgeName, bridgeSubnet, bridgeSubnetIpv6 }: NetworkConfig): Rule[] {
-  // Docker makes the node drop forwarded packets by default, including those for mapped ports.
+  // Packets to the bridge are accepted explicitly, because Docker makes the node drop forwarded packets by default,
+  // including those for mapped ports.
   const accept = (program: Rule["program"], subnet: string): Rule => ({
     program,
     position: "--append",

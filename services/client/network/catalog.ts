@@ -94,7 +94,7 @@ function readNetwork(path: string): Result<CniNetwork> {
   }
 }
 
-/** A file contains either a list of plugins or the configuration of a single one. */
+/** Parses a CNI configuration file. It contains either a list of plugins or the configuration of a single one. */
 function parseNetwork(text: string): Result<CniNetwork> {
   const file = parseObject(text);
   if (file === undefined) return err("invalid", "it is not a JSON object");
@@ -117,8 +117,8 @@ export function askVersion(program: string): Promise<string | undefined> {
 }
 
 /**
- * Extracts the version from a plugin's output. Debian builds the plugins without a version, but jobs with a bridge have
- * constraints on it. Such a plugin is given the newest version of the protocol that it supports.
+ * Extracts the version from a plugin's output. Debian builds the plugins without a version, but jobs in bridge mode
+ * have constraints on plugin versions. For such a plugin, the newest protocol version that it supports is used instead.
  */
 export function versionIn(output: string): string | undefined {
   const found = /plugin (?:version )?v?(\d+\.\d+\.\d+)/.exec(output) ?? /supported:.*\b(\d+\.\d+\.\d+)/.exec(output);

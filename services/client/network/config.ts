@@ -29,7 +29,7 @@ export const defaultNetwork: NetworkConfig = {
   mapsAllAddresses: true,
 };
 
-/** Checks the settings, and writes the subnets in the form that the plugins accept. */
+/** Checks the settings, and normalizes the subnets to the form that the plugins accept. */
 export function checkedConfig(config: NetworkConfig): Result<NetworkConfig> {
   if (!/^[A-Za-z0-9][\w.-]{0,14}$/.test(config.bridgeName))
     return err("invalid", `client.bridge_network_name "${config.bridgeName}" cannot be the name of an interface`, {

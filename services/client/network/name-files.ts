@@ -38,8 +38,8 @@ export function resolvText(sources: readonly (DNSConfig | null)[]): Result<strin
 }
 
 /**
- * Returns the DNS settings of the node. A resolver on loopback cannot be reached from another namespace, so such a
- * namespace gets the servers behind systemd-resolved instead.
+ * Returns the DNS settings of the node. A resolver on loopback cannot be reached from another namespace, so a group
+ * with its own namespace gets only the other servers, or else the upstream servers of systemd-resolved.
  */
 export function nodeDns(isInNamespace: boolean): DNSConfig[] {
   const own = readResolv("/etc/resolv.conf");

@@ -28,8 +28,8 @@ export async function createNamespace({ allocId, folder }: Place): Promise<Resul
 }
 
 /**
- * Gives the namespace of a process the path of the allocation. Plugins never get the path under /proc, because it leads to
- * another namespace once the pid has been reused.
+ * Makes the network namespace of a process available at the allocation's `namespacePath`. Plugins never get the path
+ * under /proc, because that would lead to another namespace once the pid has been reused.
  */
 export async function adoptNamespace({ allocId, folder }: Place, origin: string): Promise<Result<unknown>> {
   const pid = /^\/proc\/(\d+)\/ns\/net$/.exec(origin)?.[1];

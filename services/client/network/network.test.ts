@@ -23,7 +23,7 @@ test("a job cannot give plugins a false identity", () => {
   expect(formatArgs({ A: "b;NOMAD_NAMESPACE=admin" }, identity).ok).toBe(false);
 });
 
-test.each(["IP=10.0.0.2", "A=b;MAC=02:00:00:00:00:01"])("the arguments %s need the consent of the operator", (args) => {
+test.each(["IP=10.0.0.2", "A=b;MAC=02:00:00:00:00:01"])("the arguments %s need cni_allow_address_args", (args) => {
   const logger: Logger = { log: () => undefined, child: () => logger };
   const options = {
     stateDirectory: "unused",
@@ -68,7 +68,7 @@ test.each([{ bridgeName: "a name" }, { bridgeSubnet: "10.0.0.1" }, { bridgeSubne
   },
 );
 
-test("a broken CNI file is named, and does not hide the others", () => {
+test("a broken CNI file causes a warning, and the other files are still read", () => {
   const folder = mkdtempSync(join(tmpdir(), "drover-cni-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   writeFileSync(join(folder, "a.conflist"), "{");

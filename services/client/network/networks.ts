@@ -164,7 +164,7 @@ export class Networks {
 
   async #remove(allocId: string, attachment: Attachment | undefined): Promise<Result<void>> {
     this.#known.set(allocId, undefined);
-    // A folder has no record if its agent was killed before it created anything else.
+    // If a folder has no record, the agent was killed right after creating it, so there is nothing else to remove.
     if (attachment === undefined) rmSync(this.#folderOf(allocId), { recursive: true, force: true });
     const removed = (await attachment?.remove(this.#options.drivers, this.#options.logger)) ?? ok(undefined);
     if (removed.ok) this.#known.delete(allocId);

@@ -40,8 +40,8 @@ const runs = new Queues();
 
 /**
  * Runs a program while holding a lock on `folder`, and returns its output. The program keeps running if the agent is
- * killed. The lock makes the next agent wait for it, so that it cannot create anything after that agent has cleaned up.
- * The time limit must outlive the agent too, so timeout(1) enforces it.
+ * killed. The lock makes the next agent wait for the program, which could otherwise create something after that agent
+ * has cleaned up. The time limit must outlive the agent too, so timeout(1) enforces it.
  */
 export function runLocked(folder: string, command: readonly string[], input: Input = {}): Promise<Result<string>> {
   return runs.run(command[0] ?? "", () => execute(folder, command, input));
@@ -59,12 +59,12 @@ function execute(folder: string, command: readonly string[], input: Input): Prom
       const complaint = pluginError(stdout) ?? (stderr.trim() || `status ${error.code ?? error.signal}`);
       resolve(err("io", `${name} failed: ${complaint.slice(0, COMPLAINT_LENGTH)}`));
     });
-    // A program may end without reading its input.
+    // Write errors are ignored, because a program may exit without reading its input.
     child.stdin?.on("error", () => {}).end(input.stdin);
   });
 }
 
-/** A CNI plugin writes its error to stdout, as JSON. */
+/** Extracts the error message of a CNI plugin, which the plugin writes to stdout as JSON. */
 function pluginError(stdout: string): string | undefined {
   const { msg, details } = parseObject(stdout) ?? {};
   return [msg, details].filter((text) => typeof text === "string").join(": ") || undefined;

@@ -37,7 +37,7 @@ export class Allocations {
    * New allocations that wait for a replaced or evicted allocation to release its resources, by that allocation's id.
    */
   readonly #waiting = new Map<string, AllocRunner[]>();
-  /** The finished allocations with the time when they ended. The one that ended first is first. */
+  /** The finished allocations with the time when they ended, oldest first. */
   readonly #ended = new Map<string, number>();
   readonly #destroying = new Set<string>();
   /** Allocations of an earlier agent whose tasks may have ended without anybody having noticed. */
@@ -65,7 +65,7 @@ export class Allocations {
     return this.#runners.values();
   }
 
-  /** The ids of the finished allocations that can be removed. The one that ended first is first. */
+  /** The ids of the finished allocations that can be removed, in the order in which they ended. */
   get endedIds(): readonly string[] {
     const { disks } = this.#options.environment;
     return [...this.#ended.keys()].filter((id) => !disks.isHeld(id) && this.#isRemovable(id));
@@ -102,7 +102,8 @@ export class Allocations {
       }
       const runner = this.#create(allocation, progress);
       if (runner === undefined) continue;
-      // The last agent may have died after it recorded the end and before it reported it.
+      // A finished allocation is reported again, because the last agent may have died between recording and reporting
+      // its end.
       if (runner.isDone) this.#changed(runner.report);
       else if (progress === undefined) fresh.push(runner);
       else this.#resume(runner);
@@ -229,7 +230,8 @@ export class Allocations {
     runner.detach();
     await this.#options.keepLogs(allocId);
     await this.#removeFiles(allocId);
-    // A batch that arrived before the servers knew of the end may still list the allocation as running.
+    // A batch that arrived before the servers knew of the end may still list the allocation as running. Wait until it
+    // has been applied, because it would start the allocation again once the runner is gone.
     await this.#applied;
     this.#options.store.remove(allocId);
     this.#runners.delete(allocId);
@@ -380,7 +382,7 @@ export class Allocations {
 function statusAfter({ allocation, isStopping, isWanted }: AllocRunner, sent: Allocation): ClientStatus {
   const isWantedAgain = allocation.desiredStatus !== "run" && sent.desiredStatus === "run";
   if (isWantedAgain && isStopping && allocation.job && isBatchJob(allocation.job)) return "lost";
-  // The servers may not know yet that this node has given the allocation up.
+  // If this node has given the allocation up, it keeps its own status until the servers also list it as ended.
   return isWanted || hasEnded(sent.clientStatus) ? sent.clientStatus : allocation.clientStatus;
 }
 
@@ -390,8 +392,8 @@ function groupIn({ job, taskGroup }: Allocation): TaskGroup | undefined {
 
 /**
  * Returns a key that changes only if the servers want something different from the node. They also resend an allocation
- * when only their own bookkeeping has changed, or when this node has reported something. The end of an allocation
- * counts as a change, so that it is stored once the servers know about it.
+ * when only their own bookkeeping has changed, or when this node has reported something. A final client status counts
+ * as a change, so that the stored allocation shows that the servers know of its end.
  */
 function desiredStateKey({ job, deploymentStatus, clientStatus, ...rest }: Allocation): string {
   const notes = { clientDescription: "", taskStates: null, networkStatus: null };

@@ -204,7 +204,7 @@ export class ClientNode {
     const directory = join(config.stateDirectory, "supervisor");
     const supervisor = new SupervisorLink({ directory, timers, logger, entry: options.supervisorEntry });
     const abort = new AbortController();
-    // Every driver listens to this signal, and Node would warn of a leak.
+    // Lift the listener limit. Every driver listens to this signal, so Node would otherwise warn of a leak.
     setMaxListeners(0, abort.signal);
     const shared = {
       nodeId: identity.value.id,
@@ -307,7 +307,7 @@ export class ClientNode {
     return ok(this.meta);
   }
 
-  /** Closes the client. Fails with `timeout` if tasks that had to end still run at the deadline. */
+  /** Closes the client. Fails with `timeout` if `stopTasks` is set and tasks still run at the deadline. */
   async leave(options: LeaveOptions): Promise<Result<void>> {
     this.garbage.stop();
     this.volumes.close();

@@ -31,8 +31,9 @@ export interface ServerContactOptions {
 }
 
 /**
- * Stops allocations with `stop_on_client_after` if this node has not reached a server for that time. The servers then start them
- * elsewhere. The time of the last contact is stored, so that it also counts while no agent runs.
+ * Stops allocations with `stop_on_client_after` if this node has not reached a server for that time. The servers then
+ * start them elsewhere. The time of the last contact is stored on disk, so that the time during which no agent runs
+ * counts too.
  */
 export class ServerContact {
   readonly #options: ServerContactOptions;
@@ -75,7 +76,8 @@ export class ServerContact {
   reached(): void {
     this.#lastMs = this.#options.uptimeMs();
     if (this.limitMs === undefined) return;
-    // If this cannot be written, an earlier contact counts, and the tasks end too early rather than too late.
+    // A failed write is ignored. The next agent then reads an earlier contact, and stops the tasks too early rather
+    // than too late.
     writeChecked(this.#path, VERSIONS.current, { boot: this.#options.boot, uptimeMs: this.#lastMs } satisfies Stored);
     this.check();
   }

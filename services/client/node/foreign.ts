@@ -3,8 +3,8 @@ import { err, type Result } from "#core/base";
 
 /**
  * Refuses a folder that other users can write to, because they could make the agent start programs and end processes. A
- * folder with the mode bit `safeMode` is accepted anyway. Pass the sticky bit, which keeps others from replacing the
- * agent's files.
+ * world-writable folder is accepted if it has the mode bit `safeMode`. This is meant for the sticky bit, which keeps
+ * others from replacing the agent's files.
  */
 export function refuseForeign(folder: string, safeMode = 0): Result<never> | undefined {
   const { uid, mode } = statSync(folder);

@@ -5,7 +5,7 @@ import type { Allocations } from "./allocations.ts";
 import { defaultGarbage } from "./config.ts";
 import { GarbageCollector } from "./garbage.ts";
 
-test("allocations that are being removed already do not keep the collector busy", async () => {
+test("the collector does not spin on allocations that are already being removed", async () => {
   let calls = 0;
   const destroy = (): Promise<boolean> => {
     if (++calls > 10) throw new Error("the collector asks again and again");

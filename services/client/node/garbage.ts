@@ -45,7 +45,8 @@ export class GarbageCollector {
       if (reason === undefined || batch.length === 0) return removed;
       if (removed === 0) this.#options.logger.log("info", `collecting finished allocations: ${reason}`);
       const count = await this.#destroy(batch);
-      // These allocations are being removed already. Retrying at once would starve the event loop that removes them.
+      // Nothing was removed, for example because another call is already removing these allocations. Retrying at once
+      // would starve the event loop, so that call could never finish.
       if (count === 0) return removed;
       removed += count;
     }

@@ -59,7 +59,8 @@ export async function stopTasks(options: StopOptions): Promise<Result<number>> {
   const { stateDirectory, timers } = options;
   if (!existsSync(stateDirectory))
     return err("not_found", `${stateDirectory} does not exist`, { hint: "name the data directory of the agent" });
-  // Another user must not do this: the supervisor would refuse them, and the next agent could not read their files.
+  // Only the agent's user may stop the tasks. The supervisor would refuse any other user, and the next agent could not
+  // read the files that this user writes.
   const refused = refuseForeign(stateDirectory);
   if (refused) return refused;
   const lock = lockDirectory(stateDirectory);

@@ -12,7 +12,8 @@ export async function openVault(
   if (vaultClusters.length === 0 && !existsSync(folder)) return ok(undefined);
   const opened = (await import("#client/vault")).NodeVault.open(vaultClusters, stateDirectory, ports);
   if (vaultClusters.length > 0 || !opened.ok) return opened;
-  // Opening has logged a warning for each secret that is left to expire.
+  // No cluster is configured, so the stored secrets are discarded. `NodeVault.open` has logged a warning for each
+  // secret that is left to expire.
   await opened.value.close(false);
   rmSync(folder, { recursive: true, force: true });
   return ok(undefined);

@@ -45,7 +45,7 @@ export class Presence {
   /** Increases with every change of the node, so that a change during a registration is not lost. */
   #wanted = 0;
   #underway = false;
-  /** The limit of silence that the time of the next heartbeat allows for. */
+  /** The value of `silenceLimitMs` for which the next heartbeat was scheduled. */
   #plannedLimitMs = Infinity;
   #leaseEnd = { monotonicMs: Infinity, wallMs: Infinity };
 
@@ -83,8 +83,8 @@ export class Presence {
   }
 
   /**
-   * Call this when the allocations have changed. If one of them tolerates less silence than those before, the planned
-   * heartbeat may come too late for it, so one is sent at once.
+   * Call this when the allocations have changed. If the shortest `stop_on_client_after` has become shorter, the
+   * scheduled heartbeat may come too late, so a heartbeat is sent at once.
    */
   allocationsChanged(): void {
     const limitMs = this.#options.silenceLimitMs() ?? Infinity;
@@ -160,7 +160,10 @@ export class Presence {
     this.#soon(backoffMs / 2 + this.#options.random.below(Math.ceil(backoffMs / 2) + 1));
   }
 
-  /** Returns a random time well before the deadline, so that not all nodes send their heartbeats at once. */
+  /**
+   * Returns the delay until the next heartbeat, which ends well before the deadline. It is random, so that not all
+   * nodes send their heartbeats at once.
+   */
   #nextMs(lease: Lease): number {
     this.#plannedLimitMs = this.#options.silenceLimitMs() ?? Infinity;
     const ttlMs = Math.max(TTL_MIN_MS, Math.min(lease.heartbeatTtlMs, this.#plannedLimitMs / 2));

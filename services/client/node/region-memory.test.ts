@@ -9,7 +9,7 @@ import { RegionMemory } from "./region-memory.ts";
 
 const first = { regionId: "first", index: 10, restoreIndex: 0 };
 
-test("a state that could not be written is written with the next list, and the error is logged once", () => {
+test("a failed write is retried with the next allocation list, and the error is logged once", () => {
   const parent = mkdtempSync(join(tmpdir(), "drover-region-"));
   onTestFinished(() => rmSync(parent, { recursive: true }));
   const folder = join(parent, "state");
@@ -44,7 +44,7 @@ test.each([
   ["has another id", {}, { regionId: "second" }],
   ["was restored from a snapshot", {}, { restoreIndex: 25 }],
   ["runs on an old copy of its data", {}, { index: 20 }],
-  ["does not tell of its restores", { restoreIndex: undefined }, { restoreIndex: undefined }],
+  ["does not report a restore index", { restoreIndex: undefined }, { restoreIndex: undefined }],
 ])("an unknown node keeps its allocations if the region %s", (_, before, after) => {
   expect(endedAfter(before, after)).toEqual([]);
 });

@@ -8,12 +8,12 @@ const VERSIONS = { current: 1, oldest: 1 };
 interface Stored {
   /** Empty until a server has sent it. */
   readonly regionId: string;
-  /** The index of the region's latest restore, as of its last complete list. */
+  /** The index of the region's latest restore, according to the last complete list of allocations. */
   readonly restoreIndex?: number | undefined;
   readonly forgotten: readonly string[];
 }
 
-/** Describes the state of the region from which a complete list comes. */
+/** Describes the state of the region at the time when it sent a complete list of allocations. */
 type ListedState = Pick<AllocationBatch, "regionId" | "index" | "restoreIndex">;
 
 /**
@@ -27,7 +27,7 @@ export class RegionMemory {
   #regionId: string;
   #restoreIndex: number | undefined;
   /** True if the servers that answered last did not know this node. */
-  #isStrange = false;
+  #isNodeUnknown = false;
   /** True if the last attempt to write the file failed. The next list from the region leads to another attempt. */
   #isUnsaved = false;
   onChange: () => void = () => {};
@@ -58,14 +58,14 @@ export class RegionMemory {
 
   /** Records whether the servers knew this node when it registered. */
   met({ known }: Lease): void {
-    if (known === false) this.#isStrange = true;
+    if (known === false) this.#isNodeUnknown = true;
   }
 
   /**
    * Compares the complete list from the region with the allocations on this node. Returns those that the region has
    * ended. If the region has lost its state, the allocations that it does not list were forgotten, and they continue to
-   * run. The list itself contains the id of the region's state, because it can arrive before the answer to the registration.
-   * `seenIndex` is the highest index that the allocations on this node contain.
+   * run. The id of the region's state comes with the list, because the list can arrive before the answer to the
+   * registration. `seenIndex` is the highest index that the allocations on this node contain.
    */
   ended(
     listed: ReadonlySet<string>,
@@ -77,8 +77,8 @@ export class RegionMemory {
     const unlisted = here.filter((id) => !listed.has(id) && !this.#forgotten.has(id));
     const found = [...this.#forgotten].filter((id) => listed.has(id));
     const isOther = this.#regionId !== "" && regionId !== this.#regionId;
-    const lost = isOther || (this.#isStrange && !this.#hasOnlyAdvanced(state, seenIndex)) ? unlisted : [];
-    this.#isStrange = false;
+    const lost = isOther || (this.#isNodeUnknown && !this.#hasOnlyAdvanced(state, seenIndex)) ? unlisted : [];
+    this.#isNodeUnknown = false;
     for (const id of found) this.#forgotten.delete(id);
     for (const id of lost) this.#forgotten.add(id);
     const isNewId = regionId !== "" && regionId !== this.#regionId;
@@ -92,8 +92,9 @@ export class RegionMemory {
   }
 
   /**
-   * Whether the region still has the state that this node saw last, with later changes. If such a region does not know the
-   * node, it has removed the node on purpose. The answer is false if something is unknown.
+   * Whether the region's state is a continuation of the one that this node saw last, so that nothing was lost or
+   * restored. If such a region does not know the node, it has removed the node on purpose. Returns false for servers
+   * that do not report a restore index.
    */
   #hasOnlyAdvanced({ regionId, index, restoreIndex }: ListedState, seenIndex: number): boolean {
     const isSameHistory = regionId === this.#regionId && restoreIndex === this.#restoreIndex;

@@ -26,7 +26,7 @@ export class StatusReporter {
   readonly #waiting = new Map<string, AllocationUpdate>();
   readonly #told = new Map<string, string>();
   readonly #toldServices = new Map<string, string>();
-  /** The allocations whose final status the servers have answered. */
+  /** The allocations whose final status the servers have accepted, or have refused for good. */
   readonly #toldEnds = new Set<string>();
   #timer: TimerHandle | undefined;
   #sending: Promise<void> | undefined;
@@ -51,7 +51,7 @@ export class StatusReporter {
 
   /**
    * Returns the services of an allocation if the servers do not know them yet. Unchanged services are not sent again,
-   * because somebody may have removed one of them by hand.
+   * because that would bring back a registration that somebody has removed by hand.
    */
   #newServices({ allocation: { id }, services }: AllocReport): AllocReport["services"] {
     const digest = JSON.stringify(services);
@@ -74,7 +74,7 @@ export class StatusReporter {
 
   /**
    * Calls `done` as soon as the servers have accepted all reports. If there are none, an empty batch is sent, which
-   * tells the servers just that. A later call replaces an earlier one.
+   * tells the servers that there is nothing to report. A later call replaces an earlier one.
    */
   confirm(done: () => void): void {
     this.#onConfirmed = done;
@@ -169,8 +169,8 @@ export class StatusReporter {
 }
 
 /**
- * Whether it can help to send a report again. Servers that do not know the node will accept it after the next
- * registration.
+ * Whether a report that failed with this code is worth sending again. Servers that do not know the node will accept it
+ * after the next registration.
  */
 function mayBeTakenLater(code: FailureCode): boolean {
   return retryClass(code) !== "never" || code === "not_found";

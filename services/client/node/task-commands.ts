@@ -89,7 +89,7 @@ function answerOf(session: ExecSession, lifetime: AbortController): NodeAnswer {
     frames.end();
     lifetime.abort();
   };
-  // A command may end without reading its input.
+  // Write errors are ignored, because a command may exit without reading its input.
   session.stdin.on("error", () => undefined);
   void finish();
   return { frames, send: (input) => deliver(input, session, () => put({ file: commandChannels.taken, offset: 0 })) };

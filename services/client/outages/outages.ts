@@ -22,8 +22,8 @@ export class Outages {
   }
 
   /**
-   * Records why a cluster is unavailable, or with `undefined` that it works. An outage keeps its first reason, because
-   * every change makes the node register again.
+   * Records why a cluster is unavailable, or that it works if `reason` is undefined. An outage keeps its first reason,
+   * because every change makes the node register again.
    */
   set(system: keyof typeof displayNames, cluster: string, reason: string | undefined): void {
     const name = nameOf(system, cluster);
@@ -39,7 +39,7 @@ export class Outages {
     this.onChange?.();
   }
 
-  /** Forgets a cluster that the agent no longer needs, without saying that it works. */
+  /** Forgets a cluster that the agent no longer needs, without logging that it is available again. */
   forget(system: keyof typeof displayNames, cluster: string): void {
     const name = nameOf(system, cluster);
     const outage = this.#dependencies.get(name)?.outage;

@@ -15,11 +15,12 @@ export function identify(pid: number): ProcessIdentity | undefined {
   return start === undefined ? undefined : { pid, start };
 }
 
+/** Whether the process is still alive, and its pid has not passed to another process. */
 export function isSame(known: ProcessIdentity): boolean {
   return identify(known.pid)?.start === known.start;
 }
 
-/** This value cannot change while the process lives. */
+/** The boot id is read only once, because it cannot change while this process lives. */
 const thisBoot = readBootId();
 
 /** Returns an id that changes with every boot. It is empty if the system does not provide one. */

@@ -41,8 +41,8 @@ const ON_TERMINAL = 'exec "$@" <>"$0" >&0 2>&0';
 
 /**
  * A script that waits for the end of its input, and then kills the session `$0` and the one that the file `$1` names.
- * The input also ends when the agent is killed. An interactive shell puts each job into a process group of its own, so
- * the members of a session are looked up in /proc (see proc(5)).
+ * The input is a pipe from the agent, so it also ends when the agent is killed. An interactive shell puts each job into
+ * a process group of its own, so the members of a session are looked up in /proc (see proc(5)).
  */
 const GUARD = `second=
 read -r _
@@ -65,7 +65,7 @@ export async function startSession(request: SessionCommand, signal: AbortSignal)
   try {
     const started = request.terminal ? await onTerminal(request, request.terminal) : await onPipes(request);
     const { child, streams } = started;
-    // A command may end without reading its input.
+    // Write errors are ignored, because a command may exit without reading its input.
     streams.stdin.on("error", () => undefined);
     return ok({ ...streams, pid: child.pid as number, exited: supervise(started, signal, request.leaderFile) });
   } catch (cause) {
@@ -79,7 +79,7 @@ interface Started {
   readonly streams: Streams;
 }
 
-/** The agent has inherited these files from its parent. A command gets /dev/null in their place. */
+/** The descriptors that the agent has inherited from its parent. A command gets /dev/null in their place. */
 const INHERITED = inheritedDescriptors();
 
 async function launch(
@@ -146,7 +146,8 @@ async function supervise(
   });
   const guardEnded = once(guard, "exit").catch(() => undefined);
   const abort = (): void => {
-    // The command may not have written its leader file yet. The guard waits for that before it kills both sessions.
+    // The command may not have written its leader file yet. The guard waits for that file before it kills both
+    // sessions.
     if (leaderFile === undefined) child.kill("SIGKILL");
     else guard.stdin?.destroy();
     stdout.destroy();

@@ -10,9 +10,9 @@ export interface TerminalSize {
 
 /** The request of ioctl(2) that sets the size of a terminal on Linux. */
 const TIOCSWINSZ = 0x5414;
-/** The pause before input is offered again to a terminal whose buffer is full. */
+/** The delay before a write is retried when the terminal's buffer is full. */
 const WRITE_RETRY_MS = 10;
-/** The buffer size for the last output of a program. It is more than the kernel buffers for a terminal. */
+/** The buffer size for the last output of a program. It exceeds the size of the kernel's terminal buffer. */
 const REST_BYTES = 256 * 1024;
 /** Ctrl-D, which is how the end of the input is expressed on a terminal. */
 const END_OF_INPUT = Buffer.from([4]);

@@ -27,7 +27,7 @@ export function writeChecked(path: string, version: number, body: unknown): Resu
     renameSync(beside, path);
     return ok(undefined);
   } catch (cause) {
-    // On a full disk, an incomplete file would take the last free space from everybody else.
+    // Remove the incomplete file. On a full disk, it would use up the last free space.
     rmSync(beside, { force: true });
     return err("io", `cannot write ${path}: ${(cause as Error).message}`, { cause: cause as Error });
   }
@@ -72,7 +72,8 @@ export function readChecked(
 
 /**
  * Reads a state file that is not essential. A damaged file is renamed to `….unreadable`, logged, and treated as
- * missing. A file of another version is refused, because that version may be used again.
+ * missing. A file of an unsupported version causes a failure and stays in place, because the operator may go back to
+ * the release that wrote it.
  */
 export function readOrSetAside(path: string, versions: Versions, logger: Logger): Result<unknown> {
   const read = readChecked(path, versions);
@@ -89,7 +90,8 @@ function parse(path: string, content: string, versions: Versions): Result<{ vers
   const head = parseHead(lines[0] ?? "");
   if (head === undefined || content.length > SIZE_MAX) return err("corrupt", `${path} is not a state file`);
   if (head.version > versions.current || head.version < versions.oldest) return refuseVersion(path, head, versions);
-  // A process that was killed while it appended a record has left only a part of its two lines.
+  // Use the last complete record. Each has two lines, and a process that was killed while appending may have left only
+  // a part of one.
   const [lastHead = "", text = ""] = lines.slice(0, lines.length - (lines.length % 2)).slice(-2);
   if (crc32c(Buffer.from(text)) !== parseHead(lastHead)?.crc32c)
     return err("corrupt", `${path} does not match its checksum`);

@@ -48,7 +48,7 @@ export class StateFolder {
     this.#save(name, undefined);
   }
 
-  /** Makes a last attempt to save what has failed. */
+  /** Retries all failed changes one last time. */
   close(): void {
     this.#isClosed = true;
     this.#timer?.cancel();

@@ -8,7 +8,7 @@ import { explainRunc } from "./runc-errors.ts";
 /**
  * A script that starts a container and exits with the status of its task. runc detaches as soon as the container runs,
  * because a waiting runc would use several MiB of memory. The status arrives on descriptor 3 instead, and only three
- * bytes of it are read. If there is none, the first process of the container was killed.
+ * bytes of it are read. If no status arrives, the first process of the container was killed.
  */
 const LAUNCHER = `exec 4>&1 5>&2 2>/dev/null
 status=$("$@" 3>&1 1>&4 2>&5 4>&- 5>&- | head -c 3)

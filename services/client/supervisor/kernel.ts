@@ -19,13 +19,13 @@ export interface Kernel {
   readonly addToEpoll: (epoll: number, descriptor: number, token: number) => number;
   readonly removeFromEpoll: (epoll: number, descriptor: number) => number;
   /**
-   * Waits in a thread of the pool for at most `timeoutMs`. Then calls `done` with the tokens of the descriptors that
-   * can be read, at most {@link TOKENS_MAX} of them.
+   * Waits in the thread pool for at most `timeoutMs`. Then calls `done` with the tokens of the descriptors that can be
+   * read, at most {@link TOKENS_MAX} of them.
    */
   readonly awaitEpoll: (epoll: number, timeoutMs: number, done: (tokens: readonly number[]) => void) => void;
   /**
    * Limits this thread to some processor cores while `run` runs, with sched_setaffinity(2). Processes that it starts
-   * inherit the limit. Returns a negated error number if that is not possible, and does not call `run` then.
+   * inherit the limit. If the limit cannot be set, returns a negated errno without calling `run`.
    */
   readonly onCores: (cores: readonly number[], run: () => void) => number;
   readonly startShell: StartShell;
@@ -48,8 +48,8 @@ const TOKEN_OFFSET = EVENT_BYTES - 8;
 const CORE_SET_BYTES = 1024;
 
 /**
- * Returns undefined if the calls are not available: on other systems, and for processors or C libraries without a
- * suitable koffi binary.
+ * Binds the system calls. Returns undefined if they are not available: on other systems, and for processors or C
+ * libraries without a suitable koffi binary.
  */
 export async function linuxKernel(): Promise<Kernel | undefined> {
   if (platform() !== "linux" || endianness() !== "LE") return undefined;
@@ -70,25 +70,25 @@ function bind(koffi: typeof import("koffi").default): Kernel {
   const wait = libc.func("int epoll_wait(int, void *, int, int)");
   const getAffinity = libc.func("int sched_getaffinity(int, size_t, void *)");
   const setAffinity = libc.func("int sched_setaffinity(int, size_t, void *)");
-  const place = new BigInt64Array(1);
+  const fileOffset = new BigInt64Array(1);
   /**
    * A pollfd structure: the descriptor, followed by the requested events and, in the upper half, the events that
    * occurred.
    */
-  const question = new Int32Array(2);
+  const pollFd = new Int32Array(2);
   const event = Buffer.alloc(EVENT_BYTES);
   const events = Buffer.alloc(EVENT_BYTES * TOKENS_MAX);
   const checked = (result: number): number => (result < 0 ? -koffi.errno() : result);
   return {
     splice(pipe, file, offset, count) {
-      place[0] = BigInt(offset);
-      const moved = checked(Number(splice(pipe, null, file, place, count, SPLICE_F_NONBLOCK)));
+      fileOffset[0] = BigInt(offset);
+      const moved = checked(Number(splice(pipe, null, file, fileOffset, count, SPLICE_F_NONBLOCK)));
       return moved === -constants.errno.EAGAIN ? 0 : moved;
     },
     hasInput(pipe) {
-      question[0] = pipe;
-      question[1] = EPOLLIN;
-      return poll(question, 1, 0) === 1;
+      pollFd[0] = pipe;
+      pollFd[1] = EPOLLIN;
+      return poll(pollFd, 1, 0) === 1;
     },
     startShell: shellStarter(libc),
     makePipe: (path) => checked(mkfifo(path, 0o600) as number),

@@ -23,7 +23,7 @@ import {
 import { killSupervisor, type SpawnedSupervisor, spawnSupervisor } from "./spawn.ts";
 
 export interface SupervisorLinkOptions {
-  /** Only the agent's user may enter this directory. It continues to exist when the agent ends. */
+  /** Only the agent's user may enter this directory. It continues to exist when the agent exits. */
   readonly directory: string;
   readonly timers: Timers;
   readonly logger: Logger;
@@ -94,8 +94,8 @@ export class SupervisorLink {
   }
 
   async start(run: RunRequest, listener: RunListener): Promise<Result<RunStatus>> {
-    // The supervisor disconnects on an oversized frame, which would then be sent again and again, ahead of all other
-    // requests.
+    // Refuse an oversized request here. The supervisor would disconnect on receiving it, and it would be resent after
+    // every reconnect, ahead of all other requests.
     if (encodeFrame({ op: "start", run, id: Number.MAX_SAFE_INTEGER }).length > FRAME_BYTES_MAX)
       return err(
         "too_large",
@@ -129,7 +129,8 @@ export class SupervisorLink {
   async #endUnwantedNow(): Promise<Result<void>> {
     while (this.#unwanted.size > 0) {
       const unwanted = new Set(this.#unwanted);
-      // The list is complete, because it waits for all starts before it.
+      // No unwanted run can be missing from the list, because the supervisor finishes all earlier starts before it
+      // answers.
       const listed = await this.list();
       if (!listed.ok) return listed;
       await Promise.all(listed.value.filter(({ runId }) => unwanted.has(runId)).map((status) => this.#discard(status)));
@@ -138,7 +139,10 @@ export class SupervisorLink {
     return ok(undefined);
   }
 
-  /** Ends the runs of earlier agents that are not in `claimed`. Several drivers ask for this, and it is done once. */
+  /**
+   * Ends the runs of earlier agents that are not in `claimed`. Several drivers call this, but the work is done only
+   * once.
+   */
   discardOthers(claimed: ReadonlySet<string>): Promise<void> {
     this.#discardingOthers ??= this.#discardOthersNow(claimed);
     return this.#discardingOthers;
@@ -197,7 +201,7 @@ export class SupervisorLink {
     return (await this.#ask({ op: "release", runId })) as Result<void>;
   }
 
-  /** Ends the supervisor if it has no runs. Returns true if it ended. */
+  /** Asks the supervisor to exit if it has no runs. Returns true if it has agreed. */
   async leave(): Promise<boolean> {
     if (this.#socket === undefined && this.#connecting === undefined) return false;
     const left = await this.#ask({ op: "leave" });
@@ -211,7 +215,10 @@ export class SupervisorLink {
     this.#failPending("the agent is stopping");
   }
 
-  /** Kills the supervisor and returns its process. The next one reads from files how the runs have ended. */
+  /**
+   * Kills the supervisor and returns its process. The next supervisor learns from the files of the runs how they have
+   * ended.
+   */
   end(): ProcessIdentity | undefined {
     this.close();
     return killSupervisor(this.#places);
@@ -237,7 +244,10 @@ export class SupervisorLink {
     });
   }
 
-  /** Calls back when the supervisor has sent nothing for a while, or when the longest time for an answer is over. */
+  /**
+   * Calls back when the supervisor has sent nothing for a while, or when the timeout has restarted `ANSWER_TRIES`
+   * times.
+   */
   #awaitSilence(act: () => void): TimerHandle {
     let timer: TimerHandle;
     const wait = (triesLeft: number): void => {
@@ -262,7 +272,10 @@ export class SupervisorLink {
     return this.#connecting;
   }
 
-  /** Tries to connect again later if there are runs, because a supervisor must read their output. */
+  /**
+   * Fails the pending requests. If there are runs, tries to connect again later, because a supervisor must read their
+   * output.
+   */
   #failed(message: string): void {
     this.#failPending(message);
     if (this.#listeners.size === 0 || this.#isClosed) return;
@@ -286,7 +299,7 @@ export class SupervisorLink {
     let spawned: SpawnedSupervisor | undefined;
     for (let tries = 0; tries < CONNECT_TRIES && !this.#isClosed; tries++) {
       if (spawned === undefined || spawned.hasEnded) {
-        // With two supervisors, each would read only a part of the tasks' output.
+        // Kill any old supervisor first. With two of them, each would read only a part of the tasks' output.
         killSupervisor(this.#places);
         spawned = spawnSupervisor(this.#options.entry ?? supervisorEntry(), this.#places);
       }
@@ -299,7 +312,7 @@ export class SupervisorLink {
 
   /**
    * Connects to a running supervisor if its protocol version is supported. If it belongs to another release and has no
-   * runs, it is asked to end.
+   * runs, it is asked to exit.
    */
   async #reach(): Promise<Conversation | undefined> {
     const socket = isPrivate(dirname(this.#places.socket)) ? await open(this.#places.socket) : undefined;
@@ -325,8 +338,9 @@ export class SupervisorLink {
   }
 
   /**
-   * Reports exits that happened while there was no connection, and runs that the supervisor no longer knows. The list
-   * says nothing about a run that was started after the list was requested, but such a run has a new listener by then.
+   * Reports exits that happened while there was no connection, and runs that the supervisor no longer knows. A run that
+   * was started after the list was requested is missing from it. That run does not count as lost, because only
+   * listeners that existed before the request are told.
    */
   async #catchUp(): Promise<void> {
     const starts = [...this.#pending.values()].flatMap(({ request }) => (request.op === "start" ? [request.run] : []));

@@ -1,6 +1,6 @@
 /**
  * The main program of the supervisor, started as `node main.js DIRECTORY`. There is one for each node, and it runs in
- * the background. It ends by itself when there are no runs and no agent.
+ * the background. It exits by itself when there are no runs and no agent.
  */
 import { rmSync } from "node:fs";
 import { closeInherited } from "#client/process";
@@ -27,7 +27,7 @@ for (const signal of ["SIGHUP", "SIGINT", "SIGPIPE"] as const) process.on(signal
 await new Supervisor(places, await findMover(), () => {
   rmSync(places.socket, { force: true });
   rmSync(places.self, { force: true });
-  // An orderly exit would wait up to a second for the thread that watches the pipes.
+  // The process kills itself, because an orderly exit would wait up to a second for the thread that watches the pipes.
   process.kill(process.pid, "SIGKILL");
 }).open();
 

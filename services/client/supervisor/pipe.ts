@@ -13,7 +13,7 @@ const CHUNK_BYTES = 64 * 1024;
  */
 const LAST_CHUNKS_MAX = 256;
 
-/** The functions with which the kernel moves output. */
+/** The system calls and the watcher that move output with splice(2), without copying it through this process. */
 export interface Mover {
   readonly kernel: Kernel;
   readonly readiness: Readiness;
@@ -80,7 +80,7 @@ export class Pipe {
   #takeSome(): number {
     if (this.#mover === undefined) return this.#copy();
     const { kernel } = this.#mover;
-    // Without this check, an empty file would be created after a file that has just become full.
+    // `append` rotates a full log before it writes. Without this check, an empty pipe could create an empty log file.
     if (!kernel.hasInput(this.#reader)) return 0;
     const { written, error } = this.#log.append((file, offset, room) => {
       const moved = kernel.splice(this.#reader, file, offset, Math.min(room, CHUNK_BYTES));
@@ -110,7 +110,7 @@ export class Pipe {
     }
   }
 
-  /** Writes bytes in the same turn in which they were read, because bytes in memory are lost if this process ends. */
+  /** Writes bytes in the same turn in which they were read, because bytes in memory are lost if this process dies. */
   #write(chunk: Buffer): void {
     const { written, error } = this.#log.write(chunk);
     if (error) this.#onLost(chunk.length - written, error.message);

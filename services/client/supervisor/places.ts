@@ -38,8 +38,9 @@ export function supervisorPlaces(directory: string): SupervisorPlaces {
 }
 
 /**
- * Returns a folder with a short path for the socket. A link in `directory` remembers it. Its name is random, because
- * any user could create a folder with a predictable name first and so keep all tasks from starting.
+ * Returns a folder with a short path for the socket. A symbolic link in `directory` points to that folder. The folder's
+ * name is random, because any user could create a folder with a predictable name first and so keep all tasks from
+ * starting.
  */
 function farDirectory(directory: string): string {
   const link = join(directory, "socket-folder");
@@ -109,7 +110,7 @@ export function findTool(name: string, path = process.env["PATH"] ?? "/usr/bin:/
  * newline.
  */
 export function readNumber(path: string, complete = /^\d+\n$/): number | undefined {
-  // Callers poll for these files, and an error with its stack costs much more than this check.
+  // Callers poll for files that do not exist yet, and throwing an error costs much more than this check.
   if (!existsSync(path)) return undefined;
   try {
     const text = readFileSync(path, "utf8");

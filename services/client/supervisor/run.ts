@@ -36,7 +36,10 @@ interface RunRecord {
   readonly sentSignals: readonly number[];
   readonly cgroup?: string | undefined;
   readonly bundle?: string | undefined;
-  /** Recorded before the control group is removed, because the next supervisor could not detect it afterwards. */
+  /**
+   * Whether the OOM killer has ended the task. This is recorded before the control group is removed, because the next
+   * supervisor could not detect it afterwards.
+   */
   readonly oomKilled?: boolean;
 }
 
@@ -65,7 +68,10 @@ export class Run {
   #pid = 0;
   #exit: RunExit | undefined;
   #shellStatus: number | undefined;
-  /** Whether the exit status of the shell has yet to arrive. On a full disk, there is no other record of it. */
+  /**
+   * Whether the exit status of the shell has yet to arrive. On a full disk, the shell cannot write the task's status to
+   * a file, so its own exit status is the only source.
+   */
   #awaitsShell = false;
   #lostBytes = 0;
   #quietUntilMs = 0;
@@ -111,7 +117,7 @@ export class Run {
     if (read.value === undefined) return err("not_found", `no record of run ${runId}`);
     const run = new Run(places, read.value.body as RunRecord, watcher, mover);
     if (readNumber(places.shell) === undefined) {
-      // The last supervisor died before it started the shell. The agent will request it again.
+      // The last supervisor died before it started the shell. The agent will request the run again.
       run.forget();
       return err("cancelled", `run ${runId} was never started`);
     }
@@ -154,7 +160,7 @@ export class Run {
     const { stdout, stderr } = this.#record;
     const wanted = [...(stdout ? [this.#places.stdout] : []), ...(stderr ? [this.#places.stderr] : [])];
     for (const path of wanted) {
-      // Starting the program mkfifo costs as much as starting the task.
+      // The system call is preferred, because running the program mkfifo costs as much as starting the task.
       if (tools.mover?.kernel.makePipe(path) === 0 || isPipe(path)) continue;
       const make = promisify(execFile)(tools.mkfifo, ["-m", "600", path]);
       await make.catch((error: unknown) => {

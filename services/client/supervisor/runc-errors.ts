@@ -1,7 +1,9 @@
 /** The prefixes that runc puts before the cause of an error. */
 const PREAMBLE = /^(?:(?:runc run failed|unable to start container process|error during container init): )+/;
 
-/** An error may quote a path of any length from the job, so only its beginning is searched. */
+/**
+ * The maximum number of characters of an error that are searched. An error may quote a path of any length from the job.
+ */
 const SEARCHED_LENGTH_MAX = 8192;
 
 /** Errors of runc with their explanations, in which `$1` stands for the first group. The first match is used. */

@@ -41,8 +41,8 @@ const UNREAD_BYTES_MAX = 16 * 1024 * 1024;
 const RUN_ID = /^[A-Za-z0-9_-]{1,64}$/;
 
 /**
- * The process that holds the pipes of a node's tasks. It makes no decisions itself, and continues to run when agents
- * end.
+ * The process that holds the pipes of a node's tasks. It makes no decisions itself, and keeps running when an agent
+ * exits.
  */
 export class Supervisor implements RunWatcher {
   readonly #places: SupervisorPlaces;
@@ -232,7 +232,8 @@ export class Supervisor implements RunWatcher {
   async #inTurn<T>(start: () => Promise<T>): Promise<T> {
     if (this.#startsUnderway < STARTS_MAX) this.#startsUnderway++;
     else await new Promise<void>((resolve) => this.#waitingStarts.push(resolve));
-    // Starting a process blocks the event loop, which must read output and send answers between two starts.
+    // Starting a process blocks the event loop. Each start therefore gets its own turn, so that output is read and
+    // answers are sent in between.
     this.#latestTurn = this.#latestTurn.then(() => nextIteration());
     await this.#latestTurn;
     try {

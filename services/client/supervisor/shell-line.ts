@@ -10,13 +10,13 @@ const LINGER_SECONDS = 60;
 const INNER = 'echo 0 >"$1"; shift; echo $$ >"$0" || exit 125; exec "$@" 1>&3 2>&4 3>&- 4>&-';
 
 /**
- * Returns the line that /bin/sh runs around a task. Its arguments are the base path of the run, the two pipes, the
- * file through which the task enters its control group, and the command.
+ * Returns the line that /bin/sh runs around a task. Its arguments are the base path of the run, the two pipes, the file
+ * through which the task enters its control group, and the command.
  *
  * The task runs in the foreground, because with `&` a POSIX shell would start it with SIGINT and SIGQUIT ignored. The
  * redirections are in the inner shell, because otherwise dash would write "Killed" to the task's stderr. The exit
- * status ends with a line break, by which a reader knows that it is complete. If the disk is full, the
- * shell exits with the status instead.
+ * status ends with a line break, which tells a reader that it is complete. If the disk is full, the shell exits with
+ * the status instead.
  *
  * Afterwards, the pipes stay open until a supervisor has read them to the end and kills this process group, or until a
  * minute has passed.

@@ -21,7 +21,7 @@ export type StartShell = (shell: Shell) => Promise<number>;
 type Library = ReturnType<typeof import("koffi").default.load>;
 
 const SHELL = "/bin/sh";
-/** The structures of posix_spawn(3) are opaque. The largest one has 336 bytes in glibc and musl. */
+/** The buffer size for the opaque structures of posix_spawn(3). The largest one has 336 bytes in glibc and musl. */
 const STRUCTURE_SIZE = 1024;
 const POSIX_SPAWN_SETSIGDEF = 0x04;
 const POSIX_SPAWN_SETSIGMASK = 0x08;

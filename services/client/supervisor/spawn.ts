@@ -7,14 +7,14 @@ import type { SupervisorPlaces } from "./places.ts";
 const LOG_BYTES_MAX = 1024 * 1024;
 const SIGKILL = 9;
 
-/** A supervisor that was started and may have ended again. */
+/** A supervisor that this agent has started. It may have exited since. */
 export interface SpawnedSupervisor {
   readonly hasEnded: boolean;
 }
 
 /**
- * Starts a supervisor that continues to run when the agent ends. It has its own session and log file, and inherits only
- * the PATH variable.
+ * Starts a supervisor that continues to run when the agent exits. It has its own session and log file, and inherits
+ * only the PATH variable.
  */
 export function spawnSupervisor(entry: string, places: SupervisorPlaces): SpawnedSupervisor {
   mkdirSync(places.directory, { recursive: true, mode: 0o700 });
@@ -49,7 +49,7 @@ function openLog(path: string): number {
   return openSync(path, "a", 0o600);
 }
 
-/** Ends the current supervisor, if there is one. Its runs continue, and the next supervisor takes them over. */
+/** Kills the current supervisor, if there is one. Its runs continue, and the next supervisor takes them over. */
 export function killSupervisor(places: SupervisorPlaces): ProcessIdentity | undefined {
   const read = readChecked(places.self, { current: 1, oldest: 1 });
   if (!read.ok || read.value === undefined) return undefined;

@@ -53,7 +53,7 @@ test("nothing is left behind if a folder has taken the name of the socket", asyn
   expect(readdirSync(dirname(task.root))).toEqual(["main"]);
 });
 
-test("a task has at most 32 connections, which end with its socket", async () => {
+test("a task has at most 32 connections, and closing its socket closes them", async () => {
   const task = newTask("many");
   const open = orThrow(await openApiSocket(task, (socket) => socket.write("hello")));
   const accepted = Array.from({ length: 32 }, () => connect(pathOf(task)));

@@ -18,8 +18,9 @@ const SOCKET_PATH_BYTES_MAX = 103;
  * Listens on `secrets/api.sock` until the result is disposed of, which also ends all connections.
  *
  * The socket is created in the folder of the allocation, where a task cannot replace it with a link before its mode is
- * set, and is then moved. Its first name is random because Node removes that path when the socket closes, and by then
- * the descriptor in the path may stand for another folder.
+ * set, and is then moved. Node removes the original path when the socket closes. That path goes through /proc/self/fd,
+ * and by then the descriptor may refer to another folder. The original name is therefore random, so that Node cannot
+ * remove another file.
  */
 export async function openApiSocket(places: TaskPlaces, serve: (socket: Socket) => void): Promise<Result<Disposable>> {
   const connections = new Set<Socket>();
@@ -28,7 +29,7 @@ export async function openApiSocket(places: TaskPlaces, serve: (socket: Socket) 
     serve(socket);
   });
   server.maxConnections = CONNECTIONS_PER_TASK_MAX;
-  // This listener stays, because a connection that cannot be accepted must not end the agent.
+  // This error listener is never removed, because a later failure to accept a connection must not crash the agent.
   const failed = new Promise<Error>((resolve) => server.on("error", resolve));
   const close = (): void => {
     server.close();

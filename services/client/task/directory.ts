@@ -39,8 +39,8 @@ export function allocPlaces(allocDirectory: string, allocId: string): AllocPlace
 }
 
 /**
- * Whether a task with this name can have its own folder. The name must be a valid one and different from the shared
- * folder `alloc`.
+ * Whether a task with this name can have its own folder. The name must be a valid file name, and must differ from that
+ * of the shared folder `alloc`.
  */
 export function isTaskFolder(task: string): boolean {
   return !["", ".", "..", "alloc"].includes(task) && !/[/\0]/.test(task);
@@ -58,14 +58,14 @@ export function taskPlaces(alloc: AllocPlaces, task: string): TaskPlaces {
 }
 
 /**
- * Only the owner may write, because otherwise another user could put a program there that the next run of the task
- * starts.
+ * Only the owner may write to a task's folders. Otherwise, another user could plant a program that the next run of the
+ * task would start.
  */
 const FOLDER_MODE = 0o755;
 /** As in /tmp, everybody may create files, and only their owners may remove them. */
 const COMMON_MODE = 0o1777;
 const SECRET_MODE = 0o700;
-/** Other users may enter the folders inside, but not list them. */
+/** Other users may pass through the allocation's folder, but not list it. */
 const ROOT_MODE = 0o711;
 const OTHERS_MAY_WRITE = 0o022;
 
@@ -83,8 +83,8 @@ export function makeAllocDirectory(places: AllocPlaces, users: readonly Owner[] 
 
 /**
  * Creates the folders of an allocation with containers. The shared folders are writable for all users, because an image
- * chooses its own user. Containers reach them through mounts, so their parent folder is closed to the users of the node.
- * It stays open only if a task without isolation runs as such a user.
+ * chooses its own user. Containers reach them through mounts, so their parent folder is closed to the users of the
+ * node. The parent stays open only if a task without isolation runs as such a user.
  */
 export function makeContainerAllocDirectory(places: AllocPlaces, hasUserOfNode: boolean): Result<void> {
   return attempt(`the allocation's directory ${places.root}`, () => {
@@ -166,9 +166,9 @@ export async function admitData({ root }: AllocPlaces): Promise<Result<void>> {
 }
 
 /**
- * Creates a folder, or corrects the mode and the owner of an existing one. Others may have been allowed to write to it,
- * or it may come from a task of another user. Tasks can replace these folders by symbolic links. Therefore links are
- * refused, and the changes are made through a descriptor.
+ * Creates a folder, or corrects the mode and the owner of an existing one. An existing folder may be writable for other
+ * users, or may come from a task that ran as another user. Tasks can replace these folders with symbolic links, so
+ * links are refused, and the changes are made through a descriptor.
  */
 function make(folder: string, mode: number, owner: Owner = ownUser()): void {
   const isNew = makeNew(folder, SECRET_MODE);

@@ -15,8 +15,9 @@ import { API_SOCKET } from "./api-socket.ts";
 import { interpolate, type Scope } from "./interpolate.ts";
 
 /**
- * The variables that tasks inherit from the agent's environment. `*` at the end stands for any characters. All others
- * stay with the agent: they may contain secrets of the user who started it, or options that change how programs run.
+ * The variables that tasks inherit from the agent's environment. `*` at the end stands for any characters. No other
+ * variables are passed on, because they may contain secrets of the user who started it, or options that change how
+ * programs run.
  */
 const PASSED_ON = ["PATH", "HOME", "USER", "LOGNAME", "SHELL", "LANG", "LANGUAGE", "LC_*", "TZ", "TMPDIR"];
 
@@ -201,8 +202,8 @@ function variablesOfPort(
 }
 
 /**
- * The variables for networks that belong to single tasks. This is deprecated in jobs, but allocations may still have
- * such networks.
+ * The variables for networks that belong to single tasks. Such networks are deprecated in jobs, but allocations may
+ * still have them.
  */
 function otherTasksVariables(allocation: Allocation): Env {
   const env: Env = {};

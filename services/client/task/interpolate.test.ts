@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { interpolate, interpolateDeep } from "./interpolate.ts";
 
-test.each([`\${${" ".repeat(3000)}`, `\${env[${" ".repeat(3000)}x}`])("spaces cannot make it slow (%#)", (text) => {
+test.each([`\${${" ".repeat(3000)}`, `\${env[${" ".repeat(3000)}x}`])("many spaces are not slow (%#)", (text) => {
   const before = process.cpuUsage();
   expect(interpolate(text, { node: {}, env: {} })).toBe(text);
   expect(process.cpuUsage(before).user).toBeLessThan(1_000_000);

@@ -27,8 +27,9 @@ const insertedLengths = new WeakMap<Scope, number>();
 
 /**
  * Replaces references such as `${NOMAD_TASK_DIR}`, `${env["HOME"]}`, `${attr.cpu.arch}`, `${meta.rack}` and
- * `${node.datacenter}`. If this node does not have the value, the result is empty. Unknown names stay as they are,
- * because they may be meant for the shell of the task. Throws if all calls with this scope have together inserted too much.
+ * `${node.datacenter}`. A missing node property or `env[…]` entry becomes an empty string. Other unknown names stay as
+ * they are, because they may be meant for the shell of the task. Throws if all calls with this scope have together
+ * inserted too much.
  */
 export function interpolate(text: string, scope: Scope): string {
   return text.replaceAll(REFERENCE, (written, name: string) => {

@@ -26,7 +26,7 @@ function fill(...path: string[]): string {
   return filled;
 }
 
-test("a tree is removed with its links, and what they lead to stays", async () => {
+test("a tree is removed with its links, but their targets are kept", async () => {
   const others = fill("others");
   const deep = join(folder, "root", ...Array.from({ length: 30 }, () => "deep"));
   mkdirSync(deep, { recursive: true });
@@ -38,7 +38,7 @@ test("a tree is removed with its links, and what they lead to stays", async () =
   await removeTree(join(folder, "root"));
 });
 
-test("a folder that becomes a link while it is being removed does not lead to the files of others", async () => {
+test("replacing a folder with a link during the removal does not remove the files of others", async () => {
   const others = fill("others");
   const own = fill("root", "local");
   const removed = removeTree(join(folder, "root"));
@@ -50,7 +50,7 @@ test("a folder that becomes a link while it is being removed does not lead to th
   expect(existsSync(join(folder, "root"))).toBe(false);
 });
 
-test.runIf(process.platform === "linux")("names that are not UTF-8 cannot keep a tree on the disk", async () => {
+test.runIf(process.platform === "linux")("a tree with names that are not valid UTF-8 is removed", async () => {
   const root = join(folder, "größe");
   const odd = (path: string): Buffer => Buffer.concat([Buffer.from(root), Buffer.from(path, "latin1")]);
   mkdirSync(odd("/\xff/\xfe"), { recursive: true });

@@ -4,8 +4,8 @@ import { platform } from "node:os";
 import { PATH_ONLY } from "#client/confined";
 
 /**
- * The maximum number of passes, each of which removes one level of the tree. It also ends the removal if a task keeps
- * writing there.
+ * The maximum number of passes, each of which removes one level of the tree. The limit also ends the removal if a task
+ * keeps adding files.
  */
 const PASSES_MAX = 1000;
 const FOLDER_FLAGS = constants.O_RDONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW;
@@ -26,7 +26,7 @@ export async function removeTree(root: string): Promise<void> {
   throw new Error("a process still writes there, or the folders are nested too deeply");
 }
 
-/** Removes the files of the folders in `top`. The folders in them move up to `top`, where the next pass finds them. */
+/** Empties each folder in `top`. Files are removed, and subfolders move up to `top`, where the next pass finds them. */
 async function removeLevel(top: string, pass: number): Promise<void> {
   let moved = 0;
   for (const name of await readdir(top, "buffer")) {
@@ -48,8 +48,8 @@ export function pathIn(folder: string, name: Buffer): Buffer {
 }
 
 /**
- * Lets the agent change a folder. Some tasks leave folders that even their owner may not write to, for example the module
- * cache of Go. Root needs no permission.
+ * Makes a folder writable for the agent. Some tasks leave folders that even their owner may not write to, for example
+ * the module cache of Go. Root needs no permission.
  */
 async function unlock(path: PathLike): Promise<void> {
   if (process.geteuid?.() === 0) return;

@@ -188,7 +188,7 @@ describe("features that are missing", () => {
     return notActedOn(job, job.taskGroups![0]!, task);
   };
 
-  test("an ordinary task needs none, even though it has an implicit identity", () => {
+  test("do not affect an ordinary task, even though it has an implicit identity", () => {
     expect(refusals({ identity: empty(WorkloadIdentity, { name: "default", audience: ["nomadproject.io"] }) })).toEqual(
       [],
     );

@@ -24,7 +24,10 @@ export function watchConsul(consul: WatchConsul, dependency: Dependency, onAnswe
   });
 }
 
-/** While Consul is unavailable or refuses the query, the templates keep the last value. */
+/**
+ * Watches a query, and passes each parsed response to `use`. While Consul is unavailable or refuses the query, the
+ * templates keep the last value.
+ */
 function watchBody(consul: WatchConsul, query: ConsulQuery, use: (body: unknown, text: string) => void): SourceWatch {
   let problem: Failure | undefined;
   let isAnonymous = false;
@@ -34,7 +37,7 @@ function watchBody(consul: WatchConsul, query: ConsulQuery, use: (body: unknown,
         problem = undefined;
         use(text === undefined ? undefined : JSON.parse(text), text ?? "");
       } catch {
-        // The error may quote the response, which may contain secrets.
+        // The original error is dropped, because it may quote the response, which may contain secrets.
         problem = failure("corrupt", "the response is not in Consul's format; check the address of the consul block");
       }
     },
@@ -76,7 +79,7 @@ function watchReachable(consul: WatchConsul, dependency: Dependency, onAnswer: O
     const note = (name: string, answers: boolean) => (): void => {
       reached.set(name, answers);
       const reachable = names.filter((each) => reached.get(each));
-      // If none answers, the local agent is down, and the last list remains valid.
+      // If no datacenter answers, the local Consul agent is down, and the last list remains valid.
       if (reached.size === names.length && reachable.length > 0) onAnswer(consulAnswer(dependency, reachable));
     };
     stopProbes();

@@ -41,7 +41,10 @@ export class TemplateHistory {
     return content !== undefined && hashOf(content) === this.#marks[id]?.output;
   }
 
-  /** Notes a complete rendering. Returns it with the content of the existing file if that is still valid. */
+  /**
+   * Records a complete rendering. If neither the inputs nor the existing file have changed, the returned pass has the
+   * content of that file in place of the new output.
+   */
   note(id: string, inputs: string, pass: Pass, readFile: () => string | undefined, explain: () => LastChange): Pass {
     const mark = this.#marks[id];
     const existing = mark?.inputs === inputs ? readFile() : undefined;

@@ -1,7 +1,7 @@
 /**
  * Renders the templates of tasks. Rendering happens in a worker thread, which is stopped if a template takes too long
- * or uses too much memory. Templates can only read and write files in the folders of their allocation. The owner
- * restarts or signals the task when a template changes.
+ * or uses too much memory. Templates can only read and write files in the folders of their allocation. The caller of
+ * this module restarts or signals the task when a template changes.
  */
 export { FILE_BYTES_MAX, readInside } from "./files.ts";
 export type { TemplateMarks } from "./history.ts";

@@ -5,12 +5,15 @@ import type { Item } from "./items.ts";
 import type { Sandbox } from "./protocol.ts";
 import { absolutePath } from "./sandbox.ts";
 
-/** The mode bits that a job may set. With setuid or setgid, it could create a program that runs as the file's owner. */
+/**
+ * The mode bits that a job may set. Setuid and setgid are excluded, because a job could use them to create a program
+ * that runs as the file's owner.
+ */
 const PERMISSIONS = 0o777;
 const TEMPORARY_CODES = new Set(["ENOSPC", "EDQUOT", "EIO"]);
 
 export interface OutputOptions {
-  /** The owner of files whose template names none. */
+  /** The default owner of the files, for templates that set no `uid` or `gid`. */
   readonly owner?: Owner | undefined;
   /** Replaces `writeInside` in tests, which cannot fill a disk without privileges. */
   readonly writeFile?: typeof writeInside;

@@ -1,7 +1,10 @@
 import type { Result } from "#core/base";
 import type { EncodedAnswer, NetworkAddress, Pass, TemplateText, VariableScope } from "#core/template";
 
-/** The time that a command of the function `plugin` may take. Templates that may use it get this much more time. */
+/**
+ * The time limit for a command that the template function `plugin` runs. If a template may call `plugin`, its own time
+ * limit is extended by this much.
+ */
 export const PLUGIN_LIMIT_MS = 30_000;
 
 /** A request to the worker thread to render a template once. */
@@ -25,8 +28,8 @@ export interface RenderSettings {
 }
 
 /**
- * The folders in which the templates of a task may read and write: the task's own folder and the one that its
- * allocation shares.
+ * The folders in which the templates of a task may read and write: the task's own folder and the shared folder of its
+ * allocation.
  */
 export interface Sandbox {
   /** The folder to which relative paths refer. */

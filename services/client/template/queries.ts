@@ -28,7 +28,7 @@ export type ReadApi = (
 
 export interface QueryOptions {
   readonly readApi: ReadApi;
-  /** The servers let a node read variables only in the namespaces of its allocations. */
+  /** Identifies the node to the servers, which let it read variables only in the namespaces of its allocations. */
   readonly credentials: { readonly nodeId: string; readonly secretId: Secret };
   readonly timers: Timers;
   readonly random: Random;
@@ -41,7 +41,10 @@ export type DenialListener = (reason: string) => void;
 
 const ANSWER_BYTES_MAX = 16 * 1024 * 1024;
 const DEFAULT_WAIT_MS = 300_000;
-/** The extra time before a request is aborted. Servers add up to a sixteenth to the requested wait as jitter. */
+/**
+ * A request is aborted this long after its `wait` has passed. The margin covers the jitter that servers add, which is
+ * up to a sixteenth of the wait.
+ */
 const LATE_MS = 45_000;
 /** The pause between two requests, which doubles with each failure. */
 const PAUSE_MS = 250;
@@ -50,7 +53,10 @@ const PAUSE_MS_MAX = 15_000;
 const BLOCKING_MAX = 8;
 const POLL_MS = 5_000;
 
-/** Follows lists and variables in the API of the servers. All tasks of the node that need the same one share one blocking query. */
+/**
+ * Watches services and variables through the HTTP API of the servers. All tasks of the node that need the same URL
+ * share one blocking query.
+ */
 export class SharedQueries {
   readonly #options: QueryOptions;
   readonly #queries = new Map<string, Query>();
@@ -60,7 +66,10 @@ export class SharedQueries {
     this.#options = options;
   }
 
-  /** `denied` is called only before the first answer. A task that loses a permission keeps the values that it has. */
+  /**
+   * Passes each answer for `path` to `listener`. `denied` is called only before the first answer, so a task that loses
+   * a permission later keeps the values that it has.
+   */
   watch(path: string, listener: Listener, denied?: DenialListener): SourceWatch {
     const query = this.#queries.get(path) ?? new Query(path, this.#options, this.#blocking);
     this.#queries.set(path, query);
@@ -143,7 +152,8 @@ class Query {
     const { readApi, credentials, timers, waitMs = DEFAULT_WAIT_MS } = this.#options;
     const request = (this.#request = new AbortController());
     this.#timer = timers.after(waitMs + LATE_MS, () => request.abort());
-    // After a failure, the servers may have been restored from a backup with a lower index.
+    // Start again at index 0 after a failure, because the servers may have been restored from a backup with a lower
+    // index.
     const index = this.#failures > 0 || !this.#blocking.has(this) ? 0 : (this.#known?.index ?? 0);
     const node = `${credentials.nodeId}:${credentials.secretId.reveal("authenticate")}`;
     const answer = await readApi(

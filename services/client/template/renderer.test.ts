@@ -7,7 +7,7 @@ const renderer = new TemplateRenderer();
 afterAll(() => renderer.close());
 const render = () => renderer.render(text("fine"), new Map(), settings);
 
-test("a pause that is longer than the time limit does not fail a rendering", async () => {
+test("a rendering does not time out if the main thread is blocked for longer than the limit", async () => {
   await render();
   // After this phase of the event loop, timers run before the reply of the worker is read.
   await setImmediate();
@@ -16,7 +16,7 @@ test("a pause that is longer than the time limit does not fail a rendering", asy
   expect(await pass).toMatchObject({ ok: true });
 });
 
-test("the templates of more than a thousand tasks wait for their turn", async () => {
+test("more than a thousand concurrent renderings are queued, and none fails", async () => {
   const passes = await Promise.all(Array.from({ length: 1100 }, render));
   expect(passes.filter((pass) => !pass.ok)).toEqual([]);
 });

@@ -13,12 +13,18 @@ export interface RendererLimits {
   readonly memoryMib: number;
 }
 
-/** The default limits. An error should arrive within a second, which includes the time to stop the worker. */
+/**
+ * The default limits. The time limit is just under a second, so that a timeout is reported within a second even though
+ * stopping the worker takes time too.
+ */
 export const rendererLimits: RendererLimits = { timeMs: 900, memoryMib: 256 };
-/** Time is counted in ticks of this length, so that a pause of the whole process costs a rendering only one tick. */
+/**
+ * The time limit is counted down in ticks of this length. If the whole process is paused, a rendering therefore loses
+ * only one tick.
+ */
 const TICK_MS = 100;
 const START_LIMIT_MS = 30_000;
-/** The time after which a thread without work ends, which frees its memory. */
+/** The time after which an idle worker thread is stopped to free its memory. */
 const IDLE_MS = 60_000;
 const YOUNG_MIB = 32;
 const CODE_MIB = 16;
@@ -106,7 +112,8 @@ export class TemplateRenderer {
     worker.on("message", (message: RenderReply | "ready") => this.#received(worker, message));
     worker.on("error", (error) => this.#failed(worker, error));
     worker.on("exit", () => this.#failed(worker, new Error("the worker ended")));
-    // The worker must not keep the process running. This comes last, because a new listener for messages would undo it.
+    // The worker must not keep the process running. `unref` comes last, because adding a message listener would undo
+    // it.
     worker.unref();
     this.#setDeadline(START_LIMIT_MS);
     return worker;
@@ -121,7 +128,7 @@ export class TemplateRenderer {
     this.#next();
   }
 
-  /** Handles a worker that ended by itself, for example because it ran out of memory. */
+  /** Handles a worker that exited by itself, for example because it ran out of memory. */
   #failed(worker: Worker, error: Error): void {
     if (worker !== this.#worker) return;
     const { file } = (this.#current ?? this.#queue[0])?.job.text ?? { file: "(dynamic)" };

@@ -2,7 +2,7 @@ import { dirname, isAbsolute, join, normalize } from "node:path";
 import { isWithin } from "#client/confined";
 import type { Sandbox } from "./protocol.ts";
 
-/** Returns the absolute form of a path in a template. */
+/** Resolves a path that a template uses to an absolute path on the host. */
 export function absolutePath({ base, isIsolated }: Sandbox, path: string): string {
   const absolute = normalize(isAbsolute(path) ? path : join(base, path));
   if (!isIsolated || isWithin(dirname(base), absolute)) return absolute;

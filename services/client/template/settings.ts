@@ -17,7 +17,7 @@ export interface TemplateSettings {
   readonly wait?: PartialWait;
   /** The limits for the `wait` that a job asks for. */
   readonly waitBounds?: PartialWait;
-  /** The time after which the servers answer a query even if nothing has changed. */
+  /** The `wait` of blocking queries: the time after which the servers answer even if nothing has changed. */
   readonly queryWaitMs?: number | undefined;
 }
 

@@ -53,7 +53,10 @@ export function statusOf(
   }));
 }
 
-/** Explains the first missing value whose source has refused the request. The node reports outages separately. */
+/**
+ * Returns a message about the first missing value that its source has refused to provide. Outages are left out, because
+ * the node reports them separately.
+ */
 export function refusalText(set: TemplateSet, watches: TaskWatches): string[] {
   for (const dependency of set.missing) {
     const { problem } = watches.describe(dependency);

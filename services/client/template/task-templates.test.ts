@@ -31,7 +31,7 @@ class Play {
   readonly templates: TaskTemplates;
   /** These members are added to each new watch. */
   extras: Pick<SourceWatch, "condition" | "refresh"> = {};
-  /** The disk refuses the files whose path ends with this string. */
+  /** Writes fail with a full disk for the files whose path ends with this string. */
   fullFor: string | undefined;
   refusals = 0;
 
@@ -122,7 +122,7 @@ test("the variables of environment files are passed to the task when it starts a
   expect(await play.next(1)).toEqual(['restart {"K":"y","L":"2"}']);
 });
 
-test("a task that is not restarted is warned once that its variables hold an old lease", async () => {
+test("a task that is not restarted is warned once that its environment has an outdated leased secret", async () => {
   const play = new Play({ embeddedTmpl: 'K={{ key "a" }}', destPath: "secrets/e", envvars: true, changeMode: "noop" });
   play.extras = { condition: () => ({ leaseEndTimeMs: 1 }) };
   await play.next(1);
@@ -149,7 +149,7 @@ test("a change sends a signal or runs a script if the template asks for it", asy
   expect(await play.next(2)).toEqual(["signal SIGUSR1", "script /bin/reload"]);
 });
 
-test("a change that leads to a new value has only one quiet period, and renders only its own template", async () => {
+test("a change that adds a dependency waits for one quiet period only, and renders no other template", async () => {
   const play = new Play(
     { embeddedTmpl: '{{ key (key "a") }}', destPath: "local/out", wait },
     { embeddedTmpl: "fixed", destPath: "local/fixed" },
@@ -182,7 +182,10 @@ test("a task keeps its file when a value disappears, and an event names the valu
   expect(play.lines.slice(1)).toEqual(["The missing values are available again"]);
 });
 
-/** Starts a template whose source answers a refresh only when the test calls the function that it adds to `reads`. */
+/**
+ * Starts a template with a slow source. Each refresh adds a function to `reads`, and finishes only when the test calls
+ * that function.
+ */
 async function playWithSlowSource(): Promise<{ play: Play; reads: (() => void)[] }> {
   const play = new Play({ embeddedTmpl: '{{ key "a" }}', destPath: "local/out", wait });
   const reads: (() => void)[] = [];
@@ -193,7 +196,7 @@ async function playWithSlowSource(): Promise<{ play: Play; reads: (() => void)[]
   return { play, reads };
 }
 
-test("a source is stale if a request to render has stopped waiting for it", async () => {
+test("a source is reported as stale if `renderNow` has given up waiting for it", async () => {
   const { play, reads } = await playWithSlowSource();
   const rendered = play.templates.renderNow("t");
   await eventually("the read", () => reads.length === 1);
@@ -204,7 +207,7 @@ test("a source is stale if a request to render has stopped waiting for it", asyn
   expect(play.templates.status("t")).toMatchObject([{ sources: [{ state: "current" }] }]);
 });
 
-test("a request to render does not reuse a read that began before it", async () => {
+test("`renderNow` does not reuse a read that began before the call", async () => {
   const { play, reads } = await playWithSlowSource();
   const first = play.templates.renderNow("t");
   await eventually("the first read", () => reads.length === 1);
@@ -249,7 +252,7 @@ test("a file that a template reads is checked for changes", async () => {
   expect(written("local/out")).toBe("two");
 });
 
-test("a template that fails ends the task, and the message does not contain the secret", async () => {
+test("a template error fails the task, and the message does not contain the secret", async () => {
   const play = new Play({ embeddedTmpl: '{{ key "a" | parseInt }}', destPath: "local/out" });
   await play.next(1);
   play.say("kv.block(a)", value("hunter22", ["hunter22"]));
@@ -307,7 +310,7 @@ test("a full disk fails a task that has not started", async () => {
   expect(await play.next(1)).toEqual(["Template failed: write ROOT/task/local/out: no space left on device"]);
 });
 
-test("a response counts towards the limit of a task even if the template gets nothing new from it", async () => {
+test("a response counts towards the size limit of a task even if its value has not changed", async () => {
   const play = new Play({ embeddedTmpl: '{{ key "a" }}', destPath: "local/out" });
   await play.next(1);
   play.say("kv.block(a)", value("1"), { responseLength: 64 * 1024 * 1024 });

@@ -34,7 +34,10 @@ export interface TemplateObserver {
   restart(environment: ReadonlyMap<string, string>): void | Promise<void>;
   signal(signal: string): void | Promise<void>;
   runScript(script: ChangeCommand): void | Promise<void>;
-  /** The task has been told of all changes. The next agent needs these marks to continue from here. */
+  /**
+   * Reports that the task has been told of all changes. The marks must be stored, so that a restarted agent can tell
+   * what has changed since.
+   */
   delivered?(marks: TemplateMarks): void;
   /** The task must be stopped because a template failed. No other method is called afterwards. */
   failed(message: string): void;
@@ -47,11 +50,11 @@ export interface TemplatesOfTask extends OutputOptions {
   /** The folder that all tasks of the allocation share. */
   readonly sharedDirectory: string;
   readonly environment: Readonly<Record<string, string>>;
-  /** The secrets that the task has from elsewhere, such as its tokens. Messages do not show them. */
+  /** The secrets that the task has from elsewhere, such as its tokens. They are redacted from messages. */
   readonly secrets?: readonly string[];
   /** Whether the task sees its folders as `/local`, `/secrets` and `/alloc`. */
   readonly isIsolated?: boolean;
-  /** The marks that an earlier agent has stored. */
+  /** The marks that an earlier agent has stored: hashes of each template's last inputs and output. */
   readonly earlier?: TemplateMarks | undefined;
   /** Whether the task already runs, and must be told of what has changed since the earlier marks. */
   readonly isRunning?: boolean;
@@ -69,9 +72,9 @@ const MISSING_INTERVAL_MS = 3000;
 /** While more than this many dependencies await their first answer, rendering happens only after a pause. */
 const BURST_ANSWERS = 32;
 const BURST_PAUSE_MS = 2000;
-/** A request to render waits this long for fresh secrets, and as long again for the files. */
+/** The maximum time that `renderNow` waits for fresh secrets, and then again for the files to be written. */
 const REQUEST_WAIT_MS = 4000;
-/** The pause before a file is written again after the disk has refused it. It doubles with each attempt. */
+/** The pause before a write is retried after a disk error. It doubles with each attempt. */
 const RETRY_FIRST_MS = 1000;
 const RETRY_MAX_MS = 30_000;
 /** The maximum total size of a task's template sources, and also of their results. Both are kept in memory. */
@@ -95,7 +98,7 @@ export class TaskTemplates {
   readonly #timers = new Set<TimerHandle>();
   readonly #lengths = new Map<string, number>();
   readonly #renderings: Renderings;
-  /** The templates whose newest result the disk has refused, each with the explanation. */
+  /** The templates whose newest output could not be written because of a disk error, each with its warning. */
   readonly #unwritten = new Map<string, string>();
   #retryTimer: TimerHandle | undefined;
   #retryMs = RETRY_FIRST_MS;
@@ -107,7 +110,7 @@ export class TaskTemplates {
   /** Whether a template that lacks a value continues with the file that an earlier agent has written. */
   #keepsFiles = false;
   #starts = 0;
-  /** The number of the last start for which the task was told that its variables are out of date. */
+  /** The value of `#starts` when the task was last warned that its environment variables are out of date. */
   #warnedStart: number | undefined;
   #undelivered = 0;
   #wake: TimerHandle | undefined;
@@ -177,7 +180,8 @@ export class TaskTemplates {
 
   /**
    * Rereads files and secrets that have no lease, renders without a quiet period, and returns the status. Concurrent
-   * calls share a rendering only if it has not begun, because an earlier read may have missed the caller's last write.
+   * calls share a rendering only if it has not begun yet. One that has begun may have read a value before the caller
+   * changed it.
    */
   renderNow(task: string): Promise<TemplateStatus[]> {
     if (this.#waitingRequest) return this.#waitingRequest;
@@ -290,8 +294,8 @@ export class TaskTemplates {
   }
 
   /**
-   * Renders the templates that are due. While a rendering is running this does nothing, because it is called again at
-   * the end.
+   * Renders the templates that are due. It does nothing while a rendering is in progress, because it is called again
+   * when that rendering has finished.
    */
   #step(): void {
     if (this.#isRendering || this.#hasEnded) return;
@@ -399,13 +403,17 @@ export class TaskTemplates {
     }
   }
 
-  /** Says which of several templates has failed. The error itself calls all inline ones `(dynamic)`, as Nomad does. */
+  /**
+   * Adds an event that says which of several templates has failed. The error message does not show that, because it
+   * calls every inline template `(dynamic)`, as Nomad does.
+   */
   #nameFailed({ block, destination }: Item): void {
     if (this.#items.size === 1 || block.sourcePath !== "") return;
     const file = relative(this.#options.taskDirectory, destination);
     this.#options.observer.warn(this.#clean(`The template for ${file} has failed`));
   }
 
+  /** Calls `act` after the splay, unless the task has started in the meantime and so already has the newest files. */
   #unlessStarted(splayMs: number, act: () => void | Promise<void>): void {
     const starts = this.#starts;
     this.#withSplay(splayMs, () => (starts === this.#starts ? act() : undefined));
@@ -433,8 +441,9 @@ export class TaskTemplates {
   }
 
   /**
-   * Writes the result of a rendering if it is new. While the disk refuses the file of a running task, the rendering counts as
-   * one without output. The task is therefore told of the change only after a later attempt has succeeded.
+   * Writes the result of a rendering if it is new. If a disk error prevents that after the task has started, the
+   * rendering is treated as having no output. The task is therefore told of the change only after a later attempt has
+   * succeeded.
    */
   #write(id: string, pass: Result<Pass>): Result<Pass> {
     if (!pass.ok || pass.value.output === undefined) return pass;

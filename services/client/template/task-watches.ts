@@ -5,7 +5,7 @@ import type { FileWatches } from "./file-watches.ts";
 import { digestOf } from "./history.ts";
 
 export interface AnswerDetails {
-  /** The source's own name for this state of the value, such as `index 17`. */
+  /** The version of the value as its source reports it, such as `index 17`. */
   readonly version?: string | undefined;
   /** Whether the previous value is about to expire, so that templates must not wait for a quiet period. */
   readonly isUrgent?: boolean;
@@ -56,7 +56,7 @@ interface Entry {
   readonly watch: SourceWatch;
   last?: { readonly hash: string; readonly count: number; readonly timeMs: number };
   version?: string;
-  /** The length that counts towards the limit of the task. */
+  /** The size of the value, which counts towards `VALUES_BYTES_MAX`. */
   length: number;
   /** The number of unanswered `refresh` calls. */
   refreshes: number;

@@ -17,7 +17,10 @@ export interface Reader {
   readonly denied: DenialListener;
 }
 
-/** The query does not name the allocation, so that all instances of a task can share it. */
+/**
+ * Returns the query string that identifies a task. It omits the allocation, so that all instances of the task can share
+ * one blocking query.
+ */
 function queryOf({ allocation: { namespace, jobId, taskGroup }, task }: ReadingTask): string {
   return new URLSearchParams({ namespace, for_job: jobId, for_group: taskGroup, for_task: task.name }).toString();
 }
@@ -32,7 +35,7 @@ interface VariableRow {
   readonly Items?: Readonly<Record<string, string>>;
 }
 
-/** The listener gets undefined while the variable does not exist. */
+/** Watches one variable. The listener gets undefined while the variable does not exist. */
 export function watchVariable(
   { queries, task, denied }: Reader,
   path: string,

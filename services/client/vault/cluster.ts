@@ -12,11 +12,14 @@ import { Turns, TurnsByKey } from "./turns.ts";
 const SECRET_REQUESTS_MAX = 8;
 const TOKEN_REQUESTS_MAX = 3;
 const LEASE_REQUESTS_MAX = 4;
-/** Vault waits for the database behind a path. If that hangs, these limits leave connections for other paths and mounts. */
+/**
+ * Further limits for each path and mount. If the database behind a path hangs, so do the requests to Vault, and these
+ * limits keep connections free for other paths and mounts.
+ */
 const SECRET_REQUESTS_PER_PATH_MAX = 4;
 const LEASE_REQUESTS_PER_PATH_MAX = 1;
 const LEASE_REQUESTS_PER_MOUNT_MAX = 3;
-/** Cloud providers can take most of a minute to create credentials. */
+/** The timeout is long, because cloud providers can take most of a minute to create credentials. */
 const SECRET_TIMEOUT_MS = 60_000;
 const UPKEEP_TIMEOUT_MS = 10_000;
 const CHECK_INTERVAL_MS = 15_000;
@@ -120,15 +123,16 @@ export class VaultCluster {
   }
 
   /**
-   * Sends a request, and runs the health check if it fails. Only that check declares an outage. Otherwise, a job could
-   * stop other tasks by reading a path that hangs.
+   * Sends a request, and runs the health check if the request fails. Only that check declares an outage. Otherwise, a
+   * job could cause an outage for all other tasks by reading a path that hangs.
    */
   async #send(call: VaultCall, timeoutMs: number): Promise<Result<VaultBody>> {
     const refusal = this.#refusal();
     if (refusal) return refusal;
     const answer = await this.config.api.send(call, timeoutMs);
     if (answer.ok) return answer;
-    // While Vault is sealing itself, it refuses requests with all kinds of errors. An earlier check may have missed that.
+    // While Vault is sealing itself, it refuses requests with all kinds of errors. A health check that is already
+    // running may have missed the sealing, so wait for it and then run a new one.
     await this.#checking;
     if (!this.#alarm.isStopped()) await this.check();
     return this.#refusal() ?? answer;

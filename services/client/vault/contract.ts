@@ -4,7 +4,10 @@ import type { Vault } from "#core/model";
 
 /** Receives the updates of one secret. Its methods are never called before `watch` has returned. */
 export interface SecretObserver {
-  /** Receives the first answer, and each one with other content. The body is undefined if the path has no secret. */
+  /**
+   * Receives the first answer, and each later one whose content differs. The body is undefined if the path has no
+   * secret.
+   */
   changed(body: VaultBody | undefined): void;
   /** Vault has refused the request. The watch keeps trying. An outage is not reported here. */
   failed(failure: Failure): void;
@@ -73,7 +76,7 @@ export interface VaultPorts {
   readonly logger: Logger;
 }
 
-/** A task, as its session with Vault sees it. */
+/** The parts of a task that its Vault session needs. */
 export interface VaultTask {
   readonly name: string;
   readonly block: Vault;

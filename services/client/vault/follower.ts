@@ -9,7 +9,7 @@ import type { LastAnswers } from "./last-answers.ts";
 import { OverdueLease } from "./overdue-lease.ts";
 import { LOGGING_IN, type Reading, type SecretReader } from "./reader.ts";
 
-/** The time after the end of a lease at which a replacement request that still hangs is reported as a failure. */
+/** A request to replace a lease is reported as failed if it is still unanswered this long after the lease has ended. */
 const REPLACEMENT_PATIENCE_MS = 10_000;
 const NO_ANSWER = err("unavailable", "Vault has not answered yet; check the system behind this path");
 
@@ -89,7 +89,7 @@ export class SecretFollower implements SecretWatch {
   async #read(): Promise<Result<Reading>> {
     const { reader, answers } = this.#parts;
     const last = answers.get(this.#key);
-    // After a restart of the agent, the task has a lease that this follower has not delivered.
+    // After a restart of the agent, the task may hold a lease that this follower has not delivered yet.
     const leaseEndMs = (this.#grant ?? reader.held(this.#key)?.grant)?.endMs ?? Infinity;
     const patience = leaseEndMs === Infinity ? undefined : this.#reportSilenceAfter(leaseEndMs);
     const read = await reader
@@ -185,7 +185,7 @@ export class SecretFollower implements SecretWatch {
   async #sleep(event: "read" | "retry", delayMs: number): Promise<void> {
     const { budget, cluster } = this.#parts;
     await this.#sleepExactly(event, delayMs);
-    // A user who asks for a refresh, and a lease that needs a replacement, do not wait behind the other secrets.
+    // A refresh that a user has requested and the replacement of a lease are exempt from the read budget.
     if (this.#refreshes.length > 0 || this.#grant || this.#alarm.isStopped()) return;
     const waitMs = budget.reserveMs(cluster.ports.clock.monotonicMs());
     if (waitMs > 0) await this.#sleepExactly(event, waitMs);

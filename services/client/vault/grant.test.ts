@@ -13,7 +13,10 @@ import { NodeVault } from "./node-vault.ts";
 
 const ignore = (): void => undefined;
 
-/** A Vault on a manual clock, which lets minutes pass and the wall clock jump. Its tokens last for 30 seconds. */
+/**
+ * A fake Vault on a manual clock, so that tests can skip minutes and make the wall clock jump. Its tokens last for 30
+ * seconds.
+ */
 class TimedVault {
   readonly time = new ManualTime();
   readonly folder = mkdtempSync(join(tmpdir(), "drover-grant-"));
@@ -105,7 +108,7 @@ async function startTask(vault: TimedVault, node: NodeVault, allocId: string, pa
 test.each([
   ["another mount", (count: number) => `db/creds/stuck${count}`, "other/creds/web"],
   ["another path of the mount", () => "db/creds/stuck", "db/creds/web"],
-])("a database that hangs does not end tokens, or the leases of %s", async (_what, stuckPath, path) => {
+])("a hanging database does not prevent the renewal of tokens, or of leases of %s", async (_what, stuckPath, path) => {
   const vault = new TimedVault();
   const node = vault.startAgent();
   const stuck = [];
@@ -132,7 +135,7 @@ test.each([-60_000, 3_600_000])("a task keeps its token and its lease when the c
   expect(vault.isValid(task.leases[0])).toBe(true);
 });
 
-test("the next agent renews a token and a lease that only look expired", async () => {
+test("a restarted agent renews a token and a lease that only look expired because the clock has jumped", async () => {
   const vault = new TimedVault();
   const first = vault.startAgent();
   const { leases } = await startTask(vault, first, "alloc", "db/creds/web");
@@ -145,7 +148,7 @@ test("the next agent renews a token and a lease that only look expired", async (
   });
 });
 
-test("a replaced lease outlives the period of its token", async () => {
+test("a replaced lease stays valid until its end, because its token is still renewed", async () => {
   const vault = new TimedVault();
   vault.lease = { lease_duration: 400, renewable: false };
   const { leases } = await startTask(vault, vault.startAgent(), "alloc", "db/creds/web");

@@ -10,7 +10,7 @@ import type { GrantRecord, VaultRecords } from "./records.ts";
 const REVOCATION_ATTEMPTS_MAX = 100;
 /** The longest sleep before the clock is checked again, because timers stand still while a machine is suspended. */
 const CLOCK_CHECK_MS = 30_000;
-/** A grant that seems to have ended waits this long for a last renewal. */
+/** The maximum time to wait for the last renewal of a grant that seems to have ended. */
 const LAST_RENEWAL_MS = 5_000;
 
 const PARTS = ["tokenTerm", "secretTerm"] as const;
@@ -29,7 +29,10 @@ interface Upkeep {
   isGone?: boolean;
 }
 
-/** Renews a token and its secret while tasks hold them, and revokes them afterwards. */
+/**
+ * A grant is a Vault token, optionally with a secret that was obtained with it. This class renews both while tasks hold
+ * them, and revokes them afterwards. A retired grant is due for replacement and is no longer handed out.
+ */
 export class Grant {
   /** These functions are called when the grant is retired. */
   readonly listeners = new Set<() => void>();
@@ -111,7 +114,8 @@ export class Grant {
 
   /** Resolves when the grant has been revoked, or when the agent stops. */
   async maintain(): Promise<void> {
-    // Neither the end nor the revocation waits for a renewal, which may be queued behind others that hang.
+    // Renewals run in the background. One may be queued behind others that hang, which must not delay the expiry or the
+    // revocation of the grant.
     for (const part of PARTS) void this.#keepRenewed(part);
     while (this.#isHeld) await this.#awaitEnd();
     if (!this.#record.isBorrowed) await this.#revoke();
@@ -142,14 +146,17 @@ export class Grant {
     });
   }
 
-  /** Returns a term whose end is that of the wall clock or that of the monotonic clock, whichever comes first. */
+  /** Returns the term of a part. It ends when either the wall clock or the monotonic clock says so. */
   #termOf(part: Part): LeaseTerm | undefined {
     const term = this.#record[part];
     const remainingMs = this.#upkeep[part].deadlineMs - this.#cluster.ports.clock.monotonicMs();
     return term && { ...term, endMs: Math.min(term.endMs, Math.ceil(this.#nowMs + remainingMs)) };
   }
 
-  /** A retired secret must stay valid until its lease ends, so its token is still renewed. */
+  /**
+   * Whether a part must still be renewed. The token of a retired secret must be, because the secret has to stay valid
+   * until its lease ends.
+   */
   #needsUpkeep(part: Part): boolean {
     if (!this.#isHeld || this.#upkeep[part].isGone) return false;
     const { isRetired, tokenTerm, secretTerm } = this.#record;
@@ -171,7 +178,7 @@ export class Grant {
     }
   }
 
-  /** Joins the renewal that is under way, if there is one. */
+  /** Starts a renewal, or waits for the one that is already under way. */
   #renew(part: Part, term: LeaseTerm): Promise<void> {
     const upkeep = this.#upkeep[part];
     return (upkeep.renewal ??= this.#askForRenewal(part, term).finally(() => (upkeep.renewal = undefined)));

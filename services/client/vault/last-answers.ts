@@ -26,7 +26,7 @@ export class LastAnswers {
     return ok(undefined);
   }
 
-  /** Allows an answer to be dropped when the room is needed. */
+  /** Allows an answer to be dropped when its memory is needed for another one. */
   release(key: string): void {
     if (this.#answers.has(key)) this.#unused.add(key);
   }

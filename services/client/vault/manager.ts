@@ -32,7 +32,7 @@ export class SecretManager {
     return this.#grants.length === 0 && this.#pending === 0;
   }
 
-  /** Keeps the manager from being forgotten while work runs that may add a grant. */
+  /** Runs work that may add a grant. Meanwhile the manager does not count as idle, so the node does not discard it. */
   async during<T>(work: () => Promise<T>): Promise<T> {
     this.#pending++;
     try {
@@ -50,7 +50,7 @@ export class SecretManager {
   makeRoom(): Result<never> | undefined {
     const bytes = this.#grants.reduce((sum, { record }) => sum + (record.body?.length ?? 0), 0);
     if (this.#grants.length < GRANTS_PER_ALLOCATION_MAX && bytes < GRANT_BYTES_PER_ALLOCATION_MAX) return undefined;
-    // The follower of the newest grant may not have begun to listen yet.
+    // Skip the newest grant, because its follower may not have begun to listen yet.
     const unused = this.#grants
       .slice(0, -1)
       .filter(({ record, listeners }) => record.token === "" && listeners.size === 0);
@@ -83,7 +83,7 @@ export class SecretManager {
     this.#changed();
   }
 
-  /** Retires the secrets that end together with the token of `lender`. */
+  /** Retires the secrets that were obtained with the token of `lender`, because they end together with that token. */
   retireBorrowers(lender: Grant): void {
     for (const grant of this.#grants)
       if (grant.record.isBorrowed && grant.record.token === lender.record.token) grant.retire();

@@ -9,7 +9,7 @@ import { SecretManager } from "./manager.ts";
 import { type GrantRecord, VaultRecords } from "./records.ts";
 import { TaskSession } from "./session.ts";
 
-/** An agent that has stopped its tasks waits this long for their revocations. */
+/** The maximum time that an agent waits for tokens to be revoked when it shuts down after stopping its tasks. */
 const LAST_REVOCATIONS_MS = 2_000;
 
 interface NodeObserver {
@@ -58,7 +58,8 @@ export class NodeVault {
         observer.changed(this.describe(observer.node()));
       };
       cluster.listeners.add(changed);
-      // A task that was taken over may have used the cluster already.
+      // Report the state now, because a task taken over from the previous agent may have used the cluster before the
+      // listener was added.
       changed();
       void cluster.keepChecking();
     }

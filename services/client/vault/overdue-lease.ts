@@ -2,7 +2,10 @@ import type { TimerHandle } from "#core/base";
 import { leaseEnding, outageVerdict } from "#core/leases";
 import type { SecretObserver, VaultPorts, VaultTask } from "./contract.ts";
 
-/** A lease whose replacement has failed although Vault is available. Warns the task, and applies `on_outage` when it ends. */
+/**
+ * Tracks a lease whose replacement has failed although Vault is available. It warns the task, and applies `on_outage`
+ * when the lease ends.
+ */
 export class OverdueLease {
   readonly #endMs: number;
   readonly #task: VaultTask;
@@ -36,7 +39,8 @@ export class OverdueLease {
     if (verdict === "wait" && this.#hasWarned) return;
     this.#hasWarned = true;
     this.#observer.notReplaced?.(`its lease ${leaseEnding(countdown)}: ${this.#reason}`);
-    // The reason may quote a path that was built from a secret, and only the observer can remove those.
+    // This message omits `#reason`, which may quote a path that was built from a secret. Only the observer can redact
+    // secrets.
     if (verdict === "stop") this.#task.stop('a lease has ended without a replacement, and on_outage is "stop"');
   }
 }

@@ -61,7 +61,10 @@ export class SecretReader {
     return grant && readingOf(grant);
   }
 
-  /** Reads a secret. `isUnleased` means that an earlier answer had no lease, so the extra login for one is skipped. */
+  /**
+   * Reads a secret. `isUnleased` means that an earlier answer had no lease, so the request needs no separate token (see
+   * `#lease`).
+   */
   async read(request: SecretRequest, key: string, isUnleased: boolean): Promise<Result<Reading>> {
     const held = this.held(key);
     if (held?.grant.isUsable === false) await held.grant.tryLastRenewal();

@@ -57,7 +57,7 @@ test.each([
   expect(paths).toEqual(sent);
 });
 
-test("a task with many missing secrets asks again slowly", async () => {
+test("the retries of a task with many missing secrets are rate-limited", async () => {
   const { session, time, paths } = await openSession(false);
   for (let count = 0; count < 200; count++) session.watch({ kind: "read", path: `kv/${count}` }, observer);
   await time.pass(5_000);

@@ -10,7 +10,10 @@ import type { SecretManager } from "./manager.ts";
 import { SecretReader } from "./reader.ts";
 import { TaskToken } from "./token.ts";
 
-/** This is added to a delay, because a timer that fires slightly early by the wall clock would repeat an event. */
+/**
+ * The margin that is added to the wait for the end of a lease. A timer that fired slightly early by the wall clock
+ * would add the outage event a second time.
+ */
 const TIMER_MARGIN_MS = 10;
 
 /** Connects one task with Vault, from its first start until it has ended for good. */

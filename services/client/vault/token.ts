@@ -40,7 +40,7 @@ export class TaskToken {
       if (this.#grant?.isUsable === false) await this.#grant.tryLastRenewal();
       if (this.#alarm.isStopped()) return;
       if (this.#grant?.isUsable) {
-        // A start may be waiting for a token that only seemed to have ended.
+        // `forStart` may be waiting, because the token seemed to have expired before it was renewed.
         for (const listener of this.#listeners) listener();
         await this.#alarm.sleep(Infinity, this.#grant.listeners);
       } else if (await this.#replace()) failures = 0;
@@ -48,7 +48,10 @@ export class TaskToken {
     }
   }
 
-  /** Waits for a valid token. During an outage, a task that restarts gets the token that it had. */
+  /**
+   * Returns the token with which the task starts, and waits for a valid one if necessary. During an outage, a task that
+   * restarts gets the token that it had.
+   */
   async forStart(signal: AbortSignal): Promise<Result<Secret>> {
     const { cluster } = this.#scope;
     const alarm = new Alarm(cluster.ports.timers);

@@ -9,8 +9,9 @@ const VERSIONS = { current: 1, oldest: 1 };
 type Holding = readonly [allocId: string, uses: readonly VolumeUse[]];
 
 /**
- * Knows which allocations use which volumes of this node, also across restarts of the agent. The servers count a volume as
- * free as soon as they tell its writer to stop. Only the node knows when that writer has really ended.
+ * Tracks which allocations use which volumes of this node, and keeps that across restarts of the agent. The node must
+ * enforce exclusive access itself, because the servers count a volume as free as soon as they tell its writer to stop.
+ * Only the node knows when that writer has really exited.
  */
 export class VolumeHolders {
   readonly #path: string;
@@ -28,7 +29,10 @@ export class VolumeHolders {
     return ok(undefined);
   }
 
-  /** Releases the volumes of all other allocations. Their state was lost, so nothing else would release them. */
+  /**
+   * Releases the volumes of all allocations except `allocIds`. The state of the others was lost, so nothing else would
+   * release their volumes.
+   */
   keepOnly(allocIds: readonly string[]): void {
     const known = new Set(allocIds);
     for (const allocId of this.#uses.keys()) if (!known.has(allocId)) this.release(allocId);
@@ -45,7 +49,10 @@ export class VolumeHolders {
     return [...this.#uses].find(([id, uses]) => id !== allocId && uses.some(isRival))?.[0];
   }
 
-  /** Takes all volumes at once as soon as no rival is left. Fails if the signal aborts first. */
+  /**
+   * Waits until no other allocation has a conflicting use, and then takes all volumes at once. Fails if the signal
+   * aborts first.
+   */
   async acquire(allocId: string, uses: readonly VolumeUse[], signal: AbortSignal): Promise<Result<void>> {
     while (this.rivalOf(allocId, uses) !== undefined) {
       await once(this.#events, "released", { signal }).catch(() => undefined);

@@ -23,10 +23,11 @@ export class NodeVolumes {
   /** The ids of the dynamic volumes that were created or restored since the agent started. */
   readonly #usable = new Set<string>();
   /**
-   * Operations on one name run one at a time, because a restarted server repeats requests that may still be running.
+   * Runs the operations on each volume name one at a time, because a restarted server repeats requests that may still
+   * be running.
    */
   readonly #operations = new Queues();
-  /** It is undefined before `start` and after `close`. */
+  /** The listener passed to `start`. It is undefined before `start` and after `close`. */
   #onChange: (() => void) | undefined;
   #timer: TimerHandle | undefined;
 
@@ -152,7 +153,10 @@ export class NodeVolumes {
     });
   }
 
-  /** Removes the record first, so that an agent that restarts in between does not restore a half-deleted volume. */
+  /**
+   * Deletes a volume. Its record is removed before its storage, so that an agent that restarts in between does not
+   * restore a half-deleted volume.
+   */
   async #delete(volume: HostVolume): Promise<Result<HostVolume>> {
     const named = this.#records.named(volume.name);
     const known = named?.id === volume.id ? named : undefined;

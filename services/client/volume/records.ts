@@ -30,7 +30,7 @@ export class VolumeRecords {
     return ok(undefined);
   }
 
-  /** All volumes, sorted by name, so that the servers do not mistake another order after a restart for a change. */
+  /** All volumes, sorted by name. If the order differed after a restart, the servers would take that for a change. */
   get all(): HostVolume[] {
     return [...this.#byName.values()].sort((one, other) => (one.name < other.name ? -1 : 1));
   }
@@ -40,8 +40,8 @@ export class VolumeRecords {
   }
 
   /**
-   * Writes a record and syncs it. Unlike the tasks that other state files describe, volumes must survive a power
-   * failure.
+   * Writes a record and syncs it. Other state files are not synced, because they describe tasks, which do not survive a
+   * power failure. Volumes do.
    */
   async put(volume: HostVolume): Promise<Result<void>> {
     mkdirSync(this.#folder, { recursive: true, mode: 0o700 });

@@ -33,7 +33,7 @@ export class AuditLog {
   readonly #files: ChainFiles;
   readonly #anonymous = new DenialBudget({ each: ADDRESS_DENIALS_MAX, all: ANONYMOUS_DENIALS_MAX });
   readonly #known = new DenialBudget({ each: TOKEN_DENIALS_MAX, all: KNOWN_DENIALS_MAX });
-  /** Counts the events since the last line that could be written. */
+  /** The number of events that could not be written since the last successful write. */
   #lost = 0;
   #syncTimer: TimerHandle | undefined;
   #summaryTimer: TimerHandle | undefined;
@@ -58,12 +58,13 @@ export class AuditLog {
   }
 
   /**
-   * Records that an action begins, and returns the sequence number of the line if there is one. If this fails, the
+   * Records that an action begins, and returns the sequence number of the line if one was written. If this fails, the
    * action must not run.
    */
   announce(event: AuditEvent, isBudgeted: boolean): Result<number | undefined> {
     if (!this.#options.isEnforced || isFilteredOut(event, this.#options.filters)) return ok(undefined);
-    // While writes fail, a caller must not get past the refusal by using up its budget.
+    // An event that exceeds the budget is not written, and its action runs anyway. While writes fail, the budget is
+    // ignored, because a caller could otherwise avoid the refusal below by using it up.
     if (isBudgeted && this.#lost === 0 && !this.#isWithinBudget(event)) return ok(undefined);
     if (this.#write(event)) return ok(this.#files.last.sequence);
     return err("unavailable", "the request was not carried out, because the audit log cannot be written", {

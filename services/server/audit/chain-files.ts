@@ -22,7 +22,7 @@ import type { Clock } from "#core/base";
 /** The number of bytes at the end of a file that are searched for its last record. No line is nearly this long. */
 const TAIL_BYTES = 1024 * 1024;
 
-/** A limit of 0 means that there is none. */
+/** The location, mode and rotation of the log files. A limit of 0 means that there is no limit. */
 export interface FileOptions {
   readonly path: string;
   readonly mode: number;
@@ -55,7 +55,10 @@ export class ChainFiles {
     return this.#last;
   }
 
-  /** Finds the end of the chain. Returns the size of the unfinished line that it has removed. */
+  /**
+   * Finds the last record of the hash chain, and removes an unfinished line after it. Returns the number of bytes
+   * removed.
+   */
   recover(): number {
     const { path, mode } = this.#options;
     mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
@@ -72,7 +75,7 @@ export class ChainFiles {
     this.#write(fields);
   }
 
-  /** Makes the lines survive a power failure too. */
+  /** Syncs the written lines to disk, so that they also survive a power failure. */
   async sync(): Promise<void> {
     const paths = [...this.#unsynced, dirname(this.#options.path)];
     this.#unsynced.clear();
@@ -93,7 +96,10 @@ export class ChainFiles {
     this.#unsynced.add(path);
   }
 
-  /** Periods are counted from 1970, so that restarts do not postpone a rotation. */
+  /**
+   * Whether the file is too large or was last written in an earlier period. Periods are counted from the Unix epoch, so
+   * that restarts do not postpone a rotation.
+   */
   #isRotationDue(): boolean {
     const { path, rotateBytes, rotateMs } = this.#options;
     const stats = statSync(path, { throwIfNoEntry: false });

@@ -19,7 +19,7 @@ test("a state that is too large for a restore is not saved", async () => {
 test("a broken upload is not blamed on the disk", async () => {
   const logger: Logger = { log: () => undefined, child: () => logger };
   const backups = new Backups({
-    // The restore ends before it needs a log.
+    // This stub is enough, because the restore fails before it writes to the Raft log.
     consensus: { onLeadership: () => undefined, hasOlderServers: false } as unknown as Consensus,
     region: "global",
     folder: tmpdir(),

@@ -71,7 +71,10 @@ export class Backups {
     await writeArchive(meta, state, archive);
   }
 
-  /** Stores the whole upload and only then verifies it, because a caller that is still sending may miss a refusal. */
+  /**
+   * Stores the whole upload and only then verifies it, because a client that is still sending may not see an error
+   * response.
+   */
   async #receive(upload: Pieces, state: ScratchFile, isForced: boolean): Promise<Result<ArchiveMeta>> {
     await using archive = await ScratchFile.create(this.#ports.folder);
     for await (const piece of piecesOf(upload)) {

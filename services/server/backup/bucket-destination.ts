@@ -68,7 +68,10 @@ export class BucketDestination implements Destination {
     throw new Error(`the store answers ${method} with status ${answer.statusCode}: ${reason}`);
   }
 
-  /** The store compares the upload with the signed checksum, and refuses it if they differ. */
+  /**
+   * Returns the signed headers of a request. They include the checksum of the body, so the store refuses an upload that
+   * was damaged on the way.
+   */
   async #signedHeaders(method: string, url: string, body: ScratchFile | undefined): Promise<Record<string, string>> {
     const { AwsV4Signer } = await import("aws4fetch");
     const headers: Record<string, string> = body

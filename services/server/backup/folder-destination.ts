@@ -16,7 +16,7 @@ export class FolderDestination implements Destination {
     return this.#folder;
   }
 
-  /** Also removes the remains of writes that a crash has interrupted. */
+  /** Lists the stored snapshots, and removes the partial files of writes that a crash has interrupted. */
   async list(prefix: string): Promise<string[]> {
     await mkdir(this.#folder, { recursive: true, mode: 0o700 });
     const names = (await readdir(this.#folder)).filter((name) => name.startsWith(prefix));

@@ -6,7 +6,7 @@ import type { ScratchFile } from "./scratch-file.ts";
 const RETRY_MS = 60_000;
 /** A new leader waits this long before it looks for the latest snapshot, because it has more urgent work. */
 const FIRST_LOOK_MS = 1000;
-/** Timers cannot wait for weeks, so the leader looks at the stored snapshots at least this often. */
+/** The maximum time between two checks of the stored snapshots. It is limited because timers cannot wait for weeks. */
 const WAIT_MAX_MS = 24 * 60 * 60_000;
 const TIME_IN_NAME = /^(\d{4}-\d\d-\d\dT\d\d)(\d\d)(\d\dZ)\.snap$/;
 
@@ -14,7 +14,7 @@ const TIME_IN_NAME = /^(\d{4}-\d\d-\d\dT\d\d)(\d\d)(\d\dZ)\.snap$/;
 export interface Destination {
   readonly description: string;
   list(prefix: string, signal: AbortSignal): Promise<string[]>;
-  /** The name appears only when the whole archive is stored. */
+  /** Stores an archive. Its name must not appear in `list` until the whole archive is stored. */
   put(name: string, archive: ScratchFile, signal: AbortSignal): Promise<void>;
   remove(name: string, signal: AbortSignal): Promise<void>;
 }
@@ -73,7 +73,7 @@ export class BackupSchedule {
     }
   }
 
-  /** Returns the time until the next snapshot is due. */
+  /** Saves a snapshot if one is due, and removes old ones. Returns the time until the next snapshot is due. */
   async #saveIfDue(signal: AbortSignal): Promise<number> {
     const { destination, intervalMs, retain } = this.#options;
     const [clusterId, nowMs] = [this.#ports.clusterId(), this.#ports.clock.nowMs()];

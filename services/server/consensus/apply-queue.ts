@@ -25,7 +25,7 @@ export class ApplyQueue {
   readonly #ports: ApplyPorts;
   readonly #work: (Batch | (() => void))[] = [];
   #isBusy = false;
-  /** The time at which this turn must end, or undefined if nothing was applied in it yet. */
+  /** The time at which the budget of this turn runs out, or undefined if nothing has been applied in this turn yet. */
   #endMs: number | undefined = undefined;
 
   constructor(ports: ApplyPorts) {

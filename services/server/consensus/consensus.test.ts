@@ -33,7 +33,7 @@ class HeldLog {
     this.released.push(before);
   }
 
-  /** Makes everything that is held durable, and everything that is written as a result. */
+  /** Makes all held writes durable, including the ones that are appended as a result. */
   sync(): void {
     for (let last = this.held.splice(0).at(-1); last !== undefined; last = this.held.splice(0).at(-1))
       this.consensus?.durable(last.epoch, last.index, last.term);
@@ -111,7 +111,7 @@ async function leading() {
 
 const entry = (first: number, costMs = 0): Uint8Array => Uint8Array.of(first, costMs, 2);
 
-function said(results: readonly Result<Written>[]): (number | string | undefined)[] {
+function answersOf(results: readonly Result<Written>[]): (number | string | undefined)[] {
   return results.map((result) => (result.ok ? result.value.outcome.jobModifyIndex : result.failure.message));
 }
 
@@ -131,11 +131,11 @@ test("every write gets the result of its own entry, even if writes of several tu
   const second = [4, 5].map((each) => consensus.proposeEntry(entry(each)));
   await Promise.resolve();
   log.sync();
-  expect(said(await Promise.all([...first, ...second]))).toEqual([1, "no zero", 3, 4, 5]);
+  expect(answersOf(await Promise.all([...first, ...second]))).toEqual([1, "no zero", 3, 4, 5]);
   const third = Array.from({ length: 300 }, (_, at) => consensus.proposeEntry(entry(1 + (at % 200))));
   await Promise.resolve();
   log.sync();
-  expect(said(await Promise.all(third))).toEqual(Array.from({ length: 300 }, (_, at) => 1 + (at % 200)));
+  expect(answersOf(await Promise.all(third))).toEqual(Array.from({ length: 300 }, (_, at) => 1 + (at % 200)));
 });
 
 test("the indexes in answers are consecutive, even if the writes belong to different turns", async () => {
@@ -156,7 +156,7 @@ test("a write fails with a clear message if the server is stopping", async () =>
   await Promise.resolve();
   await consensus.stop();
   log.sync();
-  expect(said([await write, await consensus.proposeEntry(entry(1))])).toEqual([
+  expect(answersOf([await write, await consensus.proposeEntry(entry(1))])).toEqual([
     "the server is shutting down",
     "the server is shutting down",
   ]);
@@ -165,7 +165,7 @@ test("a write fails with a clear message if the server is stopping", async () =>
 test("a write that is too large for a log entry is refused before it reaches the log", async () => {
   const { consensus, log } = await leading();
   const write = consensus.proposeEntry(new Uint8Array(1024 * 1024 + 1));
-  expect(said([await write])).toEqual(["the write is larger than 1 MiB, the maximum size of a log entry"]);
+  expect(answersOf([await write])).toEqual(["the write is larger than 1 MiB, the maximum size of a log entry"]);
   expect(log.held).toEqual([]);
 });
 
@@ -212,7 +212,7 @@ test("a long replay is spread over many turns, during which writes, timers and t
     if (machine.applied.length < 100) expect([isAnswered, consensus.leadership.isEstablished]).toEqual([false, false]);
   }
   turn();
-  expect(said([await write])).toEqual([9]);
+  expect(answersOf([await write])).toEqual([9]);
   expect(consensus.leadership.isEstablished).toBe(true);
   expect(machine.applied).toEqual([...Array.from({ length: 100 }, (_, at) => at + 2), 103]);
 });
@@ -241,7 +241,7 @@ test("the log on disk is released only up to the older of two snapshots", async 
   expect(log.released).toEqual([1, 1001, 2001]);
 });
 
-test("the state is current once everything from before the start has been applied", async () => {
+test("`current` resolves once all entries from before the server's start have been applied", async () => {
   const region = open(longLog(10));
   let isCurrent = false;
   const current = region.consensus.current().then(() => (isCurrent = true));

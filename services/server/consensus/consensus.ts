@@ -69,7 +69,7 @@ export interface LogPort {
 export interface ConsensusPorts {
   readonly log: LogPort;
   readonly snapshots: SnapshotPort;
-  /** A server that will never have peers does not need this. */
+  /** Sends messages and snapshots to other servers. A server that will never have peers can omit it. */
   readonly replication?: Replication;
   readonly freeze: (store: Store) => PersistedState;
   readonly clock: Clock;
@@ -170,9 +170,7 @@ export class Consensus {
     return this.#leadership;
   }
 
-  /**
-   * The time since this server led or heard from a leader. Unlike the one in `status`, it is known without a leader.
-   */
+  /** The time since this server led or heard from a leader. Unlike `status`, this getter works without a leader. */
   get lastContactMs(): number {
     return this.#leadership.isLeader ? 0 : Math.round(this.#ports.clock.monotonicMs() - this.#contactAtMs);
   }
@@ -183,7 +181,7 @@ export class Consensus {
   }
 
   /**
-   * Resolves once every entry has been applied that was committed before this server started. Until then, the state is
+   * Resolves once this server has applied every entry that was committed before it started. Until then, the state is
    * out of date. The server knows which entries these are as soon as the first entry of the latest term is committed.
    */
   current(): Promise<void> {
@@ -197,7 +195,7 @@ export class Consensus {
     this.#drain();
   }
 
-  /** Resolves once no snapshot is being written any more. */
+  /** Stops Raft and fails all open requests. Resolves once no snapshot is being written any more. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#timer.cancel();
@@ -237,7 +235,7 @@ export class Consensus {
     if (from === this.#leadership.leader) this.#step({ type: "disconnected", from });
   }
 
-  /** Begins an empty log with the first configuration of a cluster. */
+  /** Writes the first configuration of a cluster to an empty log. */
   bootstrap(configuration: Configuration): void {
     this.#step({ type: "bootstrap", configuration });
   }
@@ -391,7 +389,10 @@ export class Consensus {
     this.#step(event);
   }
 
-  /** Installs the leader's snapshot. It supersedes the queued entries, so their callers can only be given a failure. */
+  /**
+   * Installs the leader's snapshot. The queued entries are then never applied one by one, so their results are unknown
+   * and their callers get a failure.
+   */
   #restore(snapshot: SnapshotDescription): void {
     this.#applying.clear();
     this.#proposals.abandon(uncertainWrite);
@@ -430,7 +431,10 @@ export class Consensus {
     this.#snapshots.applied(data.length);
   }
 
-  /** A leader ends its duties and begins them again with the restored state, as if it had been elected anew. */
+  /**
+   * Tells the listeners that the state was restored. A leader stops its duties and starts them again with the restored
+   * state, as if it had just been elected.
+   */
   #announceRestore(): void {
     const role = this.#leadership.isEstablished ? this.#latestRole : undefined;
     if (role) this.#announce({ ...role, established: false });
@@ -445,10 +449,7 @@ export class Consensus {
     return { head: { index, term, configuration }, state: this.#ports.freeze(this.#machine.store) };
   }
 
-  /**
-   * Answers a request. A success is answered once the entries that it depends on have been applied, and a refusal at
-   * once.
-   */
+  /** Answers a request. A success waits until the entries that it depends on are applied. A refusal does not wait. */
   #reply(effect: ReplyEffect): void {
     const { type } = effect.outcome;
     if (type === "committed" || type === "readable") this.#applying.afterwards(() => this.#answer(effect));

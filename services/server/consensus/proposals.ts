@@ -19,7 +19,7 @@ interface Proposal {
 
 /** The proposals that have not been answered yet, and the results of their entries. */
 export class Proposals {
-  /** The oldest is first. This is an array because a short array is much cheaper than a map. */
+  /** The open proposals, oldest first. There are usually few, and a short array is much cheaper than a map. */
   readonly #open: Proposal[] = [];
   /** The results of the entries from `#outcomesFrom` on. They are kept only while a proposal waits. */
   #outcomes: (Result<Written> | undefined)[] = [];
@@ -45,7 +45,7 @@ export class Proposals {
     this.#outcomes[index - this.#outcomesFrom] = written;
   }
 
-  /** Answers the callers of a proposal. If it is committed, its entries have been applied before. */
+  /** Answers the callers of a proposal. If the proposal is committed, its entries must already have been applied. */
   answer({ id, outcome }: Pick<ReplyEffect, "id" | "outcome">): void {
     // The search is short, because answers usually come in the order of the proposals.
     const position = this.#open.findIndex((proposal) => proposal.id === id);

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { RaftTimer } from "./raft-timer.ts";
 
-/** Arms a timer for 500 ms. The test decides at which time the timers of the platform ring. */
+/** Arms a timer for 500 ms. The test decides at which time the timers of the platform fire. */
 function armed() {
   let nowMs = 0;
   const waiting = new Set<() => void>();
@@ -22,7 +22,7 @@ function armed() {
   return { timer, ring, firedAtMs };
 }
 
-it("waits again if the platform's timer rings early, and then fires once", () => {
+it("waits again if the platform's timer is early, and then fires once", () => {
   const { ring, firedAtMs } = armed();
   for (const atMs of [499.2, 499.9, 500.9, 502]) ring(atMs);
   expect(firedAtMs).toEqual([500.9]);

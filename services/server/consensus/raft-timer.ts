@@ -25,7 +25,7 @@ export class RaftTimer {
     this.#latest = effect;
     if (effect.afterInput) return afterInput(() => this.#latest === effect && this.#fire());
     const remainingMs = (): number => Math.max(0, Math.ceil(effect.atMs - clock.monotonicMs()));
-    // Node counts whole milliseconds from the start of the turn, so its timers can fire too early.
+    // Node.js counts whole milliseconds from the start of the event loop's turn, so its timers can fire too early.
     this.#handle = timers.after(remainingMs(), () => (remainingMs() > 0 ? this.arm(effect) : this.#fire()));
   }
 

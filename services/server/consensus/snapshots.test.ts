@@ -144,7 +144,7 @@ it("a requested snapshot is taken at once, but not twice for the same state", as
   expect(disk.writes).toHaveLength(1);
 });
 
-it("a lost snapshot is written again although nothing has changed, also after a failure", async () => {
+it("a lost snapshot is written again although nothing has changed, and is retried if that fails", async () => {
   const { disk, time, saved, snapshots, entriesUntilNext, end } = open();
   entriesUntilNext(100);
   await end(file(KIB));

@@ -57,7 +57,7 @@ export class Snapshots {
     return this.#previousIndex;
   }
 
-  /** Call this after every applied entry. */
+  /** Counts an applied entry, and takes a snapshot if one is due. Call it after every entry. */
   applied(bytes: number): void {
     this.#entries++;
     this.#logBytes += bytes;
@@ -98,11 +98,11 @@ export class Snapshots {
   }
 
   /**
-   * Writing a snapshot takes time in proportion to the size of the state, and saves the next start from replaying the
-   * log before it. The next snapshot is therefore due when the log has grown by the size of the last one. Each entry
-   * counts 2 KiB more than its data, for the work of applying it. With this rule, snapshots cost a fixed share of all
-   * writes, no matter how large the state is. A small state would be written after every few entries, so there must
-   * also be the configured number of entries, or 64 MiB of log.
+   * Whether the next snapshot is due. Writing one takes time in proportion to the size of the state, so it is due when
+   * the log has grown by the size of the last snapshot. Each entry counts 2 KiB more than its data, for the work of
+   * replaying it. With this rule, snapshots cost a fixed share of all writes, no matter how large the state is. By this
+   * rule alone, a small state would be written every few entries, so the log must also have grown by the configured
+   * number of entries or by 64 MiB.
    */
   get #isDue(): boolean {
     const workBytes = this.#logBytes + this.#entries * ENTRY_COST_BYTES;

@@ -50,7 +50,7 @@ test("a leader that no majority confirms does not serve the request locally", as
   expect(await reached).toEqual(ok(relay));
 });
 
-test.each([undefined, "self", "paused"])("a request is held for only five seconds (leader: %s)", async (leader) => {
+test.each([undefined, "self", "paused"])("a request fails after five seconds (leader: %s)", async (leader) => {
   const { clock, reached } = routeTo(leader);
   await settled();
   await clock.pass(5000);
@@ -60,7 +60,7 @@ test.each([undefined, "self", "paused"])("a request is held for only five second
 test.each([
   ["leader", true],
   ["next", false],
-])("a failure says why the leader cannot be reached, unless it has changed (now: %s)", async (leader, isNamed) => {
+])("a failure says why the leader is unreachable, unless there is a new one (now: %s)", async (leader, isNamed) => {
   const { clock, opening, elect, reached } = routeTo("leader");
   opening.get("leader")?.(err("unavailable", "wrong gossip key"));
   await settled();
@@ -69,7 +69,7 @@ test.each([
   expect(JSON.stringify(await reached).includes("wrong gossip key")).toBe(isNamed);
 });
 
-test("relays to a former leader end after a moment", async () => {
+test("relays to a former leader are closed after a short delay", async () => {
   const { clock, elect, accept, reached } = routeTo("former");
   const relay = accept("former");
   await reached;

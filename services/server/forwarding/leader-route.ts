@@ -4,11 +4,11 @@ import { RelayBatches } from "./relay-batches.ts";
 import type { RelayKind } from "./relays.ts";
 import { Turns } from "./turns.ts";
 
-/** A request waits this long for a leader. */
+/** The maximum time that a request waits for a leader. */
 const HOLD_MAX_MS = 5000;
 /** The pause before a leader that could not be reached is tried again. A change of leader ends it early. */
 const RETRY_MS = 100;
-/** A leader that hands over gets this time to send the answers that it still owes. */
+/** After a change of leader, relays to the former leader stay open this long, so that it can finish its responses. */
 const FORMER_LEADER_GRACE_MS = 300;
 
 export interface LeaderRoutePorts {
@@ -32,11 +32,14 @@ type Destination = Duplex | "here";
 export class LeaderRoute {
   readonly batches: RelayBatches;
   readonly #ports: LeaderRoutePorts;
-  /** A change of leader ends the streams of all nodes. That work is spread out so that it does not block the server. */
+  /**
+   * Spreads work over several turns of the event loop. A change of leader closes the streams of all nodes, and closing
+   * them all at once would block the server.
+   */
   readonly #turns: Turns;
   readonly #waiting = new Set<() => void>();
   readonly #termListeners = new Set<() => void>();
-  /** The open relays, each with the address to which it leads. */
+  /** The open relays, each with the address of the server at its other end. */
   readonly #relays = new Map<Duplex, string>();
 
   constructor(ports: LeaderRoutePorts) {

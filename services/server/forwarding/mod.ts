@@ -1,4 +1,4 @@
-/** Brings requests and the streams of nodes to the leader, whichever server has received them. */
+/** Forwards requests and the streams of nodes to the leader, whichever server has received them. */
 export { LeaderRoute } from "./leader-route.ts";
 export { NodeGate } from "./node-gate.ts";
 export { acceptRelays, openRelay } from "./relays.ts";

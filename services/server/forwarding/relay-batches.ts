@@ -2,12 +2,12 @@ import type { Writable } from "node:stream";
 import type { Timers } from "#core/base";
 
 const BATCH_MS = 50;
-/** With fewer messages in one interval, none of them is delayed. */
+/** The number of messages in one interval at which batching begins. Below it, no message is delayed. */
 const BUSY_MESSAGES = 8;
 
 /**
- * Collects the messages that a busy follower relays for its nodes. Waking up and reading a packet costs the leader more
- * than answering a heartbeat, and messages that are written together share a packet.
+ * Batches the messages that a busy follower relays for its nodes, so that several of them share a packet. That saves
+ * the leader work, because waking up and reading a packet costs it more than answering a heartbeat.
  */
 export class RelayBatches {
   readonly #timers: Timers;

@@ -4,7 +4,10 @@ import type { Peers } from "#server/peers";
 import type { ByteStream } from "#server/rpc";
 
 const relayKinds = ["nodeStream", "nodeCall", "disk", "http"] as const;
-/** A relay carries one of these RPC methods. Each kind has its own connections, so that logs never delay a heartbeat. */
+/**
+ * The RPC method that a relay carries. Each kind has its own connections, so that streamed task logs never delay a
+ * heartbeat.
+ */
 export type RelayKind = (typeof relayKinds)[number];
 
 const GREETING = "for ";
@@ -36,7 +39,10 @@ function greet(stream: Duplex, callerAddress: string): Promise<Result<Duplex>> {
   });
 }
 
-/** Accepts the relays of other servers while this one leads. `serve` gets each as if its caller had connected directly. */
+/**
+ * Accepts the relays of other servers while this one leads. `serve` gets each relay as a stream that has the address of
+ * the original caller.
+ */
 export function acceptRelays(
   peers: Peers,
   isLeading: () => boolean,

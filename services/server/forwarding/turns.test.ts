@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { Turns } from "./turns.ts";
 
-test("a burst of requests begins over several turns, in the order of arrival", () => {
+test("a burst of requests is spread over several turns, in the order of arrival", () => {
   const later: (() => void)[] = [];
   const turns = new Turns((run) => later.push(run));
   const begun: number[] = [];

@@ -1,7 +1,8 @@
 import { CallerQuota } from "#core/api";
 
 /**
- * The maximum characters in the long lists that are being built or sent, for one caller and for all callers together.
+ * The maximum total length, in characters, of the long lists that are being built or sent: for one caller, and for all
+ * callers together.
  */
 const CALLER_LENGTH_MAX = 256 * 1024 * 1024;
 const TOTAL_LENGTH_MAX = 512 * 1024 * 1024;
@@ -25,7 +26,7 @@ export class AnswerMemory {
     this.#caller = caller;
   }
 
-  /** Returns false if there is no room for this many more characters, or if the caller has hung up. */
+  /** Reserves `length` more characters. Returns false if the quota is used up, or if the caller has hung up. */
   take(length: number): boolean {
     if (this.#isClosed || !this.#quota.take(this.#caller, length)) return false;
     this.#length += length;

@@ -4,7 +4,7 @@ import type { HttpPorts } from "./ports.ts";
 import { failed, json, type Reply } from "./reply.ts";
 import type { ApiRequest } from "./request.ts";
 
-/** The limit for an answer of a node that is not a stream. */
+/** The maximum size of a node's answer, unless it is streamed. */
 const ANSWER_BYTES_MAX = 16 * 1024 * 1024;
 
 export function allocIdOf({ params }: ApiRequest): string {

@@ -3,7 +3,7 @@ import { CallerQuota } from "#core/api";
 import type { Timers } from "#core/base";
 import { type Reply, text } from "./reply.ts";
 
-/** The maximum bytes in the bodies that are being received, for one caller and for all callers together. */
+/** The maximum total size of the bodies that are being received, for one caller and for all callers together. */
 const CALLER_BYTES_MAX = 16 * 1024 * 1024;
 const TOTAL_BYTES_MAX = 128 * 1024 * 1024;
 /** A body must arrive completely within this time. */

@@ -13,13 +13,13 @@ import {
 import { type AnswerFrame, COMMAND_INPUTS_MAX, commandChannels, type CommandInput, type NodeAnswer } from "#core/rpc";
 import { parseJson } from "#core/wire";
 
-/** The interval between pings. They also reveal a caller that has disappeared while its messages are not being read. */
+/** The interval between pings. Sending one also detects a dead connection while the socket is paused. */
 const PING_MS = 3000;
 /** A caller that sends nothing during this many pings, not even a pong, counts as gone. */
 const SILENT_PINGS_MAX = 20;
 /**
- * The maximum wait for the size of the terminal, which callers send at once. A command that starts earlier would see a
- * wrong size.
+ * The maximum time to wait for the size of the terminal, which callers normally send at once. The command starts only
+ * afterwards, because it would otherwise see a wrong size.
  */
 const SIZE_WAIT_MS = 1000;
 const DEFAULT_SIZE = { rows: 24, columns: 80 };
@@ -150,7 +150,7 @@ export class CommandSocket {
 
 /**
  * Closes a WebSocket with an error. The reason of a close frame is too short for most errors, so the full error is
- * first sent in a message, which other clients ignore.
+ * first sent in a message, which clients other than Drover's ignore.
  */
 export function closeWithFailure(socket: WebSocket, { code, message, hint }: Failure): void {
   const reason = Buffer.alloc(REASON_BYTES_MAX);

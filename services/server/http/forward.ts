@@ -6,7 +6,10 @@ import { PART_BYTES } from "#core/rpc";
 import type { HttpPorts } from "./ports.ts";
 import type { ApiRequest } from "./request.ts";
 
-/** Names the node of the agent that the caller has asked, which some endpoints use by default. It is empty without one. */
+/**
+ * The header with the node ID of the agent that first received the request. Some endpoints use that node by default.
+ * The value is empty if the agent runs no client.
+ */
 export const AGENT_NODE_HEADER = "x-drover-agent-node";
 /** The maximum number of times that a read is sent to a leader. */
 const READ_ATTEMPTS_MAX = 3;
@@ -26,7 +29,7 @@ export interface Exchange {
   readonly isWebSocket: boolean;
 }
 
-/** Says whether only the leader can answer a request. It alone has the newest state and the streams of the nodes. */
+/** Whether only the leader can answer a request, because it needs the newest state or the stream of a node. */
 export function needsLeader({ endpoint, options }: ApiRequest): boolean {
   const { kind, path } = endpoints[endpoint];
   if (path.startsWith("/v1/client/") || endpoint === "allocation.checks.short") return true;
@@ -55,7 +58,10 @@ export async function bringToLeader(
   return hasEffect ? OUTCOME_UNKNOWN : READ_UNANSWERED;
 }
 
-/** Resolves with false if the connection ends before the answer begins. */
+/**
+ * Sends a request to the leader and copies the answer back. Resolves with false if the connection ends before the
+ * answer begins.
+ */
 function forward(request: ApiRequest, exchange: Exchange, leader: Duplex): Promise<boolean> {
   const { url: path, incoming, response } = exchange;
   const { method, signal, bodyBytes } = request;

@@ -16,7 +16,7 @@ export interface EncodedList {
 export interface ListOptions<R> {
   readonly encode: (row: R) => string;
   readonly yieldQueue: YieldQueue;
-  /** Holds the encoded items until the answer has been sent. */
+  /** The memory quota against which the encoded items count until the answer has been sent. */
   readonly memory: AnswerMemory;
   /** Says whether a row belongs to the list. By default all do. */
   readonly isShown?: (row: R) => Result<boolean>;
@@ -55,7 +55,7 @@ export async function encodeList<R>(rows: Iterable<R>, options: ListOptions<R>):
   return ok({ items });
 }
 
-/** Gives long lists their turns of the event loop. Each turn continues only one list, however many there are. */
+/** Lets long lists take turns on the event loop. However many lists are waiting, only one continues in each turn. */
 export class YieldQueue {
   #last: Promise<void> = Promise.resolve();
 

@@ -13,7 +13,7 @@ import { HttpServer } from "./server.ts";
 
 const ALLOCATIONS = 100_000;
 /** The number of allocations that one log entry creates. */
-const TOGETHER = 500;
+const PER_ENTRY = 500;
 const LENGTH_MAX = 256 * 1024 * 1024;
 
 interface Answer {
@@ -32,7 +32,7 @@ function copyAllocations(count: number, jobId: string): void {
   const [first] = region.slots(jobId) as [number];
   const own = allocations.bytes.get(columns.own.get(first)).slice();
   for (let made = 1, index = store.lastIndex; made < count; made++) {
-    if (made % TOGETHER === 1) store.begin(++index);
+    if (made % PER_ENTRY === 1) store.begin(++index);
     store.placeAllocation({
       id: uuidWordsAt(random.bytes(16), 0),
       nameIndex: made,
@@ -87,7 +87,7 @@ async function list(path: string): Promise<Answer> {
   return { ids: rows.map(({ ID }) => ID), token: answer.headers.get("X-Nomad-NextToken") };
 }
 
-/** Counts the allocations that are looked at from now on. */
+/** Returns a set that collects the slots of the allocations that are read from now on. */
 function touched(): Set<number> {
   const slots = new Set<number>();
   const { allocations } = store;
@@ -146,7 +146,7 @@ describe("a list of 100,000 allocations", () => {
     expect(slots.size).toBe(17);
   });
 
-  test("lets others work while it is read, and skips what they remove", async () => {
+  test("yields to other work while it is read, and skips rows that are removed meanwhile", async () => {
     const { allocations } = store;
     const removed = [...allocations.created.slots({ isReversed: true })].slice(0, 100);
     let turns = 0;
@@ -228,7 +228,7 @@ test("the statuses of jobs are paginated even if all jobs changed at once", asyn
   expect((await list("jobs/statuses?namespace=many&include_children=true")).ids).toHaveLength(4);
 });
 
-test("a job that is named a thousand times is looked up with its children only once", async () => {
+test("the children of a job are looked up once, even if a request names the job a thousand times", async () => {
   const parent = sampleJob({ namespace: "named", id: "p", periodic: empty(PeriodicConfig) });
   store.begin(store.lastIndex + 1);
   for (const job of [parent, { ...parent, id: "p/1", parentId: "p", periodic: null }]) store.putJob(job);
@@ -291,7 +291,7 @@ test("the instances of a service are paginated, even if an allocation offers sev
   expect(wrong.status).toBe(400);
 });
 
-test("a token of another list is refused", async () => {
+test("a pagination token of another list is refused", async () => {
   const answer = await fetch(`http://127.0.0.1:${port}/v1/allocations?next_token=default.web`);
   expect(answer.status).toBe(400);
   expect(await answer.text()).toBe('next_token "default.web" does not belong to this list');

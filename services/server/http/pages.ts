@@ -5,7 +5,7 @@ import { ALL_NAMESPACES, type ApiRequest } from "./request.ts";
 const UUID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 const CREATION_TOKEN = /^\d{1,15}\.[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 
-/** The key at which the walk through an ordered table begins for a request, and its direction. */
+/** The key at which a request starts to iterate over an ordered table, and the direction. */
 export interface Start {
   readonly from: string | undefined;
   readonly isReversed: boolean;
@@ -61,8 +61,8 @@ export function rowsFrom<T>(table: SequencedTable<T>, prefix: string, request: A
 }
 
 /**
- * Walks through a table that is ordered by namespace and id. If the request covers all namespaces, the caller must
- * check the prefix.
+ * Walks through a table that is ordered by namespace and id. If the request covers all namespaces, its prefix is not
+ * applied, so the calling code must check it.
  */
 export function namespacedRows<T>(
   table: Pick<RowTable<T>, "clone">,
@@ -76,12 +76,12 @@ export function namespacedRows<T>(
   return ok(table.clone().values(start, { from, isReversed: reverse }));
 }
 
-/** Returns the tokens for `rowsFrom`. */
+/** Returns the function that computes the pagination token of a row from `rowsFrom`. */
 export function createdTokenOf({ options }: ApiRequest): (row: Created) => string {
   return options.prefix === "" ? creationToken : (row) => row.id;
 }
 
-/** The token for lists that are ordered by creation. */
+/** Returns the pagination token of a row in a list that is ordered by creation. */
 export function creationToken(row: Created): string {
   return `${row.createIndex}.${row.id}`;
 }

@@ -18,12 +18,15 @@ import type { Variables } from "#server/variables";
 import type { HostVolumes } from "#server/volumes";
 import type { YieldQueue } from "./json-list.ts";
 
-/** Asks the clients that run on the nodes. */
+/** Sends requests to the clients on the nodes. */
 export interface ClientsPort {
   /** The id of the node in this agent, if it has one. */
   ownNodeId(): string | undefined;
   isConnected(nodeId: string): boolean;
-  /** Most requests wait a few seconds for a node that is not connected. The answer ends when `signal` aborts. */
+  /**
+   * Sends a request to a node. If the node is not connected, most requests wait a few seconds for it. The answer ends
+   * when `signal` aborts.
+   */
   ask(nodeId: string, nodeRequest: Partial<OpenRequest>, signal: AbortSignal): Promise<Result<NodeAnswer>>;
 }
 

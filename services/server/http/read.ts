@@ -9,8 +9,9 @@ import type { ApiRequest } from "./request.ts";
 export interface Found {
   readonly index: number;
   /**
-   * The answer. It is undefined if nothing was found, and `missing` is then the text of the answer. A function makes
-   * the answer only when it is sent. It must begin to read the state before it pauses.
+   * The body of the answer. If nothing was found, it is undefined and `missing` is the text of the 404 response. A
+   * function builds the body only when the answer is about to be sent. It must begin to read the state before its first
+   * `await`.
    */
   readonly json: string | ((index: number) => Promise<Result<string | EncodedList>>) | undefined;
   readonly missing?: string;
@@ -30,7 +31,8 @@ export async function answer(query: Query, request: ApiRequest, ports: HttpPorts
   if (minIndex === 0 || found.value.index > minIndex) return reply(found.value, ports);
   if (!ports.parked.take(request.address)) return failed(tooManyParked(ports.parked.each));
   const timeout = new Timeout(jittered(waitMs, request), ports);
-  // A former leader may be cut off and see no more changes, so the caller has to ask again.
+  // End the wait when this server stops leading, so that the caller asks again. A former leader may be cut off and see
+  // no more changes.
   const forgetTerm = request.options.allowStale ? undefined : ports.route.atEndOfTerm(() => timeout.end());
   try {
     return await answerLater(query, timeout, request, ports);
@@ -51,12 +53,16 @@ async function answerLater(query: Query, timeout: Timeout, request: ApiRequest, 
   }
 }
 
-/** Changes in namespaces that the caller may not see neither raise the index nor end the wait. */
+/**
+ * Runs a query, and adjusts its index so that changes in namespaces that the caller may not see neither raise it nor
+ * end the wait.
+ */
 function findVisible(query: Query, { sees }: ApiRequest, { state, namespaceIndexes }: HttpPorts): Result<Found> {
   const found = query.find(state.store());
   if (!found.ok) return found;
   const latest = sees ? namespaceIndexes.latest(state.store(), query.watch.map(watchedTable), sees) : Infinity;
-  // A restore brings back rows with old indexes, which callers must still notice as a change.
+  // The index is at least that of the last restore. Restored rows have old indexes, so a blocking query would otherwise
+  // miss the change.
   const index = Math.max(Math.min(found.value.index, latest), state.store().restoration.index);
   return index === found.value.index ? found : ok({ ...found.value, index });
 }
@@ -136,8 +142,9 @@ function tokenHeader(nextToken: string | undefined): Headers {
 }
 
 /**
- * Returns a string whose characters are the bytes of `text` in UTF-8. Node writes each character of a header as one
- * byte, and refuses those that do not fit. Tokens contain the ids of jobs, which may be in any language.
+ * Returns a string whose characters are the bytes of `text` in UTF-8. Node.js writes each character of a header as one
+ * byte, and refuses characters that do not fit. Pagination tokens need this, because job IDs may contain non-ASCII
+ * characters.
  */
 function headerBytes(text: string): string {
   return Buffer.from(text, "utf8").toString("latin1");

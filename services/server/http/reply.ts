@@ -33,7 +33,7 @@ export function text(message: string, status: number, headers?: Headers): Reply 
 }
 
 /**
- * Answers with a failure. As in Nomad, the body is only the message. The place of the mistake and the advice are in the
+ * Answers with a failure. As in Nomad, the body is only the message. The location of the error and the hint are in the
  * header `X-Drover-Hint`.
  */
 export function failed(reason: Failure): Reply {

@@ -17,7 +17,7 @@ test("one very wide object is refused, but the same members in small objects are
   expect(decodeBody(Body, `{"Job":[{${members.join("},{")}}]}`).ok).toBe(true);
 });
 
-test("commas and brackets in strings are not values", () => {
+test("commas and brackets in strings do not count towards the limit on values", () => {
   expect(decodeBody(Body, JSON.stringify({ Job: '",[{'.repeat(600_000) })).ok).toBe(true);
 });
 

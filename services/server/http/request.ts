@@ -28,13 +28,15 @@ export interface ApiRequest {
   /** The address that the request comes from. */
   readonly address: string;
   readonly caller: Caller;
-  /** Says whether the answer may reveal anything of a namespace. It is absent if nothing has to be hidden. */
+  /** Whether the answer may reveal anything about a namespace. It is absent if nothing has to be hidden. */
   readonly sees?: (namespace: string) => boolean;
   /** The id and the secret of a node that makes the request for its tasks, separated by a colon. */
   readonly nodeCredentials: string | undefined;
-  /** A handler may add to what the audit log says about its action. It must add no secret. */
+  /** The details that the audit log records for this action. A handler may add to them, but never a secret. */
   readonly auditDetails?: Record<string, string>;
-  /** The node in the agent that the caller has asked, if it has one. That agent may have forwarded the request. */
+  /**
+   * The node ID of the agent that first received the request, and may have forwarded it, if that agent runs a client.
+   */
   readonly agentNodeId?: string | undefined;
   /** Aborts when the caller hangs up or the server stops. */
   readonly signal: AbortSignal;
@@ -70,11 +72,14 @@ export function noPath(region: string, ports: HttpPorts): Result<never> {
 }
 
 /**
- * Bodies are parsed on the main thread, and the time for that depends on the number of values. A value with content
- * takes at least two bytes in a log entry, which holds 1 MiB.
+ * The maximum number of JSON values in a body. It limits the time for parsing, which happens on the main thread. More
+ * values would not fit in a log entry anyway: it holds 1 MiB, and each non-empty value takes at least two bytes.
  */
 const BODY_VALUES_MAX = 512 * 1024;
-/** The members of a very wide object cost the most, because each reader of the body goes through them again. */
+/**
+ * The maximum number of members in one JSON object. Very wide objects are especially slow, because all code that reads
+ * the body iterates over their members again.
+ */
 const BODY_MEMBERS_MAX = 32 * 1024;
 
 /** The parsed bodies of requests. The key is their bytes, which all copies of a request share. */

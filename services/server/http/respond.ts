@@ -19,7 +19,7 @@ export interface RespondOptions {
   readonly extraHeaders: Readonly<Record<string, string>>;
 }
 
-/** Longer lists are sent in parts of about this length. */
+/** The approximate length of the parts in which a long list is sent. */
 const PART_LENGTH = 64 * 1024;
 /** The gzip level for long lists. They are repetitive, so the fastest level already makes them small. */
 const LONG_LIST_LEVEL = 1;
@@ -45,8 +45,8 @@ export async function respond(reply: Reply, options: RespondOptions): Promise<Ou
 }
 
 /**
- * Sends a short list as one string, and a long one in parts, because joining or converting 100 MB at once takes too
- * long.
+ * Sends a short list as one string, and a long one in parts, because joining or converting 100 MB at once would block
+ * the event loop.
  */
 function respondList(
   items: readonly string[],

@@ -36,7 +36,7 @@ const HEADER_TIMEOUT_MS = 5000;
 const REQUEST_TIMEOUT_MS = 60_000;
 const KEEP_ALIVE_MS = 72_000;
 const CONNECTIONS_MAX = 4096;
-/** The time that a request waits for a server that is still starting. */
+/** The maximum time that a request waits for a server that is still starting. */
 const STARTING_MS = 5000;
 const NO_SENTINEL = failure("enterprise_only", "Nomad Enterprise only endpoint", {
   hint: "Drover's admission policies are written in CEL; `drover policy init` writes an example",
@@ -52,9 +52,7 @@ interface Target {
   readonly url: SplitUrl;
 }
 
-/**
- * A request that carries its target. A `WeakMap` with an entry for every request would slow down the garbage collector.
- */
+/** A request that stores its own target. A `WeakMap` from requests to targets would slow down the garbage collector. */
 class RoutedMessage extends IncomingMessage {
   target: Target | undefined;
 }
@@ -110,7 +108,7 @@ export class HttpServer {
     this.#app.server.emit("connection", socket);
   }
 
-  /** Ends streams and waiting queries, and then closes the server. */
+  /** Ends streams and blocking queries, and then closes the server. */
   async close(): Promise<void> {
     for (const request of this.#openRequests) request.abort();
     this.#webSockets.close();
@@ -177,7 +175,10 @@ export class HttpServer {
     return text("internal error: see the agent's log", 500);
   }
 
-  /** Answers requests that are refused or need no body before reading one; finds the endpoint of all others. */
+  /**
+   * Returns the reply to a request that is refused or redirected before its body is read. For any other request, it
+   * records the endpoint and returns undefined.
+   */
   #answerAtOnce(request: FastifyRequest): Reply | undefined {
     const { method, headers } = request;
     const crowded = this.#connections.refusalOf(request.raw.socket);
@@ -249,7 +250,7 @@ export class HttpServer {
     return current.ok ? this.#guard.answer(parsed.value, credentials, reply.raw) : failed(current.failure);
   }
 
-  /** Makes requests for the state wait until the server has applied its log after a start. */
+  /** Delays a request that reads the state until the server has applied its log after a start. */
   async #awaitCurrent({ endpoint, options }: ApiRequest, readsTokens: boolean): Promise<Result<void>> {
     if (this.#isCurrent || (endpoints[endpoint].kind === "local" && !readsTokens)) return ok(undefined);
     const current = await this.#ports.state.current(options.minIndex > 0 ? options.waitMs : STARTING_MS);
@@ -257,7 +258,7 @@ export class HttpServer {
     return current;
   }
 
-  /** Aborts when the caller hangs up or the server stops. */
+  /** Returns a signal that aborts if the caller hangs up or the server stops before `owner` closes. */
   #signalOf(raw: IncomingMessage, owner: EventEmitter): AbortSignal {
     const controller = new AbortController();
     const abort = (): void => controller.abort();

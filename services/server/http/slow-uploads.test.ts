@@ -8,7 +8,7 @@ import { SlowUploads } from "./slow-uploads.ts";
 test.each([
   ["/accepted", /200 OK.*ab$/s, false],
   ["/refused", /403 Forbidden/, true],
-])("an upload to %s exceeds the time limit", async (path, answer, isCut) => {
+])("an upload to %s may exceed the time limit only if its response has not begun", async (path, answer, isCut) => {
   const server = createServer({ requestTimeout: 0, headersTimeout: 0, connectionsCheckingInterval: 5 });
   const uploads = new SlowUploads(server.on("clientError", (_error, socket) => socket.destroy()));
   server.on("request", (request, response) => {

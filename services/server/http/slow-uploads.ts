@@ -2,12 +2,13 @@ import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Duplex } from "node:stream";
 
 /**
- * Exempts individual requests from the time limit that Node sets for all. Their handlers must limit pauses themselves.
+ * Exempts individual requests from Node's `requestTimeout`, which applies to the whole server. The handler of such a
+ * request must detect a stalled upload itself.
  */
 export class SlowUploads {
   readonly #responses = new WeakMap<Duplex, ServerResponse>();
 
-  /** The server must already have its listeners for `clientError`, which close the connection. */
+  /** Wraps the `clientError` listeners that close the connection, so the server must already have them. */
   constructor(server: Server) {
     const listeners = server.listeners("clientError");
     server.removeAllListeners("clientError").on("clientError", (error: NodeJS.ErrnoException, socket) => {
@@ -16,7 +17,7 @@ export class SlowUploads {
     });
   }
 
-  /** Exempts a request until its response begins, so a caller that is refused gains nothing from it. */
+  /** Exempts a request until its response begins. A caller that has been refused is thus subject to the limit again. */
   allow({ socket }: IncomingMessage, response: ServerResponse): void {
     this.#responses.set(socket, response);
   }

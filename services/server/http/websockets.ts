@@ -5,14 +5,16 @@ import type { Upgrade } from "./reply.ts";
 
 /** The maximum size of a message. It leaves room for 64 KiB of input in Base64. */
 const MESSAGE_BYTES_MAX = 128 * 1024;
-/** The time that a caller has to read a refusal. */
+/** The time that a connection stays open after a refusal, so that the caller can read the response. */
 const LINGER_MS = 5000;
 
-/** The connections that have asked for a WebSocket. Node's HTTP server no longer looks after them. */
+/** Tracks the connections that have asked for a WebSocket, because Node's HTTP server no longer manages them. */
 export class WebSockets {
   readonly #sockets = new Set<Duplex>();
 
-  /** Returns a response for the request, so that it can be checked and refused like any other. */
+  /**
+   * Takes over a connection. Returns a response object, so that the request can be checked and refused like any other.
+   */
   adopt(request: IncomingMessage, socket: Duplex, head: Buffer): ServerResponse | undefined {
     this.#sockets.add(socket);
     socket.on("error", () => undefined).once("close", () => this.#sockets.delete(socket));

@@ -12,7 +12,7 @@ export interface Admission {
   readonly warnings: readonly string[];
 }
 
-/** The clusters of Consul and Vault that the configuration of the server names. */
+/** The Consul and Vault clusters in the server's configuration. */
 export type KnownClusters = Pick<ValidateOptions, "consulClusters" | "vaultClusters">;
 
 /** The settings `job_max_count`, `job_max_priority` and `job_default_priority` of the server. */
@@ -79,8 +79,8 @@ export function check(
 }
 
 /**
- * Returns a warning for every requested feature that is missing. This is not an error, because job authors may register
- * a job now for nodes and versions that come later.
+ * Returns a warning for every unsupported feature that the job uses. These are not errors, because nodes or releases
+ * that support the feature may be added later.
  */
 function unsupported(job: JobDraft, { hasDriver }: KnownNames): string[] {
   return missingFeatures(job, hasDriver)

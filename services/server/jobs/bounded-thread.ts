@@ -55,7 +55,10 @@ export class BoundedThread<Request, Answer> {
     this.#timers = timers;
   }
 
-  /** Resolves with the answer. It fails only if the thread cannot take the request now. */
+  /**
+   * Resolves with the answer, or with the result of `tooCostly` if the request exceeds a limit. Fails if the queue is
+   * full, the server is stopping, or the thread crashes.
+   */
   ask(request: Request): Promise<Result<Answer>> {
     if (this.#isClosed) return Promise.resolve(err("unavailable", "the server is stopping"));
     if (this.#waiting.length >= this.#limits.waiting)
@@ -122,7 +125,7 @@ export class BoundedThread<Request, Answer> {
     const outcome = isFull
       ? this.#work.tooCostly("memory")
       : err("internal", this.#work.broken, { cause: failureOf(error) });
-    // If the thread failed before it got a request, the one that has waited longest gets the error.
+    // If the thread failed before it got a request, the oldest waiting request gets the error.
     this.#running ??= this.#waiting.shift();
     this.#end(outcome);
   }

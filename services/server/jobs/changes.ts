@@ -18,7 +18,7 @@ export function scalingChange(previous: Job | undefined, { group, count }: Scali
   return { operation: "scale", job: withCount(previous, group, count), previous };
 }
 
-/** Describes a dispatch. The id of the child is not chosen yet, so the rules see the id of its parent. */
+/** Describes a dispatch. The id of the child is not chosen yet, so the policies see the id of its parent. */
 export function dispatchChange(previous: Job | undefined, request: Dispatch): JobChange | undefined {
   if (previous === undefined) return undefined;
   return {
@@ -33,9 +33,9 @@ export function launchChange(previous: Job | undefined): JobChange | undefined {
 }
 
 /**
- * Describes a request that marks a version as stable or unstable. Such a request chooses the version to which a failed
- * rollout would revert, and that revert is not checked against policies. The request is therefore checked as if it were
- * that revert. `versions` begins with the newest.
+ * Describes a request that marks a version as stable or unstable. Such a request determines the version to which a
+ * failed rollout reverts, and automatic reverts are not checked against policies. The request is therefore checked as
+ * if it were a revert to that version. `versions` begins with the newest.
  */
 export function stabilityChange(
   versions: readonly Job[],

@@ -3,9 +3,9 @@ import { jobDiff } from "#core/diff";
 import { Job, JobDiff, type PlanAnnotations } from "#core/model";
 import { decodeBinary, encodeJsonList } from "#core/wire";
 
-/** Pairs of job versions to compare. A pair without an old version is about a new job. */
+/** Pairs of job versions to compare. A pair without an old version represents a new job. */
 export interface CompareRequest {
-  /** Each version once, in binary form. */
+  /** The distinct versions that occur in the pairs, in binary form. */
   readonly jobs: readonly Uint8Array[];
   /** The positions of both versions in `jobs`. */
   readonly pairs: readonly (readonly [old: number | undefined, current: number])[];

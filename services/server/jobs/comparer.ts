@@ -43,7 +43,7 @@ export class JobComparer {
     const encoded: Uint8Array[] = [];
     for (const job of jobs) {
       encoded.push(encodedJob(job));
-      // Encoding a large job takes up to 0.1 s, so other requests get their turn in between.
+      // Yield to other requests after each large job, because encoding one takes up to 0.1 s.
       if (bytesOf(encoded) > SMALL_BYTES) await new Promise((resolve) => setImmediate(resolve));
     }
     if (bytesOf(encoded) <= SMALL_BYTES) return ok(differencesOf(pairs, annotations));

@@ -6,7 +6,7 @@ const nodes = Array.from({ length: 100 }, (_, at) => sampleNode(at + 1, { status
 const book = regionBook(nodes, [sampleJob()]);
 const question: ExplainRequest = { namespace: "default", jobId: "web", group: "", nodeId: "" };
 
-/** Each reading of this clock advances it by a second, so that each step gets a turn of its own. */
+/** Returns a clock that advances by a second whenever it is read, so that each step runs in a turn of its own. */
 function slowClock(): { nowMs: () => number; monotonicMs: () => number } {
   let timeMs = 0;
   return { nowMs: () => book.nowMs(), monotonicMs: () => (timeMs += 1000) };
@@ -17,7 +17,7 @@ function ask(known: Partial<ExplainRequest>, onTurn = (): void => undefined, { s
   return explain({ ...question, ...known }, { store: book.store, clock: slowClock(), nextTurn, signal });
 }
 
-test("a question is answered over several turns of the event loop, and dropped when the caller hangs up", async () => {
+test("an explanation takes several turns of the event loop, and is cancelled when the caller hangs up", async () => {
   let turns = 0;
   expect(await ask({}, () => void turns++)).toMatchObject({ ok: true, value: { groups: [{ examined: 100 }] } });
   expect(turns).toBeGreaterThan(5);
@@ -31,7 +31,7 @@ test("a question is answered over several turns of the event loop, and dropped w
   expect(turns).toBe(3);
 });
 
-test("a question about something unknown is refused with a hint", async () => {
+test("a request to explain an unknown job, group or node is refused", async () => {
   expect(await ask({ jobId: "nothing" })).toMatchObject({ failure: { message: "job not found" } });
   expect(await ask({ group: "nothing" })).toMatchObject({
     failure: { message: 'job "web" has no task group "nothing"', hint: "its groups are web" },

@@ -27,7 +27,7 @@ export async function explain(question: ExplainRequest, ports: ExplainPorts): Pr
   if (!job) return err("not_found", "job not found", { hint: "`drover job status` lists the jobs of a namespace" });
   const scope = scopeOf(store, job, question);
   if (!scope.ok) return scope;
-  // The slots must stay valid until all steps are done.
+  // Keep the store from reusing slots until all steps are done, because the steps refer to rows by slot.
   const held = store.hold();
   const steps = untilAborted(explainJob(store, job, scope.value, clock.nowMs()), signal);
   return inTurns(steps, ports).finally(() => held[Symbol.dispose]());

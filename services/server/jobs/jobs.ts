@@ -113,7 +113,7 @@ export interface Deregistration {
 /** The changes that registering a job would cause. */
 export interface Planned {
   readonly plan: JobPlanResponse;
-  /** The differences to the present version as JSON, if the caller wants them. */
+  /** The diff against the current version as JSON, or `null` if the caller has not asked for it. */
   readonly diff: string;
 }
 
@@ -130,7 +130,7 @@ export class Jobs {
     return this.#ports.parser.parse(request);
   }
 
-  /** Completes and checks a job. `sent` is the parsed JSON, and `body` is the text of the request that contained it. */
+  /** Applies defaults and checks a job. `sent` is the parsed JSON, and `body` is the text of the whole request. */
   async admit(sent: unknown, context: AdmissionContext, body: string): Promise<Result<Admission>> {
     const admitted = await this.#complete(sent, context, body);
     if (!admitted.ok) return admitted;
@@ -163,8 +163,8 @@ export class Jobs {
   }
 
   /**
-   * Replaces the parent and dispatch fields of a sent job with the stored ones. Only a launch may create a child.
-   * Otherwise, any job could pose as the child of another, and keep that one from being launched.
+   * Replaces the parent and dispatch fields of a submitted job with the stored ones. Only a launch may create a child.
+   * Otherwise, any job could pose as the child of another job, and block the launches of that parent.
    */
   #withOrigin(job: Job): Job {
     const known = this.#ports.store().job(job.namespace, job.id);
@@ -244,7 +244,7 @@ export class Jobs {
     return diffs.ok ? ok({ plan, diff: diffs.value.slice(1, -1) }) : diffs;
   }
 
-  /** Explains why a job does not run completely. It calls `nextTurn` to yield to other work. */
+  /** Explains why all or part of a job does not run. It calls `nextTurn` to yield to other work. */
   explain(
     question: ExplainRequest,
     nextTurn: () => Promise<void>,
@@ -293,7 +293,7 @@ export class Jobs {
     return policies.enforce(mark.namespace, submitter, change, () => propose({ name: "jobStability", payload: mark }));
   }
 
-  /** Attaches a name to a version of a job. Without `version`, it is the newest one. */
+  /** Attaches a name to a version of a job. Without `version`, the newest version is tagged. */
   async tag(tagging: Tagging): Promise<Result<Tagged>> {
     const { namespace, jobId, name, version } = tagging;
     const written = await this.#writeTag({
@@ -327,7 +327,8 @@ export class Jobs {
   register(registration: Registration, operation: "register" | "revert" = "register"): Promise<Result<Registered>> {
     const { job: sent, submitter } = registration;
     const change = () => registrationChange(this.#ports.store().job(sent.namespace, sent.id), registration, operation);
-    // The job that the rules saw is written, because a purge may remove the preserved values in the meantime.
+    // Write the job that the policies checked. If the stored job is purged in the meantime, the preserved counts and
+    // resources would otherwise be replaced with unchecked ones.
     return this.#ports.policies.enforce(sent.namespace, submitter, change, ({ job = sent, warnings }) =>
       this.#register({ ...registration, job, warnings: [...registration.warnings, ...warnings] }),
     );

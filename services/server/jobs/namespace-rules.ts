@@ -35,22 +35,22 @@ function lackingCapabilities(rules: NonNullable<Namespace["capabilities"]>, grou
   ];
 }
 
-/** A group without a `network` block has the mode `host`. */
+/** Returns the network modes that a group may end up using. A group without a `network` block has the mode `host`. */
 function networkModesOf({ networks, tasks }: TaskGroup): string[] {
   const modes = (networks ?? []).map(({ mode }) => mode || "host");
   return modes.length === 0 || tasks?.some(mayLeaveGroupNetwork) ? [...modes, "host"] : modes;
 }
 
 /**
- * Whether a container may use another network than its group's. The node interpolates `network_mode`, and it may name
- * another container, so any value may lead to the host's network.
+ * Whether a container may use a network other than its group's. The node interpolates `network_mode`, and the value may
+ * refer to another container, so any value except `none` may lead to the host's network.
  */
 function mayLeaveGroupNetwork({ driver, config }: Task): boolean {
   const mode = config?.["network_mode"];
   return CONTAINER_DRIVERS.has(driver) && Boolean(mode) && mode !== "none";
 }
 
-/** Without a list of enabled names, every name counts as enabled. */
+/** Lists the used names that are disabled or not enabled. Without a list of enabled names, all count as enabled. */
 function forbidden(
   kind: string,
   used: readonly string[],

@@ -6,7 +6,7 @@ import { sampleGroup, sampleJob, sampleTask } from "#test/support";
 import { refuseForbidden } from "./namespace-rules.ts";
 import { namespacesIn } from "./namespaces.ts";
 
-test("the default namespace exists although nobody has written it", () => {
+test("the default namespace exists even if it was never created", () => {
   const store = new Store();
   expect(namespacesIn(store, "").map(({ name }) => name)).toEqual(["default"]);
   for (const name of ["web", "alpha"]) store.putNamespace(empty(Namespace, { name }));

@@ -28,7 +28,7 @@ export class Namespaces {
   }
 }
 
-/** The namespace `default`, which every region has even if nobody has written it. */
+/** The namespace `default`, which every region has even if it is not stored in the state. */
 const builtIn = hashed(
   empty(Namespace, { name: "default", description: "Default shared namespace", createIndex: 1, modifyIndex: 1 }),
 );

@@ -5,11 +5,11 @@ import { encodeJsonDraft, encodeValue } from "#core/wire";
 
 /** The result of parsing the text of a job. Its fields are strings, because it is sent from one thread to another. */
 export interface ParseOutcome {
-  /** The job as JSON. It is undefined if the text was refused. */
+  /** The job as JSON. It is undefined if the job file was refused. */
   readonly job: string | undefined;
   /** The error text that Nomad's API would return, or empty if there is no error. */
   readonly message: string;
-  /** All problems in Drover's own words, one on each line. */
+  /** All problems in Drover's own words, one per line. */
   readonly advice: string;
   /** All problems as a JSON list. */
   readonly diagnostics: string;
@@ -25,7 +25,9 @@ export function parseText(request: ParseRequest): ParseOutcome {
   };
 }
 
-/** The answer for a text that takes too much time or memory. It has the same form as the answer for a mistake. */
+/**
+ * Returns the outcome for a job file that takes too much time or memory. It has the form of an ordinary parse error.
+ */
 export function refusalOf(detail: string): ParseOutcome {
   const diagnostic: Diagnostic = { severity: "error", summary: "File too costly", detail };
   return {

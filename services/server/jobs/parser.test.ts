@@ -22,8 +22,8 @@ function parserWith(limits: Partial<Record<keyof typeof parseLimits, number>> = 
 }
 
 const fine = 'job "fine" {\n  group "g" {}\n}\n';
-// The parser limits its steps, but not the work of building the result. This text needs so much of that work that it
-// exceeds a short time limit.
+// The parser limits its steps, but not the work of building the result. This job file needs so much of that work that
+// it exceeds a short time limit.
 const slow = hostileTexts["many tasks"] as string;
 
 async function answerOf(parser: JobParser, jobHcl: string): Promise<string> {
@@ -33,7 +33,7 @@ async function answerOf(parser: JobParser, jobHcl: string): Promise<string> {
   return job === undefined ? message : `job ${(JSON.parse(job) as { readonly ID: string }).ID}`;
 }
 
-describe("the text of a job", () => {
+describe("a job file", () => {
   test("is parsed in a thread, or refused with all problems as text and as data", async () => {
     const parser = parserWith();
     expect(await answerOf(parser, fine)).toBe("job fine");
@@ -55,7 +55,7 @@ describe("the text of a job", () => {
   });
 
   test("is refused if it takes too long, and a new thread parses the next one", async () => {
-    // Only every other text gets a short time limit, so that the good text succeeds even on a busy machine.
+    // Only every second file gets a short time limit, so that the valid file succeeds even on a busy machine.
     const timeMs = 123_456;
     let texts = 0;
     const after: Timers["after"] = (delayMs, run) =>
@@ -85,7 +85,7 @@ describe("the text of a job", () => {
     ]);
   });
 
-  test("is answered if it still waits when the server stops", async () => {
+  test("is refused if it is still queued when the server stops", async () => {
     const parser = parserWith();
     const answer = answerOf(parser, fine);
     await parser.close();
@@ -100,7 +100,7 @@ describe("the text of a job", () => {
       const before = performance.now();
       const outcome = await parser.parse({ jobHcl: text });
       expect(outcome.ok, name).toBe(true);
-      // This allows for the time limit and for ending a thread on a busy machine.
+      // The bound covers the time limit, plus the time to terminate a thread on a busy machine.
       expect(performance.now() - before, name).toBeLessThan(1500);
     }
     expect(await answerOf(parser, fine)).toBe("job fine");

@@ -8,7 +8,7 @@ const OLD_HEAP_MIB = 224;
 const YOUNG_HEAP_MIB = 32;
 const WAITING_MAX = 32;
 
-/** The limits for parsing one text. With both heaps full, the thread uses 256 MiB. */
+/** The limits for parsing one job file. With both heaps full, the thread uses 256 MiB. */
 export const parseLimits = {
   timeMs: PARSE_MS,
   oldHeapMib: OLD_HEAP_MIB,
@@ -16,7 +16,7 @@ export const parseLimits = {
   waiting: WAITING_MAX,
 } as const satisfies ThreadLimits;
 
-/** A text that takes too much time or memory gets an answer of the same form as a text with a mistake. */
+/** Describes the parser thread. A job file that takes too much time or memory is reported like a parse error. */
 const work: ThreadWork<ParseOutcome> = {
   entry: "services/server/jobs/parse-worker.js",
   waiting: "job files are waiting to be parsed",
@@ -27,11 +27,11 @@ const work: ThreadWork<ParseOutcome> = {
 
 export interface ParserPorts {
   readonly timers: Timers;
-  /** Other limits, for tests. The default is `parseLimits`. */
+  /** Lets tests override the default, `parseLimits`. */
   readonly limits?: ThreadLimits;
 }
 
-/** Parses the text of jobs in a separate thread. */
+/** Parses job files in a separate thread. */
 export class JobParser {
   readonly #thread: BoundedThread<ParseRequest, ParseOutcome>;
 
@@ -39,7 +39,9 @@ export class JobParser {
     this.#thread = new BoundedThread(work, limits, timers);
   }
 
-  /** Resolves with the parsed job or the mistakes in its text; fails only when no text can be parsed now. */
+  /**
+   * Resolves with the parsed job or its parse errors. Fails only if the thread is overloaded, stopping or has crashed.
+   */
   parse(request: ParseRequest): Promise<Result<ParseOutcome>> {
     return this.#thread.ask(request);
   }

@@ -16,9 +16,9 @@ export interface PlanInput {
   readonly explain: boolean;
 }
 
-/** Predicts the changes that registering the job now would cause, without the differences. Nothing is written. */
+/** Predicts the changes that registering the job now would cause. The diff is left out, and nothing is written. */
 export function planJob(wanted: Job, input: PlanInput): Promise<JobPlanResponse> {
-  // The slots must stay valid until all steps are done.
+  // Keep the store from reusing slots until all steps are done, because the steps refer to rows by slot.
   const held = input.store.hold();
   return inTurns(planning(wanted, input), input).finally(() => held[Symbol.dispose]());
 }

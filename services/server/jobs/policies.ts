@@ -20,17 +20,17 @@ const NAMESPACE_WAITING_MAX = 128;
 /** The caller who wants to change a job. */
 export interface Submitter {
   readonly requester: Requester;
-  /** Says whether the caller overrides soft-mandatory policies. Fails if the caller wants to and may not. */
+  /** Returns whether the caller overrides soft-mandatory policies. Fails if the caller asks to but lacks permission. */
   readonly overridesIn: (namespace: string) => Result<boolean>;
   readonly onVerdict: (verdict: AdmissionVerdict) => void;
 }
 
-/** Describes a change from the current state. The result is undefined if the request will not change any job. */
+/** Computes the change against the current state. Returns undefined if the request will not change any job. */
 type Describe = () => JobChange | undefined;
 
 interface Admitted {
   readonly warnings: readonly string[];
-  /** The job that the rules have seen, if there were any. */
+  /** The job that the policies checked. It is missing if nothing was checked. */
   readonly job?: Job;
 }
 
@@ -55,7 +55,7 @@ export class AdmissionPolicies {
     return this.#ports.propose({ name: "admissionPolicyDelete", payload: { name } });
   }
 
-  /** Says what the policies would decide about a registration. */
+  /** Returns the verdict that the policies would give on a registration. */
   async preview(job: Job, submitter: Submitter): Promise<Result<AdmissionVerdict>> {
     const { namespace } = job;
     const change = { operation: "register", job, previous: this.#ports.store().job(namespace, job.id) } as const;

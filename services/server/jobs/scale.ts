@@ -26,7 +26,7 @@ export async function scale(
   const { job, group } = checked.value;
   const { count } = scaling;
   const total = (job.taskGroups ?? []).reduce((sum, each) => sum + each.count, 0) - group.count + (count ?? 0);
-  // A job that was registered under a higher limit may always shrink.
+  // Only an increase is refused, so that a job that was registered under a higher limit can always shrink.
   if (count !== null && count > group.count && total > countMax)
     return err("bad_request", `total count was greater than configured job_max_count: ${total} > ${countMax}`, {
       field: "Count",

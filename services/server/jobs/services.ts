@@ -1,7 +1,7 @@
 import type { Result } from "#core/base";
 import type { StatePorts } from "./launch.ts";
 
-/** Removes instances of services by hand. */
+/** Lets operators remove service instances manually. */
 export class Services {
   readonly #ports: Pick<StatePorts, "propose">;
 

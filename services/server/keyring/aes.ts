@@ -4,7 +4,10 @@ export const KEY_LENGTH = 32;
 const NONCE_LENGTH = 12;
 const TAG_LENGTH = 16;
 
-/** A call of the random generator costs about as much as encrypting a variable, so one call provides many nonces. */
+/**
+ * The number of nonces that are generated in one batch. Each call to the random generator costs about as much as
+ * encrypting a variable.
+ */
 const NONCES_AT_ONCE = 256;
 
 export function* randomNonces(): Generator<Uint8Array, never> {

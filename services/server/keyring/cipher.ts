@@ -6,7 +6,10 @@ export interface Encrypted {
   readonly data: Uint8Array;
 }
 
-/** Encrypts data with root keys. `context` is authenticated but not stored, so data cannot be moved to another place. */
+/**
+ * Encrypts data with root keys. `context` identifies where the data belongs. It is authenticated but not stored, so
+ * data that is copied to another place cannot be decrypted there.
+ */
 export interface Cipher {
   encrypt(clear: Uint8Array, context: string): Promise<Result<Encrypted>>;
   decrypt(encrypted: Encrypted, context: string): Promise<Result<Uint8Array>>;
@@ -15,6 +18,6 @@ export interface Cipher {
 /** A part of the server that stores encrypted data. */
 export interface KeyUser {
   usesKey(keyId: string): boolean;
-  /** Encrypts all data of this key again with the active one. It is called again after a failure or a restart. */
+  /** Re-encrypts with the active key all data that uses `keyId`. It is called again after a failure or a restart. */
   reencrypt(keyId: string): Promise<Result<void>>;
 }

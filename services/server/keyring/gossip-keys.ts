@@ -7,7 +7,7 @@ const GOSSIP_KEYS_MAX = 16;
 
 export type GossipKeyChange = "install" | "use" | "remove";
 
-/** The keys for gossip. They are in a file and not in the state, because a server needs them before it can join. */
+/** The gossip keys. They are kept in a file and not in the state, because a server needs them before it can join. */
 export class GossipKeys {
   readonly #path: string;
   #keys: readonly Uint8Array[];
@@ -26,7 +26,7 @@ export class GossipKeys {
       for (const text of texts) if (text) orThrow(ring.install(orThrow(parseGossipKey(text))));
       return ok(new GossipKeys(path, ring.keys));
     } catch (error) {
-      // The message of a syntax error would quote the keys.
+      // The message of a syntax error is left out, because it would quote the keys.
       const reason = error instanceof SyntaxError ? "the file is not JSON" : failureOf(error).message;
       if (isStored)
         return err("corrupt", `${path}: ${reason}`, { hint: "remove the file to use server.encrypt again" });
@@ -74,7 +74,7 @@ function notEnabled(): Result<never> {
   return err("invalid", "this server has no gossip keys; set server.encrypt");
 }
 
-/** Replaces a file in one step, and returns when that is durable. */
+/** Replaces a file atomically, and returns once the change is durable. */
 export function replaceFile(path: string, text: string): void {
   writeFileSync(`${path}.tmp`, text, { mode: 0o600, flush: true });
   renameSync(`${path}.tmp`, path);

@@ -17,7 +17,10 @@ import { signToken, verifiedClaims } from "./jwt.ts";
 import type { KeyringPorts } from "./ports.ts";
 import type { RootKeys } from "./root-keys.ts";
 
-/** A key is recorded as used for this much longer than a token needs, so that most tokens cause no write. */
+/**
+ * Extra time that is added when the state records until when a key is in use. The record then covers the next tokens
+ * too, so most tokens cause no write.
+ */
 const USE_MARGIN_MS = 600_000;
 const WARNING_INTERVAL_MS = 60_000;
 const INTRODUCTION_HINT =
@@ -36,7 +39,7 @@ interface IdentityPorts extends Omit<KeyringPorts, "wrapper" | "timers"> {
   readonly identify: (nodeId: string, secretId: string) => Promise<Result<Node>>;
 }
 
-/** Signs the tokens of tasks and nodes when they are asked for. The server stores none of them. */
+/** Signs the tokens of tasks and nodes on request. The server stores none of them. */
 export class Identities {
   readonly #ports: IdentityPorts;
   readonly #options: IdentityOptions;
@@ -56,7 +59,8 @@ export class Identities {
     if (!node.ok) return node;
     const active = await this.#ports.keys.active();
     if (!active.ok) return active;
-    // The leader is about to replace a key that cannot be read, so the node should try again instead of failing its task.
+    // Report an unreadable key as a temporary failure, so that the node retries instead of failing its task. The leader
+    // will soon replace the key.
     const readable = await this.#ports.keys.material.dataKey(active.value);
     if (!readable.ok) return err("unavailable", readable.failure.message, { hint: readable.failure.hint });
     if (workload && isConsulIdentity(workload.name)) {
@@ -90,7 +94,7 @@ export class Identities {
     if (fault === undefined) return ok(undefined);
     const verdict = enforcement === "warn" ? "is admitted although" : "is refused because";
     const message = `node ${JSON.stringify(node.name)} ${verdict} ${fault}`;
-    // Thousands of nodes may join at once, and a refused node keeps trying.
+    // Limit the rate of warnings, because thousands of nodes may join at once, and a refused node keeps trying.
     const isRepeated = clock.monotonicMs() < this.#warnedAtMs + WARNING_INTERVAL_MS;
     if (!isRepeated) this.#warnedAtMs = clock.monotonicMs();
     logger.log(isRepeated ? "debug" : "warn", message, { hint: INTRODUCTION_HINT });

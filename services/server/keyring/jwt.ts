@@ -6,7 +6,7 @@ import type { RootKey } from "#core/model";
 
 const CLAIMS_BYTES_MAX = 8192;
 
-/** Signs in Node's thread pool. */
+/** Returns a signed JWT. The signature is computed in Node's thread pool. */
 export async function signToken(claims: Claims, keyId: string, privateKey: KeyObject): Promise<Result<string>> {
   const payload = Buffer.from(JSON.stringify(claims));
   if (payload.length > CLAIMS_BYTES_MAX)
@@ -17,8 +17,8 @@ export async function signToken(claims: Claims, keyId: string, privateKey: KeyOb
 }
 
 /**
- * Returns the claims of a token that one of the keys has signed. The header is compared and not parsed, so a forger cannot
- * choose the algorithm or the source of the key.
+ * Returns the claims of a token that one of the keys has signed. The header is not parsed but compared with the
+ * expected string, so a forger cannot choose the algorithm or the source of the key.
  */
 export function verifiedClaims(token: string, keys: readonly RootKey[]): Claims | undefined {
   const [header, payload = "", signature = "", rest] = token.split(".", 4);
@@ -26,13 +26,14 @@ export function verifiedClaims(token: string, keys: readonly RootKey[]): Claims 
   if (!key || rest !== undefined) return undefined;
   const signed = Buffer.from(`${header}.${payload}`);
   const bytes = Buffer.from(signature, "base64url");
-  // Node's decoder skips invalid characters, so one signature would otherwise have many spellings.
+  // Accept only the canonical encoding. Node's decoder skips invalid characters, so many strings would otherwise pass
+  // as the same signature.
   if (bytes.toString("base64url") !== signature) return undefined;
   if (!verify("sha256", signed, { key, format: "jwk" }, bytes)) return undefined;
   return JSON.parse(Buffer.from(payload, "base64url").toString()) as Claims;
 }
 
-/** Returns the keys in the form of RFC 7517. */
+/** Returns the public keys as JSON Web Keys (RFC 7517). */
 export function publicKeys(keys: readonly RootKey[]): Readonly<Record<string, string>>[] {
   return keys.flatMap(({ keyId, signer }) =>
     signer ? [{ use: "sig", kty: "RSA", kid: keyId, alg: "RS256", n: signer.modulus, e: signer.exponent }] : [],

@@ -115,7 +115,7 @@ class Region {
 }
 
 describe("root keys", () => {
-  test("encrypt without an RSA key, and notice changed or moved data", async () => {
+  test("need no RSA key to encrypt, and detect data that was changed or has another context", async () => {
     const region = new Region();
     const { keyring, store } = region;
     const encrypted = orThrow(await keyring.encrypt(secret, "here"));
@@ -127,7 +127,7 @@ describe("root keys", () => {
     expect(statSync(region.keyFile).mode & 0o777).toBe(0o600);
   });
 
-  test("rotate by themselves, and reach the log and snapshots only in encrypted form", async () => {
+  test("rotate automatically, and reach the log and snapshots only in encrypted form", async () => {
     const region = new Region();
     await region.keyring.maintain();
     expect(await region.statesAfter(359)).toEqual(["active"]);

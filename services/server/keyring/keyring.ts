@@ -48,11 +48,14 @@ export class Keyring implements Cipher {
     return err("corrupt", `the data that root key ${keyId} encrypted is damaged`, { hint: "write it again" });
   }
 
-  /** Generates the signing keys that are missing, because a verifier may not ask for the public keys again soon. */
+  /**
+   * Generates the missing signing keys before the public keys are served. A verifier may cache the list, and would then
+   * reject the tokens of a key that is generated later.
+   */
   async preparePublicKeys(): Promise<Result<unknown>> {
     const active = await this.keys.active();
     if (!active.ok) return active;
-    // A lost key signs nothing, and must not hide the others.
+    // Failures are ignored, because an unreadable key signs nothing and must not keep the others from being served.
     for (const key of this.#ports.store().rootKeys.all) await this.keys.signerOf(key);
     return ok(undefined);
   }

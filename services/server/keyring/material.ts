@@ -58,7 +58,7 @@ export class KeyMaterial {
   }
 }
 
-/** Generates an RSA key in Node's thread pool, which takes a tenth of a second or more. */
+/** Generates an RSA key. That takes a tenth of a second or more, so it runs in Node's thread pool. */
 export async function newSigner(dataKey: Uint8Array): Promise<SigningKey> {
   const { publicKey, privateKey } = await promisify(generateKeyPair)("rsa", { modulusLength: MODULUS_BITS });
   const { n: modulus = "", e: exponent = "" } = publicKey.export({ format: "jwk" });

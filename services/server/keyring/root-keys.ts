@@ -19,7 +19,10 @@ export interface Rotated {
   readonly index: number;
 }
 
-/** Creates and changes root keys, one write at a time, so that callers who need the same write cause only one. */
+/**
+ * Creates and changes root keys. Writes run one at a time, so that a caller can see that another caller has already
+ * made the write that it needs.
+ */
 export class RootKeys {
   readonly material: KeyMaterial;
   readonly #ports: KeyringPorts;
@@ -36,7 +39,7 @@ export class RootKeys {
   async active(): Promise<Result<RootKey>> {
     const { rootKeys } = this.#ports.store();
     if (rootKeys.active) return ok(rootKeys.active);
-    // Callers share one attempt, because each may take seconds while a key service does not answer.
+    // Callers share one attempt, because each attempt may take seconds if a key service does not answer.
     this.#firstKey ??= this.#inTurn(async () => {
       const { active } = this.#ports.store().rootKeys;
       if (active) return ok(active);
@@ -111,7 +114,8 @@ export class RootKeys {
       createTimeMs: clock.nowMs(),
       publishTimeMs,
       dataKey: wrapped.value,
-      // The first key is created while the agent starts, so its signing key waits until somebody needs it.
+      // The first key is created while the agent starts. To keep the start fast, its signing key is generated only when
+      // it is needed.
       signer: store().rootKeys.active ? await newSigner(dataKey) : null,
     });
     const written = await propose({ name: "rootKeyAdd", payload: { key, isFull } });

@@ -48,7 +48,7 @@ export class SharedWrapper implements KeyWrapper {
     return this.#wrapper.isCurrent(wrapped);
   }
 
-  /** Succeeds once a majority has the wrapping key on disk, so that it survives whatever the log survives. */
+  /** Succeeds once a majority of the servers has the wrapping key on disk, which makes it as durable as the log. */
   async wrap(key: Uint8Array, context: string): Promise<Result<WrappedKey>> {
     const wrapped = await this.#wrapper.wrap(key, context);
     const voters = this.#peers.others().filter(({ suffrage }) => suffrage === "voter");
@@ -106,7 +106,7 @@ export class SharedWrapper implements KeyWrapper {
     return sent.ok ? this.#files.importKey(sent.value) : sent;
   }
 
-  /** Resolves with true as soon as `count` calls have succeeded, so that a paused server delays nothing. */
+  /** Resolves with true as soon as `count` calls have succeeded. It does not wait for the rest, which may hang. */
   #succeed(count: number, calls: readonly Promise<Result<unknown>>[]): Promise<boolean> {
     return new Promise((resolve) => {
       const finish = (isEnough: boolean): void => {

@@ -11,7 +11,7 @@ export interface UpkeepRules extends RotationRules {
   readonly intervalMs: number;
 }
 
-/** The leader's duties for the keyring. Each round starts from the state alone, so a restart loses no work. */
+/** The leader's duties for the keyring. Each round depends only on the stored state, so a restart loses no work. */
 export class Upkeep {
   readonly users: KeyUser[] = [];
   readonly #ports: KeyringPorts;
@@ -60,7 +60,7 @@ export class Upkeep {
     if (!active.ok) return active;
     const unwrapped = await this.#keys.material.unwrap(active.value);
     if (unwrapped.ok || unwrapped.failure.code !== "corrupt") return unwrapped;
-    // If the old key is still in memory, this is the last chance to save its data.
+    // If the old key is still in memory, this is the last chance to re-encrypt its data, so request a full rotation.
     const isFull = (await this.#keys.material.dataKey(active.value)).ok;
     const rotated = await this.#keys.rotate({ isFull });
     if (rotated.ok)

@@ -9,7 +9,8 @@ export function wrapperSet(active: KeyWrapper, others: readonly KeyWrapper[]): K
     isCurrent: (wrapped) => active.isCurrent(wrapped),
     async wrap(key, context) {
       const wrapped = await active.wrap(key, context);
-      // A key service may allow encryption and deny decryption, which would otherwise show only after a restart.
+      // Unwrap the result as a test. A key service may allow encryption but deny decryption, which would otherwise go
+      // unnoticed until a restart.
       const unwrapped = wrapped.ok ? await active.unwrap(wrapped.value, context) : wrapped;
       return unwrapped.ok ? wrapped : unwrapped;
     },

@@ -50,7 +50,7 @@ async function fail({ nodes, clock, store }: ManualLeader): Promise<void> {
 const statusOf = ({ store }: ManualLeader) => store.latestDeployment("default", "web")?.status;
 
 describe("after a change of the wall clock, a leader", () => {
-  test("replaces an allocation after its usual delay, even if the clock was ahead when the time was computed", async () => {
+  test("replaces an allocation after the usual delay, even if the clock was ahead when it failed", async () => {
     const server = await region();
     server.clock.adjust(DAY_MS);
     await fail(server);
@@ -61,7 +61,7 @@ describe("after a change of the wall clock, a leader", () => {
     expect(server.store.allocations.ofJob("default", "web")).toHaveLength(2);
   });
 
-  test.each([1, -1])("leaves a drain the rest of its time, and so does the next leader (%i day)", async (days) => {
+  test.each([1, -1])("preserves the remaining time of a drain, as does its successor (%i day)", async (days) => {
     const server = await region();
     const spec = { deadlineNs: 4 * MINUTE_MS * 1e6, ignoreSystemJobs: false };
     const rest = { markEligible: false, meta: null, accessorId: "", evaluations: [] };
@@ -81,7 +81,7 @@ describe("after a change of the wall clock, a leader", () => {
     expect(server.store.allocations.desiredAt(slot)).toBe("stop");
   });
 
-  test.each([1, -1])("leaves a rollout the time that it has to make progress (%i day)", async (days) => {
+  test.each([1, -1])("does not fail a rollout before its progress deadline (%i day)", async (days) => {
     const server = await region();
     await pass(server, 5 * MINUTE_MS);
     server.clock.adjust(days * DAY_MS);

@@ -36,7 +36,7 @@ function tag({ store }: RegionBook): void {
 
 const laterMs = (book: RegionBook): number => book.nowMs() + 2 * HOUR_MS;
 
-/** Collects garbage two hours later. `mayWrite` is asked before each entry. */
+/** Collects garbage two hours later. `mayWrite` is called before each log entry, and returns false to make it fail. */
 function collect(book: RegionBook, mayWrite = (): boolean => true): Promise<Result<unknown>> {
   const propose = (command: Command): Promise<Result<unknown>> => {
     if (!mayWrite()) return Promise.resolve(err("no_leader", "No cluster leader"));
@@ -47,7 +47,7 @@ function collect(book: RegionBook, mayWrite = (): boolean => true): Promise<Resu
   return collectGarbage({ store: () => book.store, propose, clock, timers: new ManualTime() }, rules);
 }
 
-test.each(types)("a %s job that is kept for its tag keeps its finished work", async (type) => {
+test.each(types)("a %s job that is kept because of a version tag also keeps its finished allocations", async (type) => {
   const book = finished(type);
   tag(book);
   await collect(book);
@@ -63,7 +63,7 @@ test.each(types)("a %s job does not run again if the leader dies while it collec
   expect([book.store.jobs.size, book.store.evaluations.size, book.slots()]).toEqual([0, 0, []]);
 });
 
-test("a batch job that is scaled while it is collected keeps its finished work", async () => {
+test("a batch job that is scaled while it is collected keeps its finished allocations", async () => {
   const book = finished("batch");
   const job = sampleJob({ type: "batch" });
   await collect(book, () => {
@@ -73,7 +73,7 @@ test("a batch job that is scaled while it is collected keeps its finished work",
   expect([book.slots().length, book.store.evaluations.size]).toEqual([1, 1]);
 });
 
-test("changes of nodes that place nothing do not keep a finished sysbatch job", async () => {
+test("a finished sysbatch job is collected despite a recent node-update evaluation that placed nothing", async () => {
   const book = finished("sysbatch");
   const evaluation = sampleEvaluation({ id: sampleNode(9).id, type: "sysbatch", triggeredBy: "node-update" });
   book.store.putEvaluation({ ...evaluation, status: "complete", modifyTimeMs: laterMs(book) });
@@ -81,7 +81,7 @@ test("changes of nodes that place nothing do not keep a finished sysbatch job", 
   expect([book.store.jobs.size, book.store.evaluations.size, book.slots()]).toEqual([0, 0, []]);
 });
 
-test("a sysbatch job that is kept does not keep the nodes that are gone, or its work on them", async () => {
+test("a node that is down and its allocations are collected, even if their sysbatch job is kept", async () => {
   const book = finished("sysbatch");
   tag(book);
   book.store.putNode(sampleNode(1, { status: "down", statusUpdatedAt: 1 }));

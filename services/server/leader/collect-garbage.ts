@@ -4,16 +4,16 @@ import type { Command } from "#core/fsm";
 import { findGarbage, type Garbage, type GarbageRules } from "#core/pipeline";
 import { rowKey, type Store } from "#core/store";
 
-/** The time for which the search works in one turn of the event loop. */
+/** The maximum time that the search runs in one turn of the event loop. */
 const SLICE_MS = 5;
 /** The maximum number of rows that one log entry removes, because an entry is applied without yielding. */
 const IDS_PER_ENTRY = 250;
 /**
- * The maximum characters of the jobs that one log entry removes. Job ids vary in length, so a count would not limit the
- * size. A character has at most three bytes.
+ * The maximum size, in characters, of the list of jobs that one log entry removes. Job ids vary in length, so a count
+ * would not limit the size. A character takes at most three bytes.
  */
 const JOB_CHARACTERS_PER_ENTRY = 100_000;
-/** The size of the other fields of a job in an entry. */
+/** The estimated size of a job in that list, apart from its namespace and id. */
 const JOB_CHARACTERS = 100;
 
 export interface GarbagePorts {
@@ -33,9 +33,10 @@ export async function collectGarbage(ports: GarbagePorts, rules: GarbageRules): 
 }
 
 /**
- * Jobs are removed first, because a batch job without its allocations would run again. A job that has changed since the
- * search stays, and so do its rows. Allocations are removed before their evaluations. If the leader stops in between, the
- * next search still finds the remaining ones through their evaluations. Each entry must be applied before the next is read.
+ * Divides the garbage into log entries. The caller must apply each entry before it asks for the next. Jobs are removed
+ * first, because a batch job without its allocations would run again. A job that has changed since the search stays,
+ * and so do its evaluations and allocations. Allocations are removed before their evaluations, because the search finds
+ * allocations through evaluations and would miss them if the leader stopped in between.
  */
 function* entriesOf(garbage: Garbage, { store }: GarbagePorts): Generator<Garbage> {
   const { allocationIds, evaluationIds, jobs, nodeIds, deploymentIds } = garbage;

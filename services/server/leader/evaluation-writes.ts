@@ -4,11 +4,12 @@ import { Evaluation } from "#core/model";
 import { encodeBinary } from "#core/wire";
 
 /**
- * The maximum size of the evaluations in one log entry. Users choose the ids of jobs and the texts of constraints,
- * which evaluations repeat. An entry that is too large is refused, together with the evaluations of other jobs in it.
+ * The maximum total size of the evaluations in one log entry. A count would not do, because evaluations contain job ids
+ * and constraints, whose length users choose. An oversized entry would be refused as a whole, including the evaluations
+ * of other jobs.
  */
 const EVALUATION_BYTES_MAX = 384 * 1024;
-/** The delay of evaluations that are written before the change that they follow from. */
+/** The delay for an evaluation that is written before the change that causes it. */
 const AFTER_CHANGE_NS = 5e9;
 
 /** Divides evaluations into parts that fit into a log entry. */
@@ -17,9 +18,9 @@ export function evaluationParts(evaluations: readonly Evaluation[]): (readonly E
 }
 
 /**
- * Writes a change together with the evaluations that follow from it. Evaluations that do not fit into the same log
- * entry are written first, so that a crash in between cannot lose them. They get a short delay, so that they run after
- * the change.
+ * Writes a change together with the evaluations that it causes. Evaluations that do not fit into the same log entry are
+ * written first, so that a crash in between cannot lose them. They get a short delay, so that they run after the
+ * change.
  */
 export async function proposeWith<T>(
   propose: (command: Command) => Promise<Result<T>>,

@@ -175,7 +175,7 @@ describe("a leader", () => {
     expect([live(server, "1"), live(server, "2")]).toEqual([0, 1]);
   });
 
-  test("lets a job wait with the same evaluation, however often other jobs end without leaving enough room", async () => {
+  test("keeps a single blocked evaluation, however often other jobs end without freeing enough room", async () => {
     const server = await region(1);
     run(server, "1", 1, 3000);
     run(server, "2", 1, 3000);
@@ -300,7 +300,7 @@ describe("a node", () => {
       networkStatus: null,
     });
 
-  test("cannot have jobs evaluated through reports about the allocations of other nodes", async () => {
+  test("cannot trigger evaluations by reporting on the allocations of other nodes", async () => {
     const server = await region(1);
     run(server, "1");
     await server.clock.pass(0);
@@ -337,7 +337,8 @@ describe("a node", () => {
     const server = await region(1);
     await server.clock.pass(120_000);
     const { id } = sampleNode(1);
-    // With a new lease, an idle node would see no reason to report, and would stay down.
+    // The heartbeat must be refused. If it were accepted, an idle node would see no reason to report, and would stay
+    // down.
     expect(await server.nodes.heartbeat(id, "s", "ready")).toMatchObject({ ok: false, failure: { code: "conflict" } });
     expect(statusOf(server, 1)).toBe("down");
     const reported = server.nodes.report(id, "s", []);
@@ -367,7 +368,7 @@ describe("a node", () => {
 });
 
 describe("a change of a node's status that overlaps with another write", () => {
-  test("loses an allocation that was placed on the node in the meantime", async () => {
+  test("marks an allocation as lost that was placed on the node in the meantime", async () => {
     const server = await region(1);
     server.plans = "held";
     run(server, "1");
@@ -380,7 +381,7 @@ describe("a change of a node's status that overlaps with another write", () => {
     expect(allocations.ofJob("default", "1").map((slot) => allocations.clientAt(slot))).toEqual(["lost"]);
   });
 
-  test("loses an allocation that was placed while the node was purged", async () => {
+  test("marks an allocation as lost that was placed while the node was purged", async () => {
     const server = await region(1);
     server.plans = "held";
     run(server, "1");

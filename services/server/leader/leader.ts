@@ -43,7 +43,7 @@ const TICK_MS = 250;
 const PAUSE_MS = 1000;
 /** The pause before the leader tries again to mark a node as down, if that could not be written. */
 const LOSE_AGAIN_MS = 5000;
-/** The time that one tick may spend on silent nodes. Each of them needs an evaluation for each of its jobs. */
+/** The maximum time that one tick spends on silent nodes. Each such node needs an evaluation for each of its jobs. */
 const LOSE_SLICE_MS = 3;
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
@@ -179,7 +179,7 @@ class Duties {
     this.#nextConflictsMs = nowMs + MINUTE_MS;
   }
 
-  /** Takes over the evaluations and nodes from the state. */
+  /** Loads the open evaluations and the nodes from the state, and starts the ticks. */
   start(): void {
     const nowMs = this.#ports.clock.monotonicMs();
     const store = this.#ports.store();
@@ -191,7 +191,7 @@ class Duties {
       void this.#ports.propose({ name: "schedulerConfigure", payload });
     }
     for (const evaluation of store.openEvaluations()) this.#take(evaluation);
-    // The previous leader may have seen that a node gained room, and ended before it unblocked the evaluations.
+    // A node may have gained room just before the previous leader stopped, so retry the blocked evaluations.
     this.#retry(this.#blocked.unblock(roomGainOfAll(store), store));
     for (const node of store.nodes.values()) {
       const isSilent = node.status === "down" || node.status === "disconnected";
@@ -234,8 +234,8 @@ class Duties {
   }
 
   /**
-   * Logs an error instead of passing it on. An error caused by the stored state would otherwise crash the server after
-   * every start.
+   * Runs `act`, and logs any exception instead of throwing it. An exception caused by the stored state would otherwise
+   * crash the server after every start.
    */
   #attempt(what: string, act: () => void): void {
     try {
@@ -245,7 +245,7 @@ class Duties {
     }
   }
 
-  /** Ends the work on an evaluation. If it waited for room and there is some already, it is processed again. */
+  /** Acknowledges an evaluation. It is queued again if it is pending, for example because it was just unblocked. */
   finish(id: string, token: string): void {
     this.broker.ack(id, token);
     const stored = this.#ports.store().evaluations.get(id);
@@ -275,7 +275,7 @@ class Duties {
     if (evaluation.status === "blocked") return this.#block(evaluation);
     if (isEvaluationOver(evaluation)) return this.broker.withdraw(evaluation);
     const { clock } = this.#ports;
-    // If the clock was ahead when the evaluation was created, its `waitUntilMs` is too far in the future.
+    // If the clock was ahead when the evaluation was created, `waitUntilMs` is too late, so count from `createTimeMs`.
     const { waitUntilMs, createTimeMs } = evaluation;
     const untilMs = waitUntilMs > 0 ? waitUntilMs - Math.max(clock.nowMs(), createTimeMs) : 0;
     const delayMs = Math.max(0, untilMs, evaluation.waitNs / 1_000_000);
@@ -323,8 +323,8 @@ class Duties {
   }
 
   /**
-   * Handles overdue nodes for one slice of time, and returns false if more may be left. After a change of leader, all
-   * silent nodes have the same deadline.
+   * Handles overdue nodes for one slice of time, and returns false if more may be left. Many can be overdue at once,
+   * because a new leader gives all nodes the same deadline.
    */
   #loseSilent(nowMs: number): boolean {
     do {
@@ -421,8 +421,8 @@ class Duties {
   }
 
   /**
-   * Handles a node that has sent no heartbeat in time. Some of its allocations may wait for it, as their `disconnect` blocks say.
-   * This is therefore called again when the next of them has waited long enough.
+   * Handles a node that has missed its heartbeat. Allocations with a `disconnect` block may wait for the node to
+   * return. In that case, this method runs again when the next of those waiting times expires.
    */
   async #lose(nodeId: string): Promise<void> {
     const store = this.#ports.store();

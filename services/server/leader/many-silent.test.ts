@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import type { Command } from "#core/fsm";
 import { ManualLeader, sampleNode } from "#test/support";
 
-/** Each write takes this leader a millisecond. */
+/** A leader whose clock advances by a millisecond with each write. */
 class SlowLeader extends ManualLeader {
   mostWritesInTurn = 0;
   #writesInTurn = 0;

@@ -3,12 +3,15 @@ import { type Evaluation, newEvaluation } from "#core/model";
 import type { Store } from "#core/store";
 
 /**
- * The kind of change to a node. When it has only come back, most of its allocations simply continue, and their jobs
- * need no evaluation.
+ * The kind of change to a node. If the node has merely reconnected (`returned`), most of its allocations keep running,
+ * and their jobs need no evaluation.
  */
 export type NodeChange = "changed" | "returned";
 
-/** Creates an evaluation for each job that the change of a node may concern: those with live allocations there, and system jobs. */
+/**
+ * Creates an evaluation for each job that a change to the node may affect: the jobs with live allocations on it, and
+ * all system jobs.
+ */
 export function nodeEvaluations(
   store: Store,
   nodeId: string,
@@ -27,8 +30,8 @@ export function nodeEvaluations(
 }
 
 /**
- * Whether nothing has to be decided about an allocation on a node that is back: it runs, and no other has taken its place. While
- * an evaluation of the job is open, a replacement may be on its way.
+ * Whether an allocation on a reconnected node needs no decision, because it is running and has not been replaced. The
+ * result is false while its job has an open evaluation, because that may be about to place a replacement.
  */
 function simplyContinues({ allocations }: Store, slot: number): boolean {
   const { namespace, id } = allocations.jobAt(slot);

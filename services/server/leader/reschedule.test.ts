@@ -123,14 +123,14 @@ test("a failed allocation is replaced on another node after its delay, until no 
     "
   `);
   expect(region.waiting).toEqual([]);
-  // The last allocation stays as a record of the failure, also after a garbage collection.
+  // The last allocation stays as a record of the failure, even after a garbage collection.
   await region.pass(3600);
   await region.server.leader.collectGarbage();
   await region.run(policy, 2);
   expect((await region.pass(60)).takeTranscript()).toBe("\n\n");
 });
 
-test("a replacement that works ends the attempts, and names its predecessors", async () => {
+test("rescheduling stops once a replacement works, and that allocation lists its predecessors", async () => {
   const region = await FailingRegion.start(3);
   region.works = (placed) => placed === 2;
   await region.run({ unlimited: true });
@@ -203,7 +203,7 @@ test("a thousand instances that always fail need few evaluations, and do not fil
   await region.run({ unlimited: true }, 1000);
   await region.pass(60);
   const evaluations = region.server.store.evaluationsOf("default", "web").length;
-  // In ten rounds, each instance keeps its last five predecessors. Each round has one evaluation for every log entry with
-  // failures, and two that replace the allocations later.
+  // After ten rounds of failures, each instance has kept only its last five predecessors. Each round has one evaluation
+  // for every log entry with failures, and two that replace the allocations later.
   expect([region.slots.length, evaluations]).toEqual([6000, 61]);
 }, 60_000);

@@ -18,8 +18,8 @@ export function builtEntry(path: string): URL {
 }
 
 /**
- * Starts a built entry as a worker thread. It does not inherit the flags of the parent, which would make it load source
- * files.
+ * Starts a built entry as a worker thread. The thread does not inherit the flags of its parent, because they would make
+ * it load source files.
  */
 export function startWorker(path: string, workerData: unknown, resourceLimits: ResourceLimits = {}): Worker {
   return new Worker(builtEntry(path), { workerData, execArgv: [], resourceLimits });

@@ -22,11 +22,14 @@ const HAS_TRUNCATE = 1;
 const HAS_RESET = 2;
 const HAS_HARD_STATE = 4;
 const IS_COMPLETE = 8;
-/** Offsets: 0 type, 4 flags, 8 the number that belongs to the command (the epoch, or the index to release before). */
+/**
+ * The size of the header of every command. It has the type at offset 0, the flags at 4, and at 8 either the epoch or
+ * the index to release before.
+ */
 const FIXED_BYTES = 16;
 /**
- * Offsets: 16 size of the records, 24 their number, 32 first index, 40 last index, 48 term of the last entry; then the
- * records.
+ * The size of the header of an append command, which the records follow. It adds the size of the records at offset 16,
+ * their number at 24, the first index at 32, the last index at 40, and the term of the last entry at 48.
  */
 const APPEND_BYTES = FIXED_BYTES + 40;
 

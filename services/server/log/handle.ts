@@ -6,7 +6,7 @@ import { commandBytes, encodeCommand, type LogCommand } from "./command.ts";
 import { Ring } from "./ring.ts";
 import type { WorkerReport, WorkerStart } from "./worker.ts";
 
-/** Receives reports from the log. They come from the event loop, and never during a call of `append`. */
+/** Receives reports from the log. They arrive asynchronously, and never during a call to `append`. */
 export interface LogListener {
   /** Every batch up to `epoch` is on disk. */
   durable(epoch: number, index: number, term: number): void;
@@ -77,14 +77,14 @@ export class LogHandle {
     this.#enqueue({ type: "append", batch, isComplete: true });
   }
 
-  /** Entries before `before` are in a durable snapshot, so segments that contain only these are recycled. */
+  /** Recycles the segments that contain only entries before `before`. Those entries must be in a durable snapshot. */
   release(before: number): void {
     this.#enqueue({ type: "release", before });
   }
 
   /**
-   * Writes everything that is queued, and then ends the worker. If the disk is full, this could take forever, so the
-   * worker ends at once, and unconfirmed batches remain unwritten.
+   * Writes everything that is queued, and then stops the worker. If the disk is full, writing could take forever, so
+   * the worker is terminated at once, and unconfirmed batches remain unwritten.
    */
   async close(): Promise<void> {
     if (this.#isLow) return this.abandon();
@@ -92,7 +92,7 @@ export class LogHandle {
     await this.#exited;
   }
 
-  /** Ends the worker at once, without writing what is queued. */
+  /** Terminates the worker at once, without writing what is queued. */
   async abandon(): Promise<void> {
     this.#isOver = true;
     await this.#worker.terminate();

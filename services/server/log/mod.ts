@@ -14,7 +14,7 @@
  * Batches that arrive in the same turn of the event loop, or while the disk is busy, share one write and one sync.
  *
  * If `listener.fatal` is called, a write or a sync has failed. Stop the process at once and do not close anything. The
- * next start will decide what is on disk. Only one process may open a folder at a time, so the caller must hold the
+ * next start finds out what is on disk. Only one process may open a folder at a time, so the caller must hold the
  * lock of the data directory. At the start, write each of `recovery.findings` to the agent's log.
  */
 import { mkdirSync } from "node:fs";

@@ -86,7 +86,10 @@ export class Ring {
     return Atomics.load(this.#control, SIGNAL);
   }
 
-  /** Blocks the reading thread until something has been pushed after `seen`, or until the time is over. */
+  /**
+   * Blocks the reading thread until a message is pushed or `limitMs` has passed. `seen` is an earlier value of
+   * `signal`; if a message has been pushed since then, the call returns at once.
+   */
   wait(seen: number, limitMs = Number.POSITIVE_INFINITY): void {
     Atomics.wait(this.#control, SIGNAL, seen, limitMs);
   }

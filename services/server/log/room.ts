@@ -56,7 +56,7 @@ export class Room {
       return true;
     } catch (error) {
       if (!isOutOfSpace(error)) throw error;
-      // A partly written file would take the last free space from everybody else.
+      // Remove the partly written file, which would use up the last free space on the disk.
       this.#disk.remove(spareName(0));
       return false;
     }

@@ -79,7 +79,7 @@ function run(): void {
     }
     const commands = messages.map(decodeCommand);
     const batches = batchesOf(commands);
-    // Without a batch nothing is written, and releasing old entries may even make room.
+    // A group without batches runs even on a full disk. It writes nothing, and releasing old entries may make room.
     if (batches.length > 0 && !room.admits(batches)) {
       ring.wait(seen, RETRY_MS);
       continue;

@@ -16,14 +16,14 @@ import type { Reports } from "./reports.ts";
 
 /** The maximum number of empty entries that one round writes for a server with a damaged log. */
 const REPAIR_ENTRIES_MAX = 4096;
-/** An update of no evaluations makes the log longer and changes nothing else. */
+/** An update with no evaluations, which makes the log longer and changes nothing else. */
 const EMPTY_ENTRY: Command = { name: "evaluationUpdate", payload: { evaluations: [] } };
 
 /** Observes the servers while this one leads, and carries out the decisions of autopilot. */
 export class AutopilotRunner {
   readonly #ports: MembershipPorts;
   readonly #reports: Reports;
-  /** The ids of the servers that have left. Gossip forgets them at once if they are pruned. */
+  /** The ids of the servers that have left. They are kept here, because gossip forgets a pruned server at once. */
   readonly #departed = new Set<string>();
   #autopilot = new Autopilot();
   #refused = new Set<string>();

@@ -22,7 +22,7 @@ test("a flipped bit in the cluster id is noticed", () => {
   expect(open).toThrow("cluster.json: the file does not match its checksum");
 });
 
-test("no flipped bit turns the check off", () => {
+test("every flipped bit is detected, even one in the name of the checksum", () => {
   const { path, open } = prepare();
   open().update({ clusterId: "id-0", entryTypes: { a: [1] } });
   const intact = readFileSync(path);
@@ -42,7 +42,7 @@ test("an old file without a checksum can be read", () => {
   expect(open().record).toEqual(record);
 });
 
-test("addresses and types of entries wait in memory while the disk is full", () => {
+test("gossip addresses and entry types stay in memory while the disk is full", () => {
   const { path, stops, open } = prepare();
   const file = open();
   const facts = { gossipAddresses: ["a:4648"], entryTypes: { a: [1] } };

@@ -16,7 +16,7 @@ interface ClusterRecord {
   readonly pledge?: Pledge | undefined;
   /** The gossip addresses of the other servers, which this one joins after a restart. */
   readonly gossipAddresses?: readonly string[];
-  /** The types of log entries that each server knew when it last answered, by its id. */
+  /** Maps the id of each server to the types of log entries that it knew when it last answered. */
   readonly entryTypes?: Readonly<Record<string, readonly number[]>>;
 }
 
@@ -50,8 +50,8 @@ export class ClusterFile {
   }
 
   /**
-   * Returns when the changes are durable. A failed write stops the server, because it could otherwise forget a
-   * commitment to other servers, such as a pledge.
+   * Stores the changes, and returns once they are durable. A failed write stops the server, because it could otherwise
+   * forget a commitment to other servers, such as a pledge.
    */
   update(changes: ClusterRecord): void {
     const record = { ...this.#record, ...changes };

@@ -30,7 +30,7 @@ export class Founding {
     // If this server has given a pledge during the refresh, the reports are too old to judge that pledge.
     if (this.#reports.clusterId !== "" || file.record.pledge !== pledge) return;
     if (pledge) return this.#follow(pledge);
-    // A server that does not answer may already belong to a cluster.
+    // Wait until all servers answer, because a silent one may already belong to a cluster.
     if (!this.#reports.isComplete) return;
     const founders = chooseFounders(this.#reports.own, this.#reports.others);
     if (founders.ok) await this.#coordinate(founders.value);

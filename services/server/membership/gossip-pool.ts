@@ -16,7 +16,7 @@ import { GossipSockets } from "./gossip-sockets.ts";
 export type GossipPort = Pick<GossipSockets, "listen" | "send" | "exchange" | "close">;
 
 interface PoolPorts {
-  /** The simulator replaces the real sockets. */
+  /** Lets the simulator replace the real sockets. */
   readonly sockets?: GossipPort;
   readonly clock: Clock;
   readonly timers: Timers;
@@ -141,7 +141,7 @@ export class GossipPool {
         return this.#announce(effect);
       case "conflict":
         return this.#warnConflict(effect);
-      // The caller of the step reads these two from its result.
+      // The caller of `#step` reads these two effects from its result.
       case "stream-reply":
       case "joined":
         return;

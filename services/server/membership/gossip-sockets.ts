@@ -13,7 +13,7 @@ const EXCHANGE_MS = 5000;
 
 interface Listener {
   packet(from: string, bytes: Uint8Array): void;
-  /** Returns the answer, or undefined if the request deserves none. */
+  /** Returns the answer, or undefined if the request should be ignored. */
   request(bytes: Uint8Array): Uint8Array | undefined;
 }
 

@@ -11,11 +11,11 @@ import { RegionKeys } from "./region-keys.ts";
 import { Reports } from "./reports.ts";
 
 const ROUND_MS = 1000;
-/** Rounds follow each other faster while the cluster forms or changes. */
+/** The shorter interval between rounds that applies while the cluster forms or changes. */
 const QUICK_ROUND_MS = 150;
 const LEAVE_MS = 4000;
 const HANDOVER_MS = 1000;
-const LOOK_MS = 50;
+const POLL_MS = 50;
 
 /** The servers of the region, as this server sees and changes them. */
 export class Membership {
@@ -56,7 +56,8 @@ export class Membership {
     if (!options.acceptsPeers) return ok(undefined);
     consensus.allowEntryTypes(this.#reports.commonEntryTypes());
     consensus.onLeadership(({ leader, isLeader, isEstablished }) => {
-      // A new server may become the leader before any of its rounds has seen the list of members.
+      // Compute the allowed entry types now. A new server may become the leader before any of its rounds has computed
+      // them from the list of members.
       if (isLeader) consensus.allowEntryTypes(this.#reports.commonEntryTypes());
       if (leader && !isEstablished) logger.log("info", "the region has a leader", { address: this.addressOf(leader) });
     });
@@ -105,7 +106,10 @@ export class Membership {
     return this.#ports.consensus.changeMembership({ type: "remove", server: id });
   }
 
-  /** Resolves when another server leads. Without `to`, Raft chooses the one with the most complete log. */
+  /**
+   * Hands over the leadership, and waits briefly for the new leader. Without `to`, Raft chooses the server with the
+   * most complete log.
+   */
   async transferLeadership(to?: string): Promise<Result<unknown>> {
     const transferred = await this.#ports.consensus.transferLeadership(to);
     if (transferred.ok) await this.#waitFor(() => this.leaderId !== undefined, HANDOVER_MS);
@@ -134,19 +138,22 @@ export class Membership {
     this.#ports.peers.close();
   }
 
-  /** Asks the others whether this server has been removed, because the leader stops replicating to a removed server. */
+  /**
+   * Asks the other servers whether this one has been removed. Its own log may never show that, because the leader stops
+   * replicating to a removed server.
+   */
   async #isRemoved(): Promise<boolean> {
     const { peers, options } = this.#ports;
     const answers = await Promise.all(this.#reports.others.map(({ address }) => peers.call(address, "servers", {})));
     return answers.some((answer) => answer.ok && answer.value.every(({ id }) => id !== options.id));
   }
 
-  async #waitFor(look: () => boolean | Promise<boolean>, limitMs: number): Promise<boolean> {
+  async #waitFor(isDone: () => boolean | Promise<boolean>, limitMs: number): Promise<boolean> {
     const { clock, timers } = this.#ports;
     const endMs = clock.monotonicMs() + limitMs;
     do {
-      await new Promise<void>((resolve) => void timers.after(LOOK_MS, resolve));
-      if (await look()) return true;
+      await new Promise<void>((resolve) => void timers.after(POLL_MS, resolve));
+      if (await isDone()) return true;
     } while (clock.monotonicMs() < endMs);
     return false;
   }
@@ -161,6 +168,7 @@ export class Membership {
     this.#timer = this.#ports.timers.after(delayMs, () => void this.#repeatRounds());
   }
 
+  /** Runs one round of founding or of autopilot. Returns true while the cluster is forming or changing. */
   async #round(): Promise<boolean> {
     if (this.clusterId === "") {
       await this.#founding.advance();

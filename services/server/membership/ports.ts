@@ -14,7 +14,7 @@ export interface MembershipOptions {
   readonly ownClusterId: string;
   readonly acceptsPeers: boolean;
   readonly bind: { readonly host: string; readonly port: number };
-  /** With 0, the server never founds a cluster. */
+  /** The number of servers that found a cluster together. With 0, this server never founds one. */
   readonly bootstrapExpect: number;
   readonly isNonVoter: boolean;
   readonly hasAccessControl: boolean;
@@ -22,11 +22,11 @@ export interface MembershipOptions {
   readonly foundsAlone: boolean;
   readonly startJoin: readonly string[];
   readonly retryJoin: readonly string[];
-  /** With 0, the server never gives up. */
+  /** The maximum number of retries for joining. With 0, the server never gives up. */
   readonly retriesMax: number;
   readonly retryIntervalMs: number | undefined;
   readonly rejoinsAfterLeave: boolean;
-  /** The rules that apply until somebody stores others. */
+  /** The autopilot settings that apply until an operator stores others. */
   readonly autopilot: AutopilotConfiguration;
 }
 

@@ -31,7 +31,8 @@ export class RegionKeys {
   async change(operation: GossipKeyChange, bytes: Uint8Array): Promise<Result<string[][]>> {
     const key = toBase64(bytes);
     if (operation !== "install") {
-      // A server that lacks the new primary key, or still encrypts with a removed one, would be cut off.
+      // Check all servers first. One that lacks the new primary key, or still encrypts with the key to be removed,
+      // would be cut off.
       const listed = await this.list();
       if (!listed.ok) return listed;
       const unready = listed.value.filter((keys) => (operation === "use" ? !keys.includes(key) : keys[0] === key));

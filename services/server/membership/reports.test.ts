@@ -61,19 +61,19 @@ test("a new server learns from the others that an absent one is older, until tha
   expect(await round(restarted)).toEqual(knownEntryTypes);
 });
 
-test("a founder's answer from before the cluster existed still restricts the types", async () => {
+test("a founder's answer from before the cluster existed still restricts the entry types", async () => {
   const { start } = prepare();
   start("c", { clusterId: "", entryTypes: oldTypes });
   expect(await round(start("a"))).toEqual(oldTypes);
 });
 
-test("neither a server that has never answered nor a copy in another cluster restricts the types", async () => {
+test("neither a server that has never answered nor a copy in another cluster restricts the entry types", async () => {
   const { start } = prepare();
   start("b", { clusterId: "other", entryTypes: oldTypes, entryTypesOfMembers: { c: oldTypes } });
   expect(await round(start("a"))).toEqual(knownEntryTypes);
 });
 
-test("asking for the common types stores nothing", async () => {
+test("asking for the common entry types stores nothing", async () => {
   const { start } = prepare();
   start("c", { entryTypes: oldTypes });
   const reports = start("a");

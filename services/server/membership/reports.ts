@@ -98,13 +98,13 @@ export class Reports {
     return knownEntryTypes.filter((type) => known.every((types) => types.includes(type)));
   }
 
-  /** Stores the types that the members know, for the time when they are down. */
+  /** Stores the entry types that each member knows, so that they are available while that member is down. */
   rememberEntryTypes(): void {
     if (this.servers().length > 0) this.#ports.file.remember({ entryTypes: this.#entryTypesOfMembers() });
   }
 
   #entryTypesOfMembers(): ServerReport["entryTypesOfMembers"] {
-    // A founder or a new member may have given its last answer before it belonged to the cluster.
+    // An empty cluster id counts too, because a member may have given its last answer before it joined the cluster.
     const clusterIds = [this.clusterId, ""];
     const reports = this.#others.filter(({ clusterId }) => clusterIds.includes(clusterId));
     const others = this.servers().filter(({ id }) => id !== this.#ports.options.id);

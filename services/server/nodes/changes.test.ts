@@ -53,7 +53,7 @@ describe("a change to a node", () => {
     expect(nodesOf(server)).toEqual([1, 2]);
   });
 
-  test("writes nothing if it would change nothing, and refuses unknown words and nodes", async () => {
+  test("writes nothing if it would change nothing, and refuses an unknown eligibility or node", async () => {
     const server = await region(1);
     const written = server.commands.length;
     expect(await server.nodeChanges.setEligibility(first, "eligible")).toEqual({

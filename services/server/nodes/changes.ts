@@ -13,7 +13,7 @@ import { proposeWith } from "#server/leader";
 export interface NodeChangesPorts {
   readonly store: () => Store;
   readonly propose: (command: Command) => Promise<Result<{ readonly index: number }>>;
-  /** Creates evaluations for all jobs that have allocations on the node. */
+  /** Creates evaluations for all jobs that have allocations on the node, and for all system jobs. */
   readonly nodeEvaluations: (nodeId: string) => Evaluation[];
 }
 
@@ -66,7 +66,7 @@ export class NodeChanges {
     }));
   }
 
-  /** Begins a drain, or changes the one in progress. Without a specification, ends it. */
+  /** Begins a drain, or changes the one in progress. If `drainSpec` is null, it ends the drain. */
   async drain(
     nodeId: string,
     { drainSpec: spec, markEligible, meta }: NodeDrainRequest,

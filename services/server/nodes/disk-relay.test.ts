@@ -56,7 +56,7 @@ test("the data of a group that does not migrate stays on its node", async () => 
   expect(await ask(2)).not.toContain("asked");
 });
 
-test("the old node may collect the data as soon as the replacement runs", async () => {
+test("the old node may delete the data as soon as the replacement runs", async () => {
   const { book, old, next, oldId, ask } = moving(true);
   const query = { replacementId: "", heldIds: [oldId] };
   book.report("complete", [old]);

@@ -12,7 +12,7 @@ import { Reports, type ReportsPorts } from "./reports.ts";
 export interface NodesPorts extends ReportsPorts, PushesPorts {
   /** Records a heartbeat from a node. Returns the time in milliseconds that it has until the next one. */
   readonly heard: (nodeId: string) => number;
-  /** Creates evaluations for all jobs that have allocations on the node. */
+  /** Creates evaluations for the jobs that a change to the node may affect. */
   readonly nodeEvaluations: (nodeId: string, change?: NodeChange) => Evaluation[];
   /**
    * Succeeds when this server leads and its state contains everything that has been committed. An older state
@@ -27,8 +27,8 @@ export interface NodesPorts extends ReportsPorts, PushesPorts {
 }
 
 /**
- * The time that a node has until its next heartbeat. After a registration, it also says whether the region already knew
- * the node.
+ * The answer to a heartbeat or a registration. It gives the time that the node has until its next heartbeat. `known` is
+ * set only after a registration, and says whether the region already knew the node.
  */
 export interface NodeLease {
   readonly heartbeatTtlMs: number;
@@ -87,7 +87,7 @@ export class Nodes {
     const node = this.#recognize(nodeId, secretId) ?? (await this.identify(nodeId, secretId));
     if (!node.ok) return node;
     if (node.value.status !== "ready" && status === "ready") {
-      // The node cannot know that its heartbeat was late. After a failure, it registers and reports again.
+      // The node cannot know that its heartbeat was late. This failure makes it register and report again.
       if (mustReport(node.value)) return reportFirst;
       const written = await this.#becomeReady(node.value);
       if (!written.ok) return written;
@@ -121,7 +121,10 @@ export class Nodes {
     this.#pushes.changed(changes);
   }
 
-  /** Accepts a node without asking the other servers. A refusal needs their confirmation, so it is left to `identify`. */
+  /**
+   * Returns the node if the local state accepts its secret. The local state may be stale, so a refusal is left to
+   * `identify`, which first confirms the leadership with the other servers.
+   */
   #recognize(nodeId: string, secretId: string): Result<Node> | undefined {
     const node = this.#ports.isLeading?.() ? this.#authenticate(nodeId, secretId) : undefined;
     return node?.ok ? node : undefined;

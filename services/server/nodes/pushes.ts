@@ -5,12 +5,12 @@ import { type ChangeSet, jobOf, placementOf, type Store } from "#core/store";
 
 type Push = (batch: PushedChanges) => void;
 
-/** The time that one turn of the event loop may spend on sending changes to nodes. */
+/** The maximum time that one turn of the event loop spends on sending changes to nodes. */
 const SLICE_MS = 2;
 /**
  * Changes are batched while at least this many evaluations wait. With such a backlog, a node is likely to get more
- * allocations soon, and a message costs several times as much as an allocation in it. The changes therefore wait for a
- * time that grows with the number of waiting nodes.
+ * allocations soon, and sending a message costs several times as much as adding an allocation to one. The changes are
+ * therefore delayed, by a time that grows with the number of queued nodes.
  */
 const BACKLOG_EVALUATIONS = 32;
 const GATHER_PER_NODE_MS = 1;
@@ -45,7 +45,10 @@ interface Feed {
 export class Pushes {
   readonly #ports: PushesPorts;
   readonly #feeds = new Map<string, Feed>();
-  /** The queue is a linked list, because a `Map` with this much turnover leaves garbage that only a full collection frees. */
+  /**
+   * The head of the queue of feeds. The queue is a linked list, because a `Map` with this much turnover leaves garbage
+   * that only a full collection frees.
+   */
   #first: Feed | undefined;
   #last: Feed | undefined;
   #queued = 0;
@@ -68,7 +71,7 @@ export class Pushes {
     };
   }
 
-  /** Queues the changes for the nodes concerned. A node does not hear about changes that it reported itself. */
+  /** Queues the changes for the affected nodes. A node is not told about changes that it reported itself. */
   changed({ allocations: changes }: ChangeSet): void {
     if (this.#feeds.size === 0) return;
     const store = this.#ports.store();
@@ -126,7 +129,7 @@ export class Pushes {
 
   #push(feed: Feed, jobs: Map<Job, Job>): void {
     const store = this.#ports.store();
-    // A snapshot of another server may have replaced the state since the changes were queued.
+    // If a snapshot has replaced the state since the changes were queued, their slots are invalid, so send everything.
     const batch = feed.store === store ? changesOf(store, feed, jobs) : this.#fullBatch(feed.nodeId);
     feed.store = feed.changed = feed.removed = feed.next = undefined;
     for (const push of feed.watchers) push(batch);

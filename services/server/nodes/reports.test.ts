@@ -8,7 +8,7 @@ import { ManualTime } from "#test/clients";
 import { regionBook, sampleJob, sampleNode } from "#test/support";
 import { Reports } from "./reports.ts";
 
-/** Writes reports as a server does, which refuses entries that are too large for its log. */
+/** Creates `Reports` with a fake log that, like the real one, refuses entries that are too large. */
 function start(store = new Store()) {
   const clock = new ManualTime();
   const written: string[] = [];

@@ -36,8 +36,8 @@ export interface ReportsPorts {
 }
 
 /**
- * The reports of one log entry. All its nodes wait for the same promise, because thousands of waiting promises would make
- * the pauses of the garbage collector several times as long.
+ * The reports of one log entry. All reporting nodes wait for the same promise, because thousands of pending promises
+ * would make garbage collection pauses several times as long.
  */
 class ReportEntry {
   readonly nodes: { readonly nodeId: string; readonly reports: AllocationReport[] }[] = [];
@@ -108,8 +108,8 @@ export class Reports {
   }
 
   /**
-   * Writes reports together with the evaluations that follow from them. If the evaluations came later, they would be
-   * lost if the server crashed in between.
+   * Writes reports together with the evaluations that they cause. Evaluations that were written later could be lost in
+   * a crash.
    */
   #write(nodes: readonly NodeReport[]): Promise<Result<void>> {
     const evaluations = evaluationsAfter(this.#ports.store(), nodes, this.#ports);
@@ -127,9 +127,9 @@ async function allWritten(writes: Iterable<Promise<Result<unknown>>>): Promise<R
 }
 
 /**
- * Creates evaluations for jobs whose allocations have just failed, because they may need new ones; for jobs whose allocations
- * were unknown, because they may have been replaced; and for jobs whose rollouts go on because the health of an allocation is
- * known.
+ * Creates the evaluations that reports cause. A job gets one if an allocation has just failed and may need a
+ * replacement, if an allocation was unknown and may have been replaced, or if the health of an allocation lets its
+ * rollout continue.
  */
 export function evaluationsAfter(
   store: Store,
@@ -151,7 +151,7 @@ export function evaluationsAfter(
   ];
 }
 
-/** Says why a report must lead to an evaluation of the job, or returns undefined if it need not. */
+/** Returns the trigger of the evaluation that a report causes, or undefined if it causes none. */
 function triggerOf(
   store: Store,
   nodeId: string,
@@ -161,12 +161,16 @@ function triggerOf(
   const slot = store.allocations.slotOf(id);
   if (slot !== undefined && clientStatus === "complete" && isWantedByRestore(store, slot)) return "alloc-stop";
   if (slot === undefined || store.allocations.clientAt(slot) !== "unknown") return undefined;
-  // A node that is not ready yet gets evaluations for all its live allocations when it becomes ready.
+  // If the node is not ready yet, a live allocation needs no evaluation now. Its job gets one when the node becomes
+  // ready.
   const isLate = store.nodes.get(nodeId)?.status === "ready";
   return isLate || hasEnded(clientStatus) ? "reconnect" : undefined;
 }
 
-/** Whether a restored snapshot wants this service to run. It may have been stopped after the snapshot was saved. */
+/**
+ * Whether an allocation of a service or system job comes from a restored snapshot and should be running. Its node may
+ * have stopped it after the snapshot was saved, and it then needs a replacement.
+ */
 function isWantedByRestore({ allocations, restoration }: Store, slot: number): boolean {
   if (allocations.columns.createIndex.get(slot) >= restoration.index) return false;
   const { type } = allocations.jobAt(slot);
@@ -178,7 +182,7 @@ function jobOfReport(store: Store, nodeId: string, allocId: string): Job | undef
   const { allocations, nodes } = store;
   const slot = allocations.slotOf(allocId);
   if (slot === undefined || hasEnded(allocations.clientAt(slot))) return undefined;
-  // The state machine ignores reports about the allocations of other nodes. With such reports, a node could otherwise
+  // Ignore reports about the allocations of other nodes, as the state machine does. A node could otherwise use them to
   // cause any number of evaluations.
   if (nodes.idAt(allocations.columns.node.get(slot)) !== nodeId) return undefined;
   const { namespace, id } = allocations.jobAt(slot);
@@ -187,8 +191,8 @@ function jobOfReport(store: Store, nodeId: string, allocId: string): Job | undef
 }
 
 /**
- * Leaves out details and services that are too large to be stored. The status must arrive in any case, because the job waits
- * for it.
+ * Leaves out details and services that are too large to be stored. The report is not refused, because the scheduler
+ * needs its status.
  */
 function withinSizeLimits(report: AllocationReport): AllocationReport {
   if (report.services === null && report.details.length <= RECORD_BYTES_MAX) return report;

@@ -8,7 +8,10 @@ import { OutgoingStream } from "./outgoing-stream.ts";
 /** A connection is closed if a ping is still unanswered when the next one is due. */
 const PING_INTERVAL_MS = 4000;
 const IDLE_PINGS = 8;
-/** The other side limits the streams and the memory of each connection, so further streams get another one. */
+/**
+ * The maximum number of streams in one connection. The other side limits the streams and the memory of each connection,
+ * so further streams get a new connection.
+ */
 const STREAMS_PER_CONNECTION = 500;
 
 interface Connection {

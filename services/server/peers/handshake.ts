@@ -17,7 +17,10 @@ export interface Introduction extends PeerIdentity {
   readonly clusterId: string;
 }
 
-/** The first message of each side. Each proof is an HMAC of both hellos, so it is useless on any other stream. */
+/**
+ * The first message of each side. Each side then proves that it has a gossip key by sending an HMAC of both hellos.
+ * Such a proof is useless on any other stream, because the nonces differ.
+ */
 interface Hello extends Introduction {
   readonly service: string;
   readonly nonce: string;
@@ -29,7 +32,7 @@ interface Hellos {
   readonly callee: Buffer;
 }
 
-/** The first key makes proofs, and every key verifies them. Without keys, no proof is required. */
+/** The gossip keys. Proofs are made with the first key and may match any key. Without keys, no proof is required. */
 type Keys = readonly Uint8Array[];
 
 const noAnswer = err("unavailable", "it did not answer");
@@ -111,7 +114,8 @@ export function nextMessage(stream: Duplex): Promise<Buffer | undefined> {
       const message = stream.read() as Buffer | null;
       if (message === null && stream.readable) return;
       stream.off("readable", look).off("end", look).off("close", look);
-      // Node needs one tick to notice that the listener is gone. Until then, the stream could not begin to flow.
+      // Resolve in the next tick. Node needs that long to notice that the `readable` listener is gone, and until then
+      // the caller could not switch the stream to flowing mode.
       process.nextTick(resolve, message ?? undefined);
     };
     stream.on("readable", look).on("end", look).on("close", look);

@@ -5,7 +5,10 @@ import { framed, MessageReader } from "#server/rpc";
 
 type Done = (error?: Error | null) => void;
 
-/** This server decides how many streams it opens, so the size of a message is the only limit that they need. */
+/**
+ * A memory quota that never refuses. This server decides how many streams it opens, so limiting the size of each
+ * message is enough.
+ */
 const unlimitedMemory = { take: () => true, release: () => undefined };
 
 /** A gRPC call on the caller's side, as a stream of messages. */
@@ -47,7 +50,7 @@ export class OutgoingStream extends Duplex {
 
   override _destroy(error: Error | null, done: Done): void {
     this.#call.close(constants.NGHTTP2_CANCEL);
-    // A call that has unread data would never be released.
+    // Discard the unread data, because Node would otherwise never release the call.
     this.#call.resume();
     done(error);
   }

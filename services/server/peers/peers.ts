@@ -9,7 +9,7 @@ import { answerGreeting, greet, type Introduction, nextMessage, parseMessage, ty
 /** The time that another server has for a handshake, and for the answer to a call. */
 const PEER_TIMEOUT_MS = 3000;
 const ADDRESSES_MAX = 1024;
-/** Servers of different clusters may use only this service, so that they can explain why they stay apart. */
+/** The only service that servers of different clusters may call. It lets them log why they do not join each other. */
 const REPORT_SERVICE: CallName = "report";
 const OTHER_CLUSTER = "the two servers belong to different clusters";
 
@@ -20,7 +20,7 @@ export interface PeersPorts {
   readonly acceptsPeers: boolean;
   /** The gossip keys, the primary one first. */
   readonly keys: () => readonly Uint8Array[];
-  /** With TLS, certificates decide who is a server, and the gossip keys play no part. */
+  /** With TLS, servers are authenticated by their certificates instead of the gossip keys. */
   readonly tls?: { connect(host: string, port: number): Socket } | undefined;
   readonly timers: Timers;
 }
@@ -91,7 +91,7 @@ export class Peers {
     return answer ?? unreachable(address, `it did not answer the request "${service}"`);
   }
 
-  /** Takes a stream that has arrived at the RPC port. */
+  /** Accepts a stream that has arrived at the RPC port. */
   async accept(stream: ByteStream): Promise<void> {
     const { tls } = this.#ports;
     stream.on("error", () => undefined);

@@ -4,7 +4,7 @@ import type { TimerHandle, Timers } from "#core/base";
 import { REQUEST_BYTES_MAX } from "#core/rpc";
 import { framed, type MemoryPort, MessageReader, sizeOf } from "./message-reader.ts";
 
-/** The codes of gRPC for a call that has succeeded, and for one that would fail again if it were repeated unchanged. */
+/** The gRPC status codes for success, and for a call that would fail again if it were repeated unchanged. */
 const OK = 0;
 const FAILED_PRECONDITION = 9;
 
@@ -29,7 +29,7 @@ export interface ByteStreamOptions {
  * over, whatever the reason.
  */
 export class ByteStream extends Duplex {
-  /** The address of the caller. If another server relays the stream, it names the original caller. */
+  /** The address of the caller. If another server relays the stream, this is the original caller's address. */
   remoteAddress: string;
   readonly memory: MemoryPort;
   readonly hasServerCertificate: boolean;
@@ -107,7 +107,7 @@ export class ByteStream extends Duplex {
   }
 
   #received(piece: Buffer): void {
-    // After a refusal, what the caller still sends is discarded.
+    // Discard anything that the caller sends after a refusal.
     if (!this.#isReading) return;
     const read = this.#reader.read(piece);
     if (!read.ok) {
@@ -145,7 +145,7 @@ export class ByteStream extends Duplex {
   #sendStatus(): void {
     const { code, message } = this.#status;
     this.#call.sendTrailers({ "grpc-status": code, "grpc-message": headerText(message) });
-    // The caller may still be sending, but nothing reads its messages any more.
+    // Close the call even if the caller is still sending, because nothing reads its messages any more.
     setImmediate(() => this.#call.close());
   }
 

@@ -1,7 +1,10 @@
 import { Duplex, PassThrough } from "node:stream";
 import type { ByteStream } from "./byte-stream.ts";
 
-/** The maximum number of tunnelled connections from agents that do not run a server. Templates keep some open. */
+/**
+ * The maximum number of tunnelled connections from agents that do not run a server. It is high because templates keep
+ * connections open for their blocking queries.
+ */
 const TUNNELS_MAX = 8_192;
 /**
  * Above this number of tunnels, blocking queries for services are refused, and nodes poll instead. The remaining

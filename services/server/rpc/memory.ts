@@ -5,7 +5,7 @@ const MIB = 1024 * 1024;
 
 /**
  * The limits on the memory that nodes may use for open streams and unanswered messages: per connection, per address,
- * and in total. Thousands of nodes may share an address behind a NAT.
+ * and in total. The limit per address is high, because thousands of nodes may share an address behind a NAT.
  */
 const CONNECTION_BYTES_MAX = 32 * MIB;
 const ADDRESS_BYTES_MAX = 256 * MIB;
@@ -15,7 +15,7 @@ const TOTAL_BYTES_MAX = 512 * MIB;
 export class RpcMemory {
   readonly #quota = new CallerQuota(ADDRESS_BYTES_MAX, TOTAL_BYTES_MAX);
 
-  /** Returns the share of a new connection from an address. */
+  /** Returns the memory quota for a new connection from `address`. */
   connection(address: string): MemoryPort {
     const own = new CallerQuota(CONNECTION_BYTES_MAX);
     return {

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { framed, MessageReader } from "./message-reader.ts";
 
-test("a piece that completes a message and is then refused leaves no memory taken", () => {
+test("all memory is released if a piece contains a complete message followed by an invalid one", () => {
   let taken = 0;
   const memory = { take: (bytes: number) => (taken += bytes) > 0, release: (bytes: number) => void (taken -= bytes) };
   const reader = new MessageReader(memory, 1000);

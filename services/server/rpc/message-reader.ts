@@ -1,6 +1,6 @@
 import { err, ok, type Result } from "#core/base";
 
-/** gRPC sends a flag for compression and the length before each message. */
+/** The size of the head that gRPC sends before each message. It holds a compression flag and the length. */
 const HEAD_BYTES = 5;
 /**
  * The initial buffer size of a message. The buffer grows as data arrives, so that a caller cannot claim much memory
@@ -11,15 +11,15 @@ const FIRST_BYTES = 4096;
 const OVERHEAD_BYTES = 256;
 const NO_BYTES = Buffer.alloc(0);
 
-/** Takes memory for messages that are still arriving. Returns false if there is none for this caller. */
+/** Charges memory to a caller's quota. `take` returns false if that would exceed the quota. */
 export interface MemoryPort {
   take(bytes: number): boolean;
   release(bytes: number): void;
 }
 
 /**
- * Joins the pieces of a stream into messages. It copies each piece, because a piece of one byte can keep a whole network
- * packet in memory.
+ * Joins the pieces of a stream into messages. It copies each piece, because a reference to even one byte can keep a
+ * whole network packet in memory.
  */
 export class MessageReader {
   readonly #memory: MemoryPort;
@@ -44,7 +44,7 @@ export class MessageReader {
     const messages: Buffer[] = [];
     const refused = this.#readInto(messages, piece);
     if (!refused) return ok(messages);
-    // The caller never gets these messages, so it cannot release them.
+    // Release these messages here, because the caller never gets them.
     for (const message of messages) this.#memory.release(sizeOf(message));
     return refused;
   }

@@ -19,7 +19,7 @@ interface Limits {
   readonly ended: AbortSignal;
 }
 
-/** The requests to nodes that have not been answered. A node answers with a call of its own. */
+/** Tracks the unanswered requests to nodes. A node answers a request by opening a new gRPC call to the server. */
 export class NodeCalls {
   readonly #owed = new Map<string, Settle>();
   readonly #random: Random;

@@ -70,7 +70,7 @@ test("a node that asks for its allocations several times at once is told only on
   expect(watching.size).toBe(0);
 });
 
-test("a call that fails unexpectedly is answered and logged, and the server goes on", async () => {
+test("a call that fails unexpectedly is answered and logged, and the server keeps running", async () => {
   const heartbeat: NodesPort["heartbeat"] = () => Promise.reject(new TypeError("x is null"));
   const { wire, logged } = serve({ heartbeat });
   wire.call(1, { heartbeat: { credentials, status: "ready" } });
@@ -79,7 +79,7 @@ test("a call that fails unexpectedly is answered and logged, and the server goes
   expect(logged).toEqual(["a call from a node failed: x is null"]);
 });
 
-test("a node that does not read cannot fill the memory with its allocations", async () => {
+test("allocations that a node does not read cannot fill the server's memory", async () => {
   let push: Parameters<NodesPort["watch"]>[2] | undefined;
   const watch: NodesPort["watch"] = (_node, _secret, wanted) => {
     push = wanted;

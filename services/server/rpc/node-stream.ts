@@ -25,7 +25,8 @@ const CALLS_AT_ONCE_MAX = 16;
  */
 const WAITING_MAX = 512;
 /**
- * The stream ends if more than this is still unsent when a new batch of allocations is due. One batch may be larger.
+ * The maximum number of unsent bytes. If more are waiting when the next batch of allocations is due, the stream ends. A
+ * single batch may exceed this limit.
  */
 const WAITING_BYTES_MAX = 32 * 1024 * 1024;
 
@@ -186,7 +187,7 @@ export class NodeStream {
       for (const allocations of splitPush(batch)) this.#write({ allocations });
     });
     if (!watched.ok) return watched;
-    // The stream may have ended in the meantime, or because of the first message to the node.
+    // The stream may have ended during the `await`, possibly because the first batch could not be sent.
     if (this.#hasEnded) watched.value[Symbol.dispose]();
     else {
       // The previous watch is stopped only now, because another call of the node may have started one in the meantime.
@@ -203,7 +204,8 @@ export class NodeStream {
       this.end(err("too_many", UNREAD));
       return false;
     }
-    // Messages that queue up for a slow node must not keep shared buffers in memory.
+    // `encodeShortLived` returns a part of a large shared buffer, which a queued message would keep in memory. It is
+    // therefore used only while nothing is queued.
     const encode = this.#stream.writableLength === 0 ? encodeShortLived : encodeBinary;
     const bytes = encode(NodeDown, empty(NodeDown, down));
     assert(bytes.length > 0 || down.callId === 0, "an answer names its call");

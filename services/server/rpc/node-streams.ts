@@ -34,7 +34,7 @@ export class NodeStreams {
     return this.#byNode.has(nodeId);
   }
 
-  /** Fails with `no_path` if the node is not connected to this server. */
+  /** Sends a request to a node. Fails with `no_path` if the node is not connected to this server. */
   ask(nodeId: string, nodeRequest: Partial<OpenRequest>, signal: AbortSignal): Promise<Result<NodeAnswer>> {
     const stream = this.#byNode.get(nodeId);
     if (!stream)
@@ -45,8 +45,8 @@ export class NodeStreams {
   }
 
   /**
-   * Registers the stream of an authenticated node. It replaces an older one, whose connection must have broken without
-   * notice.
+   * Registers the stream of an authenticated node. It replaces the node's older stream, whose connection must have
+   * broken unnoticed.
    */
   #proven(nodeId: string, stream: NodeStream): Disposable {
     const older = this.#byNode.get(nodeId);

@@ -13,7 +13,7 @@ const CONNECTIONS_MAX = 16_384;
 /** The maximum number of streams in one connection. */
 const STREAMS_MAX = 1000;
 const HEADER_BYTES_MAX = 8192;
-/** The code of gRPC for an unknown method. */
+/** The gRPC status code for an unknown method. */
 const UNIMPLEMENTED = 12;
 
 export interface RpcServerOptions {
@@ -35,15 +35,16 @@ const methodsByPath = new Map(
 );
 
 /**
- * The RPC server on one address. It speaks the part of gRPC that Drover needs: streams in both directions, without
- * compression. Existing gRPC packages let every stream buffer a whole message, with no limit on the total.
+ * The RPC server on one address. It implements the part of gRPC that Drover needs: streams in both directions, without
+ * compression. Existing gRPC packages are not used, because they let every stream buffer a whole message, with no limit
+ * on the total.
  */
 export class RpcServer {
   readonly #options: RpcServerOptions;
   readonly #listener: NetServer;
   readonly #quota: CallerQuota;
   readonly #memory = new RpcMemory();
-  /** Servers have their own quota, so that nodes which use up theirs do not stop Raft. */
+  /** Servers have a separate memory quota, so that Raft keeps working when the nodes have used up theirs. */
   readonly #peerMemory = new RpcMemory();
   readonly #http2: Http2Server;
   readonly #sessions = new Set<ServerHttp2Session>();

@@ -31,7 +31,7 @@ export class AuthMethods implements KeyUser {
     return this.#ports.propose({ name: "authMethodDelete", payload: { name } });
   }
 
-  /** A rule without an id is new. */
+  /** Updates a binding rule, or creates one if `sent` has no id. */
   async putRule(sent: BindingRule): Promise<Result<BindingRule>> {
     const { store, propose, random } = this.#ports;
     const completed = completedRule(sent, store().signIn.rules.get(sent.id));
@@ -71,7 +71,7 @@ export class AuthMethods implements KeyUser {
   }
 }
 
-/** Hashes a method. Everybody may list the hash, so it covers the secrets only in their encrypted form. */
+/** Hashes an auth method. Anybody may read the hash, so only the encrypted form of the secrets goes into it. */
 function hashOf(method: StoredAuthMethod): Uint8Array {
   const { name, type, tokenLocality, tokenNameFormat, maxTokenTtl, config, encrypted } = method;
   return contentHash(name, type, tokenLocality, tokenNameFormat, maxTokenTtl, method.default, config, encrypted);

@@ -32,7 +32,10 @@ function withSecret(secret: string): openid.ClientAuth {
   };
 }
 
-/** Signs the JWT of RFC 7523. It has none of the claims of a workload or node, so Drover itself does not accept it. */
+/**
+ * Signs a client assertion (RFC 7523). It lacks the claims of a workload or node, so it cannot be used as a token for
+ * Drover itself.
+ */
 async function signAssertion(
   assertion: ClientAssertion,
   config: AuthMethodConfig,

@@ -11,7 +11,10 @@ export interface AssertionKey {
   readonly headers: Readonly<Record<string, string>>;
 }
 
-/** Parses all addresses, keys and certificates, so that a mistake reaches the operator and not the first user. */
+/**
+ * Parses all URLs, keys and certificates, so that a mistake is reported to the operator who saves the method and not to
+ * the first user who signs in.
+ */
 export async function checkKeyMaterial(config: AuthMethodConfig): Promise<Result<AuthMethodConfig>> {
   const privateKey = config.oidcClientAssertion?.privateKey;
   const parsers = {

@@ -10,9 +10,10 @@ export interface Attempt {
 }
 
 /**
- * Connects the two requests of an OIDC sign-in without storing anything, because anybody could fill a table of attempts.
- * The state is signed, and the nonce and the PKCE verifier are derived from it. The client's own nonce never reaches the
- * browser, so somebody who sees the redirect cannot complete the sign-in.
+ * Links the two requests of an OIDC sign-in without storing anything, because anybody could fill a table of attempts.
+ * The `state` parameter is signed, and the nonce and the PKCE verifier are derived from it. The signature also covers
+ * the client's own nonce. That nonce never reaches the browser, so somebody who sees the redirect cannot complete the
+ * sign-in.
  */
 export class OidcAttempts {
   readonly #key = randomBytes(32);

@@ -45,7 +45,8 @@ export class Protocols {
     if (!attempt)
       return err("bad_request", "the OIDC state has expired or belongs to another sign-in", { hint: "sign in again" });
     const auth = await clientAuth(method, this.#ports).catch((error: unknown) => {
-      // The reason names files of the server, which a caller without a token should not see.
+      // The reason is only logged, because it contains paths on the server that a caller without a token should not
+      // see.
       const { message, hint } = failureOf(error);
       this.#ports.logger.log("error", `cannot read the credentials of auth method ${method.name}: ${message}`, {
         hint,
@@ -67,7 +68,7 @@ export class Protocols {
     auth: openid.ClientAuth,
   ): Promise<UserClaims> {
     const client = await this.#clientOf(config, (server, metadata, body, headers) => {
-      // The package normalises the address and drops its query, but providers compare it exactly.
+      // Send the original URI. openid-client normalises it and drops its query, but providers compare it exactly.
       body.set("redirect_uri", redirectUri);
       return auth(server, metadata, body, headers);
     });

@@ -19,8 +19,9 @@ interface FetchOptions {
 export type ProviderFetch = (url: string, options: FetchOptions) => Promise<Response>;
 
 /**
- * Returns the transport for the provider at `configured`. Node's own fetch cannot trust a private CA or limit the size
- * of an answer. A provider names further addresses itself, so each of them is checked, and redirects are not followed.
+ * Returns a fetch function for the provider at `configured`. Node's own fetch cannot trust a private CA or limit the
+ * size of a response. The provider's metadata supplies further URLs, which could point at internal services, so each
+ * URL is checked, and redirects are not followed.
  */
 export function providerFetch(configured: URL, caPems: readonly string[]): ProviderFetch {
   return async (address, options) => {
@@ -64,7 +65,7 @@ async function send(
     signal: AbortSignal.timeout(ANSWER_TIMEOUT_MS),
   };
   const request = (url.protocol === "https:" ? httpsRequest : httpRequest)(url, options);
-  // Errors after the head of the response also end its body, where they are reported.
+  // This listener can ignore errors. An error after the response headers also ends the body, and is reported there.
   request.on("error", () => undefined).end(body instanceof URLSearchParams ? body.toString() : undefined);
   const [answer] = (await once(request, "response", { signal: options.signal })) as [IncomingMessage];
   return answer;

@@ -67,7 +67,7 @@ test("a provider can neither send the server to other local services nor fill it
   await expect(ask("https://provider.test")).rejects.toThrow("must use HTTPS");
 });
 
-test("an attempt ends after ten minutes, or when its method changes", () => {
+test("an OIDC attempt expires after ten minutes, or when its auth method changes", () => {
   const [attempts, method] = [new OidcAttempts(), empty(AuthMethod, {})];
   const attempt = attempts.begin(method, empty(OidcRequest, {}), 0);
   const request = empty(OidcRequest, { state: attempt.state });

@@ -42,7 +42,7 @@ export class Provider {
   }
 
   async verify(token: string): Promise<UserClaims> {
-    // The texts are those of Nomad's API.
+    // The error messages match those of Nomad's API.
     if (token.split(".").length !== 3) throw badSignature("go-jose/go-jose: compact JWS format must have three parts");
     const remote = this.#staticKeys.length > 0 ? undefined : await this.remote();
     const keys = remote ? await this.#candidates(remote, token) : this.#staticKeys;
@@ -73,7 +73,7 @@ export class Provider {
     const { oidcDiscoveryUrl, jwksUrl, discoveryCaPem, jwksCaCert } = this.#config;
     const url = new URL(oidcDiscoveryUrl || jwksUrl);
     const fetch = providerFetch(url, [...(discoveryCaPem ?? []), jwksCaCert].filter(Boolean));
-    // The transport decides whether plain HTTP is allowed.
+    // Insecure requests are allowed here, because `providerFetch` decides whether plain HTTP is acceptable.
     const options = { [openid.customFetch]: fetch, execute: [openid.allowInsecureRequests] };
     const found = oidcDiscoveryUrl ? await openid.discovery(url, "discovery", {}, undefined, options) : undefined;
     const metadata = found?.serverMetadata() as openid.ServerMetadata | undefined;
@@ -85,7 +85,7 @@ export class Provider {
     return { keys, fetch, ...(metadata && { metadata }) };
   }
 
-  /** jose limits its requests only after a success, so failures are cached here for a while too. */
+  /** Reuses each response or failure for `REFETCH_MS`. The cooldown of jose itself applies only after a success. */
   #throttled(fetch: ProviderFetch): ProviderFetch {
     let last: { readonly answer: Promise<Response>; readonly untilMs: number } | undefined;
     return async (url, options) => {

@@ -43,7 +43,8 @@ export async function restoreSecrets(
   stored: StoredAuthMethod | undefined,
 ): Promise<Result<AuthMethodConfig>> {
   if (!Object.values(secretsOf(config)).includes(PLACEHOLDER)) return ok(config);
-  // Somebody who could point the method at their own provider would receive the secret there.
+  // A stored secret is reused only with the same discovery URL. Otherwise, somebody could point the method at their own
+  // provider and receive the secret there.
   if (!stored?.encrypted || stored.config.oidcDiscoveryUrl !== config.oidcDiscoveryUrl)
     return err(
       "bad_request",

@@ -20,7 +20,7 @@ const ADDRESS_REQUESTS_AT_ONCE = 64;
 const ADDRESS_REQUESTS_PER_MINUTE_MAX = 600;
 /** The maximum number of tokens that one user gets per hour, so that nobody can fill the table of tokens. */
 const SUBJECT_TOKENS_PER_HOUR_MAX = 1000;
-/** Nomad's API has this text for an OIDC request to a JWT method. */
+/** The error that Nomad's API returns for an OIDC request to a JWT method. */
 const NO_OIDC_CLIENT =
   "failed to generate OIDC provider: NewConfig: invalid provider config: Config.Validate: client ID is empty: invalid parameter";
 
@@ -49,7 +49,7 @@ export class SignIn {
     );
   }
 
-  /** Returns the address at which the user signs in. */
+  /** Returns the URL at which the user signs in. */
   async beginOidc(request: OidcRequest, address: string): Promise<Result<string>> {
     const method = this.#oidcMethod("OIDC auth-url", request, {});
     return method.ok ? this.#limited(address, (protocols) => protocols.begin(method.value, request)) : method;
@@ -95,7 +95,8 @@ export class SignIn {
     if (!this.#requests.take(address, this.#ports.clock.monotonicMs()) || !this.#running.take(address))
       return err("too_many", "too many sign-in requests", { hint: "try again in a minute" });
     try {
-      // Most agents never sign anybody in, and need not load the packages.
+      // The protocols are loaded on first use, because most agents never sign anybody in and do not need their
+      // packages.
       this.#protocols ??= import("./protocols.ts").then((loaded) => new loaded.Protocols(this.#ports));
       return await work(await this.#protocols);
     } finally {
@@ -106,7 +107,8 @@ export class SignIn {
   async #issue(method: StoredAuthMethod, claims: Result<UserClaims>): Promise<Result<AclToken>> {
     if (!claims.ok) return claims;
     const { store, tokens, clock, logger } = this.#ports;
-    // The provider may take seconds to answer, and an operator may have stopped trusting it meanwhile.
+    // Check that the method is unchanged. The provider may take seconds to answer, and an operator may have stopped
+    // trusting it in the meantime.
     if (store().signIn.methods.get(method.name)?.modifyIndex !== method.modifyIndex)
       return err("conflict", "the auth method has changed during the sign-in", { hint: "sign in again" });
     const mapped = mappedClaims(claims.value, method.config);

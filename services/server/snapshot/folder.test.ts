@@ -37,7 +37,7 @@ describe("a folder of snapshots", () => {
     expect(latest && folder.read(latest)).toMatchObject(written);
   });
 
-  it("lets the event loop continue after every few milliseconds of work", async () => {
+  it("yields to the event loop every few milliseconds", async () => {
     const now = { ms: 0, sliceMs: 0, longestMs: 0 };
     const clock = { nowMs: () => now.ms, monotonicMs: () => now.ms };
     let isWritten = false;

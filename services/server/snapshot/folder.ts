@@ -7,7 +7,7 @@ import { readFully, snapshotName, type SnapshotPosition, snapshotPositionOf } fr
 
 const KEPT = 2;
 const TEMPORARY = ".tmp";
-/** The time for which pieces are produced and hashed before the event loop can do other work. */
+/** The maximum time for which pieces are produced and hashed without yielding to the event loop. */
 const SLICE_MS = 2;
 const WRITE_BYTES_MAX = 1024 * 1024;
 /**
@@ -144,7 +144,10 @@ export class SnapshotFolder {
     }
   }
 
-  /** Verifies a file. Concurrent calls share one pass over it, because Raft repeats its request if this takes long. */
+  /**
+   * Verifies a file. Concurrent calls share one pass over it, because Raft repeats its request while a slow
+   * verification is still running.
+   */
   #isIntact(path: string, bytes: number): Promise<boolean> {
     const running = this.#verifying.get(path);
     if (running) return running;

@@ -4,12 +4,12 @@ import type { AclToken, AclTokenStub, StoredAclToken } from "#core/model";
 import type { Store } from "#core/store";
 import { formatDuration } from "#core/values";
 
-/** Returns the value of a field `Hash`, by which callers notice that an object has changed. */
+/** Computes the `Hash` field of an API object, which lets callers detect that the object has changed. */
 export function contentHash(...content: readonly unknown[]): Uint8Array {
   return createHash("sha256").update(JSON.stringify(content)).digest();
 }
 
-/** The roles appear with their current names, and deleted ones are left out. */
+/** Returns a token without its secret. Its roles appear with their current names, and deleted roles are left out. */
 function tokenStub(token: StoredAclToken, store: Store): AclTokenStub {
   const { accessorId, name, type, policies, global, roleIds, createTimeMs, createIndex, modifyIndex } = token;
   const roles = roleIds?.flatMap((id) => store.roles.get(id) ?? []).map((role) => pick(role, "id", "name")) ?? null;
@@ -30,7 +30,7 @@ function tokenStub(token: StoredAclToken, store: Store): AclTokenStub {
   };
 }
 
-/** In lists, Nomad's API has null instead of an empty list of policies, and gives only the ids of roles. */
+/** Returns a token as Nomad's API lists it: with null instead of an empty list of policies, and without role names. */
 export function listedToken(token: StoredAclToken, store: Store): AclTokenStub {
   const stub = tokenStub(token, store);
   const roles = stub.roles?.map(({ id }) => ({ id, name: "" })) ?? null;

@@ -26,7 +26,7 @@ export class Policies {
     return this.#ports.propose({ name: "aclPolicyDelete", payload: { name } });
   }
 
-  /** A role without an id is new. */
+  /** Updates a role, or creates one if `sent` has no id. */
   async putRole(sent: AclRole): Promise<Result<AclRole>> {
     const { store, propose, random } = this.#ports;
     const known = store().roles.get(sent.id);

@@ -11,7 +11,7 @@ export interface TokenPorts {
   readonly propose: (command: Command) => Written;
   /** Returns a failure while the disk has no room for new tokens. */
   readonly diskRefusal: () => Result<never> | undefined;
-  /** Returns the number in the file that allows another bootstrap, or 0 if there is no such file. */
+  /** Returns the index in the reset file, which allows another bootstrap, or 0 if there is no such file. */
   readonly resetIndex: () => Promise<Result<number>>;
   readonly cipher: Cipher;
   readonly clock: Clock;

@@ -138,7 +138,7 @@ describe("a token", () => {
     expect((await region.tokens.show(token)).roles).toEqual([]);
   });
 
-  test("holds its root key until a full rotation has encrypted it again", async () => {
+  test("keeps its root key from being removed until a full rotation has re-encrypted its secret", async () => {
     const region = new Region();
     const { keyring } = region;
     const token = await region.create();

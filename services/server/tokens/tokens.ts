@@ -39,7 +39,7 @@ export class Tokens implements KeyUser {
     const { store, clock, random } = this.#ports;
     const resetIndex = await this.#ports.resetIndex();
     if (!resetIndex.ok) return resetIndex;
-    // Anybody may ask for a bootstrap, so a refusal must not reach the log.
+    // Check before proposing. Anybody may ask for a bootstrap, so refused requests must not fill the Raft log.
     const allowed = checkBootstrap(store(), resetIndex.value);
     if (!allowed.ok) return allowed;
     if (secret !== "" && !isUuid(secret))

@@ -25,7 +25,7 @@ export async function decryptVariable(cipher: Cipher, stored: StoredVariable): P
   if (clear.ok)
     return ok({ ...shownVariable(stored), items: JSON.parse(utf8Decode(clear.value)) as Variable["items"] });
   const { code, message, hint } = clear.failure;
-  // With status 404, templates would assume that the variable was deleted.
+  // Never pass on `not_found`, because templates would take status 404 to mean that the variable was deleted.
   return err(code === "not_found" ? "corrupt" : code, `${contextOf(stored)} cannot be decrypted: ${message}`, { hint });
 }
 

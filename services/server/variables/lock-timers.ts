@@ -8,13 +8,13 @@ const RETRY_MS = 1_000;
 
 interface Countdown {
   timer: TimerHandle;
-  /** True once the end has been proposed. A renewal is then too late, although the state does not show that yet. */
+  /** True once the expiry or release has been proposed. A renewal is then too late, even before the state shows it. */
   isOver: boolean;
 }
 
 /**
- * Counts the TTL of each lock, and then its delay. Renewals are not written to the log, so a new leader starts each
- * period again. A lock may therefore last longer than its holder expects, but it never ends earlier.
+ * Counts down the TTL of each lock, and then its lock delay. Renewals are not written to the log, so a new leader
+ * restarts each countdown. A lock may therefore last longer than its holder expects, but it never ends earlier.
  */
 export class LockTimers {
   readonly #ports: VariablePorts;
@@ -71,8 +71,8 @@ export class LockTimers {
   }
 
   /**
-   * Expires a lock, or releases it after its delay. The check index makes this fail if a write of the holder, which
-   * also renews the lock, precedes it in the log.
+   * Expires a lock, or releases it after its delay. A write by the holder also renews the lock, so if one reaches the
+   * log first, the check index makes this change fail.
    */
   async #end(variable: StoredVariable, lock: StoredLock, countdown: Countdown): Promise<void> {
     const { namespace, path, modifyIndex: checkIndex } = variable;

@@ -2,7 +2,10 @@ import { err, ok, type Result } from "#core/base";
 import type { ClientStatus } from "#core/model";
 import type { Store } from "#core/store";
 
-/** An allocation that was told to stop still counts, because its poststop tasks may need variables. */
+/**
+ * The statuses of unfinished allocations. The desired status is ignored, because an allocation that was told to stop
+ * may still need variables for its poststop tasks.
+ */
 const UNFINISHED: ReadonlySet<ClientStatus> = new Set(["pending", "running", "unknown"]);
 
 /**

@@ -23,7 +23,9 @@ function sent(more: Partial<Variable> = {}): Variable {
 class Server {
   readonly book = logBook();
   readonly time = new ManualTime();
-  /** Runs once between the next proposal and its entry. If it fails, the proposal does too. */
+  /**
+   * A hook that runs once, after the next proposal and before its entry is applied. If it fails, so does the proposal.
+   */
   beforeNextEntry: (() => Promise<Result<unknown>>) | undefined;
   readonly #ports = {
     store: () => this.book.machine.store,
@@ -179,7 +181,7 @@ describe("the encryption of variables", () => {
     expect(server.stored("v99").modifyIndex).toBe(modifyIndex);
   });
 
-  test("includes in a full rotation a write with the old key that reaches the log late", async () => {
+  test("re-encrypts a write with the old key that reaches the log late in a full rotation", async () => {
     const server = new Server();
     server.keyring.addUser(server.variables);
     await server.variables.put(sent(), null);

@@ -65,7 +65,8 @@ export class Variables implements KeyUser {
   async #propose(change: Partial<VariableChange>): Promise<Result<VariableWrite>> {
     const payload = empty(VariableChange, change);
     const { variables, lastIndex: index } = this.#ports.store();
-    // Programs that wait for a lock ask again and again. Their refusals need not fill the log.
+    // Predict the decision, and write only actual changes. Programs that wait for a lock keep asking, and their refused
+    // requests would otherwise fill the log.
     const expected = decideChange(variables.get(payload.namespace, payload.path), payload, { index, timeMs: 0 });
     if (!expected.ok) return expected;
     if (expected.value.kind !== "changed") return ok({ ...expected.value, index });

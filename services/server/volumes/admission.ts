@@ -10,7 +10,7 @@ export type Origin = "create" | "register";
 
 const DEFAULT_CAPABILITIES = [{ accessMode: "single-node-writer", attachmentMode: "file-system" }];
 
-/** Checks what a user has sent, and fills in the defaults. If it has an id, the result is the changed volume. */
+/** Checks a submitted volume, and fills in the defaults. If it has an id, it is merged with the stored volume. */
 export function admitVolume(store: Store, sent: HostVolume, origin: Origin): Result<HostVolume> {
   const { namespace, id } = sent;
   const known = isUuid(id) ? store.volumes.get(namespace, id) : undefined;
@@ -31,8 +31,8 @@ export function admitVolume(store: Store, sent: HostVolume, origin: Origin): Res
 }
 
 /**
- * Merges the sent fields with the stored volume or the defaults. Only a registration may choose the path, because that
- * gives jobs access to any file of the node.
+ * Merges the sent fields with the stored volume or the defaults. Only a registration may choose the path, because a
+ * free choice of path gives jobs access to any file on the node.
  */
 function completed(sent: HostVolume, known: HostVolume | undefined, origin: Origin): HostVolume {
   const before = known ?? empty(HostVolume, { state: "pending", requestedCapabilities: DEFAULT_CAPABILITIES });
@@ -72,10 +72,10 @@ function changeFault(store: Store, known: HostVolume, next: HostVolume): string 
       : `the volume belongs to plugin ${known.pluginId}; change it with \`volume create\` and the same plugin`;
   const users = volumeUsers(store, known);
   if (users.length > 0 && next.hostPath !== known.hostPath) return "the path cannot change while the volume is in use";
-  const loser = users.find((slot) => losesAccess(store, slot, next));
-  return loser === undefined
+  const affected = users.find((slot) => losesAccess(store, slot, next));
+  return affected === undefined
     ? undefined
-    : `allocation ${store.allocations.idAt(loser)} needs a capability that would be removed`;
+    : `allocation ${store.allocations.idAt(affected)} needs a capability that would be removed`;
 }
 
 function losesAccess({ allocations }: Store, slot: number, volume: HostVolume): boolean {

@@ -30,8 +30,8 @@ export interface HostVolumesPorts {
   readonly isLeader: () => boolean;
   readonly isConnected: (nodeId: string) => boolean;
   /**
-   * Lets the node carry out the `operation` of a volume, which it may have done before. The failure `invalid` is the
-   * node's own refusal. After any other failure, nobody knows what the node has done.
+   * Asks the node to carry out the `operation` of a volume. The node may already have done so after an earlier request.
+   * A failure with the code `invalid` means that the node has refused. After any other failure, the outcome is unknown.
    */
   readonly askNode: (volume: HostVolume) => Promise<Result<HostVolume>>;
   readonly clock: Clock;
@@ -93,7 +93,7 @@ export class HostVolumes {
     });
   }
 
-  /** With `isForced`, the region forgets the volume even if its node does not delete the data. */
+  /** Deletes a volume. With `isForced`, the region forgets it even if its node does not delete the data. */
   async delete(namespace: string, id: string, isForced: boolean): Promise<Result<Written>> {
     const { store, propose, isConnected } = this.#ports;
     const volume = store().volumes.get(namespace, id);
@@ -170,8 +170,8 @@ export class HostVolumes {
   }
 
   /**
-   * Creates evaluations for the system jobs that use a volume. A system job skips the nodes that lack its volumes, so
-   * it has no blocked evaluation that a new volume could wake.
+   * Creates evaluations for the system jobs that use a volume. They are needed because a system job just skips the
+   * nodes that lack its volumes, and so has no blocked evaluation that a new volume could wake.
    */
   #systemEvaluations({ namespace, name, nodeId }: HostVolume): Evaluation[] {
     const { store, clock, random } = this.#ports;

@@ -1,6 +1,6 @@
 import type { Clock } from "#core/base";
 
-/** The time that one turn of the event loop may spend on an evaluation. */
+/** The maximum time for which steps run in one turn of the event loop. */
 const SLICE_MS = 2;
 
 /** Runs the steps to completion, and yields to the event loop between time slices. */

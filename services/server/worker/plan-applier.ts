@@ -14,7 +14,8 @@ export interface PlanApplierPorts {
 }
 
 /**
- * A plan, and the evaluations to write once the whole plan is written: the finished one and those that follow from it.
+ * A plan to write. `finished` holds the completed evaluation and its follow-ups, which are written only if the whole
+ * plan is.
  */
 export interface SubmittedPlan {
   readonly evaluation: Evaluation;
@@ -81,8 +82,8 @@ export class PlanApplier {
   }
 
   /**
-   * Must be called before all other listeners when an entry has been applied. From then on, the nodes' usage totals
-   * include the resources of that entry.
+   * Stops counting the resources of an applied entry as in flight, because the nodes' usage totals now include them. It
+   * must be called before all other listeners, which would otherwise count them twice.
    */
   applied({ allocations }: ChangeSet): void {
     const placed = allocations.find(({ event }) => event === "placed");

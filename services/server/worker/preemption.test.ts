@@ -17,7 +17,7 @@ function run(region: ManualLeader, id: string, priority: number): void {
 const live = ({ store }: ManualLeader, ...ids: readonly string[]) =>
   ids.map((id) => store.allocations.ofJob("default", id).filter((slot) => store.allocations.isLiveAt(slot)).length);
 
-test("two important jobs cannot both take the place of one allocation, no matter how slow the log is", async () => {
+test("two high-priority jobs cannot both preempt the same allocation, no matter how slow the log is", async () => {
   const region = new ManualLeader(4);
   region.leader.lead(true);
   await region.nodes.register(sampleNode(1));

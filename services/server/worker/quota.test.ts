@@ -61,14 +61,15 @@ test("an update stops nothing if its quota is lowered while the scheduler works 
   const generous = quotas.of("default");
   await region.propose(putQuota({ memoryMb: 100 }));
   register(region, sizedJob(1, { memoryMb: 200 }));
-  // The first reader is the scheduler, which therefore still sees the old limit.
+  // Only the first lookup returns the old limit. The scheduler makes that lookup, and the plan check sees the new
+  // limit.
   vi.spyOn(quotas, "of").mockReturnValueOnce(generous);
   await settle(region);
   expect([running(region), region.store.allocations.size]).toEqual([["web"], 1]);
   expect(region.store.openEvaluations()).toMatchObject([{ status: "blocked", quotaNeeded: { memory: 100 } }]);
 });
 
-test("the end of an allocation wakes only the most important of the waiting jobs", async () => {
+test("the end of an allocation wakes only the waiting job with the highest priority", async () => {
   const region = await limitedTo(100);
   await settle(region, single("web"));
   await settle(region, single("a"), single("b", { priority: 70 }), single("c"));
@@ -91,7 +92,7 @@ test.each([
   ["the limit is raised", putQuota({ memoryMb: 200 })],
   ["the namespace loses its quota", attachQuota("default", "")],
   ["the other namespace leaves the quota", attachQuota("other", "")],
-])("a waiting job runs when %s, even between two leaders", async (_what, command) => {
+])("a waiting job runs when %s, even if the region has no leader at that moment", async (_what, command) => {
   for (const isLeading of [true, false]) {
     const region = await limitedTo(100);
     await settle(region, single("first", { namespace: "other" }));

@@ -1,6 +1,6 @@
 /**
- * Lets one worker schedule at a time. Two plans that are made at the same time would choose the same nodes, because each of
- * them counts the resources of the other only after the other is complete.
+ * Lets one worker schedule at a time. Two plans that are made at the same time would choose the same nodes, because the
+ * resources of a plan are counted only once it is submitted.
  */
 export class SchedulingLock {
   readonly #waiting: ((guard: Disposable) => void)[] = [];

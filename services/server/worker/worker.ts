@@ -7,9 +7,7 @@ import { inTurns } from "./in-turns.ts";
 import type { PlanOutcome, SubmittedPlan } from "./plan-applier.ts";
 import type { SchedulingLock } from "./scheduling-lock.ts";
 
-/**
- * The number of attempts to schedule an evaluation before a worker gives up. After progress, the count starts again.
- */
+/** The maximum number of attempts to schedule an evaluation, by job type. After progress, the count starts again. */
 const ATTEMPTS_MAX: ReadonlyMap<string, number> = new Map([
   ["service", 5],
   ["batch", 2],
@@ -83,7 +81,8 @@ export class Worker {
     // A decision contains slots, which must stay valid until the last entry of the plan is encoded.
     const held = this.#ports.store().hold();
     try {
-      // The index is read before scheduling, because a node may gain room after the scheduler has looked at it.
+      // Read the index before scheduling. If a node gains room after the scheduler has looked at it, that change then
+      // has a later index, and unblocks the evaluation.
       const snapshotIndex = this.#ports.store().lastIndex;
       await this.#ports.nextTurn();
       const { decision, verdict } = await inTurns(this.#plan(evaluation), this.#ports);

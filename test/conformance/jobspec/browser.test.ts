@@ -5,7 +5,7 @@ import { describe, expect, test } from "vitest";
 import { component } from "#test/support";
 import { exactJson, isPresent, read } from "./cases.ts";
 
-/** The object that the script adds to the page. */
+/** The global object `jobLanguage`, which the bundled script adds to the page. */
 interface Bundle {
   readonly parse: (text: string) => string;
 }
@@ -42,7 +42,7 @@ async function bundle(): Promise<string> {
 
 const golden = (): unknown => (exactJson(read(`${GOLDEN}.json`)) as { Job: unknown }).Job;
 const isInCi = Boolean(process.env["CI"]);
-/** Without Chromium, the test is skipped on a developer's machine and fails in CI. */
+/** Whether the Chromium test runs. If Chromium is missing, the test is skipped locally but fails in CI. */
 const hasChromium = isInCi || component("chromium") !== undefined;
 if (!hasChromium)
   process.stderr.write("skipped: no Chromium (see .ci/components); DROVER_CHROMIUM says where one is\n");

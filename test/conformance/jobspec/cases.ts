@@ -20,7 +20,7 @@ export function readIfAny(name: string): string | undefined {
   return existsSync(join(folder, name)) ? read(name) : undefined;
 }
 
-/** Returns the names of all files with a suffix, without that suffix. */
+/** Returns the names of all files that end in `ending`, with that suffix removed. */
 export function namesEnding(ending: string, inside = ""): string[] {
   if (!isPresent) return [];
   return readdirSync(join(folder, inside))
@@ -35,7 +35,7 @@ export function exactJson(text: string): unknown {
   return parsed.value;
 }
 
-/** Gives file functions access to the folder of the cases, in which the cases were recorded. */
+/** Gives HCL's file functions access to the folder of the cases, which was the working directory of the recording. */
 export const files: FileAccess = {
   read: (path) => {
     const full = resolve(folder, path);
@@ -55,7 +55,7 @@ export interface Command {
   readonly json: boolean;
   readonly consulNamespace: string | undefined;
   readonly vaultNamespace: string | undefined;
-  /** Names a variable file that does not exist. */
+  /** The first `-var-file` argument whose file does not exist, if there is one. */
   readonly missing: string | undefined;
 }
 

@@ -49,7 +49,7 @@ describe.skipIf(!isPresent)("job run -output", () => {
     expect(names.length).toBe(266);
   });
 
-  test("refuses each job that was refused, and blames the job in its error", async () => {
+  test("refuses each job that Nomad refused, and reports it as an error in the job file", async () => {
     const names = namesEnding(".err");
     const failures: string[] = [];
     for (const name of names) {

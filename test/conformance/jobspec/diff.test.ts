@@ -57,7 +57,7 @@ describe.skipIf(!isPresent)("job plan", () => {
     expect(planned.length).toBe(105);
   });
 
-  test("refuses a plan in the recorded words", () => {
+  test("refuses a plan with the recorded error message", () => {
     const refused = names.filter((name) => readCase(name, "error.json") !== undefined);
     for (const name of refused) {
       const { job } = parseJobFile(readCase(name, "new.hcl") ?? "");

@@ -10,7 +10,7 @@ export const validationDifferences: Readonly<Record<string, { readonly why: stri
   },
 };
 
-/** Jobs that Drover refuses for another reason than the recorded server did. */
+/** Jobs that both Drover and the recorded server refuse, but for different reasons. */
 export const rejectionDifferences: Readonly<Record<string, { readonly why: string; readonly text: RegExp }>> = {
   "task-schedule": {
     why: "schedules need no licence here, but the start of this one has seven fields",
@@ -18,7 +18,7 @@ export const rejectionDifferences: Readonly<Record<string, { readonly why: strin
   },
 };
 
-/** Diagnostics that point elsewhere than the recorded ones. `place` holds the severity, file and line to expect. */
+/** Diagnostics whose location differs from the recorded one. `place` holds the severity, file and line to expect. */
 export const refusalPlaces: Readonly<Record<string, { readonly why: string; readonly place: string }>> = {
   "err-scaling-task-type": {
     why: "the argument that is wrong, not the head of its block",

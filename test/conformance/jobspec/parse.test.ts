@@ -7,7 +7,9 @@ import { encodeJson, encodeJsonDraft, jsonReader } from "#core/wire";
 import { addedPlaces, apiTexts, refusalPlaces } from "./differences.ts";
 import { commandOf, exactJson, isPresent, namesEnding, read } from "./cases.ts";
 
-/** The port of an exposed check is named after a digest that cannot be reproduced, so it is not compared. */
+/**
+ * Matches the port label of an exposed check. It contains a digest that cannot be reproduced, so it is not compared.
+ */
 const portLabel = /svc_web_ck_[0-9a-f]{6}/g;
 
 function fromJson(text: string): ParsedJob {
@@ -37,7 +39,7 @@ function apiTextFailures(name: string, { HTTPBody = "" }: { readonly HTTPBody?: 
 }
 
 describe.skipIf(!isPresent)("job files", () => {
-  test("that were accepted give the recorded job", () => {
+  test("that Nomad accepted are parsed to the recorded job", () => {
     const names = namesEnding(".json").filter((name) => /^[^.]+$/.test(name));
     const failures: string[] = [];
     for (const name of names) {
@@ -61,7 +63,7 @@ describe.skipIf(!isPresent)("job files", () => {
     expect(failures.join("\n")).toBe("");
   });
 
-  test("get the recorded defaults of a client", () => {
+  test("get the recorded client-side defaults", () => {
     const names = namesEnding(".canonical.json");
     const failures: string[] = [];
     for (const name of names) {
@@ -118,11 +120,12 @@ describe.skipIf(!isPresent)("job files", () => {
     expect(failures).toEqual([]);
   });
 
-  test("that were refused are refused", () => {
+  test("that Nomad refused are refused by Drover too", () => {
     const names = namesEnding(".err");
     const accepted = names.filter((name) => {
       const { options, json, missing } = commandOf(name);
-      // The command itself refuses a missing variable file, and variables for a JSON job, before it parses the file.
+      // These cases never reach the parser. The command itself refuses a missing variable file, and variables for a
+      // JSON job.
       if (missing !== undefined || (json && options.variables?.length !== 0)) return false;
       const parsed = json ? fromJson(read(`${name}.hcl`)) : parseJobFile(read(`${name}.hcl`), options);
       return parsed.job !== undefined;

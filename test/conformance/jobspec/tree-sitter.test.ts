@@ -32,8 +32,8 @@ const readDifferently: Readonly<Record<string, string>> = {
 };
 
 /**
- * Generates a file that both grammars accept. Tree-sitter's has no exponents, and needs a line break after a final
- * heredoc.
+ * Generates a file that both grammars accept. Tree-sitter's grammar has no exponents, and needs a line break after a
+ * final heredoc.
  */
 function generated(random: Prng): string {
   const text = new HclGenerator(random).file();
@@ -63,7 +63,7 @@ const tokens = [
   "~}",
 ];
 
-/** Removes one character or adds one token. Spaces and line breaks stay, because tree-sitter's grammar ignores them. */
+/** Removes one character or adds one token. Whitespace is never removed, because tree-sitter's grammar ignores it. */
 function broken(text: string, random: Prng): string {
   const at = random.below(text.length);
   if (random.below(2) === 0 && !/\s/.test(text.charAt(at))) return text.slice(0, at) + text.slice(at + 1);
@@ -71,8 +71,8 @@ function broken(text: string, random: Prng): string {
 }
 
 /**
- * Reasons why only one grammar refuses a broken file, by Drover's first diagnostic. "There" means tree-sitter's
- * grammar.
+ * Explains why only one of the grammars refuses a broken file. The key is the summary of Drover's first diagnostic, or
+ * `accepted` if Drover finds no error. "There" means in tree-sitter's grammar.
  */
 const oneRefuses: Readonly<Record<string, string>> = {
   "Argument or block definition required": "line ends do not end anything there",

@@ -28,7 +28,7 @@ const options: ValidateOptions = {
 };
 
 describe.skipIf(!isPresent)("job validation", () => {
-  test("refuses each job that a server refused, in the same words", () => {
+  test("refuses each job that the recorded server refused, with the same message", () => {
     const names = namesEnding(".reject.txt");
     const failures = names.filter((name) => {
       const draft = jsonReader(Job, "draft")((exactJson(read(`${name}.json`)) as { Job: unknown }).Job);

@@ -51,14 +51,14 @@ export function difference(expected: unknown, actual: unknown, path = "$"): stri
   return undefined;
 }
 
-/** Replaces the keys that stand for a node class, because their values differ from run to run. */
+/** Replaces each key that is a computed node class with a fixed key, because the classes differ from run to run. */
 function entriesOf(value: object): Readonly<Record<string, unknown>> {
   return Object.fromEntries(
     Object.entries(value).map(([key, item]) => [/^<class>$|^v1:\d+$/.test(key) ? "a class" : key, item]),
   );
 }
 
-/** Replaces the parts of a text that differ from run to run. */
+/** Replaces the parts of a command's output that differ from run to run. */
 export function plain(text: string): string {
   return text
     .replace(/Job Modify Index: [1-9]\d*/g, "Job Modify Index: <modify-index>")

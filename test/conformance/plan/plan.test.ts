@@ -39,7 +39,7 @@ describe.skipIf(!isPresent)("the recorded plan cases", () => {
     rmSync(folder, { recursive: true, force: true });
   });
 
-  test("accept a driver that only a node has, and refuse one that no node has", async () => {
+  test("job plan accepts a driver that is not built in only if a node has it", async () => {
     const plan = async (driver: string): Promise<readonly [exit: number, err: string]> => {
       const text = `job "driver" {\n group "g" {\n task "t" {\n driver = "${driver}"\n }\n }\n }\n`;
       let said = "";

@@ -27,8 +27,8 @@ interface Row {
 }
 
 /**
- * Plays a case. It registers the old job and waits until it runs. Then it plans the new job through the API and with
- * the command, and removes the job.
+ * Plays a case. It registers the old job and waits until that job runs. Then it plans the new job, both through the API
+ * and with the command, and finally removes the job.
  */
 export async function playPlan(name: string, agent: AgentProcess): Promise<PlanResult> {
   const old = readCase(name, "old.hcl");
@@ -63,7 +63,7 @@ async function settle(name: string, text: string, agent: AgentProcess): Promise<
   });
 }
 
-/** Whether the latest deployment of a job is successful. The answer is null if the job has none. */
+/** Whether the latest deployment of a job is successful, or the job has no deployment. */
 async function isDeployed(name: string, agent: AgentProcess): Promise<boolean> {
   const deployment = await agent.call<Row | null>(`/v1/job/${name}/deployment`);
   return deployment === null || deployment.Status === "successful";

@@ -14,7 +14,7 @@ export async function startTestAgent(configs: readonly string[]): Promise<TestAg
   const folder = mkdtempSync(join(tmpdir(), "drover-ratchet-"));
   const where = configs.includes("persistent") ? ["-data-dir", join(folder, "data")] : ["-dev"];
   const files = configs.flatMap((name) => ["-config", join(conformanceFolder("agents"), `${name}.hcl`)]);
-  // Nobody may list the nodes before the bootstrap, which is a step of the case.
+  // With ACLs, the test cannot wait for the node: listing nodes needs a token, and the case itself bootstraps ACLs.
   const readiness = configs.includes("acl") ? "health" : "node";
   try {
     const agent = await AgentProcess.start([...where, ...files], folder, undefined, readiness);

@@ -30,10 +30,12 @@ interface Player {
 
 class Stop extends Error {}
 
-/** A step that is known to fail is not retried for long. */
+/** The time limit for retrying a step that is known to fail. */
 const KNOWN_FAILURE_TIMEOUT = "3s";
 
-/** Plays a scenario against a new agent until a step fails. `expected` is the number of steps that passed before. */
+/**
+ * Plays a scenario against a new agent until a step fails. `expected` is the number of steps that are known to pass.
+ */
 export async function playScenario(name: string, expected: number): Promise<CaseResult> {
   const scenario = JSON.parse(readFileSync(join(conformanceFolder("api"), `${name}.json`), "utf8")) as Scenario;
   const gaps = gapsOf("api", name);

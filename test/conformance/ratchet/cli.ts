@@ -22,7 +22,10 @@ export function runTranscript(name: string, expected: number): Promise<CaseResul
   return withRun(name, expected, (run) => run.run());
 }
 
-/** Runs a transcript as far as needed to compare some commands. The result describes the first difference. */
+/**
+ * Runs a transcript up to the last command that `isJudged` selects, and counts only the selected commands. The result
+ * describes the first of them whose output differs.
+ */
 export function judgeCommands(name: string, isJudged: (command: string) => boolean): Promise<CaseResult> {
   return withRun(name, 0, (run) => run.judge(isJudged));
 }
@@ -44,7 +47,7 @@ async function withRun(name: string, expected: number, play: (run: Run) => Promi
   }
 }
 
-/** Formats a value of an answer as transcripts do. */
+/** Formats a value from an API response the way transcripts write it. */
 function shown(value: unknown): string {
   return typeof value === "string" ? value : (JSON.stringify(value) ?? "nothing");
 }
@@ -186,7 +189,10 @@ class Run {
   }
 }
 
-/** Returns the mark that a transcript puts after output without a final line break, if both sides have such output. */
+/**
+ * Transcripts append " [no newline]" to output that lacks a final line break. Returns that mark if `expected` has it
+ * and `output` lacks the line break too.
+ */
 function endMark(expected: string, output: string): string {
   const mark = " [no newline]";
   return expected.endsWith(mark) && !output.endsWith("\n") ? mark : "";

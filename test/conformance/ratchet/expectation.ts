@@ -3,7 +3,7 @@ import { escapeRegex } from "#core/values";
 /** Maps the beginning of each placeholder to the pattern that it stands for. */
 const kinds: readonly (readonly [start: RegExp, pattern: string])[] = [
   [/^help text$/, "[\\s\\S]*?"],
-  // Only Go's default form of a time, which the ACL commands print, is this wide.
+  // A placeholder this wide stands for Go's default time format, which the ACL commands print.
   [/^time-{30,}$/, "\\d{4}-\\d\\d-\\d\\d \\d\\d:\\d\\d:\\d\\d(?:\\.\\d+)? \\+0000 UTC"],
   [/^time/, "\\d{4}-\\d\\d-\\d\\dT\\d\\d:\\d\\d:\\d\\d(?:\\.\\d+)?(?:Z|[+-]\\d\\d:?\\d\\d)"],
   [/^ns-time/, "\\S+"],
@@ -22,8 +22,8 @@ const kinds: readonly (readonly [start: RegExp, pattern: string])[] = [
 const LABELLED = /^(alloc(?!ation)|eval-|node-|depl-|id---|vol--|pol--)\w*?(-*)$/;
 
 /**
- * Compares output with a transcript, in which `<…>` are placeholders. Within a transcript, a label always stands for
- * the same id.
+ * Compares output with a transcript, in which `<…>` are placeholders. The name of a placeholder for an id is called its
+ * label. Within a transcript, a label always stands for the same id.
  */
 export class Expectation {
   readonly #ids = new Map<string, string>();
@@ -61,7 +61,7 @@ export class Expectation {
       return isFull ? "([0-9a-f]{8}-[0-9a-f-]{27})" : "([0-9a-f]{8})";
     }
     const pattern = kinds.find(([start]) => start.test(name))?.[1];
-    // The words may also be meant literally, as in `one argument: <path>`.
+    // The output may also contain the placeholder literally, as in `one argument: <path>`.
     return pattern === undefined ? undefined : `(?:${pattern}|<${name}>)`;
   }
 

@@ -3,7 +3,7 @@ import { join } from "node:path";
 
 type StepsByCase = Readonly<Record<string, readonly string[]>>;
 
-/** Steps that need a feature which is not built. They do not count as passed, but the replay goes on. */
+/** Steps that need an unimplemented feature. They do not count as passed, but the replay goes on. */
 interface Gap {
   readonly missing: string;
   /** Must match each difference in the answer of the API, or the output of the command. */
@@ -20,7 +20,7 @@ export function gapsOf(kind: "api" | "cli", name: string): ReadonlyMap<string, R
   );
 }
 
-/** Explains why a case that was replayed to its end is not complete. */
+/** Returns a message that lists the steps that failed because of missing features, or undefined if there are none. */
 export function describeGaps(missed: readonly string[]): string | undefined {
   return missed.length === 0 ? undefined : `missing features: ${missed.join("; ")}`;
 }

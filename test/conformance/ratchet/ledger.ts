@@ -24,7 +24,7 @@ export function writeLedger(kind: "api" | "cli" | "plan", ledger: Ledger): void 
   writeFileSync(join(folder, `${kind}-steps.json`), `{\n${lines.join(",\n")}\n}\n`);
 }
 
-/** Runs a few cases at a time. */
+/** Runs all named cases, at most `atOnce` of them concurrently. */
 export async function runAll(
   names: readonly string[],
   atOnce: number,
@@ -52,7 +52,7 @@ export async function runAgain(
   }
 }
 
-/** Returns the cases that became worse, and those that became better, which must be written to the list. */
+/** Returns the cases that pass fewer steps than the ledger records (`worse`), and those that pass more (`better`). */
 export function compare(
   ledger: Ledger,
   results: ReadonlyMap<string, CaseResult>,

@@ -18,6 +18,7 @@ export function ownAnswers(): readonly OwnAnswer[] {
   return JSON.parse(readFileSync(path, "utf8")) as OwnAnswer[];
 }
 
+/** Whether `lists/ours.json` allows this answer as an intentional difference from the recording. */
 export function isOurs(kind: Kind, name: string, step: string, answer: string): boolean {
   return ownAnswers().some(
     (own) => own.kind === kind && own.case === name && own.step === step && new RegExp(own.pattern, "s").test(answer),

@@ -27,7 +27,7 @@ describe.skipIf(!isConformancePresent("template-agent"))("the recorded templates
     expect(comparable(await playAgentCase(one, renderer))).toEqual(comparable(recordedOutcome(one)));
   });
 
-  it("are complete", () => {
+  it("all recorded cases are present", () => {
     process.stderr.write(`template agent cases: ${cases.length} played\n`);
     expect(cases).toHaveLength(36);
   });

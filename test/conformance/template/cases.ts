@@ -53,7 +53,7 @@ export function allCases(): Case[] {
     .map((entry) => load(entry.name));
 }
 
-/** Returns the function that refuses paths, with the messages that consul-template gives for its sandbox. */
+/** Returns a function that refuses paths outside `sandbox`, with the same messages as consul-template. */
 function refusePath(sandbox: string | undefined, files: WorldData["files"]) {
   return (path: string): string | undefined => {
     if (sandbox === undefined || sandbox === "") return undefined;
@@ -82,7 +82,7 @@ export function hostOf(data: WorldData): Host {
   };
 }
 
-/** Adds each file of the data under its absolute paths too, because templates can name it either way. */
+/** Adds each file of the data under its absolute paths too, because templates use both relative and absolute paths. */
 export function withAbsoluteFiles(data: WorldData): WorldData {
   const files = Object.entries(data.files ?? {}).flatMap(([path, content]) => [
     [path, content] as const,

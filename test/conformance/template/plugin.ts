@@ -1,7 +1,7 @@
 import { spawnSync } from "node:child_process";
 import type { CommandOutcome } from "#core/template";
 
-/** Runs the command, because the recorded cases also ran real commands. */
+/** Implements the template function `plugin`. It really runs the command, as happened when the cases were recorded. */
 export function runPlugin(command: string, args: readonly string[]): CommandOutcome {
   const done = spawnSync(command, args, { timeout: 30_000, encoding: "utf8" });
   const [stdout, stderr] = [done.stdout ?? "", done.stderr ?? ""];

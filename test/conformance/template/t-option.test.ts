@@ -9,10 +9,7 @@ const table = JSON.parse(readFileSync(join(import.meta.dirname, "../../../dist/c
   readonly commands: Readonly<Record<string, { readonly flags: readonly string[] }>>;
 };
 
-/**
- * Finds the command in a line of a transcript. The longest matching name wins, because `job` and `job run` are both
- * names.
- */
+/** Finds the command in a line of a transcript. The longest matching name wins, for example `job run` over `job`. */
 function commandOf(line: string): string | undefined {
   const words = line.replace(/^nomad /, "").split(" ");
   const names = words.map((_, count) => words.slice(0, count + 1).join(" "));

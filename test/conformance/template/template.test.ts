@@ -41,7 +41,7 @@ describe.skipIf(!isPresent)("the recorded templates", () => {
     expect(missing).toEqual(one.blocked);
   });
 
-  it("are complete", () => {
+  it("all recorded cases are present", () => {
     const counts = `${rendered.length} rendered, ${refused.length} refused, ${waiting.length} waiting`;
     process.stderr.write(`template goldens: ${counts}; ${betterErrors.size} error texts are better on purpose\n`);
     expect(counts).toBe("235 rendered, 180 refused, 7 waiting");

@@ -29,7 +29,9 @@ async function useTerminal(node: ContainerNode, job: string, task: object = {}):
 const SOCKET_CLIENT = String.raw`socket(S, 1, 1, 0); connect(S, pack("SZ108", 1, substr($ENV{NOMAD_UNIX_ADDR}, 7))) or die $!;
 syswrite(S, "GET /v1/regions HTTP/1.0\r\nX-Nomad-Token: $ENV{NOMAD_TOKEN}\r\n\r\n"); print <S>;`;
 
-/** Busybox cannot connect to Unix sockets, so the task gets a copy of this machine's Perl. */
+/**
+ * Calls the Task API from a task. Busybox cannot connect to Unix sockets, so the task gets a copy of the host's Perl.
+ */
 async function useTaskApi(node: ContainerNode, driver: string): Promise<void> {
   const script =
     "cd /local; until [ -e client ]; do sleep 0.1; done; ./ld-* --library-path . ./perl client >answer 2>&1; true";

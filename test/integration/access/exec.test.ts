@@ -58,8 +58,8 @@ async function restartClient(settings: string): Promise<void> {
   );
 }
 
-describe.concurrent("through an agent without a server", { timeout: 90_000 }, () => {
-  test("a shell on a terminal follows its size, gets Ctrl-C, and returns its exit code", async () => {
+describe.concurrent("through a client-only agent", { timeout: 90_000 }, () => {
+  test("a shell on a terminal is resized with it, gets Ctrl-C, and returns its exit code", async () => {
     const shell = await RunningCommand.start(
       client,
       ["alloc", "exec", allocId, "sh", "-c", "stty size; exec sh"],
@@ -109,7 +109,7 @@ describe.concurrent("through an agent without a server", { timeout: 90_000 }, ()
     await ended(pid);
   });
 
-  test("a page of the agent may open a WebSocket with a handshake, and a foreign page may not", async () => {
+  test("a same-origin page may open a WebSocket with a handshake, and a cross-origin page may not", async () => {
     for (const agent of [client, region.server]) {
       expect(String(await once(connect(agent, "true", "", "http://evil.example"), "error"))).toContain("403");
       const socket = connect(agent, "printf hi; exit 2", "&ws_handshake=true", agent.address);
@@ -169,7 +169,7 @@ describe.concurrent("through an agent without a server", { timeout: 90_000 }, ()
     });
   });
 
-  test("the node of the agent answers for its metadata and its usage", async () => {
+  test("the agent's own node reports its metadata and its resource usage", async () => {
     await client.call("/v1/client/metadata", { Meta: { rack: "r1" } });
     expect((await run("node", "meta", "read")).out).toContain("Dynamic Meta\nrack = r1");
     expect((await run("node", "status", "-self", "-stats")).out).toMatch(
@@ -179,7 +179,7 @@ describe.concurrent("through an agent without a server", { timeout: 90_000 }, ()
   });
 
   test.each(["service", "batch", "system"])(
-    "a stopped allocation of a %s job ends its commands and is replaced",
+    "stopping an allocation of a %s job kills its exec sessions, and the allocation is replaced",
     async (type) => {
       await client.call("/v1/jobs", scriptJob(type, "exec sleep 900", { type }));
       const [first] = await allocationsOf(client, type);
@@ -195,7 +195,7 @@ describe.concurrent("through an agent without a server", { timeout: 90_000 }, ()
   );
 });
 
-describe("when the client changes", { timeout: 90_000 }, () => {
+describe("when the client is reconfigured or restarted", { timeout: 90_000 }, () => {
   test("it moves to the servers that it is given", async () => {
     const [server = ""] = await client.call<string[]>("/v1/agent/servers");
     expect((await run("node", "config", "-update-servers", "127.0.0.1:1")).code).toBe(0);

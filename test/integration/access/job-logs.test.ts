@@ -57,7 +57,7 @@ test("the lines of two instances that take turns are in order, even after the jo
   expect(await agent.call("/v1/client/logs/kept?namespace=other")).toEqual([]);
 }, 120_000);
 
-test("following loses and repeats nothing when the agent is killed, and includes a new instance", async () => {
+test("job logs -f neither loses nor repeats lines when the agent is killed, and picks up a new instance", async () => {
   const script = "echo started >&2; n=0; while :; do echo $n; n=$((n + 1)); sleep 0.1; done";
   await agent.call("/v1/jobs", scriptJob("web", script));
   const follower = await RunningCommand.start(agent, ["job", "logs", "-f", "-n=-1", "web"], { rows: 24, columns: 80 });
@@ -75,7 +75,7 @@ test("following loses and repeats nothing when the agent is killed, and includes
   expect(numbers()).toEqual(numbers().map((_, index) => index));
 }, 120_000);
 
-test("a job whose tasks could not start is not shown as one without output", async () => {
+test("if no task of a job could start, job logs says so and suggests job why", async () => {
   const task = { Name: "main", Driver: "raw_exec", Config: { command: "/missing" } };
   await agent.call("/v1/jobs", { Job: { ID: "broken", TaskGroups: [{ Name: "work", Tasks: [task] }] } });
   await allocationsOf(agent, "broken", "failed", 1);

@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { type ProcessSession, startSession } from "#client/process";
 import { type AgentProcess, type AllocRow, checkout, until } from "#test/support";
 
-/** The real command line, whose output a test reads while it runs. */
+/** A `drover` command in a child process. A test can read its output while it runs. */
 export class RunningCommand {
   readonly session: ProcessSession;
   output = "";

@@ -25,7 +25,7 @@ function job(Count = 1, more = {}): { Job: object } {
   return { Job: { ID: "j", Type: "batch", TaskGroups: ["a", "b"].map((Name) => ({ Name, Count, Tasks })), ...more } };
 }
 
-/** Gives a test its own namespace, with a policy of the same name. */
+/** Gives a test its own namespace. `demand` creates or replaces a policy of the same name for that namespace. */
 async function team(Name: string) {
   await server.put("/v1/namespace", { Name });
   return {
@@ -44,7 +44,7 @@ beforeAll(() => server.start("server { raft_snapshot_threshold = 8 }"));
 afterAll(() => server.remove());
 
 describe.concurrent("admission policies", () => {
-  test("are tried, applied and overridden with commands that name the line of the job file", async () => {
+  test("can be tested, applied and overridden with commands whose messages point into the job file", async () => {
     await team("files");
     writeFileSync(join(server.folder, "web.hcl"), JOB_FILE);
     await drover(["policy", "init", "p.hcl"], server.folder);
@@ -70,7 +70,7 @@ describe.concurrent("admission policies", () => {
     expect(await server.send("GET", "/v1/admission/policy/files")).toMatchObject({ status: 404 });
   });
 
-  test("check every request that changes a job, but not its stop", async () => {
+  test("check every request that changes a job, except a request to stop it", async () => {
     const { put, demand } = await team("paths");
     for (const count of [5, 6]) await put("/v1/jobs", job(count));
     await demand("job.TaskGroups.all(g, g.Count < 3)");
@@ -88,7 +88,7 @@ describe.concurrent("admission policies", () => {
     expect(await server.send("PUT", "/v1/jobs", job(3))).toMatchObject(accepted);
   });
 
-  test("see what a dispatch adds, and forced launches", async () => {
+  test("check the values that a dispatch adds, and also check forced periodic launches", async () => {
     const { put, demand } = await team("launch");
     await demand("job.Priority <= 50 && !('debug' in job.Meta) && size(job.Payload) == 0 && operation != 'launch'");
     await put("/v1/jobs", job(1, { ParameterizedJob: { MetaOptional: ["debug"] } }));
@@ -100,7 +100,7 @@ describe.concurrent("admission policies", () => {
     expect(await put("/v1/job/p/periodic/force", {})).toEqual(refused);
   });
 
-  test("cannot be passed by two simultaneous changes that together violate them", async () => {
+  test("cannot be bypassed by two simultaneous changes that together violate them", async () => {
     const { put, demand } = await team("race");
     await demand("job.TaskGroups[0].Count + job.TaskGroups[1].Count <= 5");
     await put("/v1/jobs", job());
@@ -145,7 +145,7 @@ describe.concurrent("admission policies", () => {
   });
 });
 
-test("a rule that never ends refuses the job while the server keeps answering, and policies survive a restart", async () => {
+test("a rule that times out refuses the job without blocking the server, and policies survive a restart", async () => {
   const { put, demand } = await team("costly");
   await demand("job.Meta.all(a, job.Meta.all(b, job.Meta.all(c, job.Meta.all(d, true))))");
   const Meta = Object.fromEntries(Array.from({ length: 1000 }, (_, at) => [`k${at}`, ""]));

@@ -35,7 +35,7 @@ async function failureOf(id: string): Promise<string[]> {
 }
 
 describe("a job file", () => {
-  test("is refused with the place of every mistake if it cannot be parsed, and nothing is registered", async () => {
+  test("is refused with the location of every mistake if it cannot be parsed, and nothing is registered", async () => {
     writeFileSync(
       join(folder, "broken.hcl"),
       'job "x" {\n  group "g" {\n    count = = 2\n    task "t" {\n      driver "raw_exec"\n    }\n  }\n}\n',
@@ -54,7 +54,7 @@ describe("a job file", () => {
 });
 
 describe("a job", () => {
-  test("is refused with the limit if it is too large", async () => {
+  test("is refused if it is too large, and the error names the limit", async () => {
     const job = scriptJob("huge", "true", { task: { Env: { BIG: "x".repeat(2_000_000) } } });
     const answer = await put("/v1/jobs", JSON.stringify(job));
     expect([answer.status, await answer.text()]).toEqual([
@@ -116,7 +116,7 @@ describe("a job", () => {
     expect([answer.status, await answer.text()]).toEqual([500, expect.stringContaining("18099")]);
   });
 
-  test("fails with the name of its command if that does not exist", async () => {
+  test("fails if its command does not exist, and the error names the command", async () => {
     await agent.call(
       "/v1/jobs",
       scriptJob("missing", "", { type: "batch", task: { Config: { command: "/no/such/binary" } } }),
@@ -124,7 +124,7 @@ describe("a job", () => {
     expect((await failureOf("missing")).join("\n")).toMatch(/Driver Failure: .*\/no\/such\/binary/);
   });
 
-  test("fails with the name of its command if that may not be executed", async () => {
+  test("fails if its command is not executable, and the error names the command", async () => {
     writeFileSync(join(folder, "plain.txt"), "not a program", { mode: 0o644 });
     await agent.call(
       "/v1/jobs",
@@ -146,7 +146,7 @@ describe("a request", () => {
     expect([answer.status, await answer.text()]).toEqual([status, text]);
   });
 
-  test("gets the name of a field that has the wrong type", async () => {
+  test("with a field of the wrong type gets an error that names the field", async () => {
     const answer = await put("/v1/jobs", '{"Job": {"ID": "x", "Priority": "high"}}');
     expect([answer.status, await answer.text()]).toEqual([
       400,
@@ -156,7 +156,7 @@ describe("a request", () => {
   });
 });
 
-test("a client that hangs up during a stream leaves nothing open", async () => {
+test("a client that hangs up during a log stream causes no error in the agent's log", async () => {
   await agent.call("/v1/jobs", scriptJob("talker", "while true; do echo tick; sleep 0.05; done"));
   const id = await until(
     "talker runs",

@@ -26,7 +26,7 @@ afterAll(() => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-test("no job is lost if a second agent tries to use the same directory, and the next start never answers without them", async () => {
+test("after a second agent was refused the directory, a restarted server lists all jobs at once", async () => {
   const starting = server.start(copyOfData("restarted"));
   expect(await firstJobs(server.address, starting)).toEqual(jobNames(JOBS));
   const agent = await starting;

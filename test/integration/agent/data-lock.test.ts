@@ -12,7 +12,8 @@ const folder = mkdtempSync(join(tmpdir(), "drover-lock-"));
 const module = pathToFileURL(join(import.meta.dirname, "../../../dist/cli/agent/data-lock.js")).href;
 
 /**
- * Loads the module first, and takes the lock only when told to, so that several processes can do it at the same moment.
+ * The script of a child process. It loads the module, and takes the lock only when input arrives, so that the test can
+ * make several processes compete at the same moment.
  */
 const script = `
   const { lockDataDirectory } = await import(${JSON.stringify(module)});

@@ -67,7 +67,7 @@ describe.skipIf(!isRoot && !process.env["CI"])("a server whose disk fills up", (
     await until("a write is accepted", async () => (await register("after")).ok);
   });
 
-  test("does not start without space for its log, and later has everything that it accepted", async () => {
+  test("does not start without space for its log, and has every accepted job once space is freed", async () => {
     await agent.kill();
     disk.fill();
     for (const name of readdirSync(join(data, "server/raft")))

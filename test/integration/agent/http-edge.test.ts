@@ -1,6 +1,6 @@
 /**
- * These tests check that the HTTP API of an agent is protected against foreign web pages, and against callers that use
- * too much.
+ * These tests check that the HTTP API of an agent is protected against cross-origin web pages, and against callers that
+ * use too many resources.
  */
 import type { RequestOptions } from "node:http";
 import { connect, type Socket } from "node:net";
@@ -53,13 +53,13 @@ describe("a foreign web page", () => {
     expect(await agent.call("/v1/jobs")).toEqual([]);
   });
 
-  test("cannot read from the agent by pointing its own name to the agent's address", async () => {
+  test("cannot read from the agent by pointing its own host name at the agent's address (DNS rebinding)", async () => {
     const answer = await ask("/v1/jobs", { headers: { host: "evil.example:4646" } });
     expect([answer.status, answer.text]).toEqual([403, 'this agent is not known as "evil.example:4646"']);
     expect(answer.hint).toContain("http_api_allowed_hosts");
   });
 
-  test("is not confused with the agent's own pages, its configured name, or programs", async () => {
+  test("is told apart from the agent's own pages, pages of an allowed host, and non-browser clients", async () => {
     const own = { origin: agent.address, "sec-fetch-site": "same-origin" };
     const named = { host: "drover.example.com", origin: "https://drover.example.com" };
     for (const headers of [own, named, {}])
@@ -67,7 +67,7 @@ describe("a foreign web page", () => {
   });
 });
 
-describe("a caller that uses too much", () => {
+describe("a caller that uses too many resources", () => {
   test("cannot block the server for others with a large job", async () => {
     const groups = Array.from({ length: 3000 }, (_, number) => ({
       Name: `group-${number}`,
@@ -106,7 +106,7 @@ describe("a caller that uses too much", () => {
     expect(await statusOfUnfinished("/v1/job/x/evaluate", 300_000)).toBe("HTTP/1.1 413 Payload Too Large");
   });
 
-  test("is told the limit of the route", async () => {
+  test("is told the route's limit on the size of the body", async () => {
     const answer = await ask("/v1/job/x/evaluate", { method: "PUT" }, "x".repeat(300_000));
     expect([answer.status, answer.text]).toEqual([413, "the body of this request may have at most 65536 bytes"]);
   });

@@ -65,7 +65,7 @@ test("a change appears in the plan and in the history, and can be reverted", asy
   expect(job.TaskGroups[0]?.Tasks[0]?.Config).toEqual({ command: "/bin/sleep", args: ["900"] });
 });
 
-test("the pages of an evaluation's or a node's allocations contain each of them once", async () => {
+test("paging through the allocations of an evaluation or a node returns each allocation once", async () => {
   const job = scriptJob("paged", "true", { type: "batch", count: 9 });
   const { EvalID } = await agent.call<{ EvalID: string }>("/v1/jobs", job);
   const path = `/v1/evaluation/${EvalID}/allocations`;
@@ -83,13 +83,13 @@ test("the pages of an evaluation's or a node's allocations contain each of them 
   }
 });
 
-test("the command for the next page repeats all options except the token", async () => {
+test("the command for the next page repeats all options except the ACL token", async () => {
   for (const id of ["pages-1", "pages-2"]) await agent.call("/v1/jobs", scriptJob(id, "true", { type: "batch" }));
   const { out } = drover("eval list -namespace * -token secret -filter Priority!=1 -verbose -per-page 1");
   expect(out).toMatch(/ eval list -namespace '\*' -filter 'Priority!=1' -verbose -per-page 1 -page-token \S+\n$/);
 });
 
-test("the plan for a job that needs too much says why it cannot be placed", () => {
+test("the plan for a job that needs too much memory says why it cannot be placed", () => {
   writeJob("huge.hcl", "900", "resources {\n        memory = 64000000\n      }");
   const { code, out } = drover("job plan -diff=false huge.hcl");
   expect(code).toBe(1);
@@ -102,7 +102,7 @@ test("a plan has colours if they are forced, unless they are also turned off", (
   expect(drover("job plan -force-color -no-color huge.hcl").out).not.toContain("\u001b[");
 });
 
-test("validation reports all mistakes with their places", () => {
+test("validation reports all mistakes with their locations", () => {
   expect(drover("job validate sleep.hcl")).toEqual({ code: 0, out: "Job validation successful\n", err: "" });
   writeFileSync(join(folder, "wrong.hcl"), 'job "x" {\n  type = "daemon"\n  group "g" {\n    task "t" {}\n  }\n}\n');
   const wrong = drover("job validate wrong.hcl");

@@ -134,7 +134,7 @@ test("the tasks of a job are restarted in batches, on whatever nodes they run", 
   expect([refused.code, refused.out]).toEqual([1, expect.stringContaining("No running allocations match group void")]);
 });
 
-test("a foreign web page cannot reach the servers through the agent of a client", async () => {
+test("a foreign web page cannot reach the servers through a client-only agent", async () => {
   const address = clients[0]!.address;
   const headers = { origin: "https://evil.example", "content-type": "text/plain" };
   const body = JSON.stringify(scriptJob("planted", "true"));

@@ -43,7 +43,7 @@ function register(id: string, type: string, count: number): Promise<unknown> {
   return server.call("/v1/jobs", { Job: { ID: id, Name: id, Type: type, Datacenters: ["*"], TaskGroups: [group] } });
 }
 
-/** Polls the summary without pausing until it shows this count. Returns all counts that it showed on the way. */
+/** Polls a job's summary until `count` allocations are in `state`. Returns all counts that it saw on the way. */
 async function reaches(id: string, state: string, count: number): Promise<ReadonlySet<number>> {
   const seen = new Set<number>();
   while (!seen.has(count)) {

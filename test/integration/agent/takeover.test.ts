@@ -70,7 +70,7 @@ class Trial {
 
   pids(): string[] {
     const found = execFileSync("pgrep", ["-f", join(this.folder, "writer.cjs")], { encoding: "utf8" });
-    // The shell that waits for a writer also has the script in its arguments, so it must be left out.
+    // The shell that waits for a writer also has the script in its arguments. Keep only the Node.js processes.
     return found
       .trim()
       .split("\n")

@@ -69,7 +69,7 @@ describe.concurrent("an artifact", () => {
     await job.prints("plain\nplain\nsingle\n");
   });
 
-  test("does not reach another task that downloads at the same time (CVE-2022-24686)", async () => {
+  test("does not end up in another task that downloads at the same time (CVE-2022-24686)", async () => {
     const download = async (name: string): Promise<void> => {
       writeFileSync(join(folder, "origin", name), `${name}\n`);
       const job = await run(name, "cat local/same", [from(`same?to=${origin.url(name)}`)]);
@@ -105,7 +105,7 @@ describe.concurrent("an artifact", () => {
     ]);
   });
 
-  test("is cloned with git, with submodules or as a part", async () => {
+  test("is cloned with git, either whole with its submodules or as a single subdirectory", async () => {
     const job = await run("git", "local/all/lib/app/link; local/run; git -C local/all describe --tags", [
       { GetterSource: `${repository}?ref=v2`, RelativeDest: "local/all" },
       { GetterSource: `${repository}//app/bin`, GetterOptions: { ref: "v1", depth: "1" } },
@@ -149,7 +149,7 @@ describe.concurrent("an artifact", () => {
   });
 });
 
-test("the next agent repeats an interrupted download, and a restart of the task does not", async () => {
+test("a restarted agent repeats an interrupted download, but a restarted task does not download again", async () => {
   const path = "plain.txt?stall=2";
   const job = await run("killed", "cat local/plain.txt; exec sleep 600", [from(path)]);
   const first = await until("the download begins", () => origin.asked(path)[0]);
@@ -163,7 +163,7 @@ test("the next agent repeats an interrupted download, and a restart of the task 
 });
 
 /**
- * Only these file systems, ext4 and XFS, are known to report which parts of a file have not been written to disk yet.
+ * Whether `filefrag` can show which parts of a file are not on disk yet. That is known to work only on ext4 and XFS.
  */
 const showsUnwrittenData = [0xef53, 0x58465342].includes(statfsSync(folder).type) && existsSync(FILEFRAG);
 

@@ -68,7 +68,7 @@ describe.skipIf(minio === undefined).concurrent("a bucket of a real S3 server", 
     );
   });
 
-  test("answers the requests for Google Cloud Storage, without getting the node's token, which it would refuse", async () => {
+  test("serves a gcs:: source, and is not sent the node's Google token", async () => {
     const env = { GOOGLE_OAUTH_ACCESS_TOKEN: "only for Google" };
     expect(await download(`gcs::${address}/storage/v1/bucket/public`, {}, env)).toEqual(["public: public"]);
   });

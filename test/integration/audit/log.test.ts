@@ -100,7 +100,7 @@ test("a sign-in is recorded with its method and the new accessor, and without th
   for (const secret of [jwt, SecretID]) expect(text()).not.toContain(secret);
 });
 
-test("a command is recorded without its arguments", async () => {
+test("the command of an exec session is recorded without its arguments", async () => {
   const query = new URLSearchParams({ task: "db", command: '["mysql","-phunter2"]', ws_handshake: "true" }).toString();
   const socket = new WebSocket(`${server.agent.address}/v1/client/allocation/${randomUUID()}/exec?${query}`);
   await once(socket, "open");
@@ -122,7 +122,7 @@ test("refusals and overrides name the admission policy", async () => {
   expect(last()).toMatchObject({ event: "succeeded", details: { job: "web", overridden: "freeze" } });
 });
 
-test.skipIf(!rootComponents())("on a full disk, no action runs without its line", async () => {
+test.skipIf(!rootComponents())("on a full disk, no action runs unless it can be logged", async () => {
   disk?.fill();
   let written = 0;
   // The last page of the file still has room for a few lines.
@@ -134,7 +134,7 @@ test.skipIf(!rootComponents())("on a full disk, no action runs without its line"
   expect(counted("lost")).toBeGreaterThanOrEqual(2);
 });
 
-test("after SIGKILL, every stored write has its line, and an unfinished line is removed", async () => {
+test("after SIGKILL, every stored write is in the audit log, and an unfinished line is removed", async () => {
   const writes = Array.from({ length: 40 }, (_, at) => putVariable(`killed/${at}`));
   await Promise.any(writes);
   await server.agent.kill();

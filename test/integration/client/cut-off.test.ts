@@ -1,4 +1,4 @@
-/** These tests stop a real server or client while tasks run. */
+/** These tests suspend a real client, or restart its server, while tasks run. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

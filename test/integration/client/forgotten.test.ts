@@ -88,7 +88,7 @@ test("a node keeps its tasks if a region that lost its state sends its empty lis
   expect([isRunning(), isStopping()]).toEqual([true, false]);
 });
 
-test("a forgotten allocation that a user has ended does not start again", async () => {
+test("a forgotten allocation that was stopped with stop-tasks does not start again", async () => {
   await meet(new RememberingServers("second"), { ...lease, known: false });
   await leaveRunning();
   const { stateDirectory } = config;
@@ -99,7 +99,7 @@ test("a forgotten allocation that a user has ended does not start again", async 
   expect([runner?.report.status.status, runner?.report.taskStates["main"]?.restarts]).toEqual(["complete", 0]);
 });
 
-test("a region that has its state again knows the allocation, and can stop it", async () => {
+test("a region whose state was restored knows the allocation again, and can stop it", async () => {
   await meet(new RememberingServers("second"), { ...lease, known: false });
   const restored = new RememberingServers();
   restored.place(allocation);

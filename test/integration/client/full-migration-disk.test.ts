@@ -25,7 +25,7 @@ test.skipIf(!rootComponents())("a migration waits for a disk that is full for mo
   });
   disk.fill();
   let nowMs = 0;
-  // Pauses pass at once, and time limits never expire.
+  // Short timers (pauses between retries) fire at once and advance the clock. Long ones (time limits) never fire.
   const timers: Timers = {
     after(delayMs, run) {
       if (delayMs <= 5_000) {

@@ -1,4 +1,4 @@
-/** These tests end and start clients whose disk for state files is full. */
+/** These tests stop and restart a client whose state directory is on a full disk. */
 import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -48,13 +48,13 @@ async function start(): Promise<void> {
   client = await startClient({ config, link: servers, logger });
 }
 
-/** Ends the client like a crash: its tasks continue, and what it has not written is lost. */
+/** Stops the client as if it had crashed: its tasks keep running, and state that it has not written is lost. */
 async function crash(): Promise<void> {
   await client?.leave({ stopTasks: false, killTimeoutCapMs: 0, deadlineMs: 0, removeFiles: false });
   client = undefined;
 }
 
-/** Uses up the disk except for this number of blocks of 4 KiB. */
+/** Fills the disk, leaving only `leftBlocks` blocks of 4 KiB free. */
 function fill(leftBlocks: number): void {
   const filler = join(disk, "filler");
   mkdirSync(filler);
@@ -71,7 +71,7 @@ const lines = (): string[] => readFileSync(join(folder, "runs"), "utf8").split("
 const reached = (status: string): Promise<unknown> =>
   eventually(status, () => servers.updates.get(ID)?.clientStatus === status);
 
-test.runIf(isRoot)("a task that ended while its end could not be stored does not run again", async () => {
+test.runIf(isRoot)("a task that exited while the disk was full does not run again", async () => {
   const script = `echo run >>${folder}/runs; while [ ! -e ${folder}/go ]; do sleep 0.05; done`;
   await start();
   servers.place(allocationOf(ID, jobOf("once", "batch", [shellTask("main", script)], { restartPolicy })));

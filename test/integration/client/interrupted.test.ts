@@ -59,14 +59,14 @@ test("a finished allocation with a damaged state does not run again", async () =
   await reached(allocation, "complete");
   servers.place({ ...allocation, clientStatus: "complete" });
   await leaveRunning();
-  // This is what a power failure can leave of a file that was written shortly before.
+  // A power failure can leave a recently written file empty.
   writeFileSync(stateFile(allocation, "progress"), "");
   client = await open();
   await runProbe();
   expect(readFileSync(output, "utf8")).toEqual("run\n");
 });
 
-test("a stop whose effect was not recorded is carried out by the next agent", async () => {
+test("a stop that was stored but not yet carried out is completed by the next agent", async () => {
   const allocation = allocationOf(
     newId(1),
     jobOf("lasting", "service", [shellTask("main", "echo $$; exec sleep 900")]),

@@ -73,7 +73,7 @@ test("the node registers, receives its allocations, and becomes ready", async ()
   expect(node.drivers?.["raw_exec"]).toMatchObject({ detected: true, healthy: true, healthDescription: "Healthy" });
 });
 
-test("a batch task runs to its end, and its output and files remain", async () => {
+test("a batch task runs to completion, and its output and files remain", async () => {
   const allocation = place("batch", [
     shellTask("main", "echo line one; echo oops >&2; printf 0123 > local/digits.txt"),
   ]);
@@ -90,7 +90,7 @@ test("a batch task runs to its end, and its output and files remain", async () =
   expect(file(allocation, "main/local/digits.txt")).toBe("0123");
 });
 
-test("a task has its variables, its ports and the values of the node, but no secrets of the agent", async () => {
+test("a task has its variables, its ports and the node's attributes, but no secrets of the agent", async () => {
   const script =
     'echo "$NOMAD_ALLOC_NAME|$NOMAD_PORT_http|$NOMAD_ADDR_http|$FROM_NODE|$NOMAD_META_team|${GITHUB_TOKEN-none}|$1"';
   const task = shellTask("main", script, {
@@ -142,7 +142,7 @@ test("the error names a program that is missing or may not be executed", async (
   expect(transcript(refused).at(2)).toContain(`binary "${plain}" has no execute permission (mode 0644)`);
 });
 
-test("a stop interrupts a task, and kills it if it does not end", async () => {
+test("a stop interrupts a task, and kills it if it does not exit", async () => {
   const allocation = place("service", [shellTask("main", 'trap "" INT; echo up; sleep 900')]);
   await reached(allocation, "running");
   await eventually("up", () => file(allocation, "alloc/logs/main.stdout.0") === "up\n");
@@ -194,7 +194,7 @@ test("an update without changes for the node writes nothing to disk", async () =
   expect(writes()).not.toEqual(before);
 });
 
-test("the node does other things while it takes many allocations of a large job", async () => {
+test("the node stays responsive while it stores many allocations of a large job", async () => {
   const job = { ...jobOf("large", "batch", [shellTask("main", "true")]), meta: { text: "x".repeat(1_000_000) } };
   const folder = join(config.stateDirectory, "allocs");
   const stored = (): number => readdirSync(folder).filter((name) => name.endsWith(".alloc.json")).length;
@@ -242,7 +242,7 @@ test("an allocation of a deployment is healthy once it has run long enough, and 
   expect(await healthOf(placeIn("exit 1"))).toMatchObject({ healthy: false });
 });
 
-test("a feature that is missing fails the task with its name and place", async () => {
+test("an unsupported feature fails the task, and the error names the feature and where it is used", async () => {
   const task = shellTask("main", "true", { csiPluginConfig: { id: "disks" } as Task["csiPluginConfig"] });
   const update = await reached(place("service", [task]), "failed");
   expect(transcript(update).at(-1)).toBe(
@@ -250,7 +250,7 @@ test("a feature that is missing fails the task with its name and place", async (
   );
 });
 
-test("a task whose folder would be used by others too is refused", async () => {
+test("a task is refused if its name would not give it a folder of its own", async () => {
   for (const name of ["..", ".", "alloc", "a/b", "../elsewhere"]) {
     const ephemeralDisk = { sticky: true, migrate: false, sizeMb: 300 };
     const previous = place("batch", [shellTask(name, "true")], { ephemeralDisk });
@@ -324,7 +324,7 @@ function bodyOf(path: string): unknown {
   return read.value.body;
 }
 
-test("a process that belongs to no allocation is ended", async () => {
+test("a process that belongs to no allocation is terminated", async () => {
   const allocation = place("service", [shellTask("main", "echo $$; exec sleep 900")]);
   await reached(allocation, "running");
   const pid = await eventually("pid", () => Number(file(allocation, "alloc/logs/main.stdout.0")));
@@ -375,8 +375,8 @@ test("an exit that happened while no agent was running is reported", async () =>
 });
 
 /**
- * Checks that the end of the allocation was reported before the node said that it is ready. The report may come before
- * the registration, but after the registration there is always a call that confirms the reports.
+ * Checks that the node reported the end of the allocation before it said that it is ready. That report may precede the
+ * registration, but the node must also send a report after the registration, even if it is empty.
  */
 function expectReportBeforeReady({ id }: Allocation): void {
   const calls = servers.calls.slice(0, servers.calls.indexOf("heartbeat ready"));

@@ -40,7 +40,7 @@ describe("a command on pipes", () => {
     expect(await startSession(request, new AbortController().signal)).toMatchObject({ ok: false });
   });
 
-  it.runIf(process.platform === "linux")("does not get the files that the agent has inherited", () => {
+  it.runIf(process.platform === "linux")("does not get the file descriptors that the agent has inherited", () => {
     const agent = `const { startSession } = await import("#client/process");
       const request = { command: ["/bin/readlink", "/proc/self/fd/200"], cwd: "/", env: {} };
       (await startSession(request, new AbortController().signal)).value.stdout.pipe(process.stdout);`;
@@ -48,14 +48,14 @@ describe("a command on pipes", () => {
     expect(execFileSync("bash", args, { cwd: checkout, encoding: "utf8" })).toBe("/dev/null\n");
   });
 
-  it("takes its background processes with it", async () => {
+  it("has its background processes killed when it exits", async () => {
     const pid = Number(await text((await start("sleep 600 & echo $!")).stdout));
     await expect.poll(() => identify(pid), PATIENT).toBeUndefined();
   });
 });
 
 describe.runIf(process.platform === "linux")("a command on a terminal", () => {
-  it("sees changes of the size, and is interrupted by Ctrl-C", async () => {
+  it("sees when the terminal is resized, and is interrupted by Ctrl-C", async () => {
     const session = await start("stty size; read _; stty size; exec cat", SIZE);
     let screen = "";
     session.stdout.on("data", (bytes: Buffer) => (screen += bytes.toString()));

@@ -40,7 +40,7 @@ function lastStatuses(directory: string): ReadonlyMap<string, AllocationUpdate> 
 }
 
 test.each(SEEDS)(
-  "seed %i: every task runs exactly once and its end is known, whenever its agents are killed",
+  "seed %i: every task runs exactly once and its exit code is reported, no matter when the agent is killed",
   async (seed) => {
     const random = new Prng(seed);
     const directory = mkdtempSync(join(tmpdir(), "drover-storm-"));

@@ -19,7 +19,10 @@ import { type RunExit, type RunRequest, SupervisorLink, supervisorPlaces } from 
 import { eventually, MemoryLogger, realTimers } from "#test/clients";
 import { contiguousLines } from "#test/support";
 
-/** Writes up to 8 MB/s. A supervisor that copies this output spends a tenth of its time between a read and a write. */
+/**
+ * A script that writes numbered lines at up to 8 MB/s. A supervisor that copies them spends a tenth of its time between
+ * a read and a write, so a random kill often hits that critical moment.
+ */
 const FAST_LINES = `const { writeSync } = require("node:fs");
 const wait = new Int32Array(new SharedArrayBuffer(4));
 let line = 0;
@@ -110,7 +113,7 @@ async function start(runId: string, script: string): Promise<ProcessIdentity> {
 const exitOf = (runId: string) => eventually(`exit of ${runId}`, () => exits.get(runId));
 const log = (name: string) => readFileSync(join(directory, "logs", name), "utf8");
 
-test("the output, environment and exit status of a task arrive", async () => {
+test("a task gets its environment, and its output and exit status are recorded", async () => {
   await start("hello", 'echo "$GREETING"; echo oops >&2; exit 3');
   expect(await exitOf("hello")).toEqual({ code: 3, signal: 0 });
   expect(log("hello.stdout.0")).toBe("hello\n");
@@ -126,7 +129,7 @@ test("an exit counts as a signal only if the signal was sent through the supervi
   expect(log("asked.stderr.0")).toBe("");
 });
 
-test("a signal to a run that has ended is told apart from other errors", async () => {
+test("signalling a run that has ended fails with not_found", async () => {
   await start("short", "exit 0");
   await exitOf("short");
   expect(await link.signal("short", 2)).toMatchObject({ ok: false, failure: { code: "not_found" } });
@@ -161,7 +164,7 @@ test("a killed supervisor is replaced at once, and tasks keep their pids and the
   expect(isContiguous(log("counter.stdout.0"))).toBe(true);
 });
 
-test("no output is lost when the supervisor is killed sixty times while it works", async () => {
+test("no output is lost when the supervisor is killed sixty times while it copies output", async () => {
   const random = new Prng(Number(process.env["DROVER_STORM_SEED"] ?? 7));
   const script = join(directory, "writer.cjs");
   writeFileSync(script, FAST_LINES);
@@ -178,7 +181,7 @@ test("no output is lost when the supervisor is killed sixty times while it works
   await eventually("more lines", () => writtenLines() > seen + 1000, 30_000);
 });
 
-test("the last output and the exit status of a task are kept if it ends without a supervisor", async () => {
+test("the last output and the exit status of a task are kept if it exits while no supervisor runs", async () => {
   await start("orphan", "sleep 0.3; echo farewell; exit 7");
   link.close();
   process.kill((supervisorIdentity() as ProcessIdentity).pid, "SIGKILL");
@@ -219,7 +222,7 @@ test("a run whose files were removed only in part does not keep others from star
   expect(await exitOf("next")).toEqual({ code: 4, signal: 0 });
 });
 
-test("tasks run and their end is noticed if the system has no file watches left", async () => {
+test("tasks run and their exit is noticed even if the system has no file watches left", async () => {
   const entry = join(directory, "entry.mjs");
   const refuse =
     'import fs from "node:fs"; fs.watch = () => { throw new Error("EMFILE: too many open files, watch"); };';
@@ -236,7 +239,7 @@ test("a run is started only once, no matter how often it is requested", async ()
   expect(second).toEqual(first);
 });
 
-test("a run whose start was given up is removed when the supervisor starts it later", async () => {
+test("a run whose start timed out is removed if the supervisor still starts it later", async () => {
   await start("first", "exec sleep 100");
   const { pid } = supervisorIdentity() as ProcessIdentity;
   process.kill(pid, "SIGSTOP");
@@ -253,7 +256,7 @@ test("a run whose start was given up is removed when the supervisor starts it la
   });
 });
 
-test("a repeated start waits until the run that was given up has ended", async () => {
+test("the retry of a start that timed out waits until the abandoned run has ended", async () => {
   await start("first", "exec sleep 100");
   const { pid } = supervisorIdentity() as ProcessIdentity;
   process.kill(pid, "SIGSTOP");
@@ -267,7 +270,7 @@ test("a repeated start waits until the run that was given up has ended", async (
   expect(await exitOf("repeated")).toEqual({ code: 0, signal: 0 });
 });
 
-test("a supervisor that is busy with many starts has time to answer all of them", async () => {
+test("no start times out while the supervisor works through many of them", async () => {
   await start("first", "exit 0");
   speed = 30;
   const ids = Array.from({ length: 100 }, (_, at) => `run-${at}`);
@@ -276,7 +279,7 @@ test("a supervisor that is busy with many starts has time to answer all of them"
   expect(started.filter(({ ok }) => !ok)).toEqual([]);
 });
 
-test("many runs start exactly once and end with their status while supervisors are killed", async () => {
+test("many runs start exactly once and report their exit status while supervisors are killed", async () => {
   const random = new Prng(Number(process.env["DROVER_STORM_SEED"] ?? 7));
   const names = Array.from({ length: 60 }, (_, number) => `storm${number}`);
   const starting = { isOver: false };
@@ -298,7 +301,7 @@ test("many runs start exactly once and end with their status while supervisors a
   expect(readFileSync(join(directory, "started"), "utf8").trim().split("\n").toSorted()).toEqual(names.toSorted());
 }, 60_000);
 
-test("a supervisor whose folder was removed ends with its last task", async () => {
+test("a supervisor whose folder was removed exits after its last task", async () => {
   const far = mkdtempSync(join(tmpdir(), "drover-far-"));
   const other = new SupervisorLink({
     directory: join(far, "supervisor"),

@@ -68,7 +68,7 @@ function smallDisk(options = "size=16m"): string {
   const folder = mkdtempSync(join(tmpdir(), "drover-small-"));
   execFileSync("mount", ["-t", "tmpfs", "-o", options, "tmpfs", folder]);
   cleanups.push(async () => {
-    // A supervisor that is just ending may still have its log file open.
+    // A supervisor that is about to exit may still have its log file open.
     await eventually("the disk is free", () => spawnSync("umount", [folder]).status === 0);
     rmSync(folder, { recursive: true });
   });
@@ -95,7 +95,7 @@ test("the oldest finished allocations are removed if there are too many", async 
   expect(client.allocations.size).toBe(0);
 });
 
-test("a finished allocation is not removed before the servers know of its end", async () => {
+test("a finished allocation is not removed before the servers know that it has ended", async () => {
   const servers = new RememberingServers();
   const client = await open(servers, { garbage: { ...defaultGarbage, maxAllocs: 0 } });
   await eventually("ready", () => servers.statuses.includes("ready"));
@@ -113,7 +113,7 @@ test("a finished allocation is not removed before the servers know of its end", 
   expect(await client.garbage.collect()).toBe(1);
 });
 
-test("folders that their owner may not change are removed too", () => {
+test("removeTree also removes folders that their owner cannot write to", () => {
   const folder = mkdtempSync(join(tmpdir(), "drover-locked-"));
   const tasks = join(import.meta.dirname, "../../../dist/services/client/task/mod.js");
   const make = 'mkdir -p "$0/top/a/b" "$0/top/c"; touch "$0/top/a/b/file"; chmod -R a-w "$0/top"; chmod 0 "$0/top/c"';
@@ -131,7 +131,7 @@ test("folders that their owner may not change are removed too", () => {
 test.each([
   ["killed", "exec sleep 900", "running", "lost"],
   ["finished", "true", "complete", "complete"],
-] as const)("a restored region learns the truth about a %s batch task", async (_, script, before, after) => {
+] as const)("a restored region is told how a %s batch task really ended", async (_, script, before, after) => {
   const servers = new RememberingServers();
   const client = await open(servers);
   const job = jobOf("job", "batch", [shellTask("main", script)]);
@@ -238,11 +238,11 @@ test("a task inherits no open files from whoever started the agent", async () =>
   });
   await eventually("the task has looked", () => existsSync(join(directory, "listed")));
   const open = readFileSync(join(directory, "listed"), "utf8").match(/\d+ -> .*/g) ?? [];
-  // File 3 is the folder that ls reads.
+  // Descriptor 3 is the folder that ls reads.
   expect(open.map((line) => Number.parseInt(line, 10))).toEqual([0, 1, 2, 3]);
 });
 
-test("tasks that a killed dev agent left running are ended", async () => {
+test("tasks that a killed dev agent left running are terminated", async () => {
   const config = clientConfig();
   const directory = dirname(config.stateDirectory);
   const jobs: Record<string, Job> = {

@@ -13,7 +13,7 @@ import { BUSYBOX_IMAGE, type ContainerDaemon, until } from "#test/support";
 
 const quiet: Logger = { log: () => undefined, child: () => quiet };
 
-/** A task whose folders exist. It collects what its driver reports. */
+/** A task whose folders have been created, ready to start. It collects the exit and the notices from its driver. */
 export class RigTask {
   readonly request: LaunchRequest;
   readonly notices: string[] = [];
@@ -45,7 +45,7 @@ export class RigTask {
     return this;
   }
 
-  /** Waits for the end of the task, and releases it. */
+  /** Waits until the task exits, releases its run, and returns its exit status and output. */
   async ended(): Promise<Exit & { stdout: string; stderr: string }> {
     const exit = await until("the task ends", () => this.#exit);
     await this.#driver.release(this.request.runId);
@@ -72,7 +72,7 @@ export class DriverRig implements Disposable {
     this.driver = this.#createDriver(daemon, options);
   }
 
-  /** Replaces the driver by that of a new agent. */
+  /** Simulates a restart of the agent by closing the driver and creating a new one. */
   restart(daemon: ContainerDaemon): void {
     this.#closed.abort();
     this.#closed = new AbortController();

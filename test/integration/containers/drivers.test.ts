@@ -82,7 +82,7 @@ withBoth("%s publishes ports, measures a task and signals it", async (kind) => {
   expect(await task.ended()).toMatchObject({ code: 7 });
 });
 
-withBoth("%s runs commands by pipes and on a terminal, and kills an abandoned one", async (kind) => {
+withBoth("%s runs commands with pipes and on a terminal, and kills an abandoned one", async (kind) => {
   using rig = new DriverRig(daemonOf(kind));
   const { request } = await rig.task("sleep 900").start();
   const exec = async (script: string, terminal?: { rows: number; columns: number }, abort = new AbortController()) =>

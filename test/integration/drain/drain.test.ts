@@ -37,7 +37,7 @@ async function places(): Promise<string[]> {
   return (await instances()).filter(isWorking).map(({ NodeID }) => NodeID);
 }
 
-/** Waits until all instances are healthy. */
+/** Waits until all instances are healthy, and returns the ids of their nodes. */
 function allPlaces(): Promise<string[]> {
   return until("all instances are healthy", async () => {
     const now = await places();
@@ -77,7 +77,7 @@ class Load {
     }
   }
 
-  /** Reads the list of instances. While the server is away, callers use the last one. */
+  /** Refreshes the addresses of the healthy instances. If the server cannot be reached, the previous list stays. */
   async #learn(): Promise<void> {
     const working = (await instances()).filter(isWorking);
     for (const { ID } of working) if (!this.#addresses.has(ID)) this.#addresses.set(ID, await addressOf(ID));

@@ -79,7 +79,7 @@ describe.each(files)("a job with %s", (_, text, line, says) => {
   });
 });
 
-test.each(["..", "a/b", "\\u001b[2J"])("a task named %s is refused with its line", async (name) => {
+test.each(["..", "a/b", "\\u001b[2J"])("a task named %s is refused, and the error names the line", async (name) => {
   writeFileSync(join(folder, "job.hcl"), job({}).replace('task "main"', `task "${name}"`));
   const { code, out } = await cli(agent.address, "job", "run", "job.hcl");
   expect([code, out]).toEqual([1, expect.stringContaining("on job.hcl line 5, column 10:")]);
@@ -91,7 +91,7 @@ test("validate finds the mistake without an agent too", async () => {
   expect([code, out]).toEqual([1, expect.stringContaining('Did you mean "raw_exec"?')]);
 });
 
-test("the API accepts the job with a warning that names the field, and so does the command for JSON", async () => {
+test("the API warns about an unsupported field and job run -json refuses it, and both name the field", async () => {
   const task = {
     Name: "main",
     Driver: "raw_exec",
@@ -144,7 +144,7 @@ test("running an unchanged job that has failed says how to start it again, and t
   expect(await cli(agent.address, "job", "run", "job.hcl")).toMatchObject({ code: 0 });
 });
 
-test("Ctrl-C while a job starts says that the job stays", async () => {
+test("after Ctrl-C, job run says that the servers continue to start the job", async () => {
   writeFileSync(join(folder, "job.hcl"), job({ id: "left", command: "sleep 60" }));
   const env = { PATH: process.env["PATH"] ?? "", DROVER_ADDR: agent.address };
   const child = spawn(process.execPath, [join(checkout, "bin/drover"), "job", "run", "job.hcl"], { env, cwd: folder });
@@ -198,7 +198,7 @@ test("a node is found by its name, and the error for an unknown one names the co
   expect([evaluation.code, evaluation.out]).toEqual([1, expect.stringContaining("`drover eval list` lists")]);
 });
 
-test("the error for the log of a job that only launches other jobs names the command that lists them", async () => {
+test("alloc logs for a parameterized job suggests the command that lists the dispatched jobs", async () => {
   writeFileSync(join(folder, "job.hcl"), job({ id: "launcher", top: "parameterized {}" }));
   expect((await cli(agent.address, "job", "run", "job.hcl")).code).toBe(0);
   const { code, out } = await cli(agent.address, "alloc", "logs", "-job", "launcher");

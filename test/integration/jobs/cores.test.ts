@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { AgentProcess, drover, until } from "#test/support";
 
-/** Runs tasks that ask for processor cores of their own. */
+/** These tests run tasks that reserve CPU cores. */
 const folder = mkdtempSync(join(tmpdir(), "drover-cores-"));
 let agent: AgentProcess;
 

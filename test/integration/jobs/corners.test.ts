@@ -1,4 +1,4 @@
-/** Checks what a real agent answers for unusual jobs and unusual changes of a job. */
+/** These tests check how a real agent responds to unusual jobs and to unusual changes to a job. */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -65,12 +65,12 @@ test.concurrent.each([
   expect(planned).toHaveProperty("FailedTGAllocs.g");
 });
 
-test.concurrent("a system job with another name is destroyed and created", async () => {
+test.concurrent("changing the name of a system job plans a destructive update", async () => {
   const job = await run(jobOf("renamed", "system"));
   expect(await plan({ ...job, Name: "other" })).toMatchObject(updates({ DestructiveUpdate: 1, InPlaceUpdate: 0 }));
 });
 
-test.concurrent("a batch job that becomes periodic can be planned, but not registered", async () => {
+test.concurrent("making a batch job periodic can be planned, but is refused at registration", async () => {
   const job = { ...(await run(jobOf("nightly", "batch"))), Periodic: { Specs: ["@daily"] } };
   expect(await plan(job)).toMatchObject({ Diff: { Objects: [{ Name: "Periodic", Type: "Added" }] } });
   expect((await send("/v1/jobs", job))[1]).toContain("cannot update non-periodic job to being periodic");

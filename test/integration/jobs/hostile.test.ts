@@ -17,16 +17,16 @@ interface Cost {
 }
 
 /**
- * The time within which a server must answer. It is long, because the machine may be busy. The cost of each text is
- * measured separately, in processor time.
+ * The time within which a server must answer. It is long, because the machine may be busy. A separate test checks the
+ * CPU time of each job file.
  */
 const ANSWER_MS_MAX = 15_000;
 const CPU_MS_MAX = 1000;
 const MEASUREMENTS_MAX = 15;
 
 /**
- * Returns the cheapest measurement of each text, because other work on the same core makes a text look more expensive
- * than it is. Such work can last many seconds, so a text is measured again only after all others.
+ * Returns the lowest measurement of each job file, because other work on the same core inflates the CPU time. Such work
+ * can last many seconds, so a file that exceeded the limit is measured again only after all the others.
  */
 async function cheapestCosts(): Promise<[string, Cost][]> {
   const best = new Map<string, Cost>();
@@ -40,7 +40,7 @@ async function cheapestCosts(): Promise<[string, Cost][]> {
   return [...best];
 }
 
-/** Measures a process that only reads the text and parses it. */
+/** Measures a process that only reads the job file and parses it. */
 function measure(name: string): Promise<Cost> {
   const file = join(folder, "hostile.hcl");
   writeFileSync(file, hostileTexts[name] as string);
@@ -51,7 +51,7 @@ function measure(name: string): Promise<Cost> {
   });
 }
 
-test("every text is parsed within a second of processor time and 256 MB of memory", async () => {
+test("every hostile job file is parsed within a second of processor time and 256 MB of memory", async () => {
   const costs = await cheapestCosts();
   const most = (of: keyof Cost) => costs.toSorted(([, left], [, right]) => right[of] - left[of])[0];
   console.log(`${costs.length} hostile texts; slowest`, most("cpuMs"), "largest", most("rssMb"));
@@ -72,7 +72,7 @@ describe("a server", () => {
   const parse = (text: string): Promise<Response> =>
     fetch(`${agent.address}/v1/jobs/parse`, { method: "PUT", body: JSON.stringify({ JobHCL: text }) });
 
-  test("answers every text, does other work in the meantime, and continues to run (CVE-2022-24685)", async () => {
+  test("answers every hostile job file, stays responsive, and keeps running (CVE-2022-24685)", async () => {
     await parse("");
     for (const name of names) {
       const before = performance.now();

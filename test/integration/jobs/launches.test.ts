@@ -27,7 +27,7 @@ afterAll(async () => {
 });
 
 interface Child {
-  /** The time in the id of the job, in seconds. */
+  /** The time at which the launch was due, in Unix seconds. It is taken from the id of the child job. */
   readonly due: number;
   readonly launched: number;
 }
@@ -75,7 +75,7 @@ test("a dispatched job reads its payload and its metadata", async () => {
   expect(status.out).toContain(`Dispatched Jobs\nID${" ".repeat(id.length)}Status\n${id}  dead`);
 });
 
-test("the logs of a parameterized job lead to its dispatched jobs", async () => {
+test("job logs for a parameterized job suggests the command that lists the dispatched jobs", async () => {
   const { code, out } = await drover(["job", "logs", "mail"], folder, agent.address);
   expect([code, out]).toEqual([1, expect.stringContaining("`drover job status mail` lists these jobs")]);
 });
@@ -136,7 +136,7 @@ test("a group is scaled up and down within the limits of its policy", async () =
   await agent.call("/v1/job/crew?purge=true", undefined, "DELETE");
 });
 
-test("a stopped job starts again as it was, and a running one is evaluated again without a change", async () => {
+test("job start restarts a stopped job unchanged, and job eval creates no new version", async () => {
   const command = (...args: string[]) => drover(args, folder, agent.address);
   const text =
     'job "again" {\n type = "batch"\n group "g" {\n task "t" {\n driver = "raw_exec"\n config {\n command = "sleep"\n args = ["900"]\n }\n }\n }\n }\n';

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { AgentProcess, drover, until } from "#test/support";
 
-/** Lets an important job take the memory of another, on a real node. */
+/** These tests let a high-priority job preempt another job to get its memory, on a real node. */
 const folder = mkdtempSync(join(tmpdir(), "drover-preemption-"));
 const diary = join(folder, "diary");
 let agent: AgentProcess;
@@ -93,7 +93,7 @@ test("an important job starts after the job that it evicts has ended, and the ev
   expect(again.map(({ DesiredStatus }) => DesiredStatus).toSorted()).toEqual(["evict", "run"]);
 });
 
-test("a job that evicts a waiting allocation also waits for the one that still runs", async () => {
+test("a job that evicts a pending allocation also waits for the task that this allocation evicted", async () => {
   expect(await cli("job", "stop", "low")).toMatchObject({ code: 0 });
   await until("nothing runs", async () =>
     (await instancesOf("low")).every(({ ClientStatus }) => ClientStatus === "complete"),

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { AgentProcess, drover, scriptJob, until } from "#test/support";
 
-/** Asks a real agent why jobs do not run. */
+/** These tests ask a real agent why jobs do not run. */
 const folder = mkdtempSync(join(tmpdir(), "drover-why-"));
 let agent: AgentProcess;
 
@@ -45,7 +45,7 @@ function writeJob(id: string, memoryMib: number, top = ""): string {
   return file;
 }
 
-test("`job why` names the allocation that has to end, all obstacles of a node, and nothing once the job runs", async () => {
+test("`job why` names the allocation in the way and all obstacles on a node, and none once the job runs", async () => {
   expect(await cli("job", "run", writeJob("reports", 3000))).toMatchObject({ code: 0 });
   const run = await cli("job", "run", writeJob("web", 2000, 'datacenters = ["dc1"]'));
   expect(run).toMatchObject({ code: 2 });

@@ -19,7 +19,8 @@ export const TOKEN_HEADER = "x-nomad-token";
 export const withToken = (token: string): Credentials => ({ [TOKEN_HEADER]: token });
 
 /**
- * A client for the HTTP API of one agent. It avoids `fetch`, which would use several times as much CPU as the agent.
+ * A client for the HTTP API of one agent. It avoids `fetch`, with which the test would use several times as much CPU as
+ * the agent.
  */
 export class Api {
   readonly #port: number;

@@ -33,7 +33,8 @@ let neighbour: string;
 beforeAll(async () => {
   vi.stubEnv("VAULT_TOKEN", "secret of the agent");
   await region.start(true);
-  // This starts the thread for admission policies, which has a time limit, before the tests compete with it.
+  // The first policy starts the thread for admission policies. That has a time limit, so do it before the concurrent
+  // tests load the machine.
   await region.put("/v1/admission/policy/first", admissionPolicy(""));
   volumeId = await createVolume(region, "data");
   webId = await runWeb(region);
@@ -118,7 +119,7 @@ describe.concurrent("tokens", () => {
     },
   );
 
-  test("CVE-2024-10975: the body of a write cannot lead into another namespace", async () => {
+  test("CVE-2024-10975: the body of a request cannot redirect a write into another namespace", async () => {
     const node = await clientNodeId(region);
     const elsewhere = { Namespace: "team", JobID: "web" };
     const paths = ["volumes?type=host&", "vars?prefix=app/intruder&", "jobs?prefix=intruder&", "job/web/versions?"];
@@ -185,7 +186,7 @@ describe.concurrent("tokens", () => {
     },
   );
 
-  test("CVE-2025-3744: an override needs its capability, and never passes a hard-mandatory policy", async () => {
+  test("CVE-2025-3744: an override needs its capability, and never skips a hard-mandatory policy", async () => {
     const submitter = await tokenWith(ruleFor("submit-job", "*"));
     const statuses = [];
     for (const Name of ["soft-mandatory", "hard-mandatory"]) {
@@ -357,7 +358,7 @@ describe("identities", () => {
     for (const token of forgeriesOf(introduction, node, key)) expect(await joins(token), token).toBe(false);
   });
 
-  test("a genuine identity is refused if it is meant for others, or has expired", async () => {
+  test("a genuine identity is refused if it is for another audience or node pool, or has expired", async () => {
     const expiring = await region.workloadIdentity("brief", "team", { TTL: 1e9 });
     expect(await statusOf(await region.workloadIdentity("vault", "team", { Audience: ["vault.io"] }), SELF)).toBe(403);
     expect(await joins(await region.introduction("other-pool"))).toBe(false);
@@ -365,7 +366,7 @@ describe("identities", () => {
     expect(await statusOf(expiring, SELF)).toBe(403);
   });
 
-  test("only the node of an allocation gets its identity and reports its end, which ends the identity", async () => {
+  test("only an allocation's node may get its identity, or invalidate it by reporting completion", async () => {
     const [token, other] = [await region.workloadIdentity("ended"), credentialsOf(await region.addNode())];
     const allocId = String(decodeJwt(token)["nomad_allocation_id"]);
     const reports = [empty(AllocationReport, { id: allocId, clientStatus: "complete" })];

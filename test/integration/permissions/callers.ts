@@ -122,8 +122,9 @@ export class TokenCallers {
   }
 
   /**
-   * For each requirement, creates the strongest tokens that fail it, and the weakest that meets all its clauses. They try only
-   * the rows with that requirement, because nearly all others would allow them, and allowed writes are slow.
+   * For each requirement, creates the strongest tokens that fail it, and the weakest that meets all its clauses. These
+   * callers try only the rows with that requirement: nearly all other rows would allow them, and allowed writes are
+   * slow.
    */
   borderline(rows: readonly Row[]): Promise<Caller[]> {
     const callers = [...new Set(rows.map(({ needs }) => needs))].flatMap((needs) => {

@@ -7,7 +7,10 @@ const rsa = generateKeyPairSync("rsa", { modulusLength: 2048 });
 const withOwnKey: Signer = (signed) => sign("sha256", signed, rsa.privateKey);
 const encode = (part: unknown): string => Buffer.from(JSON.stringify(part)).toString("base64url");
 
-/** Returns headers, each with a way to sign that a careless verifier would accept (RFC 8725, sections 2.1 and 2.9). */
+/**
+ * Returns changes to a JWT header, each paired with a way to sign the token that a careless verifier would accept (RFC
+ * 8725, sections 2.1 and 2.9).
+ */
 function hostileHeaders(regionKey: JsonWebKey): (readonly [object, Signer])[] {
   const key = createPublicKey({ key: regionKey, format: "jwk" });
   const secrets = [

@@ -47,7 +47,7 @@ export function withImplied(grants: readonly string[]): string[] {
   return grants.flatMap((grant) => [grant].concat(withImplied(words(implied.get(grant) ?? ""))));
 }
 
-/** Returns a policy that gives or denies one thing. */
+/** Returns the policy rule for one grant. For a grant such as `node:deny`, the rule is a denial. */
 export function ruleFor(grant: string, namespace = "team"): string {
   const [block = "", name] = grant.includes(":") ? grant.split(":") : ["namespace", grant];
   const capabilities = `capabilities = ["${name}"]`;
@@ -57,7 +57,10 @@ export function ruleFor(grant: string, namespace = "team"): string {
   return name?.includes("-") ? `${block} { ${capabilities} }` : `${block} { policy = "${name}" }`;
 }
 
-/** Returns policies that together give these grants. A policy may contain a block without a label only once. */
+/**
+ * Returns policies that together give these grants. Each rule without a label gets a policy of its own, because such a
+ * block may appear only once in a policy.
+ */
 export function policiesFor(grants: readonly string[], namespace = "team"): string[] {
   const rules = grants.map((grant) => ruleFor(grant, namespace));
   const labelled = rules.filter((rule) => /^\w+ "/.test(rule));

@@ -37,8 +37,9 @@ const level = (text: string) => oneOf(text).map((name) => `policy = "${name}"`);
 const block = (name: string, labels: string, ...bodies: fc.Arbitrary<string>[]) =>
   fc.tuple(oneOf(labels), fc.oneof(...bodies)).map(([label, body]) => `${name} "${label}" {\n${body}\n}`);
 
-// Some capabilities deliberately allow a list without the reads, or the reverse. They come in pairs here, and the matrix
-// tries each of them alone. For the same reason, `policy = "scale"` is left out.
+// Some capabilities deliberately allow listing objects without reading them, or the reverse, which would break the
+// property under test. So they are granted only in pairs here, and `policy = "scale"` is left out. matrix.test.ts tries
+// each of them alone.
 const pathRules = several(
   block("path", "* app app* app/* app/db */db other/*", capabilities("read read,list write destroy deny")),
   3,

@@ -9,7 +9,7 @@ import { Region } from "./region.ts";
 import { tryRpcs } from "./rpc-matrix.ts";
 import { rows } from "./table.ts";
 
-// The tests follow one region through its stages, so they depend on their order.
+// The tests take one region through several stages, so they must run in this order.
 const region = await Region.create();
 const management = caller("management", region.managementToken, ["is:management"]);
 let matrix: Matrix;

@@ -61,7 +61,7 @@ export class Matrix {
     return targets;
   }
 
-  /** Tries cells that leave their objects as they are. */
+  /** Tries cells concurrently on shared `targets`. The requests must not change those objects. */
   async tryOn(targets: Targets, cells: readonly Cell[]): Promise<void> {
     const queue = cells.values();
     const work = async (): Promise<void> => {
@@ -82,8 +82,8 @@ export class Matrix {
 
   /**
    * Tries the denied cells, and returns whether the state stayed the same. A late report from a node also changes the
-   * state, so a change causes a retry with new objects. Retries cannot hide a bug, because a request that has an effect
-   * has it on every attempt.
+   * state, so after a change it tries again with new objects. That cannot hide a bug, because a denied request that
+   * wrongly changes the state would do so on every attempt.
    */
   async tryDenied(cells: readonly Cell[]): Promise<boolean> {
     const denied = cells.filter((cell) => this.#expected(cell) === "denied");
@@ -133,7 +133,7 @@ export class Matrix {
   }
 
   #expected({ agent, caller, row }: Cell): Outcome {
-    // The socket of a task asks for a token everywhere, even without access control.
+    // The socket of a task requires a token for every endpoint, even without access control.
     if (agent === "task" && caller.name === "no token") return "denied";
     if (!this.#region.hasAccessControl) return aclRows.includes(row) ? "disabled" : "allowed";
     return isAllowed(caller, row) ? "allowed" : "denied";

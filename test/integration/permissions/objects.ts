@@ -44,7 +44,10 @@ export async function createVolume(region: Region, name: string, Namespace = "te
   return (await region.put<{ Volume: { ID: string } }>("/v1/volume/host/create", volume)).Volume.ID;
 }
 
-/** Runs the job `web`, which has a service, an action, a scaling policy and a claim on a volume. Returns its allocation. */
+/**
+ * Runs the job `web`, which has a service, an action, a scaling policy and a claim on a volume. Returns the id of its
+ * allocation.
+ */
 export async function runWeb(region: Region, namespace = "team", Source = "data"): Promise<string> {
   const Services = [{ Name: "shop", Provider: "nomad" }];
   const group = { ...NO_ROLLOUT, ...mounting({ Source, Sticky: true }), Services, Scaling: { Min: 0, Max: 2 } };
@@ -55,7 +58,7 @@ export async function runWeb(region: Region, namespace = "team", Source = "data"
   return allocId;
 }
 
-/** Returns an allocation of which the node has kept only the logs. */
+/** Runs a job and has the node garbage collect its allocation, so that only the logs remain. Returns its id. */
 async function runCollected(region: Region): Promise<string> {
   await region.place("collected", { script: "echo output", job: { Type: "batch" } });
   return until("the node has kept the logs", async () => {
@@ -79,7 +82,7 @@ async function createNamedObjects(region: Region): Promise<void> {
   await Promise.all(jobs.map((job) => region.put("/v1/jobs", job)));
 }
 
-/** Creates the objects that no request uses up, and returns their ids. The job `placed` must exist already. */
+/** Creates the objects that all requests share, and returns their ids by kind. The job `placed` must exist already. */
 export async function createLastingObjects(region: Region): Promise<ReadonlyMap<string, string>> {
   await createNamedObjects(region);
   const volume = await createVolume(region, "data");
@@ -113,7 +116,7 @@ export async function createLastingObjects(region: Region): Promise<ReadonlyMap<
  */
 type Maker = (region: Region, name: string, other: (kind: string) => Promise<string>) => Promise<string>;
 
-/** Returns a maker of objects that are known by their names. */
+/** Returns a `Maker` for objects whose id is their name. It first creates the object of the kind `after`. */
 function named(path: string, body: (name: string) => object, after = "newName"): Maker {
   return async (region, name, other) => {
     await other(after);
@@ -122,7 +125,7 @@ function named(path: string, body: (name: string) => object, after = "newName"):
   };
 }
 
-/** Takes a service from a job that has many, and starts another such job when they are used up. */
+/** Returns the id of a service registration. One job provides 30 of them, and another starts when all are used up. */
 const newService: Maker = async (region, name) => {
   const path = "/v1/service/spare?namespace=team";
   const ports = Array.from({ length: 30 }, (_, at) => `port${at}`);
@@ -184,7 +187,9 @@ const makers = new Map(
   }),
 );
 
-/** Replaces the names in angle brackets with ids of objects, which it creates if they are not lasting ones. */
+/**
+ * Replaces each placeholder such as `<newJob>` with the id of an object. It creates those that are not in `lasting`.
+ */
 export async function fillIn(region: Region, lasting: ReadonlyMap<string, string>, text: string): Promise<string> {
   const name = randomUUID();
   const ids = new Map(lasting);

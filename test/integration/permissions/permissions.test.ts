@@ -62,7 +62,7 @@ describe.concurrent("another namespace", () => {
     expect(text).not.toContain('"blue"');
   });
 
-  test("cannot be counted, named in a body, or found in the token of a page", async () => {
+  test("cannot be counted, named in a body, or found in a pagination token", async () => {
     const count = await region.send(red.secret, 'GET /v1/evaluations/count?namespace=*&filter=Namespace=="blue"');
     expect(JSON.parse(count.text)).toMatchObject({ Count: 0 });
     const named = { Jobs: [{ ID: "web", Namespace: "blue" }] };
@@ -143,7 +143,7 @@ describe.concurrent("another namespace", () => {
     expect(await statusOf(red.secret, "PUT /v1/volume/host/create?namespace=red", volume)).toBe(403);
   });
 
-  test("keeps its logs after their allocation is collected", async () => {
+  test("has logs that stay hidden after their allocation is garbage collected", async () => {
     const { ID: id, NodeID: node } = await region.run(
       "blue",
       scriptJob("past", "echo old", { type: "batch" }),
@@ -185,7 +185,7 @@ describe.concurrent("a submitter", () => {
     expect([await submit("default"), await submit("all")]).toEqual([200, 403]);
   });
 
-  test("learns about nodes from an explanation only with the node rule", async () => {
+  test("sees nodes in the answer of job why only with permission to read nodes", async () => {
     await region.manage("PUT /v1/jobs?namespace=red", withFields(scriptJob("lost", "true"), { Datacenters: ["moon"] }));
     const line = "GET /v1/job/lost/why?namespace=red";
     expect((await region.send(red.secret, line)).text).toContain(own.NodeID);
@@ -206,7 +206,7 @@ describe.concurrent("a submitter", () => {
 });
 
 describe.concurrent("variables", () => {
-  test("do not show their items to a mere writer", async () => {
+  test("do not show their items to a caller that may only write", async () => {
     await region.manage("PUT /v1/var/drop?namespace=red", { Items: { key: "hidden" } });
     const { secret } = await region.user(variableRule("drop", "write"));
     const conflict = await region.send(secret, "PUT /v1/var/drop?namespace=red&cas=0", { Items: { key: "new" } });
@@ -215,7 +215,7 @@ describe.concurrent("variables", () => {
     expect(conflict.text + lock.text).not.toContain("hidden");
   });
 
-  test("show the id of a lock to no reader and no filter", async () => {
+  test("do not reveal the id of a lock to a reader, not even through a filter", async () => {
     const { Lock: lock } = await region.manage<{ Lock: { ID: string } }>(
       "PUT /v1/var/lock?namespace=red&lock-acquire",
       { Lock: { TTL: "1h" } },
@@ -336,7 +336,7 @@ describe.concurrent("a stranger", () => {
     expect(region.nodesBeforeIntroduction).toEqual([]);
   });
 
-  test("cannot read or redirect an agent without a server", async () => {
+  test("cannot read or redirect a client-only agent", async () => {
     const { secret } = await region.user('agent { policy = "read" }');
     for (const line of ["GET /v1/agent/self", "GET /v1/agent/servers"])
       expect([await statusOf("", line), await statusOf(secret, line)]).toEqual([403, 200]);

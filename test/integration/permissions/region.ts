@@ -35,7 +35,10 @@ interface JobParts {
   readonly task?: object;
 }
 
-/** Returns a job in the namespace `team`. With a script it runs on the client, and otherwise it is placed on the silent node. */
+/**
+ * Returns a job in the namespace `team`. With a script, it runs on the real client. Without one, it is placed on
+ * `Region.silentNode`, which runs nothing.
+ */
 export function teamJob(id: string, { script, job, group, task }: JobParts = {}): { Job: object } {
   const small = { Resources: { CPU: 1, MemoryMB: 10 }, ...task };
   const { Job } = scriptJob(id, script ?? "true", { group: { ...group }, task: small }) as { Job: object };
@@ -80,7 +83,7 @@ export class Region {
     await this.addNode(this.silentNode);
   }
 
-  /** Switches access control on or off. The state and the tasks remain. */
+  /** Restarts both agents with access control on or off. The state and the tasks remain. */
   async restart(hasAccessControl: boolean): Promise<void> {
     await this.#kill();
     this.hasAccessControl = hasAccessControl;
@@ -94,7 +97,10 @@ export class Region {
     rmSync(this.folder, { recursive: true, force: true, maxRetries: 5 });
   }
 
-  /** Points `task` at the API socket of an allocation. It uses a link, because the real path may be too long. */
+  /**
+   * Points `task` at the API socket of an allocation. It uses a symlink, because the real path may be too long for a
+   * Unix socket.
+   */
   useSocketOf(allocId: string): void {
     symlinkSync(`client/alloc/${allocId}/main/secrets/api.sock`, join(this.folder, "api.sock"));
   }

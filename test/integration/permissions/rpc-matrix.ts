@@ -11,7 +11,10 @@ import { callAsNode, exchange, isAcceptedAsServer } from "./rpc.ts";
 
 /** Presents a secret in a call, and returns whether the call was allowed. */
 type Attempt = (secret: string) => Promise<boolean>;
-/** This type is derived from the protocol, so a new method or node stream call fails to compile until it has a row. */
+/**
+ * The names of all RPC methods and node stream calls. They are derived from the protocol, so after one is added, this
+ * file does not compile until `rowsOf` has a row for it.
+ */
 type CallName =
   | Exclude<keyof typeof methods, "nodeStream">
   | { [K in keyof NodeUp]: null extends NodeUp[K] ? K : never }[keyof NodeUp];
@@ -26,7 +29,10 @@ function hasSucceeded({ failure }: { readonly failure: WireFailure | null }): bo
   return failure === null;
 }
 
-/** A call for a node needs the secret of that node, with or without access control. No token can replace it. */
+/**
+ * Returns, for each RPC, a pattern for the names of the allowed callers, and a way to try the call. A call on behalf of
+ * a node needs the secret of that node, with or without access control. No token can replace it.
+ */
 function rowsOf({ silentNode: node, ports, hasAccessControl }: Region, allocId: string): RpcRows {
   const port = ports.server.rpc;
   const as = (secret: string) => ({ nodeId: node.id, secretId: new Secret(secret) });

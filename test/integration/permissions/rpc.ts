@@ -7,7 +7,7 @@ import { decodeBinary, encodeBinary } from "#core/wire";
 import { Peers } from "#server/peers";
 import { realTimers } from "#test/clients";
 
-/** A message of gRPC begins with a flag and its length. */
+/** The size of the prefix of a gRPC message: a compression flag and the length of the message. */
 const HEAD_BYTES = 5;
 
 /** Sends one message to the RPC port. Returns the first message of the answer, or no bytes if there is none. */
@@ -34,7 +34,7 @@ export async function callAsNode(port: number, call: Partial<NodeUp>): Promise<N
   return orThrow(decodeBinary(NodeDown, await exchange(port, methods.nodeStream, encodeBinary(NodeUp, message))));
 }
 
-/** Returns whether the server accepts a caller as another server. The first key makes the caller's proof. */
+/** Returns whether the server accepts a caller as another server. The caller signs the handshake with the first key. */
 export async function isAcceptedAsServer(port: number, keys: readonly string[], region = "global"): Promise<boolean> {
   const identity = { id: "visitor", address: "127.0.0.1:1", region };
   const peers = new Peers({

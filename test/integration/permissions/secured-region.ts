@@ -19,7 +19,10 @@ export interface User {
   readonly policy: string;
 }
 
-/** A server and a client with access control. Requests go to the client, so that they also pass through the tunnel. */
+/**
+ * A server and a client with access control. Requests go to the client, so that they also test its tunnel to the
+ * server.
+ */
 export class SecuredRegion {
   readonly folder = mkdtempSync(join(tmpdir(), "drover-permissions-"));
   readonly root = randomUUID();
@@ -71,6 +74,7 @@ export class SecuredRegion {
     return { status, text: await response.text(), hint, index, nextToken: headers.get("x-nomad-nexttoken") };
   }
 
+  /** Sends a request with the management token and returns the parsed answer. Throws if the request fails. */
   async manage<T>(line: string, body?: unknown): Promise<T> {
     const { status, text } = await this.send(this.root, line, body);
     if (status >= 300) throw new Error(`${line}: ${status} ${text}`);
@@ -89,7 +93,9 @@ export class SecuredRegion {
     return { secret: token.SecretID, accessor: token.AccessorID, policy };
   }
 
-  /** Registers a job, and returns its allocation as soon as that has the status. */
+  /**
+   * Registers a job, waits until one of its allocations has the client status `status`, and returns that allocation.
+   */
   async run(
     namespace: string,
     job: object,

@@ -10,12 +10,15 @@ export interface Row {
   readonly methods: readonly string[];
   /** In the path, the body and `shows`, a name in angle brackets stands for a real object from objects.ts. */
   readonly path: string;
-  /** The grants that a caller needs, in the form of `clausesOf`. `is:` marks a kind of caller. */
+  /** The grants that a caller needs, such as `a b + c` (see `clausesOf`). The prefix `is:` marks a kind of caller. */
   readonly needs: string;
   readonly body?: object;
-  /** The endpoint may refuse by leaving things out. It has allowed the request if this text is in the answer. */
+  /**
+   * A string that the answer must contain for the request to count as allowed. It is for endpoints that filter their
+   * answer instead of returning an error.
+   */
   readonly shows?: string;
-  /** The object has a random id, so a refusal may claim that it does not exist. */
+  /** Whether the object is addressed by a random id. A "not found" answer then also counts as a refusal. */
   readonly isById?: boolean;
   /** Matches the status and the text that an allowed caller gets, if that is not a success. */
   readonly answers?: RegExp;
@@ -108,7 +111,7 @@ const allocations = [
     body: { Task: "main", ScheduleState: "run" },
     answers: /has no schedule/,
   }),
-  // The task is not isolated, so a command in it is a command on the node.
+  // The task is not isolated, so running a command in it also needs `alloc-node-exec`.
   byId(
     'WS,HANDSHAKE /v1/client/allocation/<alloc>/exec?task=main&command=["/bin/sh","-c","echo>>local/commands"]',
     "alloc-exec + alloc-node-exec",
@@ -201,8 +204,8 @@ const volumes = [
   byId("DELETE /v1/volume/host/<newVolume>", "host-volume-delete"),
   byId("DELETE /v1/volume/host/<newVolume>/delete", "host-volume-delete"),
   ...list("GET /v1/volumes/claims", "host-volume-read", '"web"'),
-  // This row is not `byId`, because with a false namespace only the state machine finds that the claim is missing.
-  // attacks.test.ts covers that case.
+  // This row is not `byId`, because such rows are also tried with the wrong namespace. That request would reach the
+  // log, since only the state machine notices that the claim is missing. attacks.test.ts covers that case.
   row("DELETE /v1/volumes/claim/<newClaim>", "host-volume-delete"),
   row("GET /v1/volumes?type=csi", "csi-list-volume csi-read-volume", { answers: /^(200 \[\]|501)/ }),
   notBuilt("GET /v1/volume/csi/disk", "csi-read-volume"),
@@ -265,7 +268,7 @@ export const aclRows = [
   row("WRITE /v1/acl/binding-rule", MANAGEMENT, { body: bindingRule }),
   row("GET,DELETE /v1/acl/binding-rule/<aclRule>", MANAGEMENT),
   row("WRITE /v1/acl/binding-rule/<aclRule>", MANAGEMENT, { body: { ...bindingRule, ID: "<aclRule>" } }),
-  // Anybody may try to sign in, and no token makes up for a missing proof.
+  // Anybody may try to sign in. These attempts have invalid credentials, so they fail whatever ACL token is sent.
   row("WRITE /v1/acl/login", NOTHING, { body: { ...signIn, LoginToken: "a.b.c" }, answers: /^401 / }),
   row("WRITE /v1/acl/oidc/auth-url", NOTHING, { body: signIn, answers: /^(400|500) / }),
   row("WRITE /v1/acl/oidc/complete-auth", NOTHING, {

@@ -115,7 +115,7 @@ test("a canary runs beside the old version until it is promoted", async () => {
   expect(await versionsOf("bird")).toEqual([1, 1, 1]);
 });
 
-test("a version that fails returns to the last stable one by itself, and the command says why it failed", async () => {
+test("a failed version is reverted to the last stable one, and the command says why it failed", async () => {
   expect((await run("frail", "sleep 900", "auto_revert = true")).code).toBe(0);
   const second = await run("frail", "echo no settings >&2; exit 3", "auto_revert = true");
   expect([second.code, second.out]).toEqual([
@@ -209,8 +209,8 @@ test("the status of a job and of a failed instance say when the next attempt is"
 });
 
 test("the command also gives the reason if the deadline passes before an instance counts as unhealthy", async () => {
-  // A new leader enforces no progress deadline for 30 seconds, so wait until they are over. The tests above usually
-  // take longer than that.
+  // A new leader does not enforce progress deadlines during its first 30 seconds, so wait until that time has passed.
+  // The tests above usually take longer than that.
   await sleep(Math.max(0, startedAtMs + 32_000 - Date.now()));
   expect((await run("late", "trap '' INT; sleep 900 & wait", "")).code).toBe(0);
   const text = readFileSync(join(folder, "late.hcl"), "utf8")

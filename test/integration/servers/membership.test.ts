@@ -31,14 +31,14 @@ function write(name: string, items: object = { name }): Promise<unknown> {
   );
 }
 
-function holds({ agent }: RegionServer, name: string): Promise<unknown> {
+function untilReplicated({ agent }: RegionServer, name: string): Promise<unknown> {
   return until(
     `a copy of ${name}`,
     async () => (await agent.call<unknown[]>(`/v1/vars?stale&prefix=${name}`).catch(() => []))[0],
   );
 }
 
-function votersAreRunning(): Promise<unknown> {
+function untilRunningServersVote(): Promise<unknown> {
   const wanted = region.running.map(({ id }) => id).sort();
   return until("healthy voters", async () => {
     const { agent } = await region.leader();
@@ -68,7 +68,7 @@ async function askAs(key: string | undefined, { rpcAddress }: RegionServer): Pro
 
 test("three servers elect a leader, replicate a write, and list each other", async () => {
   await write("first");
-  await Promise.all(region.servers.map((server) => holds(server, "first")));
+  await Promise.all(region.servers.map((server) => untilReplicated(server, "first")));
   const { out } = await drover(["server", "members"], region.folder, (await follower()).address);
   expect(out.match(/ alive /g)).toHaveLength(3);
 });
@@ -80,7 +80,7 @@ test("only a caller with the gossip key may speak to a server", async () => {
   expect(await askAs(randomBytes(32).toString("base64"), server)).toMatch("do not share a gossip key");
 });
 
-test("a single server accepts no peers, and servers without the key do not get in", async () => {
+test("a single server accepts no peers, and servers without the gossip key cannot join", async () => {
   const { gossipAddress } = await follower();
   const [single, keyless, unprotected] = [await region.add(), await region.add(), await region.add()];
   single.config = [];
@@ -100,7 +100,7 @@ test("the leader repairs the damaged log of a follower", async () => {
   const server = await follower();
   await write("damaged-entry");
   await write("later");
-  await holds(server, "later");
+  await untilReplicated(server, "later");
   await server.kill();
   const folder = join(server.dataDir, "server/raft");
   const path = join(folder, readdirSync(folder).sort()[0] ?? "");
@@ -109,8 +109,8 @@ test("the leader repairs the damaged log of a follower", async () => {
   writeFileSync(path, bytes);
   await server.start();
   expect(server.agent.output).toMatch("does not vote until a leader has repaired it");
-  await holds(server, "damaged-entry");
-  await votersAreRunning();
+  await untilReplicated(server, "damaged-entry");
+  await untilRunningServersVote();
 });
 
 test("a server that lost its log gets a new id and a snapshot of several chunks, and can lead", async () => {
@@ -121,11 +121,11 @@ test("a server that lost its log gets a new id and a snapshot of several chunks,
   rmSync(join(server.dataDir, "server/raft"), { recursive: true });
   await server.start();
   expect(server.id).not.toBe(oldId);
-  await votersAreRunning();
+  await untilRunningServersVote();
   expect(server.agent.output).toMatch("a snapshot from the leader was installed");
   await (await region.leader()).agent.call(`/v1/operator/raft/transfer-leadership?id=${server.id}`, {});
   expect((await region.leader()).name).toBe(server.name);
-  await holds(server, "first");
+  await untilReplicated(server, "first");
 });
 
 test("a leader replaces its damaged snapshot when a follower needs it", async () => {
@@ -136,8 +136,8 @@ test("a leader replaces its damaged snapshot when a follower needs it", async ()
     writeFileSync(join(folder, file), "damage", { flag: "r+" });
   rmSync(join(server.dataDir, "server/raft"), { recursive: true });
   await server.start();
-  await holds(server, "first");
-  await votersAreRunning();
+  await untilReplicated(server, "first");
+  await untilRunningServersVote();
 });
 
 test("the gossip key is replaced on all servers", async () => {
@@ -154,13 +154,13 @@ test("the gossip key is replaced on all servers", async () => {
 test("a leader leaves the quorum and comes back, and force-leave removes a dead server", async () => {
   const server = await region.leader();
   await server.stop();
-  await votersAreRunning();
+  await untilRunningServersVote();
   await server.start();
-  await votersAreRunning();
+  await untilRunningServersVote();
   await server.kill();
   const { address } = await region.leader();
   await drover(["server", "force-leave", "-prune", `${server.name}.global`], region.folder, address);
-  await votersAreRunning();
+  await untilRunningServersVote();
 });
 
 test("the last survivor continues with peers.json, and keeps a lost server out", async () => {
@@ -170,7 +170,7 @@ test("the last survivor continues with peers.json, and keeps a lost server out",
   writeFileSync(join(survivor.dataDir, "server/raft/peers.json"), JSON.stringify(peers));
   await survivor.start();
   await write("recovered");
-  await holds(survivor, "first");
+  await untilReplicated(survivor, "first");
   await lost.start();
   await until("the refusal", () => survivor.agent.output.includes("belongs to another cluster"));
   expect(await survivor.agent.call("/v1/status/peers")).toEqual([survivor.rpcAddress]);

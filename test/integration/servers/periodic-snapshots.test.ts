@@ -16,7 +16,7 @@ import {
 const minio = component("minio");
 const folder = mkdtempSync(join(tmpdir(), "drover-periodic-"));
 const started: { stop(): Promise<unknown> }[] = [];
-const OF_OTHER_REGION = "drover-00000000-2020-01-01T000000Z.snap";
+const FOREIGN_SNAPSHOT = "drover-00000000-2020-01-01T000000Z.snap";
 
 afterAll(async () => {
   await Promise.all(started.map((program) => program.stop()));
@@ -38,7 +38,7 @@ async function runUntilRotated(agent: AgentProcess, list: () => Promise<string[]
     const listed = await list();
     return listed.length === 3 && !listed.includes(first) && listed;
   });
-  expect(names[0]).toBe(OF_OTHER_REGION);
+  expect(names[0]).toBe(FOREIGN_SNAPSHOT);
   const hash = await hashOfServer(agent.address);
   expect(await agent.stop()).toBe(0);
   return hash;
@@ -51,7 +51,7 @@ test.concurrent("the leader keeps its newest snapshots in a folder, and tries ag
   await until("the error", () => agent.output.includes(`periodic snapshots to ${path} fail`));
   rmSync(path);
   mkdirSync(path, { recursive: true });
-  writeFileSync(join(path, OF_OTHER_REGION), "");
+  writeFileSync(join(path, FOREIGN_SNAPSHOT), "");
   const list = async (): Promise<string[]> =>
     readdirSync(path)
       .filter((name) => name.endsWith(".snap"))
@@ -69,7 +69,7 @@ test.concurrent("the leader keeps its newest snapshots in a folder, and tries ag
 test.skipIf(minio === undefined).concurrent("the leader keeps its newest snapshots in a bucket", async () => {
   const store = await startMinio(minio ?? "", folder);
   started.push(store);
-  await store.send(`/our backups/${OF_OTHER_REGION}`, { method: "PUT", body: "" });
+  await store.send(`/our backups/${FOREIGN_SNAPSHOT}`, { method: "PUT", body: "" });
   const block = `s3 {
     endpoint          = "${store.address}"
     bucket            = "bucket"

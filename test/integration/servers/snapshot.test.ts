@@ -68,7 +68,7 @@ describe("a region of three servers", () => {
     expect((await read(follower, "app")).Items.value).toBe("later");
   });
 
-  test("restores on all servers, also on one that is down, and wakes blocking queries", async () => {
+  test("restores on all servers, including one that is down, and wakes blocking queries", async () => {
     const absent = (await region.followers()).find((server) => server !== follower) as RegionServer;
     const { ModifyIndex: index } = await write(follower, "app", "later");
     await absent.kill();
@@ -120,7 +120,7 @@ describe("a new region", () => {
     await stop("web");
   });
 
-  test("continues above the indexes of the snapshot, also after a crash", async () => {
+  test("gives new writes higher indexes than the snapshot has, and keeps them after a crash", async () => {
     const written = await write(single, "new", "value");
     expect(written.ModifyIndex).toBeGreaterThan(saved.ModifyIndex);
     await single.kill();

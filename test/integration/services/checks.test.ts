@@ -12,7 +12,7 @@ let agent: AgentProcess;
 
 const MILLISECOND_NS = 1_000_000;
 const SECOND_NS = 1_000 * MILLISECOND_NS;
-/** Answers with the status in the file that the argument names. */
+/** An HTTP server that reads the status code of each response from the file named by its first argument. */
 const SERVER = `
 const { readFileSync } = require("node:fs");
 require("node:http")

@@ -46,7 +46,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-/** Runs an HTTP server with a service of its group and one of its task. */
+/** Runs an HTTP server that registers two services: one in its group and one in its task. */
 async function runServer(id: string, shutdownDelaySeconds = 0): Promise<void> {
   const group = {
     Networks: [{ DynamicPorts: [{ Label: "http" }] }],
@@ -102,7 +102,7 @@ test("the commands show services and remove an instance", async () => {
   expect(await run("delete", "desk-web", ID)).toContain("service registration not found");
 });
 
-test("an agent without a server answers DNS, also while its server is away", async () => {
+test("a client-only agent answers DNS queries, even while the server is unreachable", async () => {
   const [dnsPort] = (await freeTcpPorts(1)) as [number];
   appendFileSync(join(folder, "client.hcl"), `ports {\n  dns = ${dnsPort}\n}\n`);
   otherClient = await region.addClient("dns-client");
@@ -124,7 +124,7 @@ test("an agent without a server answers DNS, also while its server is away", asy
   expect(answer).toEqual([Address]);
 });
 
-test("a caller who waits for a service hears of it at once, and of its end when the node is lost", async () => {
+test("a blocking query returns when a service appears, and again when its node is lost", async () => {
   const wait = (index: string) => fetch(`${region.server.address}/v1/service/lone-web?wait=60s&index=${index}`);
   const before = await fetch(`${region.server.address}/v1/service/lone-web`);
   const waiting = wait(before.headers.get("x-nomad-index") ?? "");

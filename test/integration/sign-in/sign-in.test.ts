@@ -122,7 +122,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-test.concurrent.each(Object.keys(credentials))("a user signs in through the client %s", async (name) => {
+test.concurrent.each(Object.keys(credentials))("a user signs in through the OIDC client %s", async (name) => {
   expect(await complete(await begin(name))).toMatchObject(adasToken);
 });
 

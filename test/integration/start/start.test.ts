@@ -151,7 +151,7 @@ test("Ctrl-C in a terminal ends npm start without an error", async () => {
   expect(output).toContain("stopped; nothing is left");
 });
 
-test("Ctrl-C during the installation of packages ends the installation with all its processes", async () => {
+test("Ctrl-C during the installation of packages stops all processes of the installation", async () => {
   const checkout = checkoutWith((text) => text, ["node_modules"]);
   const tools = mkdtempSync(join(scratch, "tools-"));
   // This npm is as slow as a bad network, and ignores signals like a shell that waits for its child.
@@ -197,7 +197,7 @@ test("SIGTERM while the job is being registered also ends the command that regis
   expect(start.leftovers()).toEqual([]);
 });
 
-test("a second Ctrl-C does not wait for tasks that refuse to end", async () => {
+test("a second Ctrl-C does not wait for tasks that refuse to exit", async () => {
   const { http } = await freePorts();
   const checkout = checkoutWith((text) =>
     text

@@ -118,7 +118,7 @@ test("check and render have options for other delimiters", () => {
   expect(drover(["render", ...delimiters, "in.tpl"], files)).toBe("3 {{ not ours }}\n");
 });
 
-test("functions lists the available functions", () => {
+test("`template functions` lists the available functions", () => {
   expect(drover(["functions", "safeTree"], {})).toBe(
     "safeTree string  like tree, but the template waits until there is at least one key\n",
   );
@@ -157,7 +157,7 @@ exit 1
 `);
 });
 
-test("render explains a failure with the place and the nearest name", () => {
+test("render shows the location of an execution error, and suggests the nearest name", () => {
   expect(
     drover(["render", "-data", "data.json", "in.tpl"], {
       "in.tpl": 'é {{ range service "web" }}{{ .Adress }}{{ end }}\n',
@@ -192,14 +192,14 @@ test.each(["validate", "plan", "run"])("job %s refuses an inline template that c
   );
 });
 
-test("the check of inline templates knows delimiters and Handlebars, and only warns of wrong arguments", () => {
+test("the inline template check supports delimiters and Handlebars, and only warns about wrong arguments", () => {
   const delimiters = 'left_delimiter = "[["\nright_delimiter = "]]"';
   expect(jobCommand("run -output", `data = "{{ nope }}[[ 1 ]]"\n${delimiters}`)).toBe("exit 0");
   expect(jobCommand("run -output", 'data = "{{! a }}{{#if 1}}x{{/if}}"')).toBe("exit 0");
   expect(jobCommand("run -output", 'data = "{{ if false }}{{ toLower }}{{ end }}"')).toMatch(/Warning: .*exit 0$/s);
 });
 
-test("inline templates are not checked under the name nomad", () => {
+test("inline templates are not checked if the program is invoked as `nomad`", () => {
   symlinkSync(resolve("bin/drover"), join(folder, "nomad"));
   expect(jobCommand("run -output", 'data = "{{ nope }}"', join(folder, "nomad"))).toBe("exit 0");
 });

@@ -77,7 +77,7 @@ function changeInput(job: WatchedJob, text: string): void {
 }
 
 describe.concurrent("the templates of a task", () => {
-  test("restart it with new variables when a service comes and goes", async () => {
+  test("restart the task with a new environment when a service comes and goes", async () => {
     const job = await run("restart", "echo n=$N; exec sleep 600", [{ EmbeddedTmpl: count("blue.db"), Envvars: true }]);
     await job.prints("n=0\n");
     await offer("db");
@@ -87,14 +87,14 @@ describe.concurrent("the templates of a task", () => {
     await job.prints("n=0\nn=1\nn=0\n");
   });
 
-  test("cannot give it variables that would fill the memory of the agent", async () => {
+  test("cannot set environment variables so large that they would fill the agent's memory", async () => {
     const job = await run("huge-env", "true", [
       { EmbeddedTmpl: 'A={{ printf "%0600000d%0600000d" 1 2 }}', Envvars: true },
     ]);
     await job.reports("the environment files of the task are together longer than");
   });
 
-  test("signal it when a file changes, and are not rendered again if `once` is set", async () => {
+  test("signal the task when a file changes, and are not rendered again if `once` is set", async () => {
     const blocks = [
       INPUT,
       { ...COPY, ChangeMode: "signal", ChangeSignal: "SIGUSR1" },
@@ -117,7 +117,7 @@ describe.concurrent("the templates of a task", () => {
     expect(await job.ends()).toBe("failed");
   });
 
-  test("end a script that takes too long", async () => {
+  test("stop a script that takes too long", async () => {
     const ChangeScript = { Command: "/bin/sleep", Args: ["600"], Timeout: 2e8, RunOnFirstRender: true };
     const job = await run("slow", "exec sleep 600", [{ EmbeddedTmpl: "x", ChangeMode: "script", ChangeScript }]);
     await job.reports("it took more than 200ms");
@@ -152,7 +152,7 @@ interface Recorded {
   readonly stdout: string | null;
 }
 
-test.skipIf(!isConformancePresent("template-agent"))("all recorded jobs have the same events and output", async () => {
+test.skipIf(!isConformancePresent("template-agent"))("jobs give the same events and output as in Nomad", async () => {
   const all = JSON.parse(readFileSync(join(conformanceFolder("template-agent"), "cases.json"), "utf8")) as Recorded[];
   expect(all).toHaveLength(36);
   await Promise.all(all.map(replay));
@@ -212,7 +212,7 @@ test("a client-only agent follows services, even after the server was restarted"
   expect(await client.stop()).toBe(0);
 });
 
-test("a service whose references insert too much fails its task and not the agent", async () => {
+test("a service tag that grows too large through interpolation fails the task and not the agent", async () => {
   const Services = [{ Name: "huge", Provider: "nomad", Tags: ["${A}".repeat(300)] }];
   const job = await run("huge-tag", "exec sleep 600", [], { Env: { A: "a".repeat(1000) }, Services });
   await job.reports("insert more than");

@@ -159,7 +159,7 @@ describe.concurrent("variables", () => {
     ]);
   });
 
-  test.each(["hcl", "json"])("can be printed as %s and written back once", async (format) => {
+  test.each(["hcl", "json"])("can be printed as %s and written back with check-and-set", async (format) => {
     const items = { "odd key": '${a} $${b} %{c} "\\b\b\n€😀', ["__proto__"]: "" };
     await put(format, items);
     write(format, (await command("var", "get", "-out", format, format)).out);
@@ -169,7 +169,7 @@ describe.concurrent("variables", () => {
     expect((await command("var", "put", `@${format}`)).out).toContain("Check-and-Set conflict");
   });
 
-  test("hold job templates", async () => {
+  test("can store job templates for `job init`", async () => {
     write("stored.hcl", TEAM_JOB);
     await command("var", "put", "nomad/job-templates/team", "template=@stored.hcl");
     expect((await command("job", "init", "-list-templates")).out).toContain("\n  team\n");
@@ -177,7 +177,7 @@ describe.concurrent("variables", () => {
     expect(read("copy.hcl")).toBe(TEAM_JOB);
   });
 
-  test("let commands take turns", async () => {
+  test("let commands run one after another with `var lock`", async () => {
     const script = "echo in >> turns; until [ -e go ]; do sleep 0.1; done; echo out >> turns; exit 7";
     const both = [1, 2].map(() => command("var", "lock", "-ttl", "5m", "turns", script));
     await until("one command runs", () => read("turns") !== "");
@@ -227,7 +227,7 @@ test("a restarted client knows the tokens and secrets of a running task without 
   expect(job.read()).toBe("started\n");
 });
 
-// This test ends the server, so it must be the last one.
+// This test kills the server, so it must be the last one.
 test("a task restarts with its previous secret if no server answers, but not if the variable was deleted", async () => {
   await put("outage", { word: "one" });
   const script = "echo $WORD; until [ -e quit ]; do sleep 0.2; done; rm quit; exit 1";

@@ -74,7 +74,7 @@ function reaches(name: string, state: string | undefined): Promise<boolean> {
   return until(`volume ${name} is ${state ?? "gone"}`, async () => (await named(name))?.State === state);
 }
 
-/** Runs a task that ends only when the file ID.end exists, even if it is told to stop. */
+/** Runs a task that exits only when the file ID.end exists, even if it is told to stop. */
 async function runWith(id: string, volume: object, more: { type?: string; task?: object } = {}): Promise<void> {
   const script = `trap '' INT TERM; touch ${at(id)}.began; while [ ! -e ${at(id)}.end ]; do sleep 0.1; done`;
   const group = { Volumes: { data: { Name: "data", Type: "host", ...volume } } };
@@ -115,7 +115,7 @@ describe.concurrent("dynamic host volumes", () => {
     expect(existsSync(path)).toBe(false);
   });
 
-  test("a plugin gets the parameters, grows a volume, and its errors reach the user", async () => {
+  test("a plugin gets the parameters and grows a volume, and its errors reach the user", async () => {
     const specification = { PluginID: "array", Parameters: { tier: "fast" }, RequestedCapacityMinBytes: 100 };
     writeFileSync(at("grown.fail"), "");
     await expect(create("grown", specification)).rejects.toThrow(
@@ -161,7 +161,7 @@ describe.concurrent("dynamic host volumes", () => {
     expect(await (await fetch(namespace, { method: "DELETE" })).text()).toContain("has volumes");
   });
 
-  test("waiting jobs start when their volume appears, and their claims end with them", async () => {
+  test("waiting jobs start when their volume appears, and purging a job removes its claims", async () => {
     await runWith("early", { Source: "late", Sticky: true });
     await runWith("other", { Source: "late", Sticky: true });
     await runWith("everywhere", { Source: "late" }, { type: "system" });
@@ -187,7 +187,7 @@ describe.concurrent("dynamic host volumes", () => {
   });
 });
 
-test("the next single writer starts only after the last one has ended, even if the agent restarts", async () => {
+test("the next single writer starts only after the previous one has exited, even if the agent restarts", async () => {
   await create("ledger", { RequestedCapabilities: [{ AccessMode: SINGLE, AttachmentMode: "file-system" }] });
   await runWith("old", { Source: "ledger", AccessMode: SINGLE });
   await begins("old");

@@ -5,7 +5,7 @@ import { type Rollout, type RolloutResult, runRollout } from "./rollout.ts";
 export interface RolloutCase {
   readonly name: string;
   readonly rollout: Rollout;
-  /** The target shares, between 0 and 1. If one is undefined, the value is only shown. */
+  /** Bounds on the share of rollouts with each outcome, between 0 and 1. A share without a bound is only shown. */
   readonly promotedMin?: number;
   readonly promotedMax?: number;
   readonly rolledBackByErrorsMax?: number;
@@ -18,7 +18,7 @@ function rollout(stableRate: number, canaryRate: number, requestsMax = REQUESTS_
   return { stableRate, canaryRate, requestsMax, requestsPerCheck: REQUESTS_PER_CHECK };
 }
 
-/** The rows of the table in docs/canary.md. The first two are the guarantee, and the others are for comparison. */
+/** The rows of the table in docs/canary.md. The first two are the main targets, and the others are for comparison. */
 export const rolloutCases: readonly RolloutCase[] = [
   {
     name: "identical, 0.1 %",
@@ -39,10 +39,11 @@ export interface Report {
   readonly promoted: number;
   readonly rolledBackByErrors: number;
   readonly inconclusive: number;
-  /** Percentiles of the number of canary requests for each step that was decided. */
+  /** Percentiles of the number of canary requests that a step needed to reach a verdict. */
   readonly p50: number;
   readonly p80: number;
   readonly p99: number;
+  /** A description of each target that was missed. */
   readonly broken: readonly string[];
 }
 
@@ -81,15 +82,15 @@ export function writeReports(output: SimOutput, seeds: number, from: number): bo
   const head = ["promoted", "rolled back", "inconclusive", "p50", "p80", "p99"];
   output.write(`${seeds} rollouts each, four steps, ${REQUESTS_PER_CHECK} canary requests a check\n`);
   output.write(`${"".padEnd(30)}${head.map((word) => word.padStart(13)).join("")} canary requests a step\n`);
-  let isKept = true;
+  let areTargetsMet = true;
   for (const rolloutCase of rolloutCases) {
     const { promoted, rolledBackByErrors, inconclusive, p50, p80, p99, broken } = reportOf(rolloutCase, seeds, from);
     const cells = [percent(promoted), percent(rolledBackByErrors), percent(inconclusive), p50, p80, p99];
     output.write(`${rolloutCase.name.padEnd(30)}${cells.map((cell) => String(cell).padStart(13)).join("")}\n`);
     for (const line of broken) output.write(`  BROKEN: ${line}\n`);
-    isKept &&= broken.length === 0;
+    areTargetsMet &&= broken.length === 0;
   }
-  return isKept;
+  return areTargetsMet;
 }
 
 function percent(share: number): string {

@@ -16,15 +16,16 @@ import {
 export interface Rollout {
   readonly stableRate: number;
   readonly canaryRate: number;
-  /** The number of canary requests between two checks, and the number after which a step is given up. */
+  /** The number of canary requests between two checks. */
   readonly requestsPerCheck: number;
+  /** The number of canary requests after which a step is given up as inconclusive. */
   readonly requestsMax: number;
 }
 
 export interface RolloutResult {
   readonly outcome: CanaryOutcome;
   readonly reason: string;
-  /** The number of canary requests for each step that was decided. */
+  /** For each step that reached a verdict, the number of canary requests that it needed. */
   readonly samples: readonly number[];
   readonly isInconclusive: boolean;
 }
@@ -115,8 +116,8 @@ class RolloutWorld {
   }
 
   /**
-   * Draws the number of failures among these requests. Failures are rare, so one draw gives the distance to the next
-   * failure.
+   * Draws the number of failures among these requests. Failures are rare, so it is faster to draw the gaps between them
+   * (from a geometric distribution) than to draw once for each request.
    */
   #failures(requests: number, rate: number): number {
     if (rate <= 0) return 0;

@@ -18,12 +18,12 @@ interface Plan {
   readonly canary: number;
   readonly autoPromote: boolean;
   readonly autoRevert: boolean;
-  /** The share of new instances that fail or never become healthy, out of 100. */
+  /** The percentage of new instances that fail or never become healthy. */
   readonly badPercent: number;
   readonly losesNodes: boolean;
   /** The number of times that a failed instance is replaced. */
   readonly attempts: number | "unlimited";
-  /** The CPU share of an instance, in MHz. With the larger one, the nodes have hardly any room left. */
+  /** The CPU share of an instance, in MHz. With 1500, the nodes have hardly any room left. */
   readonly cpu: 100 | 1500;
   readonly versions: number;
 }
@@ -108,7 +108,7 @@ export function runDeploymentSeed(seed: number): DeploymentSeedResult {
   };
 }
 
-/** Follows a job second by second until its deployment, and the one that a failure may cause, have ended. */
+/** Follows a job second by second until its deployment has ended, including the rollback that a failure may start. */
 class Rollout {
   readonly #world: RolloutWorld;
   readonly #plan: Plan;
@@ -121,7 +121,7 @@ class Rollout {
    * job on a new node.
    */
   #additional = 0;
-  /** Describes how far the deployment has come. The deadline begins again whenever this changes. */
+  /** A summary of the deployment's progress. The deadline is reset whenever it changes. */
   #progress = "";
   #deadlineSeconds = 0;
 
@@ -217,7 +217,10 @@ class Rollout {
     if (this.#world.apply({ name: "deploymentPromotion", payload }).outcome.ok) this.#world.evaluate("web");
   }
 
-  /** Only a deployment that waits for a person may go on for longer than its deadline without progress. */
+  /**
+   * Checks that the deployment has not outlived its progress deadline. Waiting for a manual promotion resets the
+   * deadline.
+   */
   #checkDeadline(): string | undefined {
     const latest = this.#latest();
     const state = latest?.taskGroups?.["web"];
@@ -231,6 +234,7 @@ class Rollout {
     return seconds > this.#deadlineSeconds ? "the deployment has outlived its progress deadline" : undefined;
   }
 
+  /** Checks that the rollout stays within `count`, `canary` and `max_parallel`. */
   #checkPace(): string | undefined {
     const { allocations } = this.#world.store;
     const { type, maxParallel } = this.#plan;
@@ -251,8 +255,8 @@ class Rollout {
   }
 
   /**
-   * After a success, every instance runs the new version. After a failure, no canary is left, and only failed instances are
-   * missing.
+   * Checks the final state. After a success, every instance must run the new version. After a failure, no canary may be
+   * left, and only failed instances may be missing.
    */
   #checkEnd(): string | undefined {
     const latest = this.#latest();

@@ -1,6 +1,7 @@
 import type { Applied, Outcome } from "./local.ts";
 
 interface Committed extends Applied {
+  /** The number of the history that this entry extends. */
   readonly before: number;
   /** The term of the server that applied the entry first. Leaders of later terms must have the entry. */
   readonly committedBy: number;

@@ -17,9 +17,8 @@ interface Node {
 const kinds = ["timeout", "tick", "propose", "crash", "restart", "deliver"] as const;
 
 /**
- * The states that a single server can reach. Among all histories of three servers, there are only a few of them. The
- * effect of an event in a state is therefore computed only once, by replaying the events of that server, and then
- * looked up.
+ * The states that a single server can reach. They are few, even across all histories of three servers. The effect of an
+ * event in a state is therefore computed only once, by replaying the events of that server, and then cached.
  */
 export class LocalStates {
   readonly #servers: readonly string[];

@@ -35,13 +35,16 @@ export interface Outcome {
   readonly applied: readonly Applied[];
   readonly term: number;
   readonly leads: boolean;
-  /** The terms of the entries in its log, from index 1 on. */
+  /** The terms of the entries in the server's log, starting at index 1. */
   readonly log: readonly number[];
 }
 
 const AGE_MS = 2_000;
 const TICK_MS = 150;
-/** The search drops all messages of these types. Heartbeats only detect silent servers and speed up commits. */
+/**
+ * The search drops all messages of these types to stay small. Heartbeats only detect silent servers and speed up
+ * commits.
+ */
 const lost: readonly string[] = ["heartbeat", "heartbeat-response"];
 
 /** A single server that is brought into a state by replaying its events. Its disk syncs at once. */
@@ -100,7 +103,7 @@ export class LocalServer {
     } else if (event.type === "deliver") this.#step({ type: "message", message: this.#messages.at(event.number) });
     else {
       this.#nowMs += event.type === "tick" ? TICK_MS : AGE_MS;
-      // Raft postpones a late timer by one turn, so it takes two timer events.
+      // Raft postpones a late timer by one turn, so two timer events are needed.
       this.#step({ type: "timer" });
       this.#step({ type: "timer" });
     }

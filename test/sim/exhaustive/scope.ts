@@ -4,12 +4,13 @@ export interface Scope {
   /** The number of election timeouts. Each can start a new term, and the first election uses one too. */
   readonly timeouts: number;
   /**
-   * The number of heartbeat intervals, in which a leader sends unanswered messages again. Other servers do not notice
-   * them.
+   * The number of heartbeat intervals that may pass on a leader. In each, it resends unanswered messages. The clocks of
+   * the other servers do not advance.
    */
   readonly ticks: number;
   readonly proposals: number;
   readonly crashes: number;
+  /** The number of times that a server is cut off from the others. */
   readonly cuts: number;
   readonly inFlightMax: number;
 }

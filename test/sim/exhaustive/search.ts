@@ -17,7 +17,7 @@ export interface SearchLimits {
   readonly isOver: () => boolean;
 }
 
-/** A list of numbers that can grow. It needs no object for each number. */
+/** A growable list of 32-bit numbers, stored in a typed array to save memory. */
 class Column {
   #values: Uint32Array;
   length = 0;
@@ -52,7 +52,7 @@ class Column {
   }
 }
 
-/** Searches all histories, shorter ones first. The first violation is therefore found with a shortest history. */
+/** Searches all histories breadth-first, so that a violation is reported with the shortest history that leads to it. */
 class Search {
   readonly #world: ScopeWorld;
   readonly #limits: SearchLimits;

@@ -5,9 +5,9 @@ import { Messages } from "./messages.ts";
 import { aboutOf, kindOf, type Scope, type Step, stepOf } from "./scope.ts";
 
 /**
- * The state of the whole cluster is a row of numbers: the local state of each server, the committed history, the
- * counters, the leader of each term, the servers for which an election timeout has passed, and the messages in flight
- * in sorted order.
+ * The state of the whole cluster is a row of numbers, and these constants are positions in it. The row holds the local
+ * state of each server, the committed history, the counters, the leader of each term, the servers for which an election
+ * timeout has passed, and the messages in flight in sorted order.
  */
 const HISTORY = 3;
 const COUNTERS = 4;

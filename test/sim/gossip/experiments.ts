@@ -3,7 +3,10 @@ import { GossipWorld, type SimulatedMember } from "./world.ts";
 
 const lanNetwork = { lossRate: 0, delayMs: 0.3, jitterMs: 1 };
 
-/** The time in milliseconds from a crash until the first member declares it, and until the last member knows of it. */
+/**
+ * The time in milliseconds from a crash until the first member declares the failure, and until the last member knows of
+ * it.
+ */
 export interface DetectionResult {
   readonly firstMs: number;
   readonly lastMs: number;
@@ -28,8 +31,8 @@ export function measureDetection(seed: number, count: number, profile: GossipPro
 
 /**
  * The expected time until the first member declares a failure. On average, it takes 1.58 probe intervals until some
- * member probes the dead one. After one more interval it knows that nobody can reach the dead member. Then the minimum
- * suspicion time has to pass.
+ * member probes the dead one. After one more interval, the prober knows that nobody can reach the dead member. Then the
+ * minimum suspicion time has to pass.
  */
 export function detectionFormulaMs(count: number, profile: GossipProfile = lanProfile): number {
   return 1.58 * profile.probeIntervalMs + profile.probeIntervalMs + suspicionBounds(count, profile).minMs;
@@ -61,8 +64,8 @@ function falseDeaths(world: GossipWorld): number {
 export type PauseKind = "stopped-process" | "stopped-machine";
 
 /**
- * Counts false failures while a tenth of the members are paused again and again, for 1 to 5 s with gaps of 5 s on
- * average. This is the experiment from the Lifeguard paper.
+ * Counts live members that were declared failed while a tenth of the members are paused again and again, for 1 to 5 s
+ * with gaps of 5 s on average. This is the experiment from the Lifeguard paper.
  */
 export function countDeathsUnderPauses(
   seed: number,
@@ -89,9 +92,9 @@ function pauseForEver(world: GossipWorld, name: string): void {
 }
 
 /**
- * Returns the one-sided 95 % confidence bound on the ratio of two rates of rare events. Given the sum of both counts,
- * the first count has a binomial distribution. The bound is the largest share that is still compatible with so few
- * events (Clopper and Pearson 1934).
+ * Returns the one-sided 95 % upper confidence bound on the ratio of two rates of rare events, from their counts. Given
+ * the sum of both counts, `few` has a binomial distribution. A bisection finds the largest probability under which a
+ * count as low as `few` is still plausible (Clopper and Pearson 1934).
  */
 export function ratioBound(few: number, many: number): number {
   let [low, high] = [0, 1];

@@ -16,6 +16,7 @@ interface Output {
 
 const MINUTE_MS = 60_000;
 const DAY_MS = 86_400_000;
+/** The minimum number of false deaths without Lifeguard that makes the comparison meaningful. */
 const OFF_DEATHS_MIN = 500;
 const RATIO_MAX = 1 / 50;
 
@@ -78,7 +79,7 @@ function reportLoss(line: (text: string) => void, lossRate: number, forMs: numbe
   return isMet;
 }
 
-/** Lifeguard must not delay the detection of real failures. */
+/** Checks that Lifeguard does not delay the detection of real failures. */
 function reportSpeed(line: (text: string) => void, count: number, runs: number): boolean {
   const median = (profile: typeof lanProfile): number =>
     Array.from({ length: runs }, (_, seed) => measureDetection(seed + 1, count, profile).firstMs).sort(

@@ -24,7 +24,7 @@ export interface PoolAction {
   readonly forMs: number;
 }
 
-/** Everything about a pool that is drawn from the seed before it starts. */
+/** The parameters and faults of one run. They are drawn from the seed before the run starts. */
 export interface PoolSwarm {
   readonly seed: number;
   readonly members: number;
@@ -74,8 +74,8 @@ export type PoolNarrator = ((line: string) => void) | undefined;
 /**
  * Runs a pool of 3 to 50 members. For 18 s, members crash, leave, return, pause and lose packets. Then the disturbances
  * end, and all members must agree on the true state: no live member is missing, no dead one is considered alive, and no
- * member that left counts as failed. They have up to 150 s for that, because a member that missed some news has to wait
- * for a full exchange or for its own probe.
+ * member that left counts as failed. They have up to 150 s for that, because a member that missed an update learns of
+ * it only from a full state exchange or from a probe of its own.
  */
 export function runPool(swarm: PoolSwarm, narrate?: PoolNarrator): GossipSeedResult {
   const { seed, members, hostileMs } = swarm;

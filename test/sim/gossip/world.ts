@@ -35,8 +35,8 @@ export class SimulatedMember {
 export interface Verdict {
   readonly about: string;
   /**
-   * The incarnation of the member that was declared failed. However many members hear of it, a false failure is counted
-   * once for each incarnation.
+   * The incarnation of the member that was declared failed. The experiments count one false failure for each
+   * incarnation, no matter how many members hear of it.
    */
   readonly incarnation: number;
   readonly by: string;
@@ -96,7 +96,7 @@ export class GossipWorld {
     return member;
   }
 
-  /** Starts a new or returning member, which knows only the address of another one. */
+  /** Starts a new or returning member, which knows only the address of the member `through`. */
   join(name: string, through: string): void {
     const earlier = this.members.get(name)?.gossip.incarnation ?? 0;
     const member = this.#begin(name, [], earlier + 1);
@@ -185,7 +185,7 @@ export class GossipWorld {
     });
   }
 
-  /** Sends data over a stream. It arrives reliably if there is a connection, but takes longer if packets are lost. */
+  /** Sends data over a stream. Packet loss only delays the data, but a partition makes the exchange fail. */
   #stream(member: SimulatedMember, id: number, to: string, bytes: Uint8Array): void {
     const answer = (reply: Uint8Array | undefined, delayMs: number): void =>
       this.after(delayMs, () => this.deliver(member, { type: "stream-answer", id, bytes: reply }));

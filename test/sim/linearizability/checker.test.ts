@@ -26,13 +26,13 @@ const swap = (expected: string, value: string, isOk: boolean | undefined): Actio
 
 describe("good histories", () => {
   it.each([
-    ["one after another", [operation(0, 1, write("a")), operation(2, 3, read("a"))]],
+    ["a read after a write", [operation(0, 1, write("a")), operation(2, 3, read("a"))]],
     [
-      "a read beside a write may see either",
+      "a read during a write may see the old or the new value",
       [operation(0, 10, write("a")), operation(1, 2, read("")), operation(3, 4, read("a"))],
     ],
-    ["an unknown write that happened", [operation(0, undefined, write("a")), operation(5, 6, read("a"))]],
-    ["an unknown write that did not happen", [operation(0, undefined, write("a")), operation(5, 6, read(""))]],
+    ["an unanswered write that took effect", [operation(0, undefined, write("a")), operation(5, 6, read("a"))]],
+    ["an unanswered write that had no effect", [operation(0, undefined, write("a")), operation(5, 6, read(""))]],
     [
       "a swap that failed",
       [operation(0, 1, write("a")), operation(2, 3, swap("b", "c", false)), operation(4, 5, read("a"))],
@@ -43,20 +43,20 @@ describe("good histories", () => {
 
 describe("bad histories", () => {
   it.each([
-    ["a read that is behind", [operation(0, 1, write("a")), operation(2, 3, write("b")), operation(4, 5, read("a"))]],
-    ["a default read that is behind", [operation(0, 1, write("a")), operation(2, 3, read("", "default"))]],
+    ["an outdated read", [operation(0, 1, write("a")), operation(2, 3, write("b")), operation(4, 5, read("a"))]],
+    ["a default read of an outdated value", [operation(0, 1, write("a")), operation(2, 3, read("", "default"))]],
     [
-      "a value goes and comes back",
+      "a read of the old value after a read of the new one",
       [operation(0, 20, write("a")), operation(1, 2, read("a")), operation(3, 4, read(""))],
     ],
-    ["two swaps from one value", [operation(0, 1, swap("", "a", true)), operation(2, 3, swap("", "b", true))]],
+    ["two swaps from one value succeed", [operation(0, 1, swap("", "a", true)), operation(2, 3, swap("", "b", true))]],
     [
       "an acknowledged write is lost",
       [operation(0, 1, write("a")), operation(2, undefined, write("b")), operation(3, 4, read(""))],
     ],
-    ["a stale read from nowhere", [operation(0, 1, read("z", "stale"))]],
+    ["a stale read of a value that nobody wrote", [operation(0, 1, read("z", "stale"))]],
     [
-      "a read that is behind, on one of two keys",
+      "a read of an outdated value, on one of two keys",
       [operation(0, 1, write("a"), "y"), operation(2, 3, read("", "consistent"), "y"), operation(0, 1, write("a"))],
     ],
   ])("%s", (_name, history) => expect(checkHistory(history)).toMatchObject({ type: "violation" }));

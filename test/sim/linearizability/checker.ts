@@ -159,14 +159,15 @@ class KeySearch {
     this.#operations.forEach((operation, position) => {
       if (!done.has(position) && operation.calledAt <= firstReturn) candidates.push(position);
     });
-    // The last candidate is tried first. The operation that returned first most likely took effect first, and one that
-    // never returned may never have taken effect.
+    // Sort by descending return time, because the search tries the last candidate first. The operation that returned
+    // first most likely took effect first, and one that never returned may never have taken effect.
     return candidates.sort((left, right) => this.#returnOf(right) - this.#returnOf(left));
   }
 }
 
 /**
- * Returns the value after an operation. Returns undefined if the operation cannot have had its outcome with this value.
+ * Returns the value of the register after an operation, or undefined if the recorded outcome of the operation is
+ * impossible when the register holds `value`.
  */
 function apply({ action }: Operation, value: string): string | undefined {
   if (action.type === "write") return action.value;

@@ -12,8 +12,8 @@ const identity = { clusterId: "cluster", serverId: "s1", incarnation: 1 };
 const SEGMENT_BYTES = 4 * 1024;
 
 /**
- * Each of these random sources makes other unsynced changes survive a power failure: none, only the changes to file
- * names, or a random part.
+ * Random sources for `SimulatedDisk.crash`. They decide which unsynced changes survive a power failure: none, only the
+ * changes to file names, or a random part.
  */
 const survivals: readonly (() => Random)[] = [
   () => ({ below: () => 0, fraction: () => 0, bytes: (length) => new Uint8Array(length) }),
@@ -126,8 +126,8 @@ function recoverLoss(disk: SimulatedDisk, markReady: () => void): void {
 }
 
 /**
- * Simulates power failures while the lost entries are being written again. The server may vote only if all of them are
- * there.
+ * Simulates power failures while the lost entries are being written again. After each failure, the server must be
+ * barred from voting unless its log has all of these entries.
  */
 function runLossPoints(): CrashPointResult {
   let points = 0;

@@ -40,7 +40,7 @@ export interface LogWitness {
   readonly log: "crash-points";
 }
 
-/** A file in `test/sim/scripts`: a transcript, or a world that is too rare to be found by its seed. */
+/** A file in `test/sim/scripts`: a transcript, or a saved world for a bug that random seeds find too rarely. */
 export interface ScriptWitness {
   readonly script: string;
 }

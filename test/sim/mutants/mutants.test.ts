@@ -12,7 +12,8 @@ const loader = join(root, "dist/test/sim/mutants/main.js");
 function witnessArguments(witness: Exclude<Mutant["witness"], RegionWitness>): string[] {
   if ("script" in witness) return ["raft", "--script", join(root, "test/sim/scripts", witness.script)];
   if ("gossip" in witness) return ["gossip", "--seed", String(witness.gossip)];
-  // Any change to the scheduler can change a history, so the search continues if this seed no longer shows the bug.
+  // A change to the scheduler can alter the history of a seed, so later seeds are tried too in case this one no longer
+  // shows the bug.
   if ("history" in witness) return ["scheduler", "--from", String(witness.history), "--seeds", "5000"];
   if ("log" in witness) return ["log"];
   return ["raft", "--profile", witness.profile, "--seed", String(witness.seed)];

@@ -1,6 +1,9 @@
 import type { Mutant, RegionWitness } from "./mutant.ts";
 
-/** In these mutants, `from` and `to` are whole expressions, so that one process can switch between all of them. */
+/**
+ * In these mutants, `from` and `to` are whole expressions. The loader can therefore keep both in a conditional
+ * expression, and one process can switch between all mutants at run time.
+ */
 export const regionMutants: readonly (Mutant & { readonly witness: RegionWitness })[] = [
   {
     name: "forgetsUsedCpu",

@@ -10,7 +10,7 @@ const SEGMENT_BYTES = 8 * 1024;
 
 export type DiskFaultKind = "disk-error" | "disk-full";
 
-/** The ways in which a disk damages a segment. They affect only the part before `end`, without the header. */
+/** The ways in which a disk damages a segment. They affect only the bytes between the header and `end`. */
 const damages: readonly ((disk: SimulatedDisk, name: string, end: number, random: Random) => void)[] = [
   flipBit,
   loseSector,
@@ -54,8 +54,8 @@ export class ByteLog implements NodeLog {
   #safe = this.#last;
   #wasDamaged = false;
   /**
-   * The index after which nothing is certain, because a truncation was written but not confirmed. It may or may not
-   * survive a crash.
+   * The index after which the log may differ from the model, because a truncation was written but not confirmed. Such a
+   * truncation may or may not survive a crash.
    */
   #unsureAfter = Number.MAX_VALUE;
   readonly findings: RecoveryFinding[] = [];
@@ -126,8 +126,8 @@ export class ByteLog implements NodeLog {
   }
 
   /**
-   * Does the work that the log's worker does while nothing is waiting. A full disk is not a failure as long as nothing
-   * has to be written.
+   * Does the background work that the real log's worker does while no write is waiting. It ignores a full disk, which
+   * is an error only when entries have to be written.
    */
   idle(): void {
     if (!this.#canPrepare) return;
@@ -155,7 +155,7 @@ export class ByteLog implements NodeLog {
 
   /**
    * Damages a part of the log that was durable before the last sync. The last synced batch is never damaged: if a power
-   * failure also lost its marker, no log could distinguish the damage from a torn write.
+   * failure also lost the marker that confirms the batch, no log could distinguish the damage from a torn write.
    */
   damage(random: Random): boolean {
     const { sequence, offset } = this.#safe;
@@ -185,8 +185,8 @@ export class ByteLog implements NodeLog {
     if (!collected.ok) throw new Violation("log recovery", collected.failure.message);
     const { recovery, entries } = collected.value;
     const identity = { ...this.#identity };
-    // With one spare file, the disk is soon full. With many, files are recycled more often. One server in each world
-    // has many.
+    // A log with one spare file soon has to grow, and so notices a full disk. A log with many recycles files more
+    // often. One server in each world has many, so that both cases are tested.
     const sparesMax = identity.serverId === "s1" ? SPARES_MAX : 1;
     const options = { identity, segmentBytes: SEGMENT_BYTES, buggify: this.#buggify, sparesMax };
     const writer = new LogWriter(this.#disk, options, recovery, 0);

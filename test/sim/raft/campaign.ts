@@ -2,8 +2,8 @@ import { runSeed, type SeedResult } from "./run.ts";
 import type { Profile } from "./swarm.ts";
 
 /**
- * The order of the profiles if all of them are wanted: of five seeds, three are plain, one has membership changes, and
- * one has disk faults.
+ * The order in which seeds get their profiles with `--profile all`. Three seeds in five are plain, one has membership
+ * changes, and one has disk faults.
  */
 const rotation: readonly Profile[] = ["plain", "membership", "plain", "disk", "plain"];
 

@@ -5,7 +5,9 @@ import type { SimulatedServer } from "./server.ts";
 import type { Action } from "./swarm.ts";
 import type { RaftWorld } from "./world.ts";
 
-/** Performs the disturbances that were drawn for a world. Each hits the leader or any server, as the seed decides. */
+/**
+ * Injects the faults that were drawn for a world. The seed decides whether a fault hits the leader or a random server.
+ */
 export class Nemesis {
   readonly #world: RaftWorld;
 
@@ -29,6 +31,10 @@ export class Nemesis {
     return servers[Math.floor(roll * servers.length)];
   }
 
+  /**
+   * Injects a fault, and returns whether it has taken effect. Disk errors and full disks return false, because the log
+   * reports them itself when they occur.
+   */
   #perform(action: Action, target: SimulatedServer): boolean {
     const world = this.#world;
     const { durationMs: forMs } = action;
@@ -124,8 +130,8 @@ export class Nemesis {
   }
 
   /**
-   * Wipes the disk of a server that is not a voter and is not about to become one. A voter would first have to be
-   * removed from the configuration. Making a voter of a server whose disk is gone can take away the majority for good.
+   * Wipes the disk of a server that is not a voter and is not about to become one. A wiped server never returns under
+   * its old ID, so wiping a current or future voter could cost the cluster its majority for good.
    */
   #wipe(action: Action): boolean {
     const isFree = (server: SimulatedServer): boolean =>

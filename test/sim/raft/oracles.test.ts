@@ -38,7 +38,7 @@ describe("the oracles detect", () => {
     expect(() => oracles.leads("c", 1, raft(undefined))).not.toThrow();
   });
 
-  it("promises that are not on disk", () => {
+  it("votes and acknowledgements that are sent before they are on disk", () => {
     const oracles = new RaftOracles(new Ledger());
     const vote = { type: "vote-response", ...envelope, preVote: false, round: 1, granted: true } as const;
     expect(() => oracles.sends("b", vote, disk)).toThrow("durable before voted");

@@ -48,7 +48,9 @@ export class RaftOracles {
     this.#terms.set(server, term);
   }
 
-  /** Checks that a promise is on disk when it is sent: the vote of this term, or the acknowledged entries. */
+  /**
+   * Checks that the state that a message reports is already on disk: the term, the vote, or the acknowledged entries.
+   */
   sends(server: string, message: Message, disk: DurableView): void {
     if (message.type === "vote-response" && message.granted && !message.preVote) this.#sendsVote(server, message, disk);
     if (message.type === "append-response" && message.accepted && message.matchIndex > disk.lastIndex)

@@ -2,8 +2,8 @@ import { INITIAL_VALUE } from "../linearizability/checker.ts";
 import type { Action, Operation } from "../linearizability/history.ts";
 
 /**
- * Commands use this many registers in turn. After a number of commands, new registers replace them, so that few
- * operations on the same register overlap.
+ * Commands use this many registers in turn. After `COMMANDS_PER_KEY` commands on each, new registers replace them, so
+ * that few operations on the same register overlap.
  */
 const LANES = 12;
 const COMMANDS_PER_KEY = 16;
@@ -102,7 +102,7 @@ export class RegisterHistory {
   }
 }
 
-/** The register that a command uses. Reads at about the same time use the same one. */
+/** Returns the register that a command uses. A read uses the register of the next command. */
 export function keyOf(proposal: number): string {
   return `r${Math.floor(proposal / (LANES * COMMANDS_PER_KEY))}.${proposal % LANES}`;
 }

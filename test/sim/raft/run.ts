@@ -18,7 +18,10 @@ export interface SeedResult {
   readonly faultsFired: ReadonlyMap<FaultKind, number>;
   readonly missingFaults: readonly FaultKind[];
   readonly sitesFired: ReadonlyMap<string, number>;
-  /** Whether the history of the clients was checked. An undecided check never counts as correct. */
+  /**
+   * The result of the linearizability check: `none` if it did not run, `explained` if it passed, and `undecided`
+   * otherwise. An undecided check never counts as correct.
+   */
   readonly history: "none" | "explained" | "undecided";
   /** The simulated time at which the phase with faults ended. */
   readonly hostileMs: number;
@@ -208,7 +211,7 @@ function runWhileItMoves(world: RaftWorld, withinMs: number, isDone: () => boole
   }
 }
 
-/** The progress of all followers together. */
+/** Returns a number that grows whenever a follower appends or commits entries. */
 function followed(world: RaftWorld): number {
   const leader = world.leader();
   return world.servers.reduce((sum, server) => {

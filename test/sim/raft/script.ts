@@ -1,8 +1,8 @@
 import { ScriptedCluster } from "./scripted-cluster.ts";
 
 /**
- * Replays a transcript. It contains comments (`#`), the line `cluster a b c [+ d e]`, and commands (`> …`), each
- * followed by its effects. The result is the same text again, unless the cluster now behaves differently.
+ * Replays a transcript. A transcript contains comments (`#`), the line `cluster a b c [+ d e]`, and commands (`> …`),
+ * each followed by its effects. Returns the same transcript, unless the cluster now behaves differently.
  */
 export function replayTranscript(text: string): string {
   const lines: string[] = [];

@@ -178,7 +178,7 @@ export class ScriptedCluster {
     }
   }
 
-  /** Lets the election timer of one server fire. The clocks of the others stay as they are. */
+  /** Fires the election timer of one server. The clocks of the others stay as they are. */
   #timeout(id: string): void {
     const actor = this.#actor(id);
     actor.nowMs += 800;

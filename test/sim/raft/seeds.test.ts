@@ -9,8 +9,8 @@ import type { ChunkTask } from "./worker.ts";
 const CHUNK = 200;
 
 /**
- * The seeds run in a worker on the built code. That is faster, because Vitest turns each use of an import into a getter
- * call.
+ * The seeds run in a worker thread that loads the built code. Under Vitest they would be slower, because it turns each
+ * use of an import into a getter call.
  */
 const worker = new Worker(new URL("../../../dist/test/sim/raft/worker.js", import.meta.url), { execArgv: [] });
 

@@ -138,6 +138,7 @@ export class SimulatedServer {
     this.raft = this.#make(recovered);
   }
 
+  /** Applies entries. Returns the lowest index that no other server had applied yet, or 0 if there is none. */
   apply(effect: ApplyEffect): number {
     let first = 0;
     for (const entry of effect.entries) {

@@ -27,8 +27,8 @@ export function shrink(swarm: Swarm, failure: SeedFailure): { readonly swarm: Sw
 }
 
 /**
- * Returns the same world with a fixed duration of the phase with faults. Otherwise, leaving something out could end
- * that phase earlier.
+ * Returns the same world, but with a fixed duration for the phase with faults. Otherwise, removing a fault during
+ * shrinking could change when that phase ends.
  */
 function lasting(swarm: Swarm): Swarm {
   return { ...swarm, endsWhenCounting: false, hostileMs: Math.ceil(runSwarm(swarm).hostileMs) };

@@ -41,7 +41,7 @@ export interface Action {
   readonly rolls: readonly number[];
 }
 
-/** Everything about a world that is drawn from the seed before it starts. */
+/** The parameters and faults of one world. They are drawn from the seed before the world starts. */
 export interface Swarm {
   readonly seed: number;
   readonly profile: Profile;
@@ -50,8 +50,8 @@ export interface Swarm {
   readonly enabled: readonly FaultKind[];
   readonly actions: readonly Action[];
   /**
-   * The end of the phase with faults. With `endsWhenCounting`, it ends as soon as the seed counts as a valid test,
-   * which takes a minimum of events, writes and faults (see docs/simulator.md).
+   * The time at which the phase with faults ends. With `endsWhenCounting`, the phase ends earlier, as soon as the seed
+   * counts as a valid test. That takes a minimum of events, writes and faults (see docs/simulator.md).
    */
   readonly hostileMs: number;
   readonly endsWhenCounting: boolean;
@@ -67,7 +67,10 @@ export interface Swarm {
   readonly isLeaderAimed: boolean;
   readonly snapshotEvery: number;
   readonly trailingEntries: number;
-  /** The memory limit for applied entries. If it is small, followers need snapshots that nobody has taken yet. */
+  /**
+   * The memory limit for applied entries. If it is small, a leader drops entries that a follower still needs, and has
+   * to take a snapshot on demand.
+   */
   readonly appliedBytesMax: number;
   readonly appendBytesMax: number;
   readonly clockRates: readonly number[];

@@ -1,5 +1,6 @@
 import { countingSeed, type SeedResult } from "./run.ts";
 
+/** Whether enough has happened in a seed's world for it to count as a valid test. */
 export function isCounting(result: SeedResult): boolean {
   return (
     result.events >= countingSeed.events &&

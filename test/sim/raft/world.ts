@@ -37,7 +37,9 @@ const RESTART_MS = 300;
 /** Receives the lines of a transcript. If it is undefined, no lines are formatted. */
 export type Narrator = ((line: string) => void) | undefined;
 
-/** A simulated cluster with its network and disks, everything drawn from one seed, and the checks that watch it. */
+/**
+ * A simulated cluster with its network, its disks and the checks of its invariants. All randomness comes from one seed.
+ */
 export class RaftWorld {
   readonly swarm: Swarm;
   readonly ledger = new Ledger();

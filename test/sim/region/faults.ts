@@ -17,7 +17,7 @@ interface Blow {
 
 type Side = readonly { readonly host: Host }[];
 
-/** Each fault returns whether it could happen. */
+/** The implementation of each kind of fault. A function returns false if its fault cannot be injected at the moment. */
 const faults: Readonly<Record<Fault, (blow: Blow) => boolean>> = {
   kill: ({ server, durationMs }) => server.crash(durationMs, true),
   "power-loss": ({ server, durationMs }) => server.crash(durationMs, false),

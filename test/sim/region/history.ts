@@ -79,7 +79,7 @@ export class History {
   }
 }
 
-/** The real state machine of a server. It shows each command to the history before applying it. */
+/** The real state machine of a server. It lets `History` check each command before applying it. */
 export class CheckedMachine extends StateMachine {
   readonly #server: string;
   readonly #history: History;

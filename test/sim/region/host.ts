@@ -10,7 +10,10 @@ const EPOCH_MS = Date.UTC(2030, 0, 1);
  * work in progress.
  */
 const STALL_MS = 4;
-/** A leader must notice that it was paused for longer than this. The heartbeat grace period covers shorter pauses. */
+/**
+ * A leader must detect a pause that is longer than this, and must not count it against its nodes. The heartbeat grace
+ * period covers shorter pauses.
+ */
 const LONG_PAUSE_MS = 1500;
 
 /** A machine with its own clocks. It runs one agent at a time. */
@@ -50,7 +53,7 @@ interface AgentPorts {
   readonly afterInput: (run: () => void) => void;
 }
 
-/** One process of an agent. Its events wait while it is paused, and are dropped after it has ended. */
+/** One process of an agent. Its events wait while it is paused, and are dropped after it has exited. */
 export class Agent implements Clock, Timers, Logger {
   readonly host: Host;
   /** The total length of all pauses, on the agent's own clock. */
@@ -94,7 +97,10 @@ export class Agent implements Clock, Timers, Logger {
     return Math.floor(EPOCH_MS + this.host.wallOffsetMs + this.#world.nowMs);
   }
 
-  /** Like Node's timers, these wait at least a millisecond, and some fire a fraction of one too early. */
+  /**
+   * Starts a timer. As in Node, the minimum delay is a millisecond, and some timers fire a fraction of a millisecond
+   * too early.
+   */
   after(delayMs: number, run: () => void): TimerHandle {
     const dueMs = this.uptimeMs + Math.max(1, delayMs) + this.host.random.fraction() - 0.1;
     let isOpen = true;

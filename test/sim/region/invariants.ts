@@ -9,9 +9,9 @@ export class Invariants {
   readonly #world: World;
   readonly #store: Store;
   readonly #mayLoseNodes: boolean;
-  /** The index since which a node has been ineligible, by its id. */
+  /** For each ineligible node, by ID, the index at which it became ineligible. */
   readonly #ineligible = new Map<string, number>();
-  /** The index at which an instance of a batch job has succeeded, by its name. */
+  /** For each successful instance of a batch job, by name, the index at which it succeeded. */
   readonly #succeeded = new Map<string, number>();
   readonly #jobs = new Map<string, Job>();
   readonly #endedRollouts = new Map<string, string>();
@@ -60,7 +60,8 @@ export class Invariants {
     this.#jobs.set(id, job);
     if (job.parentId === "" || job.createIndex === before?.createIndex) return;
     this.#world.count("periodic launches");
-    // A second launch for the same time would get the id of the following second.
+    // The ID of a launch ends in its time, which is a multiple of the period. A duplicate launch would get the
+    // following second instead.
     if (before || Number(id.split("-").at(-1)) % PERIOD_SECONDS !== 0)
       throw new Violation("one launch", `${id} repeats an earlier launch`);
   }

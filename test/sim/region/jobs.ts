@@ -63,7 +63,10 @@ export function behaviourOf(version: Job): Behaviour {
   return onlyGroup(version).tasks?.[0]?.config?.["command"] as Behaviour;
 }
 
-/** Says why a node cannot run allocations of these jobs together. It shares no code with the scheduler. */
+/**
+ * Returns the reason why a node cannot run allocations of these jobs together, or undefined if it can. This check is
+ * independent of the scheduler's code.
+ */
 export function misfit(node: Node, jobs: readonly Job[]): string | undefined {
   const groups = jobs.map(onlyGroup);
   const cpu = groups.reduce((sum, { tasks }) => sum + (tasks?.[0]?.resources?.cpu ?? 0), 0);

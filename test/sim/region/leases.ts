@@ -9,7 +9,7 @@ import type { Surroundings } from "./surroundings.ts";
 /** The check tolerates this difference, because stalls can move the clock after the server has read it. */
 const TOLERANCE_MS = 50;
 
-/** Checks that a leader marks a node as down only after the time that it has promised to that node. */
+/** Checks that a leader marks a node as down only after the heartbeat deadline that it has promised to that node. */
 export class LeaseWatch {
   readonly #region: Surroundings;
   readonly #agent: Agent;
@@ -39,7 +39,7 @@ export class LeaseWatch {
     nodes.heartbeat = async (id, secret, status) => this.#granted(id, await heartbeat(id, secret, status));
   }
 
-  /** The time on the server's clock without its long pauses, during which it could not hear any node. */
+  /** The time on the server's clock, minus the long pauses in which the server could not receive heartbeats. */
   get #awakeMs(): number {
     return this.#agent.uptimeMs - this.#agent.longPausesMs;
   }

@@ -7,7 +7,10 @@ import type { World } from "./world.ts";
 
 const RETRANSMIT_MS = 200;
 const PING_MS = 1000;
-/** The real connections notice a silent peer after one or two pings, which are four seconds apart. */
+/**
+ * The maximum number of simulated pings that a stream may miss. It approximates real connections, which notice a silent
+ * peer after one or two pings that are four seconds apart.
+ */
 const MISSED_PINGS_MAX = 6;
 const LOSS_RATE = 0.03;
 const DATAGRAM_BYTES_MAX = 1472;
@@ -98,7 +101,7 @@ export class Network {
     });
   }
 
-  /** Returns the caller's end at once. Its messages wait until `opened` has resolved. */
+  /** Opens a stream, and returns the caller's end at once. Messages written to it wait until `opened` has resolved. */
   connect(from: Agent, address: string, limitMs: number, accept: (stream: StreamEnd) => void) {
     const stream = new StreamEnd(this, from);
     const opened = this.ask(from, address, limitMs, ok).then((reached): Result<StreamEnd> => {
@@ -115,7 +118,7 @@ export class Network {
     return { stream, opened };
   }
 
-  /** Ends the streams of an agent as its kernel would, or as a reset by the network would. */
+  /** Resets all streams of an agent. This simulates both the kernel's cleanup after a crash and a network fault. */
   reset(agent: Agent): void {
     for (const stream of this.streams) if (stream.agent === agent) stream.reset();
   }
@@ -202,7 +205,10 @@ export class StreamEnd extends Duplex implements Omit<ByteStream, keyof Duplex> 
     done();
   }
 
-  /** A gRPC call is over as soon as its server has ended it. */
+  /**
+   * Ends the writing side. On the server's end this also closes the stream, because a gRPC call is over as soon as its
+   * server has ended it.
+   */
   override _final(done: () => void): void {
     this.#send((far) => far.push(null));
     this.#hasEnded = this.#isAccepted;

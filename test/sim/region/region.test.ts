@@ -48,7 +48,7 @@ for (let from = 1; from <= SEEDS; from += CHUNK)
     clean.push(...found);
   });
 
-it("these regions do real work and meet every fault", () => {
+it("the regions above do real work, and every kind of fault occurs in them", () => {
   expect(clean).toHaveLength(SEEDS);
   expect(regionFaults.filter((kind) => average(`fault ${kind}`) === 0)).toEqual([]);
   const least = {
@@ -72,7 +72,8 @@ it("a seed has the same trace when it is repeated, and the same transcript in a 
   expect((await sim("--seed 7")).out).toBe(stdout);
 });
 
-// Any change to a server can change a run, so the search continues if the pinned seed no longer shows the bug.
+// A change to the server code can alter a run, so later seeds are tried too in case the pinned seed no longer shows the
+// bug.
 for (const { name, row, what, witness } of regionMutants)
   it(`finds the mutant ${name} (${row}): ${what}`, async () => {
     const last = (await results(`--mutant ${name} --from ${witness.region} --seeds 500`)).at(-1) as RegionResult;

@@ -52,7 +52,7 @@ export class Region {
     return leaders.sort((left, right) => termOf(right) - termOf(left))[0];
   }
 
-  /** Only this server ever loses data, so that a majority always keeps it. */
+  /** The only server that ever loses data. A majority therefore always keeps all data. */
   get fragile(): Server {
     return this.servers[0] as Server;
   }
@@ -69,7 +69,7 @@ export class Region {
     return this.scenario.conditions.includes(condition);
   }
 
-  /** Starts the agents that do not run. */
+  /** Starts the agents that are not running. */
   start(): void {
     for (const machine of this.machines) this.world.after(machine.host.random.below(200), () => machine.start());
   }

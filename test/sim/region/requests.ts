@@ -3,7 +3,7 @@ import { err, type Result } from "#core/base";
 import { Violation } from "../raft/ledger.ts";
 import type { ServerProcess } from "./server.ts";
 
-/** A server holds a request for this time while it finds no leader (docs/failover.md). */
+/** The maximum time for which a server holds a request while it finds no leader (docs/failover.md). */
 const HOLD_MS = 5000;
 const HOLD_TOLERANCE_MS = 300;
 
@@ -12,7 +12,8 @@ export type Handler = (leader: ServerProcess) => Promise<Result<unknown>>;
 const noAnswer = err("no_leader", "the leader did not answer");
 
 /**
- * Sends requests to the leader through the real routes and relays. A relay carries a handler's number instead of HTTP.
+ * Sends requests to the leader through the real routes and relays. Instead of an HTTP request, a relay carries the
+ * number of the handler function that the leader is to call.
  */
 export class Requests {
   readonly #handlers: Handler[] = [];

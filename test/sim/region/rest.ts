@@ -6,11 +6,12 @@ import type { NodeMachine } from "./node.ts";
 import type { Region } from "./region.ts";
 import type { Server } from "./server.ts";
 
-/** Names a check that does not hold yet, and says why. */
+/** The name of a check that does not pass yet, and the reason. */
 export type Unrest = readonly [oracle: string, reason: string];
 
 /**
- * Yields the reasons why a healed region is not at rest yet. It is lazy, because callers need only the first reason.
+ * Yields the reasons why a healed region has not settled yet. It is a generator, because callers need only the first
+ * reason.
  */
 export function* unrestOf(region: Region): Generator<Unrest, undefined> {
   const { store } = region.history;

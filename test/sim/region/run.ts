@@ -11,11 +11,13 @@ import { NoProgress, World } from "./world.ts";
 
 const QUORUM_MS = 30_000;
 /**
- * The time limit for a healed region to come to rest. It is long, because gossip retries failed members only twice a
- * minute.
+ * The time limit for a healed region to settle. It is long, because gossip retries failed members only twice a minute.
  */
 const REST_MS = 120_000;
-/** A deadline from one server's clock can be this far away on the clock of another. */
+/**
+ * The extra time to settle after a clock has jumped. Wall clocks can then differ by this much, so a deadline that one
+ * server has set can take this much longer to pass on another.
+ */
 const CLOCK_SKEW_MS = 180_000;
 const SHUTDOWN_MS = 20_000;
 const LOOK_MS = 470;
@@ -33,7 +35,7 @@ export async function runScenario(scenario: Scenario, print?: (line: string) => 
   const region = new Region(new Network(world, scenario.conditions.includes("lossy-network")), 1, scenario);
   const users = new Users(region);
   const story = async (): Promise<void> => {
-    await suffer(region, users);
+    await runHostilePhase(region, users);
     await healQuorum(region, users);
     await healAll(region, users);
     await shutDown(region);
@@ -43,7 +45,7 @@ export async function runScenario(scenario: Scenario, print?: (line: string) => 
   return { seed: scenario.seed, hash: world.hash >>> 0, counts, failure };
 }
 
-async function suffer(region: Region, users: Users): Promise<void> {
+async function runHostilePhase(region: Region, users: Users): Promise<void> {
   const { world, scenario } = region;
   const during = (atMs: number, act: () => void): void => world.at(atMs, () => world.isHostile && act());
   region.start();

@@ -36,7 +36,9 @@ export interface Scenario {
   readonly seed: number;
   readonly servers: number;
   readonly nodes: number;
-  /** Only leaders fail, and heartbeats have their default settings. No node may then be marked as down. */
+  /**
+   * Whether only leaders fail and heartbeats have their default settings. No node may be marked as down in such a run.
+   */
   readonly isFailover: boolean;
   readonly aimsAtLeader: boolean;
   readonly raftMultiplier: number;

@@ -3,7 +3,10 @@ import type { Scenario } from "./scenario.ts";
 
 const ATTEMPTS_MAX = 100;
 
-/** Finds a smaller scenario that fails the same check. It leaves out conditions, kinds of faults, single steps, and then time. */
+/**
+ * Finds a smaller scenario that fails the same check. It first tries to remove conditions, then kinds of faults, then
+ * single steps, and then shortens the time.
+ */
 export async function shrinkScenario(
   whole: Scenario,
   oracle: string,

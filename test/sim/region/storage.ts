@@ -20,7 +20,7 @@ export class Storage {
   readonly serverId: string;
   readonly log: NodeLog;
   record: ClusterFile["record"] = {};
-  /** The newest snapshot is first. */
+  /** The snapshots, newest first. */
   snapshots: StoredSnapshot[] = [];
   incarnation = 0;
   slowUntilMs = 0;
@@ -61,7 +61,7 @@ interface LogListener {
   readonly failed: () => void;
 }
 
-/** Writes the log in groups, as the log's thread does. */
+/** Writes log entries in groups, as the real log's worker thread does. */
 export class LogThread {
   readonly #storage: Storage;
   readonly #agent: Agent;
@@ -122,7 +122,7 @@ export class LogThread {
   }
 }
 
-/** Follows the contract of the real folder of snapshots: a file appears in one step, and the newest two are kept. */
+/** A simulated snapshot folder. As in the real one, a file appears atomically, and the newest two files are kept. */
 export class SnapshotFiles {
   readonly #storage: Storage;
   readonly #agent: Agent;
@@ -144,7 +144,8 @@ export class SnapshotFiles {
   }
 
   /**
-   * Writes a snapshot with pauses between its pieces. Entries that the server applies meanwhile must stay out of it.
+   * Writes a snapshot with pauses between its pieces. The pauses test that entries applied in the meantime stay out of
+   * the snapshot.
    */
   async write(position: Position, pieces: Iterable<Uint8Array>): Promise<Result<SnapshotFile>> {
     const written: Uint8Array[] = [];

@@ -1,6 +1,6 @@
 /**
- * Runs scenarios for `region.test.ts`. All tests share this process, because loading and optimizing a whole server
- * costs as much as dozens of seeds. Each mutant is compiled in behind a switch.
+ * Runs scenarios for `region.test.ts`. All tests share this process, because loading and JIT-compiling the server code
+ * takes as long as dozens of seeds. All mutants are patched in at once, and `globalThis.activeMutant` selects one.
  */
 import { register } from "node:module";
 import { orThrow } from "#core/base";

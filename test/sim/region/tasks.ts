@@ -40,7 +40,10 @@ export interface KeptAllocation {
   process?: TaskProcess;
 }
 
-/** Carries out the decisions of the real state machines of an allocation with simulated processes. */
+/**
+ * Runs one allocation. The real state machines make the decisions, and this class carries them out with simulated
+ * processes.
+ */
 export class Runner {
   readonly machine: AllocMachine;
   readonly #kept: KeptAllocation;

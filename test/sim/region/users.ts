@@ -23,7 +23,7 @@ const plainRegistration = {
   evalPriority: 0,
 };
 
-/** The people who use a region. They ask any server, and check the answers against the history. */
+/** The simulated users of a region. They send requests to random servers, and check the answers against the history. */
 export class Users {
   /** The time at which the latest acknowledged write was sent. */
   lastWriteMs = 0;
@@ -40,7 +40,7 @@ export class Users {
     void this.#send(kind, this.#handlerOf(kind, new Prng(seed)));
   }
 
-  /** Creates a namespace with a new name, which must be in the log exactly once if it is acknowledged. */
+  /** Creates a namespace with a new name. If the write is acknowledged, it must be in the log exactly once. */
   async write(): Promise<void> {
     const { world, history } = this.#region;
     const [name, sentMs] = [`write-${++this.#writes}`, world.nowMs];
@@ -66,7 +66,7 @@ export class Users {
       );
   }
 
-  /** Submits a working version of each job that is broken, because such a job would never come to rest. */
+  /** Submits a working version of each broken job, because the region would otherwise never settle. */
   repair(): void {
     const { history, requests } = this.#region;
     if (requests.unanswered > 0) return;
@@ -117,7 +117,7 @@ export class Users {
     };
   }
 
-  /** Resolves with undefined if the request fails. */
+  /** Sends a request to a random running server. Resolves with the answer, or with undefined if the request fails. */
   async #send(what: string, handler: Handler): Promise<unknown> {
     const { world, requests, servers } = this.#region;
     const running = servers.flatMap((server) => server.process ?? []);

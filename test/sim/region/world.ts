@@ -2,7 +2,9 @@ import { Prng } from "#core/base";
 import { EventQueue } from "../event-queue.ts";
 
 const EVENTS_PER_TURN = 64;
-/** No healthy run comes near this number, so a run that reaches it is in an endless loop. */
+/**
+ * The maximum number of events in a run. No healthy run comes near it, so a run that reaches it is in an endless loop.
+ */
 const EVENTS_MAX = 2_000_000;
 
 export class NoProgress extends Error {
@@ -20,7 +22,7 @@ export class World {
   events = 0;
   /** A digest of the times of all events, the transcript and the log entries. */
   hash = 0;
-  /** Faults that need no action, such as lost packets and failing tasks, happen only while this is true. */
+  /** Whether background faults, such as lost packets and failing tasks, may happen. */
   isHostile = true;
   readonly counts = new Map<string, number>();
   readonly #seed: number;
@@ -33,7 +35,8 @@ export class World {
   }
 
   /**
-   * Returns a separate random source for each name, so that leaving out a fault changes the run as little as possible.
+   * Returns a separate random source for each name. Removing a fault during shrinking then leaves the random numbers of
+   * the other sources unchanged.
    */
   randomOf(name: string): Prng {
     return new Prng(withText(this.#seed, name));
@@ -73,11 +76,11 @@ export class World {
   async run(story: () => Promise<void>): Promise<void> {
     const errors: unknown[] = [];
     const fail = (error: unknown): void => void errors.push(error);
-    let isTold = false;
-    const isOver = (): boolean => isTold || errors.length > 0;
+    let hasStoryEnded = false;
+    const isOver = (): boolean => hasStoryEnded || errors.length > 0;
     const step = (): void => (isOver() ? undefined : this.#step());
     process.on("uncaughtException", fail).on("unhandledRejection", fail);
-    this.after(0, () => void story().then(() => (isTold = true)));
+    this.after(0, () => void story().then(() => (hasStoryEnded = true)));
     while (!isOver()) {
       for (let count = 0; count < EVENTS_PER_TURN; count++) setImmediate(step);
       await new Promise(setImmediate);

@@ -37,7 +37,7 @@ export class Dice extends Prng {
     };
   }
 
-  /** Draws what can change when a node registers again. */
+  /** Draws the fields that can change when a node registers again. */
   nodeSettings(): Pick<ModelNode, "rack" | "hasDriver" | "reservedPort"> {
     return {
       rack: this.oneOf("rack1", "rack1", "rack2", "rack3", undefined),

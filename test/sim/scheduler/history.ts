@@ -12,7 +12,7 @@ const JOBS_MAX = 3;
 /** Counts what the compared plans contained, to show that the histories reach all kinds of decisions. */
 export type Tally = Record<"plans" | "placed" | "stopped" | "updated" | "evicted" | "waiting", number>;
 
-/** Lets the same random events happen to the real state machine and to the model, and compares every plan. */
+/** Applies the same random events to the real state machine and to the model, and compares every plan. */
 export class History {
   readonly #book = regionBook();
   readonly #dice: Dice;
@@ -68,7 +68,9 @@ export class History {
     this.#note?.("settings", { schedulerAlgorithm, mayEvict });
   }
 
-  /** Lets one event happen, and returns the job that it concerns, if that is a particular one. */
+  /**
+   * Applies one random event. Returns the job that the event concerns, or undefined if it concerns no particular job.
+   */
   #happen(): ModelJob | undefined {
     const roll = this.#dice.below(12);
     if (roll < 2 && this.#jobs.size < JOBS_MAX) return this.#addJob();

@@ -14,8 +14,8 @@ import {
 } from "./region.ts";
 
 /**
- * The scheduler ranks nodes with powers from a lookup table, so it may prefer a node whose exact score is lower by up
- * to this much.
+ * The tolerance for scores. The scheduler approximates exponentials with a lookup table, so it may prefer a node whose
+ * exact score is lower by up to this much.
  */
 const PRECISION = 1e-3;
 
@@ -32,8 +32,9 @@ export function demandSame(what: string, slots: readonly number[], allocs: reado
 }
 
 /**
- * Compares a decision with the model, and carries it out in the model's region. The model decides by itself what stops,
- * continues and is missing. Where several nodes, ports or victims are right, it checks the scheduler's choice and follows it.
+ * Compares a decision with the model, and carries it out in the model's region. The model works out by itself which
+ * allocations stop, continue or are missing. Where several nodes, ports or victims would be correct, it checks the
+ * scheduler's choice and adopts it.
  */
 export class Judge {
   readonly #region: Region;
@@ -75,7 +76,7 @@ export class Judge {
     return this.#placed;
   }
 
-  /** In an update, the groups that the fewest nodes suit are placed first. */
+  /** Returns the groups in placement order. In an update, the groups with the fewest suitable nodes come first. */
   #inOrder(all: readonly Needs[]): readonly Needs[] {
     if (isSystem(this.#job) || all.every(({ replace }) => replace.length === 0)) return all;
     const choices = (needs: Needs): number =>
@@ -99,7 +100,8 @@ export class Judge {
     demand(queued === needs.missing.length, `${queued} allocations wait, and in the model ${needs.missing.length}`);
     if (queued > 0) this.#checkWaiting(needs);
     const unreplaced = needs.replace.filter((alloc) => isRunning(alloc) && missingAt(needs, alloc) !== -1);
-    // Among old allocations that compete for the remaining room, the scheduler may choose.
+    // If old allocations compete for the remaining room, the scheduler may choose among them. Those that it has kept
+    // are therefore tried first.
     const isStopped = (alloc: ModelAlloc): number =>
       Number(this.#decision.stopped.some(({ slot }) => slot === alloc.slot));
     for (const alloc of unreplaced.sort((one, other) => isStopped(one) - isStopped(other)))
@@ -113,7 +115,10 @@ export class Judge {
     return this.#region.nodes.filter((node) => runsOn(node) || fitsApartFromPorts(needs, node, running));
   }
 
-  /** An allocation whose replacement has found no place continues, unless the plan has given its place away. */
+  /**
+   * Whether an allocation whose replacement could not be placed keeps running. It does, unless the plan has given its
+   * place to another allocation.
+   */
   #canStay(alloc: ModelAlloc): boolean {
     if (crowds(alloc, this.#running, this.#runningBefore)) return false;
     const { job, group, node } = alloc;

@@ -35,7 +35,10 @@ function isInReach({ datacenters, pool }: ModelJob, node: ModelNode): boolean {
   return datacenters.some(matches) && (pool === "all" || pool === node.pool);
 }
 
-/** Whether the node is of the right kind, whatever its status is and whatever runs there. */
+/**
+ * Whether the node has the datacenter, pool, driver and properties that the group needs. Its status and its allocations
+ * are ignored.
+ */
 export function suits({ job, group }: Work, node: ModelNode): boolean {
   const constraints = [...job.rules.constraints, ...group.rules.constraints];
   return isInReach(job, node) && node.hasDriver && constraints.every((each) => meets(node, each));
@@ -60,7 +63,10 @@ export function isApart(work: Work, node: ModelNode, running: readonly ModelAllo
   return allows(work.job.rules, ofJob) && allows(work.group.rules, ofGroup);
 }
 
-/** Whether keeping an allocation would exceed its own `distinct_property`, and by more than before the plan. */
+/**
+ * Whether keeping an allocation would exceed the limit of its `distinct_property` by more than the limit was exceeded
+ * before the plan. `before` holds the allocations that ran then.
+ */
 export function crowds(alloc: ModelAlloc, running: readonly ModelAlloc[], before: readonly ModelAlloc[]): boolean {
   const exceeds = ({ distinctProperty }: PlacementRules, isCounted: (other: ModelAlloc) => boolean): boolean => {
     if (!distinctProperty) return false;

@@ -15,9 +15,9 @@ import {
 export interface Needs extends Work {
   readonly stop: ModelAlloc[];
   readonly inPlace: ModelAlloc[];
-  /** These allocations stop if the new version finds a place. */
+  /** The allocations of older versions that are stopped if their replacements can be placed. */
   readonly replace: ModelAlloc[];
-  /** The allocations to place, including replacements. A system job says on which node. */
+  /** The allocations to place, including replacements. For a system job, `node` is the node that lacks one. */
   readonly missing: { readonly nameIndex: number; readonly node?: ModelNode }[];
 }
 
@@ -32,18 +32,22 @@ export function needsOf(region: Region, job: ModelJob): Needs[] {
   });
 }
 
-/** `staying` collects the running allocations of all groups that continue under the new version. */
+/**
+ * Fills in `needs` for a group of a service or batch job. `staying` collects the running allocations of all groups that
+ * continue under the new version.
+ */
 function byCount(needs: Needs, allocs: readonly ModelAlloc[], staying: ModelAlloc[]): void {
   const { job, group } = needs;
   const leaves = (alloc: ModelAlloc): boolean =>
     isLost(alloc) || (alloc.status === "failed" && alloc.group.reschedules);
-  // Every version in the model differs in more than its counts, so it repeats the work that earlier ones have finished.
+  // In the model, a new version of a job always changes more than its counts. It therefore repeats the work that
+  // earlier versions have completed.
   const isPast = (alloc: ModelAlloc): boolean => alloc.status === "complete" && alloc.job !== job;
   const remaining = allocs
     .filter((alloc) => !leaves(alloc) && !isPast(alloc))
     .sort((one, other) => one.nameIndex - other.nameIndex);
   const [wanted, surplus] = [remaining.slice(0, group.count), remaining.slice(group.count)];
-  // The allocations of a batch job that have ended are the record of its work.
+  // Surplus allocations of a batch job are not stopped if they have ended, because they record the work that is done.
   needs.stop.push(...allocs.filter(leaves), ...surplus.filter((alloc) => job.type === "service" || isRunning(alloc)));
   for (let nameIndex = 0; wanted.length + needs.missing.length < group.count; nameIndex++)
     if (!wanted.some((alloc) => alloc.nameIndex === nameIndex)) needs.missing.push({ nameIndex });
@@ -61,7 +65,8 @@ function byCount(needs: Needs, allocs: readonly ModelAlloc[], staying: ModelAllo
 
 function oneOnEachNode(needs: Needs, allocs: readonly ModelAlloc[], nodes: readonly ModelNode[]): void {
   const { job } = needs;
-  // A failure is forgotten while its node accepts no allocations, so that the node gets another attempt later.
+  // A failed allocation is stopped while its node accepts no allocations. The node then lacks one, and gets another
+  // attempt when it accepts allocations again.
   const isOver = (alloc: ModelAlloc): boolean =>
     isLost(alloc) || (job.type === "system" && alloc.status === "failed" && !isOpen(job, alloc.node));
   needs.stop.push(...allocs.filter(isOver));

@@ -1,4 +1,6 @@
-/** Scores nodes as docs/reference/scheduling.md describes it, and counts all allocations again each time. */
+/**
+ * Scores nodes as docs/reference/scheduling.md describes it. Nothing is cached: each score recounts the allocations.
+ */
 import { loadWith, meets } from "./model-fit.ts";
 import {
   isOfGroup,
@@ -18,7 +20,7 @@ export class Scoring {
   readonly #spreads: readonly ModelSpread[];
   readonly #affinities: Work["job"]["rules"]["affinities"];
 
-  /** `considered` are the nodes whose values take part in spreads. */
+  /** Spreads compare the property values of the nodes in `considered`. */
   constructor(region: Region, work: Work, considered: readonly ModelNode[]) {
     this.#region = region;
     this.#work = work;
@@ -59,7 +61,7 @@ export class Scoring {
     return scores;
   }
 
-  /** Counts the allocations of the group on all nodes that have the same value as this one. */
+  /** Counts the running allocations of the group on all nodes that have the same value of `property` as `node`. */
   #count(property: Property, node: ModelNode): number {
     const ours = this.#region.allocs.filter((alloc) => isRunning(alloc) && isOfGroup(alloc, this.#work));
     return ours.filter((alloc) => alloc.node[property] === node[property]).length;

@@ -22,7 +22,7 @@ export interface ModelNode {
   isEligible: boolean;
 }
 
-/** Every node has these cores and dynamic ports. They are few, so that they often run out. */
+/** Every node has these cores and dynamic ports. The lists are short, so that nodes often run out of them. */
 export const CORES = [0, 1, 2, 3];
 export const DYNAMIC_PORTS = [20_000, 20_001, 20_002, 20_003];
 

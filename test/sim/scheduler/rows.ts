@@ -49,7 +49,7 @@ export function nodeRow(node: ModelNode): Node {
   });
 }
 
-/** A new `description` makes the job a new version even if nothing else has changed. */
+/** Translates a job. A new `description` makes it a new version even if nothing else has changed. */
 export function jobRow(
   { id, type, priority, datacenters, pool, rules, groups, isStopped }: ModelJob,
   description: string,

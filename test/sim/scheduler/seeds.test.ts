@@ -3,7 +3,9 @@ import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 import type { Tally } from "./history.ts";
 
-/** The built program is several times as fast as modules that the test runner has transformed. */
+/**
+ * The test runs the built simulator, which is several times as fast as modules that the test runner has transformed.
+ */
 const main = fileURLToPath(new URL("../../../dist/test/sim/main.js", import.meta.url));
 
 test("the scheduler agrees with its model on 2,000 histories, which contain all kinds of decisions", () => {

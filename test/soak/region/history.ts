@@ -31,7 +31,7 @@ export class History {
     return new Set(this.#operations.filter(({ returnedAt }) => returnedAt).map(({ calledAt }) => calledAt)).size;
   }
 
-  /** Returns whether the server has answered. */
+  /** Reads a variable and records the result. Returns whether the server has answered. */
   async read(server: RegionServer, key: string, mode: "default" | "consistent" | "stale"): Promise<boolean> {
     const record = this.#begin(key);
     const answer = await ask(server, `/v1/var/${key}${mode === "default" ? "" : `?${mode}`}`);
@@ -49,7 +49,10 @@ export class History {
     if (!hadNoEffect(answer)) record({ type: "write", value }, answer.status === 200);
   }
 
-  /** Every value is written only once, so comparing the index of a variable is the same as comparing its value. */
+  /**
+   * Writes a variable if its index is still the one last seen. Every value is written only once, so comparing the index
+   * is the same as comparing the value, which is how the operation is recorded.
+   */
   async checkAndSet(server: RegionServer, key: string): Promise<void> {
     const [record, value] = [this.#begin(key), String(++this.#values)];
     const { index, value: expected } = this.#lastSeen.get(key) ?? ABSENT;
@@ -63,7 +66,7 @@ export class History {
     if (!isOk) record({ type: "read", mode: "default", value: current });
   }
 
-  /** Throws unless the checker finds an order. The history is then saved in `folder`. */
+  /** Throws unless the checker finds the history linearizable. A rejected history is saved in `folder`. */
   check(folder: string): void {
     const verdict = checkHistory(this.#operations, SEARCH_STEPS_MAX);
     if (verdict.type === "linearizable") return;

@@ -11,8 +11,8 @@ export interface Cut {
   readonly from: string;
   readonly to: string;
   /**
-   * Dropping all packets in one direction stalls TCP in both. With this flag, only the connections that `from` opens
-   * are cut, so the messages of `to` still arrive.
+   * Whether to cut only the connections that `from` opens, so that the connections that `to` opens still work. Without
+   * this flag, all packets in one direction are dropped, which stalls TCP in both directions.
    */
   readonly sparesReplies?: boolean;
 }
@@ -59,7 +59,7 @@ export class Network {
     for (const holder of this.#holders) holder.kill();
   }
 
-  /** Returns the id of a process that keeps a new namespace alive, at most until this process ends. */
+  /** Returns the id of a process that keeps a new namespace alive, at most until this process exits. */
   async #newNamespace(): Promise<number> {
     const holder = spawn("unshare", ["--net", "sh", "-c", "echo; exec cat"], { stdio: ["pipe", "pipe", "inherit"] });
     this.#holders.push(holder);
@@ -70,7 +70,7 @@ export class Network {
 
   /**
    * Picks a free subnet, and returns the name of its interface. The name contains the subnet number, so the kernel
-   * refuses it if another trial uses that subnet.
+   * refuses to create the interface if another trial uses that subnet.
    */
   async #claimSubnet(): Promise<string> {
     for (let attempt = 1; ; attempt++) {

@@ -7,10 +7,10 @@ import { checkFreshReads } from "./process-faults.ts";
 import type { Testbed } from "./testbed.ts";
 
 /**
- * The minimum and maximum length of a partition. The longer ones exceed the heartbeat deadline of a node, and make
+ * The minimum and maximum length of a partition. Long partitions exceed the heartbeat deadline of a node, and make
  * gossip declare a failure.
  */
-const PARTITION_ENDS_MS = [500, 45_000] as const;
+const PARTITION_RANGE_MS = [500, 45_000] as const;
 
 const shapes = {
   full: (one, other) => [
@@ -33,7 +33,7 @@ export function cutsBetween(server: RegionServer, others: readonly RegionServer[
 export async function partitionRandom(testbed: Testbed, round: number): Promise<void> {
   const kinds = ["full", "link", "all", ...(Object.keys(shapes).reverse() as Shape[])] as const;
   const kind = kinds[round % kinds.length] ?? "full";
-  const lengthMs = logUniform(testbed.random, ...PARTITION_ENDS_MS);
+  const lengthMs = logUniform(testbed.random, ...PARTITION_RANGE_MS);
   if (kind === "link") await cutOneLink(testbed, lengthMs);
   else if (kind === "all") await separateAll(testbed, lengthMs);
   else await isolate(testbed, await testbed.victim(), kind, lengthMs);

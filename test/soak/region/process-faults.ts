@@ -6,11 +6,14 @@ import { ask, checkFailure } from "./requests.ts";
 import { raftFigure } from "./stored-state.ts";
 import type { Testbed } from "./testbed.ts";
 
-const PAUSE_ENDS_MS = [100, 60_000] as const;
+const PAUSE_RANGE_MS = [100, 60_000] as const;
 /** The requests for a paused server are sent this long before it continues. */
 const READ_LEAD_MS = 50;
 
-/** Kills and restarts servers: one in eight rounds out of ten, two in the ninth, and three in the tenth. */
+/**
+ * Kills and restarts random servers. In every ten rounds, the first eight kill one server, the ninth two, and the tenth
+ * three.
+ */
 export async function killRandom(testbed: Testbed, round: number): Promise<void> {
   const { region, random, load } = testbed;
   const victims = someOf(random, region.servers, Math.max(1, (round % 10) - 6));
@@ -34,9 +37,9 @@ export async function killLeader(testbed: Testbed): Promise<void> {
   await leader.start();
 }
 
-/** The first two rounds use the shortest and the longest pause. */
+/** Pauses a server for a random time. The first two rounds use the shortest and the longest pause. */
 export async function pauseRandom(testbed: Testbed, round: number): Promise<void> {
-  await pause(testbed, await testbed.victim(), PAUSE_ENDS_MS[round] ?? logUniform(testbed.random, ...PAUSE_ENDS_MS));
+  await pause(testbed, await testbed.victim(), PAUSE_RANGE_MS[round] ?? logUniform(testbed.random, ...PAUSE_RANGE_MS));
 }
 
 /**
@@ -82,7 +85,7 @@ export async function killTwoOfFive(testbed: Testbed, round: number): Promise<vo
   await load.write();
   if (paths.includes(undefined))
     assert.notEqual(await raftFigure(observer, "term"), term, "a write failed although the leader stayed");
-  // Autopilot removes servers that are away for this long, and has to add them again.
+  // Every third round waits long enough for Autopilot to remove the dead servers, so that it has to add them again.
   if (round % 3 === 2) await sleep(45_000);
   await Promise.all(victims.map((server) => server.start()));
   await testbed.recovered();

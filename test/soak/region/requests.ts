@@ -49,7 +49,7 @@ export function checkFailure({ name }: RegionServer, { status, text }: Answer): 
   assert.ok(status === 0 || (status >= 500 && ANNOUNCED.test(text)), `${name} answered ${status} ${text}`);
 }
 
-/** Whether a failure promises that the request has changed nothing. */
+/** Whether the error guarantees that the request has changed nothing. */
 export function hadNoEffect({ text }: Answer): boolean {
   return /ECONNREFUSED|No cluster leader|writes are refused/.test(text);
 }

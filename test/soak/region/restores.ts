@@ -35,7 +35,10 @@ export const restoredSnapshots: Fault = {
   },
 };
 
-/** In every fifth round, a server is killed during a restore. Nothing else may change the state meanwhile. */
+/**
+ * Saves a snapshot, changes the state, restores the snapshot, and checks that every server has the saved state. Nothing
+ * else may write meanwhile. In every fifth round, a server is killed during a restore.
+ */
 async function saveAndRestore(testbed: Testbed, round: number): Promise<void> {
   const { region, random } = testbed;
   const anyAddress = (): string => oneOf(random, region.running).address;

@@ -15,7 +15,7 @@ const ABSTAINS = /does not vote until a leader has repaired it/;
 /** The files in which bits are flipped: segments, snapshots, the term and vote, and all others. */
 const FILE_KINDS = [SEGMENT, /\.snap$/, /\.slots$/, /^(?!raft|snapshots)/];
 
-/** The region must accept writes even if the full disk is that of its leader. */
+/** Fills the disk of one server. The region must still accept writes, even if that server is the leader. */
 export async function fillDisk(testbed: Testbed, round: number): Promise<void> {
   const { region, random, load } = testbed;
   const server = round % 2 === 0 ? await region.leader() : oneOf(random, await region.followers());
@@ -32,7 +32,10 @@ export async function fillDisk(testbed: Testbed, round: number): Promise<void> {
   await testbed.recovered();
 }
 
-/** The server must stop, say why, and refuse to start until the disk works again. */
+/**
+ * Makes the disk of one server read-only. The server must stop, say why, and refuse to start until the disk works
+ * again.
+ */
 export async function makeDiskReadOnly(testbed: Testbed): Promise<void> {
   const server = await testbed.victim();
   const disk = new LoopDisk(server.dataDir);
@@ -48,7 +51,10 @@ export async function makeDiskReadOnly(testbed: Testbed): Promise<void> {
   await testbed.recovered();
 }
 
-/** The server must either recover with the help of its peers, or refuse to start and name the damaged place. */
+/**
+ * Flips a bit in a file of one server. The server must either recover with the help of its peers, or refuse to start
+ * and say where the damage is.
+ */
 export async function flipBit(testbed: Testbed): Promise<void> {
   const { random } = testbed;
   const server = await testbed.victim();

@@ -13,7 +13,10 @@ import { ask } from "./requests.ts";
 import { raftFigure } from "./stored-state.ts";
 import { Workload } from "./workload.ts";
 
-/** With such a short log, a server that was away often needs a snapshot. */
+/**
+ * Returns the configuration of the servers. It keeps the log short, so that a server that was away often needs a
+ * snapshot to catch up.
+ */
 const configWith = (raftMultiplier: number): string => `
 server {
   raft_multiplier = ${raftMultiplier}
@@ -33,11 +36,13 @@ export interface Layout {
   readonly servers?: number;
   /** Whether each server gets a file system of its own. */
   readonly hasDisks?: boolean;
-  /** The default of 3 lets many regions share few processors without constant elections. */
+  /**
+   * Scales the timeouts of Raft. The default of 3 lets many regions share few processors without constant elections.
+   */
   readonly raftMultiplier?: number;
 }
 
-/** Causes a fault, checks the region while it lasts, and ends it. `round` counts the calls in a trial from 0. */
+/** Causes a fault, checks the region while it lasts, and ends it. `round` is the round of the trial, counted from 0. */
 export type Disturbance = (testbed: Testbed, round: number) => Promise<void>;
 
 /** A region whose servers each have a network namespace, with the means to disturb it. */

@@ -19,7 +19,7 @@ export class Witness {
   }
 
   static async start(region: ServerRegion, place: AgentPlace, { folder, afterwards }: Trial): Promise<Witness> {
-    // The client has to learn the other servers from the first one.
+    // The client has to learn about the other servers from the first one.
     const client = `client {\n enabled = true\n servers = ["${region.servers[0]?.rpcAddress}"]\n}`;
     writeFileSync(join(folder, "client.hcl"), `${client}\nplugin "raw_exec" {\n config { enabled = true }\n}\n`);
     const args = ["-config", "client.hcl", "-data-dir", join(folder, "client")];

@@ -8,7 +8,9 @@ import { History } from "./history.ts";
 import { ask, checkFailure, readJson } from "./requests.ts";
 
 const HISTORY_MS = 60_000;
-/** Requests come in bursts on one variable, so that they overlap although the load is light. */
+/**
+ * The number of operations in one burst. They all use the same variable, so that they overlap even under light load.
+ */
 const BURST_OPERATIONS = 4;
 const BURST_PAUSE_MAX_MS = 2400;
 /**
@@ -66,7 +68,7 @@ export class Workload {
     return path;
   }
 
-  /** Writes through these servers until one of them acknowledges it. */
+  /** Writes a new variable through random servers of `among` until one acknowledges it. Returns its path. */
   write(among = this.#region.running): Promise<string> {
     const names = among.map(({ name }) => name).join(" or ");
     return until(`a write through ${names}`, () => this.tryWrite(oneOf(this.#random, among)));

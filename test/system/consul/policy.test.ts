@@ -18,7 +18,7 @@ test.each([
   [{ name: "${meta.none}vault" }, ["own-service-names"]],
   [{ name: "shop-web", address: "127.0.0.1" }, ["no-service-address"]],
   [{ name: "shop-web", address: "${meta.loopback}" }, ["no-service-address"]],
-])("the policy of the guide finds that the service %j violates %j", (service, expected) => {
+])("the policy in docs/consul.md finds that the service %j violates %j", (service, expected) => {
   const services = [empty(Service, service)];
   const rules = orThrow(readAdmissionRules(policy, "services.policy.hcl"));
   for (const group of [sampleGroup({ services }), sampleGroup({ tasks: [sampleTask({ services })] })]) {

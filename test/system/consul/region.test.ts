@@ -8,7 +8,7 @@ import { idleScript, instances, passing } from "./jobs.ts";
 const SERVER = 'server {\nenabled = true\nbootstrap_expect = 2\nmin_heartbeat_ttl = "1s"\nheartbeat_grace = "2s"\n}';
 const CLIENT = 'client {\nenabled = true\nnetwork_interface = "lo"\n}\nplugin "raw_exec" { config { enabled = true } }';
 
-describe.skipIf(!component("consul"))("a region whose agents know only Consul", () => {
+describe.skipIf(!component("consul"))("a region whose agents are configured only with the address of Consul", () => {
   let folder: string;
   let consul: ConsulProcess;
   let ofNode: ConsulProcess;
@@ -44,7 +44,7 @@ describe.skipIf(!component("consul"))("a region whose agents know only Consul", 
     expect(await instances(consul, "nomad")).toHaveLength(6);
   });
 
-  test("the leader removes the services of a lost node, also when its Consul agent puts them back", async () => {
+  test("the leader removes the services of a lost node, even if its Consul agent registers them again", async () => {
     const [server, client] = agents;
     await consul.trust(server.address);
     const run = (Name: string, group: object) =>

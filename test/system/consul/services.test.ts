@@ -135,7 +135,7 @@ describe.skipIf(!component("consul"))("services in a Consul with ACLs and TLS", 
     await stop("sick");
   });
 
-  test.concurrent("a job cannot take the name of the agents, even by interpolation", async () => {
+  test.concurrent("a job cannot use the service name of the agents, even by interpolation", async () => {
     await run("client", { Name: "nomad-${NOMAD_JOB_ID}" });
     await allocOf(agent, "client", (alloc) => eventLines(alloc).join().includes('"nomad-client" is reserved'));
     const ids = (await instances(consul, "nomad-client")).map(({ Service }) => Service.ID);
@@ -143,14 +143,14 @@ describe.skipIf(!component("consul"))("services in a Consul with ACLs and TLS", 
     await stop("client");
   });
 
-  test.concurrent("check_restart restarts a task whose script does not end", async () => {
+  test.concurrent("check_restart restarts a task whose script check hangs", async () => {
     await run("stuck", { Checks: [scriptCheck("sleep 100", { Timeout: 1e9, CheckRestart: { Limit: 1, Grace: 0 } })] });
     await allocOf(agent, "stuck", (alloc) => eventLines(alloc).join().includes('check "script" unhealthy'));
     await stop("stuck");
   });
 
   test.concurrent("a promoted canary changes its tags and metadata, and its checks never become critical", async () => {
-    // A check that lost its status would need two seconds to pass again.
+    // The check needs three successes to pass. If the promotion reset it, it would be visibly critical for two seconds.
     const Checks = [
       {
         Type: "tcp",
@@ -190,7 +190,7 @@ describe.skipIf(!component("consul"))("services in a Consul with ACLs and TLS", 
     await stop("shop");
   });
 
-  test.concurrent("a service leaves its cluster at the beginning of the shutdown delay", async () => {
+  test.concurrent("a service is removed from its Consul cluster when the shutdown delay begins", async () => {
     await run("far", {}, { Consul: { Cluster: "other" }, ShutdownDelay: 600e9 });
     await passing(other, "far", 1);
     expect(await instances(consul, "far")).toEqual([]);
@@ -255,7 +255,7 @@ describe.skipIf(!component("consul"))("services in a Consul with ACLs and TLS", 
     expect(await snapshot()).toEqual(before);
   });
 
-  test("an outage is visible, and a wiped Consul is filled again without a restart of tasks", async () => {
+  test("an outage is visible, and a wiped Consul gets the services back without any task restarting", async () => {
     await consul.kill();
     const { ID, NodeID } = await allocOf(agent, "steady", (alloc) =>
       eventLines(alloc).join().includes("Consul is unavailable"),

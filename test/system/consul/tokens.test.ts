@@ -10,14 +10,14 @@ import { systemClock, systemRandom, systemTimers } from "#cli/platform";
 import { component, CONSUL_TOKEN, ConsulProcess, sampleGroup, sampleTask, until } from "#test/support";
 import { passing } from "./jobs.ts";
 
-/** Time passes faster for the agent, so that the tests need not wait for its audits. */
+/** Time passes faster for the agent, so that the tests need not wait long for its periodic audits. */
 const SPEED = 20;
 const clock = { nowMs: () => systemClock.nowMs(), monotonicMs: () => systemClock.monotonicMs() * SPEED };
 const timers: Timers = { ...systemTimers, after: (delayMs, run) => systemTimers.after(delayMs / SPEED, run) };
 const logger: Logger = { log: () => undefined, child: () => logger };
 const ports = { clock, timers, random: systemRandom, logger, outages: new Outages(clock, logger) };
 const keys = generateKeyPairSync("rsa", { modulusLength: 2048 });
-/** The roles of the live allocations. */
+/** The Consul role of each live allocation, by allocation ID. */
 const roles = new Map<string, string>();
 
 let consul: ConsulProcess;
@@ -102,7 +102,7 @@ describe.skipIf(!component("consul"))("the Consul tokens of a node", () => {
     await until("the change after a revocation", () => second.seen.includes("3"));
   });
 
-  test("services come and go while the token of the agent is refused", async () => {
+  test("services can be registered and removed while Consul refuses the agent's token", async () => {
     agentToken = new Secret(randomUUID());
     await until("the outage", () => ports.outages.all[0]?.reason.includes("ACL not found"));
     const [id, registry] = [randomUUID(), agent.clusters.get("default")?.registry];

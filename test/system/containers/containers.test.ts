@@ -140,7 +140,7 @@ withDaemon("tasks survive a killed dockerd, and the node reports the driver as u
   await node.reached("unwanted", "complete");
   await logIs("before\nmeanwhile\n");
 
-  // This time dockerd ends the container, and the restart policy starts another one.
+  // This time dockerd stops the container, and the restart policy starts another one.
   await node.daemon.kill();
   await node.daemon.resume({ liveRestore: false });
   await logIs("before\nmeanwhile\n".repeat(2));

@@ -92,7 +92,7 @@ suite("privileges", () => {
     await expect(harness.run("true", { user: "daemon" }, driver)).rejects.toThrow("denied_host_uids");
   });
 
-  test("the variables of a job reach no process outside the container", async () => {
+  test("the environment variables of a job reach no process outside the container", async () => {
     const outside = mkdtempSync(join(harness.folder, "outside-"));
     await harness.run("true", { env: { LD_DEBUG: "libs", LD_DEBUG_OUTPUT: join(outside, "trace") } });
     expect(await outputOf(`ls ${outside}`, {}, harness.driver(rawExec))).toBe("");
@@ -186,7 +186,7 @@ suite("running tasks", () => {
     ["SIGINT", 2],
     ["SIGTERM", 15],
     ["SIGKILL", 9],
-  ])("%s ends a task that has no handler", async (name, signal) => {
+  ])("%s kills a task that has no handler", async (name, signal) => {
     const task = await harness.start(harness.request("(sleep 1000 &); echo ready; exec sleep 1000"));
     await task.printed("ready");
     await harness.exec.signal(task.runId, name);

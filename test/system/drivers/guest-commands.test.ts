@@ -57,7 +57,7 @@ describe.skipIf(!isPossible).concurrent("a command in a virtual machine", { time
     expect([output.equals(input), ...rest]).toEqual([true, "oops\n", 4]);
   });
 
-  test("has a terminal that follows the window and delivers Ctrl-C", async () => {
+  test("has a terminal that follows the window size and delivers Ctrl-C", async () => {
     const shell = await exec("trap 'exit 5' INT; while :; do stty size; sleep 0.5; done", { rows: 20, columns: 90 });
     let screen = "";
     for (const output of [shell.stdout, shell.stderr]) output.on("data", (chunk) => (screen += String(chunk)));
@@ -68,7 +68,7 @@ describe.skipIf(!isPossible).concurrent("a command in a virtual machine", { time
     expect(await shell.exited).toBe(5);
   });
 
-  test("is killed when its caller leaves", async () => {
+  test("is killed when its caller aborts the session", async () => {
     const abort = new AbortController();
     const abandoned = await exec("echo $$; exec sleep 900", undefined, abort);
     const pid = Number(String(await once(abandoned.stdout, "data")));

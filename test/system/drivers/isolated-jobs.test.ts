@@ -142,7 +142,7 @@ suite("jobs", () => {
     expect(eventLines(row).join("\n")).toContain("OOM Killed");
   });
 
-  test("the processes around an isolated task need less than 1 MiB", async () => {
+  test("the helper processes of an isolated task need less than 1 MiB", async () => {
     const task = await harness.start(harness.request("exec sleep 1000"));
     const shell = Number(readFileSync(join(harness.folder, "supervisor/runs", `${task.runId}.shell`), "utf8"));
     const helpers = (): number[] =>

@@ -25,7 +25,7 @@ function service(name: string, policy: "read" | "write", lacking = `service:${po
   return { hcl: `service "${name}" { policy = "${policy}" }`, without: `the Consul token lacks ${lacking}` };
 }
 
-/** Returns the rule to write a service, for a test in which the token may only read it. */
+/** Returns a rule that grants write access to a service. The test for the missing rule grants read access instead. */
 function onlyRead(name: string): Rule {
   return { ...service(name, "write"), weaker: service(name, "read").hcl };
 }
@@ -35,15 +35,15 @@ interface Row {
   readonly args: readonly string[];
   readonly rules: readonly Rule[];
   /**
-   * Shows that a command that keeps running got everything it needs: a health check that passes, or a string in its
-   * output. A command without this field must end by itself.
+   * For a command that keeps running, the sign that it has all the permissions it needs: a health check that passes, or
+   * a string in its output. A command without this field must exit by itself.
    */
   readonly goesOn?: { readonly check: string } | { readonly words: string };
 }
 
 const seesAll = 'service_prefix "" { policy = "read" }';
 const gateway = ["mesh", "gateway", "-envoy", envoy];
-/** The rule to see a service's sidecars in Consul's lists. */
+/** The rule that a token needs to see the sidecars of `api` in Consul's lists. */
 const sidecars: Rule = {
   ...service("api-sidecar-proxy", "read"),
   without: 'the token also needs service:read for "api-sidecar-proxy"',
@@ -143,7 +143,10 @@ describe.skipIf(!isPresent)("with ACLs that deny by default", () => {
   });
   afterAll(() => world?.stop());
 
-  /** Creates a token with these rules. Returns the file that holds it, because the process list would show the token. */
+  /**
+   * Creates a token with these rules, and returns the path of a file that holds it. A token on the command line would
+   * be visible in the process list.
+   */
   async function tokenFile(rules: readonly Rule[]): Promise<string> {
     const name = `p-${(made += 1)}`;
     await world.consul.call("/acl/policy", { Name: name, Rules: rules.map(({ hcl }) => hcl).join("\n") });
@@ -201,12 +204,12 @@ describe.skipIf(!isPresent)("with ACLs that deny by default", () => {
     return checks[`drover-mesh:${goesOn.check}-${port}`]?.Status === "passing";
   }
 
-  const less = rows.flatMap((row) => row.rules.map((rule) => ({ row, rule, what: row.what, hcl: rule.hcl })));
+  const omissions = rows.flatMap((row) => row.rules.map((rule) => ({ row, rule, what: row.what, hcl: rule.hcl })));
   const isCanary = ({ what }: { readonly what: string }): boolean => what === "mesh canary";
   const title = "without the rule $hcl, $what names the missing rule in one line";
-  test.concurrent.each(less.filter((each) => !isCanary(each)))(title, ({ row, rule }) => namesRule(row, rule));
-  // Only one process at a time can move the traffic of a service.
-  test.each(less.filter(isCanary))(title, ({ row, rule }) => namesRule(row, rule));
+  test.concurrent.each(omissions.filter((each) => !isCanary(each)))(title, ({ row, rule }) => namesRule(row, rule));
+  // The canary cases run one after another, because only one process at a time can move the traffic of a service.
+  test.each(omissions.filter(isCanary))(title, ({ row, rule }) => namesRule(row, rule));
 
   async function namesRule(row: Row, rule: Rule): Promise<void> {
     const left = row.rules.flatMap((each) => (each === rule ? weakened(each) : each));

@@ -82,7 +82,7 @@ describe.skipIf(!isPresent)("with bad input", () => {
     ["check", "web", "apii"],
     ["check", "apii", "web"],
     ["canary", "apii", "-from", "v1", "-to", "v2"],
-  ])("`mesh %s %s %s` says that there is no service `apii`, and names the nearest one", async (...args) => {
+  ])("`mesh %s %s %s` says that there is no service `apii`, and suggests a similar name", async (...args) => {
     const ran = await world.runAsync("mesh", ...args);
     const lines = [
       'there is no service "apii" in Consul\'s catalogue',
@@ -103,7 +103,7 @@ describe.skipIf(!isPresent)("with bad input", () => {
     );
   });
 
-  test("`mesh proxy` names the nearest instance, and warns about an upstream that does not exist", async () => {
+  test("`mesh proxy` suggests a similar instance ID, and warns about an upstream that does not exist", async () => {
     expect((await world.runAsync("mesh", "proxy", "-sidecar-for", "wbe-1", "-envoy", envoy)).err).toContain(
       'hint: did you mean "web-1"?',
     );
@@ -114,7 +114,7 @@ describe.skipIf(!isPresent)("with bad input", () => {
     await child.end("SIGINT");
   });
 
-  test("a split that is overtaken by somebody else's splitter fails and leaves nothing behind", async () => {
+  test("a split fails and leaves nothing behind if somebody else writes the splitter first", async () => {
     const theirs = { Kind: "service-splitter", Name: "api", Splits: [{ Weight: 100, Service: "web" }] };
     await world.config({ Kind: "service-defaults", Name: "web", Protocol: "http" });
     const meddler = await startMeddler(world.consul.address, "service-splitter", () => world.config(theirs));

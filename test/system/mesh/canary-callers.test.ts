@@ -1,6 +1,7 @@
 /**
- * In these tests, the services `api` and `shop` call each other, and `web` calls both. Each of the two has two
- * instances, and therefore three calling proxies. Both have a rollout at the same time.
+ * In these tests, the services `api` and `shop` call each other, and `web` calls both. `api` and `shop` have two
+ * instances each, and `web` has one, so three proxies call each of the two services. Both have a rollout at the same
+ * time.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
@@ -99,7 +100,7 @@ describe.skipIf(!isPresent)("two canaries at once, each with three callers", () 
   test("a rollout survives a restart of Consul while it starts and while it waits for approval", async () => {
     expect(world.run("mesh", "split", "-clear", "api").code).toBe(0);
     const begun = load("api", () => 10);
-    // The caller's control plane is stopped, so that its Envoy does not learn the shares and the rollout stays in its
+    // The caller's control plane is suspended, so that its Envoy does not learn the shares and the rollout stays in its
     // first phase.
     const held = world.sidecarOf("web-1").process;
     held.kill("SIGSTOP");

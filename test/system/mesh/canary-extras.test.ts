@@ -203,7 +203,8 @@ describe.skipIf(!isPresent)("a canary with optional parts", () => {
     const first = world.drover(["mesh", "canary", "api", ...args]);
     await until("it waits", () => first.output.includes('"waiting"'), 20_000);
     await first.end("SIGKILL");
-    // Consul would end the session itself within 21 s; canary.test.ts covers that.
+    // Destroy the session of the killed process to save time. Consul would expire it within 21 s, and canary.test.ts
+    // covers that.
     for (const { ID: id } of await world.consul.call<{ ID: string }[]>("/session/list"))
       await world.consul.call(`/session/destroy/${id}`, {});
     const second = world.drover(["mesh", "canary", "api", "-json"]);

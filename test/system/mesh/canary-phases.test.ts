@@ -1,6 +1,6 @@
 /**
  * These tests run six rollouts at the same time, each held in a different phase. First Consul is killed, then the
- * controllers, then the callers' control planes. Two rollouts are held in their phase by stopping their caller's
+ * controllers, then the callers' control planes. Two rollouts are held in their phase by suspending their caller's
  * control plane: the shares are written, but do not reach the caller's Envoy.
  */
 import { setTimeout as sleep } from "node:timers/promises";
@@ -29,7 +29,7 @@ describe.skipIf(!isPresent)("canaries in every phase", () => {
     for (const [at, service] of services.entries()) ports.set(service, free[at] ?? 0);
     await registerServices(world);
     const sidecars = services.flatMap((service) => [`${service}-1`, `${service}-2`]);
-    // Start a few at a time. On a busy machine, a dozen at once would exceed the start timeout.
+    // Start the sidecars a few at a time. On a busy machine, a dozen at once would exceed the start timeout.
     for (let at = 0; at < sidecars.length; at += 4)
       await Promise.all(sidecars.slice(at, at + 4).map((id) => world.sidecar(id)));
     await Promise.all([caller("web"), caller("held")]);
@@ -123,7 +123,7 @@ describe.skipIf(!isPresent)("canaries in every phase", () => {
     await world.consul.run();
     await Promise.all(Object.values(rollouts).map((rollout) => rollout.isHeard()));
     await settled("v2");
-    // The lock has survived the restart too, so nobody has started the step again.
+    // The lock has survived the restart too, so the step was not started again.
     expect(await rollouts.warming.state()).toMatchObject({ phase: "warming", step: 0, phaseSinceMs: warmingSinceMs });
     expect(failures()).toEqual(services.map(() => ({})));
   });
@@ -139,7 +139,7 @@ describe.skipIf(!isPresent)("canaries in every phase", () => {
     await settled("v1");
     const after = await states();
     for (const service of services) expect([service, after[service].step]).toEqual([service, before[service].step]);
-    // A rollout that was warming up or measuring first waits again until its shares are in force.
+    // After a takeover, a rollout that was warming up or measuring waits again until its shares are in force.
     expect(after.shifting.phase).toMatch(/^(?:shifting|warming|measuring)$/);
     expect([before.warming.phase, after.withdrawing.phase]).toEqual(["warming", "withdrawing"]);
     expect(after.paused.pausedSinceMs).toBe(before.paused.pausedSinceMs);

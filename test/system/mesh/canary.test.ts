@@ -251,7 +251,7 @@ describe.skipIf(!isPresent)("a canary", () => {
   test("is rolled back before its first step if a restarted caller finds no endpoint of the new version", async () => {
     const running = world.drover(["mesh", "canary", "api", ...versions, ...patient, "-gate", "50"]);
     await until("it waits", () => running.output.includes("waiting"), 20_000);
-    // The controller is paused until both the sidecar has ended and the caller's Envoy has restarted.
+    // The controller is paused until the sidecar has exited and the caller's Envoy has restarted.
     running.process.kill("SIGSTOP");
     await world.sidecarOf("api-2").end("SIGINT");
     process.kill(world.envoyOf("web-1").pid, "SIGKILL");

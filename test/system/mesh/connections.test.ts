@@ -32,7 +32,7 @@ describe.skipIf(!isPresent)("with a Consul agent that accepts few connections", 
     return world.sidecar(`${name}-1`, ["-upstream", `api:${ports.get(name)}`]);
   }
 
-  /** Sends all traffic to one version, and waits until the named callers do so. */
+  /** Sends all traffic to one version, and waits until the named callers get their answers from it. */
   async function moveTo(version: "v1" | "v2", names: readonly string[]): Promise<void> {
     const shares = [`v1=${version === "v1" ? 100 : 0}`, `v2=${version === "v2" ? 100 : 0}`];
     const done = await world.runAsync("mesh", "split", "api", ...shares);

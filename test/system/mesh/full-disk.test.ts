@@ -7,7 +7,7 @@ const isPresent = component("consul") !== undefined && component("envoy") !== un
 // Only root may mount a disk.
 const isRoot = process.getuid?.() === 0;
 
-describe.skipIf(!isPresent || !isRoot)("with a full disk below the run folder", () => {
+describe.skipIf(!isPresent || !isRoot)("with the run folder on a full disk", () => {
   let world: MeshWorld;
   let disk: SmallDisk;
   let port: number;

@@ -21,7 +21,7 @@ async function gateway(world: MeshWorld, kind: string, service: string, args: re
   return child;
 }
 
-/** Returns the body of an answer with status 200, another status, or `closed` if there is no answer. */
+/** Sends a request. Returns the body if the status is 200, otherwise the status, or `closed` if there is no answer. */
 async function ask(port: number): Promise<string> {
   try {
     const answer = await fetch(`http://127.0.0.1:${port}/`, { signal: AbortSignal.timeout(5_000) });
@@ -101,7 +101,7 @@ describe.skipIf(!isPresent)("gateways at the edge of the mesh", () => {
     await until("the old one is closed", async () => (await ask(ports.tcp)) === "closed");
   });
 
-  test("`mesh status` lists gateways, and a gateway that ends is deregistered", async () => {
+  test("`mesh status` lists gateways, and a gateway that exits is deregistered", async () => {
     expect(world.run("mesh", "status").out).toMatch(/^edge .*\n(?:.*\n)*exit /m);
     const extra = await gateway(world, "mesh", "mesh-gateway");
     const ended = await extra.end("SIGTERM");

@@ -1,7 +1,7 @@
 /**
  * This test compares Drover's access rules for Envoy with Consul's own decisions. Consul writes only about thirty
  * intentions a second here, so each set differs from the previous one by a few changes. For 200 sets that makes 400
- * writes with each default policy; both run at the same time.
+ * writes with each default policy. The two policies are tested concurrently.
  */
 import { afterAll, describe, expect, test } from "vitest";
 import { Prng } from "#core/base";
@@ -17,7 +17,7 @@ const names = ["*", ...services];
 /** The callers, with one that no intention names. */
 const callers = [...services, "other"];
 
-describe.skipIf(component("consul") === undefined)("Drover decides on calls like Consul", () => {
+describe.skipIf(component("consul") === undefined)("Drover allows and denies the same calls as Consul", () => {
   const running: ConsulProcess[] = [];
   afterAll(() => Promise.all(running.map((consul) => consul.stop())));
 

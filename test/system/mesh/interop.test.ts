@@ -7,7 +7,7 @@ import { Child, MeshWorld } from "./world.ts";
 
 const isPresent = component("consul") !== undefined && component("envoy") !== undefined;
 
-/** Sends a request on a new connection, because intentions for a TCP service apply only to new ones. */
+/** Sends a request on a new connection, because intentions for a TCP service apply only to new connections. */
 function answer(port: number): Promise<string> {
   return new Promise((resolve) => {
     const sent = request({ host: "127.0.0.1", port, agent: false, timeout: 2_000 }, (got) => {

@@ -9,7 +9,7 @@ export interface LoadResult {
   readonly answers: ReadonlyMap<string, number>;
 }
 
-/** Sends requests at a steady rate over open connections, without waiting for earlier answers. */
+/** Sends requests at a steady rate over keep-alive connections, without waiting for earlier answers. */
 export class Load {
   readonly #agent = new Agent({ keepAlive: true, maxSockets: 64 });
   readonly #answers = new Map<string, number>();

@@ -12,7 +12,7 @@ import { Load } from "./load.ts";
 import { type Child, MeshWorld } from "./world.ts";
 
 const isPresent = component("consul") !== undefined && component("envoy") !== undefined;
-/** More than the 1,024 requests that Envoy lets wait by default. */
+/** The number of requests in a burst. It exceeds Envoy's default limit of 1,024 pending requests. */
 const BURST = 1_400;
 
 describe.skipIf(!isPresent)("two versions behind one caller", () => {
@@ -90,7 +90,7 @@ describe.skipIf(!isPresent)("two versions behind one caller", () => {
     expect((await answers).filter((status) => status !== 200)).toEqual([]);
   });
 
-  test("a sidecar has the metadata of its service, also after a change", async () => {
+  test("a sidecar has the metadata of its service, even after that metadata changes", async () => {
     const meta = async (): Promise<object> => {
       const read = await world.consul.call<{ Meta: object }>("/agent/service/web-1-sidecar-proxy");
       return read.Meta;
@@ -310,8 +310,8 @@ describe.skipIf(!isPresent)("two versions behind one caller", () => {
   });
 
   test("no request fails if Consul is down for so long that the proxies' checks expire", async () => {
-    // Shortens the checks, whose usual 30 s would make this test long. A proxy restores its check when it registers again,
-    // which it may still have to do after the previous test.
+    // Shorten the checks, whose usual 30 s would slow this test down. This is repeated until it sticks, because a proxy
+    // may still register again after the previous test, which restores its usual check.
     const ids = ["api-1", "api-2"].map((id) => `${id}-sidecar-proxy`);
     await until("both have short checks that pass", async () => {
       const checks = await world.consul.call<Record<string, { Name: string; Status: string }>>("/agent/checks");
@@ -325,8 +325,8 @@ describe.skipIf(!isPresent)("two versions behind one caller", () => {
     const load = new Load(port, 200);
     const caller = world.sidecarOf("web-1");
     const heardBefore = caller.output.split("Consul answers again").length;
-    // Stop the reporting processes for a while, so that the caller sees their expired checks before they report again,
-    // as it would on a busy machine.
+    // Suspend the control planes of `api` for a while, so that the caller sees their expired checks before they report
+    // again, as it would on a busy machine.
     const reporting = ["api-1", "api-2"].map((id) => world.sidecarOf(id).process);
     await world.consul.kill();
     for (const process of reporting) process.kill("SIGSTOP");
@@ -396,14 +396,14 @@ describe.skipIf(!isPresent)("two versions behind one caller", () => {
       });
     }
 
-    test("finishes it after Ctrl-C, while new connections are refused", async () => {
+    test("finishes the request after Ctrl-C, while new connections are refused", async () => {
       const ended = sidecar.end("SIGINT");
       await until("no new connection is accepted", isRefused);
       await hang(false);
       expect([await open, await ended]).toEqual([200, 0]);
     });
 
-    test("ends at once after a second Ctrl-C, and leaves nothing behind", async () => {
+    test("exits at once after a second Ctrl-C, and leaves nothing behind", async () => {
       const { pid, folder } = world.envoyOf("web-1");
       const ended = sidecar.end("SIGINT");
       await until("it waits", () => sidecar.output.includes("waiting for open requests"));
@@ -415,7 +415,7 @@ describe.skipIf(!isPresent)("two versions behind one caller", () => {
     });
   });
 
-  test("a sidecar ends completely on Ctrl-C, and also when its service is deregistered", async () => {
+  test("a sidecar exits and cleans up on Ctrl-C, and also when its service is deregistered", async () => {
     const { pid } = world.envoyOf("api-2");
     expect(await world.sidecarOf("api-2").end("SIGINT")).toBe(0);
     expect(existsSync(`/proc/${pid}`)).toBe(false);

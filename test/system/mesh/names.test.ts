@@ -27,7 +27,7 @@ describe.skipIf(!isPresent)("a service whose name has every character that Consu
     [portToApi, portToOdd] = (await freeTcpPorts(2)) as [number, number];
     await world.app("api-1", "api", "v1");
     await world.app("odd-1", everyCharacter, "v1");
-    // A change of the protocol closes connections, so it comes before the requests that are counted.
+    // Set the protocol now. Changing it closes connections, which would fail the requests that the tests count.
     for (const Name of ["api", everyCharacter])
       await world.config({ Kind: "service-defaults", Name, Protocol: "http" });
     const file = join(world.folder, "proxy.json");

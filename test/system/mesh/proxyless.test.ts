@@ -1,7 +1,7 @@
 /**
  * These tests use an independent client of the control plane: the xDS client of gRPC, which uses the state-of-the-world
  * protocol. It understands the same routes, clusters and endpoints as Envoy, but needs clusters without TLS and a
- * special listener. Only this test creates them.
+ * special listener. Drover does not create those, so these tests derive them from the resources for Envoy.
  */
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { type ChildProcess, spawn } from "node:child_process";

@@ -86,7 +86,7 @@ export class Rollout {
     while ((await this.state()).phase !== phase) await this.#world.runAsync("mesh", "canary", "skip", this.#service);
   }
 
-  /** Waits for the current controller to end, and returns its exit code and the text of its `ended` event. */
+  /** Waits for the current controller to exit, and returns its exit code and the text of its `ended` event. */
   async end(): Promise<{ readonly code: number | null; readonly text: string }> {
     await this.#wait(`${this.#service} ends`, () => !this.#controller.isAlive);
     const ended = this.#lines().find(({ Event: name }) => name === "ended");

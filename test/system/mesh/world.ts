@@ -43,7 +43,7 @@ interface Behaviour {
   readonly delayMs?: number;
   /** The name of a calling service that gets only errors. */
   readonly failsFor?: string;
-  /** Requests are answered only when this is false again. */
+  /** Whether the service holds its answers back. It sends them when this is set to false again. */
   readonly hangs?: boolean;
 }
 
@@ -86,7 +86,7 @@ export class MeshWorld {
     return port;
   }
 
-  /** Registers a test service that runs. */
+  /** Registers a running test service with Consul. */
   async register(id: string): Promise<void> {
     const app = this.apps.get(id);
     const registration = { ID: id, Name: app?.service, Port: app?.port, Meta: { version: app?.version } };
@@ -133,7 +133,7 @@ export class MeshWorld {
 
   async isHealthy(id: string, child: Child): Promise<boolean> {
     if (!child.isAlive) throw new Error(`it ended:\n${child.output}`);
-    // If the agent accepts no more connections from this machine, this request fails as well.
+    // This request can fail if the agent has reached its connection limit. The sidecar then counts as not healthy yet.
     const checks = await this.consul.call<Record<string, { Status: string }>>("/agent/checks").catch(() => undefined);
     return checks?.[`drover-mesh:${id}-sidecar-proxy`]?.Status === "passing";
   }
@@ -163,7 +163,7 @@ export class MeshWorld {
     return this.#child(spawn("/usr/bin/script", ["-qec", line, "/dev/null"], { env: this.#env() }));
   }
 
-  /** Runs a command to its end. */
+  /** Runs a command and waits until it exits. */
   run(...args: readonly string[]): Ran {
     const done = spawnSync(process.execPath, [join(root, "bin/drover"), ...args], {
       env: this.#env(),
@@ -232,6 +232,6 @@ function kill(pid: number): void {
   try {
     process.kill(pid, "SIGKILL");
   } catch {
-    // The process has already ended.
+    // The process has already exited.
   }
 }

@@ -8,7 +8,10 @@ const BRIDGE = { Mode: "bridge" };
 
 let machine: Machine;
 
-/** Wraps a real plugin. If the file COMMAND-NAME exists, the plugin renames it, and waits until the test removes it. */
+/**
+ * Wraps a real CNI plugin so that a test can pause it. If a file such as `ADD-bridge` exists for its command and name,
+ * the wrapper renames that file to `held`, and waits until the test removes it.
+ */
 function makeHoldable(name: string): void {
   const held = machine.path("held");
   const wait = `mv ${machine.path(`$CNI_COMMAND-${name}`)} ${held} 2>/dev/null && while [ -e ${held} ]; do sleep 0.05; done`;
@@ -58,7 +61,7 @@ describe.runIf(canRun)("nothing of a network is left behind", () => {
     await killDuring(CHAIN.map((name) => `DEL-${name}`).toReversed(), () => machine.stopJobs());
   });
 
-  test("if the journal of the hooks is lost while the task runs, and somebody deletes the namespace", async () => {
+  test("if the journal of the hooks is lost while the task runs, and its network namespace is deleted", async () => {
     await machine.serve("journal", BRIDGE);
     const before = await machine.allocation("journal");
     const traces = await machine.traces();
@@ -82,7 +85,7 @@ describe.runIf(canRun)("nothing of a network is left behind", () => {
     await machine.shell(`ip netns delete ${before.ID}`);
   });
 
-  test("after a reboot, from which the task returns with a new network", async () => {
+  test("after a reboot, when the task starts again with a new network", async () => {
     const RestartPolicy = { Attempts: 2, Interval: 600e9, Delay: 1e8, Mode: "fail" };
     await machine.serve("reboot", { Mode: "cni/tiny" }, "cat /proc/sys/kernel/random/boot_id", { RestartPolicy });
     await machine.allocation("reboot");

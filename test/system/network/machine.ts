@@ -62,7 +62,9 @@ export class Machine {
   #holder!: ChildProcess;
   #relay!: Server;
 
-  /** `client` is added to the client block, and `plugins` follows it. */
+  /**
+   * Boots the machine and starts its agent. `client` is added to the client block, and `plugins` follows that block.
+   */
   async start(client = "", plugins = ""): Promise<void> {
     for (const name of ["cni", "plugins"]) mkdirSync(this.path(name), { recursive: true });
     const cni = `cni_config_dir = "${this.path("cni")}"\ncni_path = "${this.path("plugins")}:${PLUGINS}"`;
@@ -104,7 +106,9 @@ export class Machine {
     return (await promisify(execFile)("nsenter", [...this.#entry, "sh", "-c", script, this.folder])).stdout.trim();
   }
 
-  /** Fetches a page from the machine or from a named namespace. Returns undefined if that fails. */
+  /**
+   * Fetches a page from inside the machine, or from inside a named network namespace. Returns undefined if that fails.
+   */
   get(address: string, namespace?: string): Promise<string | undefined> {
     const from = namespace === undefined ? "" : `ip netns exec ${namespace}`;
     return this.shell(`${from} timeout 5 busybox wget -Y off -qO- 'http://${address}/'`).catch(() => undefined);
@@ -118,14 +122,17 @@ export class Machine {
     return (await this.shell(TRACES)).split("\n").filter(Boolean);
   }
 
-  /** Describes the network `cni/NAME`. Its addresses are reserved on disk, so a reboot does not free them. */
+  /**
+   * Writes the configuration of the network `cni/NAME`. Its addresses are reserved on disk, so a reboot does not free
+   * them.
+   */
   addNetwork(name: string, subnet: string, more: object = {}): void {
     const ipam = { type: "host-local", subnet, dataDir: this.path("addresses") };
     const plugins = [{ type: "bridge", bridge: name, isGateway: true, ipMasq: true, ipam, ...more }];
     writeFileSync(this.path(`cni/${name}.conflist`), JSON.stringify({ cniVersion: "1.0.0", name, plugins }));
   }
 
-  /** Registers a web server on the port `http`, whose page is the output of a script. */
+  /** Registers a job with a web server on the port `http`. Its page is the output of `script`. */
   async serve(id: string, network: object, script = `echo ${id}`, group: object = {}): Promise<void> {
     const command = `{ ${script}; } >local/index.html; exec busybox httpd -f -p $NOMAD_PORT_http -h $NOMAD_TASK_DIR`;
     const Networks = [{ DynamicPorts: [{ Label: "http", To: 80 }], ...network }];
@@ -175,7 +182,7 @@ export class Machine {
   #relayApi(): Server {
     const { http } = this.#ports;
     const relay = (socket: Socket): void => {
-      // Starting a relay process for each poll would slow down the agent while it starts.
+      // Refuse the connection until the agent listens. A relay process for each poll would slow down its start.
       if (!this.#isListening(http)) return void socket.destroy();
       const child = spawn("nsenter", [...this.#entry, "busybox", "nc", "127.0.0.1", String(http)]);
       socket.pipe(child.stdin).on("error", () => {});
@@ -199,7 +206,7 @@ function killOthersInNamespace(holder: ChildProcess): void {
     try {
       if (pid !== holder.pid && namespaceOf(pid) === namespace) process.kill(pid, "SIGKILL");
     } catch {
-      // The entry is not a process, or the process has ended in the meantime.
+      // The entry is not a process, or the process has exited in the meantime.
     }
   }
 }

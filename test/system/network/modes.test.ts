@@ -63,7 +63,7 @@ describe.runIf(canRun && ContainerDaemon.isAvailable("docker"))("the networks of
     }
   });
 
-  test.concurrent("a task has its own names and addresses, and its mapped port answers from everywhere", async () => {
+  test.concurrent("a task has its own host name, DNS and addresses, and its mapped port is reachable", async () => {
     const DNS = { Servers: ["${attr.unique.network.ip-address}"], Searches: ["shop.test"], Options: ["ndots:2"] };
     const script =
       "hostname; cat /etc/resolv.conf; grep -m1 web-0 /etc/hosts; echo $NOMAD_ALLOC_ADDR_http $NOMAD_ADDR_http";
@@ -105,7 +105,7 @@ describe.runIf(canRun && ContainerDaemon.isAvailable("docker"))("the networks of
     expect(await machine.shell("cat /etc/resolv.conf")).not.toContain("10.1.0.2");
   });
 
-  test.concurrent("a job waits until its CNI network exists, whose plugins then get its arguments", async () => {
+  test.concurrent("a job waits until its CNI network exists, and the plugins get the job's arguments", async () => {
     await machine.serve(
       "lab",
       { Mode: "cni/lab", CNI: { Args: { IP: "10.60.0.77" } } },

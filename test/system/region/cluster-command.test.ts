@@ -10,7 +10,7 @@ import { text } from "node:stream/consumers";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { type AllocRow, checkout, drover, scriptJob, until } from "#test/support";
 
-/** The cluster also uses the ports after this one, so it is chosen above the range that other tests use. */
+/** The cluster also uses the ports after this one, so this port lies above the range that other tests use. */
 const port = ["-http-port", String(19_100 + 50 * randomInt(16))];
 const cluster = spawn(process.execPath, [join(checkout, "bin/drover"), "cluster", "-clients", "1", ...port]);
 const exited = once(cluster, "exit");
@@ -40,7 +40,7 @@ afterAll(async () => {
   await exited;
 });
 
-test("a leader that is cut off answers only stale reads, and holds the others until it is healed", async () => {
+test("a leader that is cut off answers only stale reads, and answers other reads once it is reconnected", async () => {
   await send("client-1", "/v1/var/state", { Items: { value: "before" } });
   const rpcPort = Number(/:(\d+)/.exec((await send("server-1", "/v1/status/leader")).body)?.[1]);
   const leader = SERVERS.find((name) => printed(name).endsWith(`:${rpcPort - 1}`)) ?? "";
@@ -67,7 +67,7 @@ test("an agent can be killed and started again", async () => {
   await until("it answers", () => send("client-1", "/v1/jobs").catch(() => false));
 });
 
-test("Ctrl-C ends the tasks and removes the files", async () => {
+test("Ctrl-C stops the tasks and removes the files", async () => {
   await send("server-2", "/v1/jobs", scriptJob("sleeper", "echo $$; exec sleep 600"));
   const pid = await until("the task runs", async () => {
     const [alloc] = JSON.parse((await send("server-3", "/v1/allocations")).body) as AllocRow[];

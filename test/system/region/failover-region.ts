@@ -13,7 +13,10 @@ plugin "raw_exec" {
   config { enabled = true }
 }`;
 
-/** Three servers with access control, each with a client inside, and a separate client that knows only the first leader. */
+/**
+ * Three servers with access control, each of which also runs a client, and a separate client that knows only the first
+ * leader.
+ */
 export class FailoverRegion {
   readonly token = randomUUID();
   #region!: ServerRegion;

@@ -81,7 +81,7 @@ test("files and commands of every node are reachable through a follower", async 
   expect(await drover(command, region.folder, region.agent(follower).address)).toEqual({ code: 7, out: "inside\n" });
 });
 
-test("a request without a node is about the node of the agent that was asked", async () => {
+test("a request without a node ID applies to the node of the agent that receives it", async () => {
   const [leader, follower] = await roles();
   await region.call(follower, "/v1/client/metadata", { Meta: { asked: "yes" } });
   const { NodeID } = steady.find(({ NodeName }) => NodeName === follower) ?? {};
@@ -151,7 +151,7 @@ test("a leader that was paused gives no stale answer", async () => {
   expect(await reads).toEqual(["new", "new"]);
 });
 
-test("a rolling restart loses no write, and each server gets a lost wrapping key back", async () => {
+test("a rolling restart loses no write, and each server recovers its deleted wrapping key", async () => {
   await underWrites("roll", async () => {
     for (const name of SERVERS) {
       const keystore = join(region.folder, name, "server/keystore");

@@ -77,8 +77,8 @@ test("a bad version reverts by itself, and `job run` follows that across a resta
 });
 
 /**
- * Sends requests as a load balancer would. It uses an instance from its first good answer until the catalogue no longer lists it,
- * and repeats no request. Returns all answers.
+ * Sends requests as a load balancer would. It uses an instance from its first good answer until the catalogue no longer
+ * lists it, and never retries a request. Returns all answers.
  */
 async function sendLoad(job: WebJob, signal: AbortSignal): Promise<string[]> {
   const [answers, admitted]: [string[], Set<number>] = [[], new Set(await job.ports())];

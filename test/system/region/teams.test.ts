@@ -71,13 +71,13 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-test.each(TEAMS)("the %s get their share although every team asks for the whole node", async (team) => {
+test.each(TEAMS)("the team %s gets its share although every team asks for the whole node", async (team) => {
   expect(await running(team)).toHaveLength(2);
   expect((await ask(team, `quota/usage/${team}`)).text).toContain('"CPU":300');
   expect((await ask(team, `job/${team}-app/why?namespace=${team}`)).text).toContain("cpu exhausted (450 needed");
 });
 
-test.each(TEAMS)("the lists of the %s name no other team", async (team) => {
+test.each(TEAMS)("the lists that the team %s sees name no other team", async (team) => {
   for (const list of [
     "namespaces",
     "quotas",
@@ -128,7 +128,7 @@ test("a team can neither lift its limits nor push others aside", async () => {
   );
 });
 
-test("a team updates its job at the limit, and the indexes that the others see do not move", async () => {
+test("a team at its quota limit can update its job, and the indexes that other teams see do not change", async () => {
   const seenBy = (team: string) => Promise.all(["quota-usages", "quotas", "namespaces"].map((path) => ask(team, path)));
   const [before, old] = [await seenBy("ants"), (await running("bees")).map(({ ID }) => ID)];
   const waiting = ask("bees", `quota-usages?index=${(await ask("bees", "quota-usages")).index}`);

@@ -10,7 +10,7 @@ import type { SecretsWorld } from "#test/support";
 const logger: Logger = { log: () => undefined, child: () => logger };
 
 interface Faults {
-  /** The number of identities that the servers sign before they go away. */
+  /** The number of identities that the servers sign before they become unreachable. */
   signatures: number;
   /** The number of database credentials that Vault creates, but whose responses are lost. */
   lostAnswers: number;

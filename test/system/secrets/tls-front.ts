@@ -6,7 +6,10 @@ import { pipeline } from "node:stream";
 import { createServer } from "node:tls";
 import type { SecretsWorld } from "#test/support";
 
-/** Puts mutual TLS in front of OpenBao, with Consul's certificate. Returns the keys for the `vault` block of an agent. */
+/**
+ * Puts mutual TLS in front of OpenBao, with Consul's certificate. Returns the settings for the `vault` block of an
+ * agent.
+ */
 export async function tlsFront({ vault, consul }: SecretsWorld): Promise<string> {
   const [certificate, key] = [join(consul.folder, "cert.pem"), join(consul.folder, "key.pem")];
   const cert = readFileSync(certificate);

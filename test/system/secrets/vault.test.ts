@@ -42,7 +42,7 @@ async function usersOfBlock(job: DatabaseJob, count: number): Promise<string[]> 
   return job.until(`it has started ${count} times`, () => users().length >= count && users());
 }
 
-/** Returns undefined for a token that Vault no longer knows. */
+/** Returns Vault's information about a token, or undefined if Vault no longer knows the token. */
 async function lookUp(token = ""): Promise<Record<string, unknown> | undefined> {
   try {
     return (await world.vault.call<{ data: Record<string, unknown> }>("auth/token/lookup-self", undefined, token)).data;
@@ -189,7 +189,7 @@ describe.skipIf(!SecretsWorld.isInstalled())("Vault", () => {
     await job.reaches("failed");
   });
 
-  test.concurrent("a job whose id could be a wildcard in a policy does not log in", async () => {
+  test.concurrent("a job cannot log in if its id could act as a wildcard in a policy", async () => {
     const job = await run("any*", { Vault: {} });
     await job.event(/in its id cannot log in.*rename the job/);
     await job.reaches("failed");
@@ -212,7 +212,7 @@ describe.skipIf(!SecretsWorld.isInstalled())("Vault", () => {
     await job.stop();
   });
 
-  test.concurrent("the status of a template shows the next step and the end of each lease", async () => {
+  test.concurrent("the status of a template shows the next event and the expiry of each lease", async () => {
     await world.vault.call("sys/mounts/pki", { type: "pki" });
     await world.vault.call("pki/root/generate/internal", { common_name: "root", key_type: "ec", ttl: "24h" });
     await world.vault.call("pki/roles/any", { allow_any_name: true, key_type: "ec", ttl: "10m" });

@@ -53,7 +53,7 @@ async function killInTransfer(name: string, target: Placed): Promise<void> {
 
 beforeAll(async () => {
   const ports = await freePorts();
-  // These nodes collect every allocation as soon as they may.
+  // These nodes garbage collect every finished allocation as early as possible.
   const client = 'client {\nenabled = true\ngc_interval = "100ms"\ngc_max_allocs = 0\n}';
   writeFileSync(join(folder, "client.hcl"), `${client}\nplugin "raw_exec" {\nconfig { enabled = true }\n}`);
   writeFileSync(join(folder, "join.hcl"), `client { servers = ["127.0.0.1:${ports.rpc}"] }`);

@@ -12,7 +12,7 @@ import { hasServers, useServers } from "./fixture.ts";
 const servers = useServers();
 const withPrograms = (...paths: string[]) => test.skipIf(!hasServers || !rootComponents(...paths)).concurrent;
 
-/** Each request has its own connection, because nginx closes idle ones when it reloads. */
+/** Sends a request on a new connection, because nginx closes idle ones when it reloads. */
 function ask(url: string): Promise<string> {
   return new Promise((resolve) => {
     get(url, { agent: false }, (answer) => resolve(readText(answer))).on("error", (error) => resolve(error.message));

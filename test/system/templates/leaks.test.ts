@@ -8,9 +8,10 @@ import { hasServers, useServers } from "./fixture.ts";
 const servers = useServers();
 const secrets = Array.from({ length: 200 }, () => `s${randomBytes(12).toString("hex")}`);
 const read = (job: string, index: number): string => `(secret "secret/default/${job}/${index}")`;
+/** The number of secrets that the job `owner` reads. Each of the remaining secrets goes to a faulty template. */
 const KEPT = 188;
 
-/** Each of these templates gets one secret as its dot, and makes a mistake with it. */
+/** Each of these templates gets one secret as `.`, and fails while it uses that secret. */
 const failing = [
   "{{ parseInt . }}",
   "{{ toUpper . | parseBool }}",
@@ -40,7 +41,7 @@ async function runMistake(text: string | undefined, offset: number): Promise<voi
   await job.reports(text && waiting.includes(text) ? "/[redacted])" : "Template failed");
 }
 
-/** The second task of the group starts after the first, and prints everything that it can reach. */
+/** Runs a job whose first task reads the secrets. Its second task starts later, and prints everything it can reach. */
 async function runOwner(): Promise<WatchedJob> {
   for (let index = 0; index < KEPT; index++) await seed("owner", index);
   const lines = secrets
@@ -58,7 +59,10 @@ async function runOwner(): Promise<WatchedJob> {
   return job;
 }
 
-/** Runs a task that uses a leased password and one that makes a mistake with it. Returns all passwords that Vault has issued. */
+/**
+ * Runs a task that uses a leased password and one whose template fails on it. Returns all passwords that Vault has
+ * issued.
+ */
 async function runLeases(): Promise<string[]> {
   const { region, vault } = servers;
   const postgres = await PostgresProcess.start();
@@ -111,7 +115,7 @@ async function apiAnswers(): Promise<[string, string][]> {
   );
 }
 
-/** Reads the event stream from its beginning until a job that is registered last. */
+/** Reads the event stream from its beginning up to now. A newly registered job marks the end. */
 async function streamedEvents(): Promise<string> {
   const { body } = await fetch(`${servers.region.agent.address}/v1/event/stream?index=1`);
   await servers.region.run("last-event", [], {}, "true");
@@ -154,7 +158,7 @@ test.skipIf(!hasServers || !postgresProgram("postgres") || !rootComponents("/usr
     const places: [string, string][] = [["event stream", events], ...(await apiAnswers()), ...filesAndProcesses()];
     expect(places.filter(([place]) => basename(place).startsWith("agent-"))).not.toEqual([]);
     expect(places.filter(([, text]) => text.match(anySecret)).map(([place]) => place)).toEqual([]);
-    // The agent keeps leases in files that only its own user can read.
+    // The agent's lease files may contain passwords. Only its own user can read them, so they are left out.
     const unprotected = places.filter(([place]) => !place.includes("/data/client/vault/"));
     const hasPassword = ([, text]: [string, string]): boolean => passwords.some((password) => text.includes(password));
     expect(unprotected.filter(hasPassword).map(([place]) => place)).toEqual([]);

@@ -63,7 +63,7 @@ describe.concurrent("a template", () => {
     expect(job.read(OUT).split("\n")).toEqual(Object.values(lines));
   });
 
-  live("in Handlebars follows the health of a service", async () => {
+  live("written in Handlebars follows the health of a service", async () => {
     const { region } = servers;
     await region.consul.call("/agent/service/register", { Name: "api", Port: 80, Tags: ["a"], Check: { TTL: "1h" } });
     const text = '{{! api }}[{{#each (service "a.api")}}{{Address}}:{{Port}}{{/each}}] {{len (service "api|any")}}';
@@ -90,7 +90,7 @@ describe.concurrent("a template", () => {
     expect(refusal).toContain("Cannot read kv.block(private): the Consul token lacks key:read");
   });
 
-  live("reads both versions of KV, and uses transit", async () => {
+  live("reads from Vault's KV engines of version 1 and 2, and uses the transit engine", async () => {
     const { region, vault } = servers;
     await vault.call("kv/app/one", { count: 12_000_000 });
     for (const word of ["old", "new"]) await vault.call("secret/data/app/two", { data: { word } });

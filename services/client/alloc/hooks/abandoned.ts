@@ -11,8 +11,8 @@ export function openHooks(stateDirectory: string, context: UndoContext): Result<
 
 /**
  * Undoes the hooks of allocations that have no runner, because their state was damaged or their agent will not return.
- * Returns false if something could not be undone. The files must then stay, because a volume may still be mounted among
- * them.
+ * Returns false if something could not be undone. The allocations' files must then stay, because a volume may still be
+ * mounted among them.
  */
 export async function undoAbandoned(
   stateDirectory: string,

@@ -21,7 +21,7 @@ export const artifacts: TaskHook<{ readonly scratch: string }> = {
   async run(context, memory) {
     context.emit(events.downloading("Client is downloading artifacts"));
     for (const block of interpolateDeep(context.task.artifacts, context.scope()) as TaskArtifact[]) {
-      // The scratch folder is outside the agent's folders, because Git runs as a user who may not enter them.
+      // The scratch folder is outside the agent's folders, because Git runs as a user who is not allowed to enter them.
       const scratch = join(tmpdir(), `drover-artifact-${randomUUID()}`);
       const saved = memory.save({ scratch });
       if (!saved.ok) return failed(saved.failure.message, true);

@@ -75,21 +75,27 @@ export interface Hook<Subject, Context, State> {
   /** The name is stored on disk, so it must not change. */
   readonly name: string;
   /**
-   * Says when a hook that has succeeded runs again. Unless it runs before every start, its additions are stored. A hook
+   * Says when a hook that has succeeded runs again. Its additions are stored on disk, except with `every-start`. A hook
    * that has failed or was interrupted always runs again.
    */
   readonly repeats: "never" | "after-reboot" | "every-start";
-  /** By default, a hook is undone when all tasks have ended. With `removal`, it lasts as long as the files do. */
+  /**
+   * By default, a hook is undone when all tasks have ended. With `removal`, it is undone only when the allocation's
+   * files are removed.
+   */
   readonly undoneAt?: "end" | "removal";
   /** Whether the hook also runs for a task that this agent has taken over, because later hooks need its additions to resume. */
   readonly runsAtTakeover?: boolean;
   isNeeded(subject: Subject, environment: AllocEnvironment): boolean;
   run(context: Context, memory: HookMemory<State>): HookResult | Promise<HookResult>;
-  /** Checks before each start that the work still exists. If it does not, the hook is undone and runs again. */
+  /**
+   * Checks before each start that whatever the hook created still exists. If it does not, the hook is undone and runs
+   * again.
+   */
   isIntact?(state: State): boolean;
   /** Rebuilds the additions of an `every-start` hook from its saved state when this agent takes over a task. */
   recall?(context: Context, state: State): Additions;
-  /** Continues the work for a running task that this agent has taken over. Only task hooks are resumed. */
+  /** Continues the hook's work for a running task that this agent has taken over. Only task hooks are resumed. */
   resume?(context: Context, memory: HookMemory<State>): void;
   /**
    * Removes what the saved state describes, and is not called without such a state. It is also called before unfinished or

@@ -18,7 +18,7 @@ export const stickyData: AllocHook = {
   run: async ({ places }) => resultOf(await admitData(places)),
 };
 
-/** The folders are checked before every start, because the last run may have damaged them. */
+/** Creates the allocation's folders. It runs before every start, because the last run may have damaged them. */
 export const allocFolders: AllocHook = {
   name: "alloc-folders",
   repeats: "every-start",
@@ -61,7 +61,7 @@ export const dispatchPayload: TaskHook = {
   },
 };
 
-/** A problem with the disk may be temporary, so the restart policy may try again. */
+/** Converts a result to a `HookResult`. I/O failures count as recoverable, because a disk problem may be temporary. */
 function resultOf(done: Result<void>): HookResult {
   if (done.ok) return ok({});
   return { ok: false, failure: { message: done.failure.message, recoverable: done.failure.code === "io" } };

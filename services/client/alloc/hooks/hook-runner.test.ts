@@ -100,7 +100,7 @@ test("a hook that cannot be undone does not block the others, and is tried again
   expect(log).toEqual(["+a", "+b", "-a", "-b"]);
 });
 
-test("the hooks of an allocation run once for all tasks, until the last of them is stopped", async () => {
+test("an allocation's hooks run once for all tasks, and are aborted only when the last task stops", async () => {
   const signals: AbortSignal[] = [];
   const shared = new SharedRun(({ signal }) => {
     signals.push(signal);

@@ -123,7 +123,10 @@ export class HookRunner {
     return result;
   }
 
-  /** Failures to write the journal are ignored here, because a full disk must not prevent the cleanup that frees it. */
+  /**
+   * Undoes one hook. Failures to write the journal are ignored here, because a full disk must not prevent the cleanup
+   * that frees it.
+   */
   async #undoOne(record: HookRecord): Promise<Result<void>> {
     const hook = this.#hookOf(record);
     if (hook?.undo && record.state !== undefined) {

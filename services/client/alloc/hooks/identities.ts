@@ -45,7 +45,7 @@ function replaceIdentities(context: TaskContext, memory: HookMemory<readonly Sto
   renewals.get(context.signal)?.abort();
   const abort = new AbortController();
   const { signal } = abort;
-  // Every identity listens to this signal, and Node would warn of a leak.
+  // Every identity listens to this signal. With the default limit on listeners, Node would warn of a leak.
   setMaxListeners(0, signal);
   renewals.set(context.signal, abort);
   context.signal.addEventListener("abort", () => abort.abort(), { signal });

@@ -21,8 +21,9 @@ export interface HookRecord extends HookKey {
 }
 
 /**
- * Records what the hooks of one allocation have done, in the order in which they began. The file does not depend on the
- * other state, so that the hooks can be undone even if the allocation is lost. Most allocations need no such file.
+ * Records what the hooks of one allocation have done, in the order in which they began. The journal is a file of its
+ * own, so that the hooks can be undone even if the allocation's other state is lost. Most allocations need no such
+ * file.
  */
 export class HookJournal {
   readonly #path: string;
@@ -54,7 +55,7 @@ export class HookJournal {
     return this.#records.find(({ hook, task }) => hook === key.hook && task === key.task);
   }
 
-  /** Changes a record. If the disk refuses the change, this agent still remembers it. */
+  /** Changes a record. If the write to disk fails, the change is still kept in memory. */
   change(key: HookKey, changes: Partial<HookRecord>): Result<void> {
     const old = this.find(key);
     const record = { ...key, ...old, ...changes };

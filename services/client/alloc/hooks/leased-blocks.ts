@@ -3,14 +3,20 @@ import { failureOf } from "#core/base";
 import { events } from "#core/runner";
 import type { HookMemory, TaskContext } from "./contract.ts";
 
-/** The leases with which a run has started. With these, the next agent notices a replacement that the task has missed. */
+/**
+ * The leases with which a run has started. They are saved so that the next agent can tell whether a lease has been
+ * replaced since then and the task still needs a restart.
+ */
 export interface StartedLeases {
   readonly runId: string;
   /** The hashes of the leases' ids, each paired with the name of its block. */
   readonly leases: readonly (readonly [string, string])[];
 }
 
-/** Restarts one run of a task when the lease of a `secret` block is replaced, because its variables cannot change otherwise. */
+/**
+ * Restarts one run of a task when the lease of a `secret` block is replaced, because the environment variables of a
+ * running process cannot be changed.
+ */
 export class LeasedBlocks implements Disposable {
   readonly #context: TaskContext;
   readonly #memory: HookMemory<StartedLeases>;
@@ -31,7 +37,7 @@ export class LeasedBlocks implements Disposable {
     else this.#first.set(block, hash);
   }
 
-  /** Compares the leases as soon as the task runs. */
+  /** Waits until the task runs, and restarts it if a lease has been replaced since it started. */
   check(): void {
     if (this.#first.size === 0) return;
     this.#restartIfReplaced().catch((thrown: unknown) =>

@@ -5,7 +5,7 @@ import { fetchDisk, type Received, stagingOf } from "#client/migration";
 import { removeTree } from "#client/task";
 import type { AllocContext, AllocHook, HookResult } from "./contract.ts";
 
-/** Fetches the data of the previous allocation from its node. The state is the folder for incomplete data. */
+/** Fetches the data of the previous allocation from its node. The hook's state is the path of the staging folder. */
 export const diskMigration: AllocHook<string> = {
   name: "disk-migration",
   repeats: "never",
@@ -19,7 +19,10 @@ export const diskMigration: AllocHook<string> = {
   undo: async (staging) => ok(await removeTree(staging)),
 };
 
-/** If the data cannot be fetched, the tasks start without it. Otherwise, a job would never recover from a lost node. */
+/**
+ * Fetches the data. If that fails, the hook still succeeds and the tasks start without the data, because a job could
+ * otherwise never recover from a lost node.
+ */
 async function migrate(context: AllocContext): Promise<HookResult> {
   const { allocation, group, places, signal } = context;
   const { clock, timers, disks, logger } = context.environment;

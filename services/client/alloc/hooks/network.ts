@@ -104,8 +104,8 @@ function writeResolv(context: AllocContext, sources: readonly (DNSConfig | null)
 }
 
 /**
- * Writes a file to the root folder of the allocation. Drivers mount the file as root, and this is the only folder in
- * which no task can replace it.
+ * Writes a file to the root folder of the allocation. Drivers mount the file with root privileges, so tasks must not be
+ * able to replace it. Only this folder guarantees that.
  */
 function writeBesideTasks({ places }: AllocContext, name: string, text: string): Result<string> {
   const written = writeInside(places.root, name, text, { mode: 0o644, uid: undefined, gid: undefined });

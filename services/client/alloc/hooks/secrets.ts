@@ -14,7 +14,10 @@ const SERVER_PATIENCE_MS = 5_000;
 /** The variables that a task has last read, by their paths. The key is the signal that aborts when the task ends for good. */
 const lastRead = new WeakMap<AbortSignal, Map<string, Variable>>();
 
-/** Reads the variables and Vault secrets that the `secret` blocks of a task name. The hook does not store their items. */
+/**
+ * Reads the variables and Vault secrets that the `secret` blocks of a task name. The hook does not write their values
+ * to disk.
+ */
 export const secrets: TaskHook<StartedLeases> = {
   name: "secrets",
   repeats: "every-start",

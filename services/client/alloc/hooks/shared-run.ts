@@ -25,7 +25,8 @@ export class SharedRun {
     const { abort, waiters, result } = (this.#pass ??= this.#begin());
     waiters.push(waiter);
     return new Promise((resolve) => {
-      // The last task waits for the end of the hooks, so that they are never undone while they still run.
+      // The last task to be stopped aborts the hooks and waits for them to finish, so that they are never undone while
+      // they still run. The other tasks return at once.
       const leave = (): void => (waiters.every(({ signal }) => signal.aborted) ? abort.abort() : resolve(ABORTED));
       waiter.signal.addEventListener("abort", leave);
       void result.then(resolve).finally(() => waiter.signal.removeEventListener("abort", leave));
@@ -36,7 +37,7 @@ export class SharedRun {
     const abort = new AbortController();
     const waiters: Waiter[] = [];
     const emit = (event: EventDraft): void => waiters.forEach((waiter) => waiter.emit(event));
-    // Tasks that begin in the same turn have joined by the time that the first hook runs.
+    // The run is deferred by a microtask, so that all tasks that start together can join before the first hook runs.
     const running = Promise.resolve().then(() => this.#run({ signal: abort.signal, emit }));
     return { abort, waiters, result: running.finally(() => (this.#pass = undefined)) };
   }

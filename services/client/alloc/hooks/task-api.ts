@@ -13,7 +13,8 @@ export const taskApi: TaskHook = {
     const opened = await openApiSocket(taskPlaces, (socket) => environment.serveTask(socket, owner));
     if (opened.ok) control.keepOpen(opened.value);
     else {
-      // Outside Linux, a long data directory makes every socket path too long, and warnings would fill the log.
+      // Outside Linux, a long data directory makes every socket path too long. That failure is logged only at debug
+      // level, because warnings would fill the log.
       const level = opened.failure.code === "too_large" ? "debug" : "warn";
       environment.logger.log(level, `task ${task.name} has no API socket: ${opened.failure.message}`, {
         alloc: allocation.id,

@@ -8,7 +8,7 @@ import type { HookMemory, HookResult, TaskContext } from "./contract.ts";
 import { destinationOnNode } from "./destination.ts";
 import { writeToken } from "./token-file.ts";
 
-/** A task that already has a token waits this long for a new one before it restarts. */
+/** The time for which a restarting task waits for a new token. After that, it starts with its previous token. */
 const RESTART_PATIENCE_MS = 2_000;
 const RENEWAL_MS_MIN = 5_000;
 const RETRY_FIRST_MS = 500;
@@ -19,7 +19,10 @@ const CLOCK_CHECK_MS = 30_000;
 export interface StoredToken {
   readonly name: string;
   readonly token: string;
-  /** The time is 0 until the task has been told about the token, so the next agent repeats an interrupted renewal. */
+  /**
+   * The time at which the token was received. During a renewal it is 0 until the task has been notified. The token then
+   * looks overdue, so the next agent repeats an interrupted renewal.
+   */
   readonly receivedMs: number;
 }
 
@@ -50,7 +53,10 @@ export class TaskIdentity {
     if (this.#block.ttlNs > 0) this.#renewForever().catch((thrown: unknown) => this.#warn(failureOf(thrown).message));
   }
 
-  /** Every start asks for a new token, because the key of the stored one may have been removed. */
+  /**
+   * Asks for a new token, and falls back to the stored one. A new token is preferred, because the key that signed the
+   * stored one may have been removed.
+   */
   async #tokenForStart(): Promise<Result<string>> {
     const stored = this.#stored;
     const signed = await (stored ? this.#ask(RESTART_PATIENCE_MS) : this.#askUntilAnswered());
@@ -142,7 +148,10 @@ export class TaskIdentity {
     return this.#memory.state?.find(({ name }) => name === this.#block.name);
   }
 
-  /** A failure to write is ignored, because this agent still remembers the token and the next one can ask again. */
+  /**
+   * Saves a token. A failure to write is ignored, because this agent still remembers the token and the next agent can
+   * ask for a new one.
+   */
   #store(token: string, receivedMs: number): void {
     const { name } = this.#block;
     const others = (this.#memory.state ?? []).filter((stored) => stored.name !== name);

@@ -13,7 +13,10 @@ export class TemplateChanges {
   readonly #context: TaskContext;
   /** The queued actions, keyed by what they do, so that several changes in a row cause only one action. */
   readonly #waiting = new Map<unknown, Promise<void>>();
-  /** The restarts and signals that are still needed. A task that starts reads the newest files, which clears them. */
+  /**
+   * The restarts and signals that are still needed. The set is cleared when the task starts, because the task then
+   * reads the newest files anyway.
+   */
   readonly #unseen = new Set<string>();
   #last: Promise<void> = Promise.resolve();
 

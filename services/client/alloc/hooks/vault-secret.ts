@@ -26,7 +26,10 @@ export async function vaultItems(
   return ok(Object.fromEntries(Object.entries(data).map(([key, value]) => [key, textOf(value)])));
 }
 
-/** A secret with a lease is watched until the next start of the task. Other secrets are read once. */
+/**
+ * Waits for the first value of a secret. If the secret has a lease, the watch continues until the next start of the
+ * task.
+ */
 function firstAnswer(
   { name, path }: TaskSecret,
   context: TaskContext,

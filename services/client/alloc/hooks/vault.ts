@@ -9,12 +9,18 @@ import type { Additions, HookMemory, TaskContext, TaskHook } from "./contract.ts
 import { writeToken } from "./token-file.ts";
 
 interface VaultState {
-  /** The hash of the token that the task has been told about, so that the next agent finishes an interrupted change. */
+  /**
+   * The hash of the token that the task has been told about. If it differs from the current token's hash, the next
+   * agent knows that a token change was interrupted, and finishes it.
+   */
   readonly tokenHash?: string;
   readonly knowsOfOutage?: boolean;
 }
 
-/** Vault policies, including the one from `setup vault`, put the job id into paths, where it must not be a wildcard. */
+/**
+ * The failure for a job whose id contains `*` or `+`. Vault policies, including the one from `setup vault`, put the job
+ * id into paths, where these characters may act as wildcards.
+ */
 const WILDCARD_IN_JOB_ID = err(
   "invalid",
   'Vault: a job with "*" or "+" in its id cannot log in, because policies may read them as wildcards; rename the job',
@@ -47,7 +53,7 @@ export const vault: TaskHook<VaultState> = {
   recall: (context) => additionsFor(context),
 };
 
-/** Returns undefined for a task without a `vault` block. */
+/** Returns the task's access to Vault secrets, or undefined for a task without a `vault` block. */
 export function vaultSecretsOf(context: TaskContext): TaskSecrets | undefined {
   return sessionOf(context);
 }
@@ -61,7 +67,7 @@ function additionsFor(context: TaskContext): Additions {
   const token = session?.token.grant?.caller.token;
   if (!session || !token || !context.task.vault?.env) return {};
   const env = { VAULT_TOKEN: token.reveal("task"), ...(session.namespace && { VAULT_NAMESPACE: session.namespace }) };
-  // A task in its own network may need another address than the agent does.
+  // A `VAULT_ADDR` in the job wins, because a task in its own network may need a different address than the agent.
   return { env: context.task.env?.["VAULT_ADDR"] ? env : { ...env, VAULT_ADDR: session.address } };
 }
 
@@ -101,8 +107,9 @@ class TaskWithVault implements VaultTask {
   }
 
   /**
-   * `knowsOfOutage` is saved before this event and cleared after the recovery event. After a crash, the next agent
-   * therefore still sends the recovery event, which ends the countdown in `alloc status`.
+   * Emits an event about an outage of Vault. `knowsOfOutage` is saved before this event and cleared after the recovery
+   * event. After a crash, the next agent therefore still sends the recovery event, which ends the countdown in `alloc
+   * status`.
    */
   tellOfOutage(message: string, leaseEndMs: number): void {
     this.#remember({ knowsOfOutage: true });

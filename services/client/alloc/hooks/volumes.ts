@@ -76,7 +76,10 @@ function useOf({ name }: Allocation, request: VolumeRequest): VolumeUse {
   return volumeUse(request, Number(allocationIndex(name)));
 }
 
-/** A mistake in the job is final. A missing disk or a failing plugin may recover before the next attempt. */
+/**
+ * Converts a failure to a `HookResult`. A mistake in the job is final. Other failures, such as a missing disk or a
+ * failing plugin, are recoverable.
+ */
 function hookFailure({ code, message, hint }: Failure): HookResult {
   return {
     ok: false,

@@ -58,7 +58,10 @@ export interface ExecRequest {
 /** A command that runs inside a task. With a terminal, all output arrives on `stdout`. */
 export type ExecSession = Omit<ProcessSession, "pid">;
 
-/** Creates the network namespace of a group for a driver whose tasks cannot join any other. Both calls may be repeated. */
+/**
+ * Lets a driver create the network namespace of a group itself, if its tasks cannot join a namespace that was created
+ * elsewhere. Both methods are idempotent.
+ */
 export interface NetworkOwner {
   /** Returns `/proc/PID/ns/net` of a namespace that has only a loopback interface. It outlives the agent. */
   create(allocId: string, hostname: string, signal: AbortSignal): Promise<Result<{ readonly namespacePath: string }>>;
@@ -77,9 +80,15 @@ export interface Driver {
   readonly groupNetwork?: NetworkOwner;
   /** The signal that is sent if the job names no kill signal. */
   readonly defaultKillSignal: string;
-  /** The node calls this when it starts and every few seconds afterwards, so it must be cheap. */
+  /**
+   * Reports whether the driver works on this machine. The node calls this when it starts and every few seconds
+   * afterwards, so it must be cheap.
+   */
   fingerprint(): Promise<DriverFingerprint>;
-  /** If `signal` aborts, a slow start gives up and fails. A start that is nearly complete may still succeed. */
+  /**
+   * Starts a run. If `signal` aborts, a slow start gives up and fails. A start that is nearly complete may still
+   * succeed.
+   */
   start(request: LaunchRequest, watcher: RunWatcher, signal?: AbortSignal): Promise<StartResult>;
   /** Takes over a run that an earlier agent started. Fails with `not_found` if its process is unknown. */
   recover(runId: string, watcher: RunWatcher): Promise<Result<{ readonly pid: number }>>;
@@ -88,7 +97,10 @@ export interface Driver {
   release(runId: string): Promise<void>;
   /** Waits for releases that are under way, because no later agent will finish them. */
   settle?(): Promise<void>;
-  /** Kills and forgets every run that is not in `claimed`. The previous agent may have died before it could do that. */
+  /**
+   * Kills and forgets every run that is not in `claimed`. Such runs remain if the previous agent died before it could
+   * clean them up.
+   */
   forgetOthers(claimed: ReadonlySet<string>): Promise<void>;
   usage(runId: string): Promise<Result<TaskUsage>>;
   /** Runs a command inside a task, until it exits or `signal` aborts. A driver without this cannot run commands. */

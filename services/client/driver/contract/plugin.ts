@@ -68,12 +68,15 @@ export function startFailed(message: string, recoverable: boolean): StartResult 
   return { ok: false, failure: { message, recoverable } };
 }
 
-/** `reason` says why the driver cannot work on this machine, and what to install or change. */
+/**
+ * Returns the fingerprint of an unusable driver. `reason` says why the driver cannot work on this machine, and what to
+ * install or change.
+ */
 export function undetected(reason: string): DriverFingerprint {
   return { detected: false, healthy: false, description: reason, attributes: {} };
 }
 
-/** The keys of `attributes` get the prefix `driver.NAME.`. */
+/** Returns the fingerprint of a working driver. The keys of `attributes` get the prefix `driver.NAME.`. */
 export function healthy(driver: string, attributes: Readonly<Record<string, string>> = {}): DriverFingerprint {
   const named = Object.entries(attributes).map(([key, value]) => [`driver.${driver}.${key}`, value] as const);
   const all = { [`driver.${driver}`]: "1", ...Object.fromEntries(named) };

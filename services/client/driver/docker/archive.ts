@@ -91,7 +91,7 @@ function chooseImage(images: readonly SavedImage[], tag: string): SavedImage {
   return image;
 }
 
-/** Podman saves the default registry as a part of the name, and Docker does not. */
+/** Removes the default registry from a tag, because Podman includes it in saved names and Docker does not. */
 function shortened(tag: string): string {
   return tag.replace(/^(?:docker\.io\/|localhost\/)?(?:library\/)?/, "");
 }

@@ -27,7 +27,7 @@ import { finishStart, isUnanswered, isUnstarted, startOnce } from "./start.ts";
 const TIDY_EVERY_MS = 2_000;
 const NAME_RETRY_MS = 200;
 const PAUSE_ATTEMPTS = 5;
-/** An error may quote a command of any length, so only its beginning is searched. */
+/** The maximum number of characters of an error that `FINAL` searches. An error may quote a command of any length. */
 const ERROR_LENGTH_MAX = 8192;
 /** Matches start errors that a retry cannot fix: a missing program or user, or a pause container that has exited. */
 const FINAL =

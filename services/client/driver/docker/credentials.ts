@@ -6,7 +6,7 @@ import type { ContainerConfig, Setup } from "./setup.ts";
 
 const HELPER_MS = 30_000;
 
-/** The members are spelled as in the Docker API. */
+/** The credentials for a registry. The members are spelled as in the Docker API. */
 export interface Credentials {
   readonly username?: string;
   readonly password?: string;
@@ -41,7 +41,7 @@ export async function findCredentials(
     const helper = entryFor(registry, file.credHelpers) ?? file.credsStore ?? ofNode.helper;
     return ok(helper === "" ? undefined : await askHelper(helper, serveraddress));
   } catch (cause) {
-    // The message of a syntax error quotes the text, which contains secrets.
+    // The message of a syntax error is left out, because it quotes the JSON, which contains secrets.
     const reason = cause instanceof SyntaxError ? "they are not valid JSON" : (cause as Error).message;
     return err(
       "io",
@@ -59,7 +59,7 @@ function splitLogin(encoded: string): { username: string; password: string } {
   return { username, password: rest.join(":") };
 }
 
-/** See https://github.com/docker/docker-credential-helpers for the protocol. */
+/** Runs a credential helper. See https://github.com/docker/docker-credential-helpers for the protocol. */
 async function askHelper(helper: string, serveraddress: string): Promise<Credentials | undefined> {
   const program = `docker-credential-${helper}`;
   const answer = await new Promise<string | undefined>((resolve, reject) => {

@@ -50,7 +50,7 @@ test("a task may use the node's logging, but not redirect it", () => {
   expect(policyViolationOf(policyInput(redirected, ofNode))).toContain("see allow_logging_types");
 });
 
-test("a task gets the usual capabilities only as far as they are allowed", () => {
+test("a task gets only those default capabilities that the node allows and the task does not drop", () => {
   const granted = capabilitiesOf(policyInput({ cap_drop: ["kill"] }, { allow_caps: ["chown", "kill", "sys_admin"] }));
   expect(granted).toEqual({ CapAdd: ["CHOWN"], CapDrop: ["ALL"] });
 });
@@ -69,8 +69,8 @@ test.each(["a/../../containers/b", "a?all=1", "oci-archive:/etc/image"])("%s is 
 });
 
 /**
- * Copies each read of a container's log as a newly started agent would. Each word is a message, with two messages per
- * second.
+ * Copies several readings of a container's log into a task's log, each as a newly started agent would. Returns the
+ * resulting log and the number of reported gaps. Each word is a message, and there are two messages per second.
  */
 function copied(readings: readonly { readonly text: string; readonly firstSecond: number }[]) {
   const rules = {

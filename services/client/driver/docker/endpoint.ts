@@ -38,7 +38,7 @@ function usualSocket({ name, context: { hostEnv, ownUid } }: Setup): string {
   return [system, ...ofUser].find((path) => existsSync(path)) ?? system;
 }
 
-/** Throws if the address is wrong or a file cannot be read. */
+/** Returns the connection options for an endpoint. Throws if the address is invalid or a file cannot be read. */
 export function connectionTo({ address, tls }: Endpoint): Connection {
   if (address.startsWith(UNIX)) return { socketPath: address.slice(UNIX.length), host: undefined };
   if (!address.startsWith("tcp://")) throw new Error("the address must begin with unix:// or tcp://");

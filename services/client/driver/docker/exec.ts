@@ -34,7 +34,7 @@ export async function execIn(
     .catch(() => undefined)
     .then(() => awaitExit(daemon, exec, containerId, signal));
   if (terminal) await resize(terminal.rows, terminal.columns);
-  // With a terminal, the daemon would close the output too when the input ends.
+  // With a terminal, the end of the input is not passed on, because the daemon would then close the output too.
   streams.stdin.pipe(socket, { end: terminal === undefined });
   return ok({ ...streams, resize: (rows, columns) => void resize(rows, columns), exited });
 }
@@ -86,8 +86,8 @@ async function awaitExit(daemon: Daemon, exec: Docker.Exec, containerId: string,
 }
 
 /**
- * Kills a command directly, because the API cannot. The pid may refer to another machine, so the process is killed only
- * if it is in the container's cgroup.
+ * Kills a command with a signal, because the Docker API has no request for that. The daemon may run on another machine,
+ * where the pid means a different process, so the process is killed only if it is in the container's cgroup.
  */
 function killInside(containerId: string, pid: number): void {
   const target = identify(pid);

@@ -40,7 +40,9 @@ export async function* framedMessages(chunks: AsyncIterable<Buffer>): AsyncGener
     });
 }
 
-/** The log of a container with a terminal has no frames. Each line begins with its time stamp. */
+/**
+ * Parses the log of a container with a terminal. Such a log has no frames, and each line begins with its time stamp.
+ */
 export async function* terminalMessages(chunks: AsyncIterable<Buffer>): AsyncGenerator<LogMessage[]> {
   let rest = "";
   for await (const chunk of chunks) {
@@ -54,7 +56,10 @@ export async function* terminalMessages(chunks: AsyncIterable<Buffer>): AsyncGen
   if (rest !== "") yield [terminalLine(rest)];
 }
 
-/** The daemon cuts a long line into pieces, and repeats the time stamp before each. */
+/**
+ * Parses a line and removes its time stamps. The daemon cuts a long line into pieces, and repeats the stamp before
+ * each.
+ */
 function terminalLine(line: string): LogMessage {
   const stamp = stampOf(line);
   const text = line.charAt(stamp.length) + line.slice(stamp.length + 1).replaceAll(stamp, "");

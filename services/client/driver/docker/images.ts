@@ -130,7 +130,8 @@ export class Images {
     return await this.#daemon.call(`load ${config.load}`, async (api, abortSignal) => {
       const { loadArchive } = await import("./archive.ts");
       const loaded = await api.getImage(await loadArchive(api, archive.path, full, abortSignal)).inspect();
-      // An image with a tag was there before, and may belong to the operator.
+      // Archives are loaded without tags, so a tagged image was there before. It may belong to the operator, and must
+      // not be garbage collected.
       if (!loaded.RepoTags?.length) this.#noteFetched(loaded.Id, FROM_ARCHIVE);
       return loaded.Id;
     });

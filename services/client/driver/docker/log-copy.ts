@@ -32,11 +32,12 @@ export class LogCopy {
     this.#skipBytes = Math.max(0, positionBytes - (mark?.positionBytes ?? positionBytes));
   }
 
-  /** Throws if the disk refuses a write. A new copy can then continue from the last mark. */
+  /** Appends the messages. Throws if a write fails. A new `LogCopy` can then continue from the last mark. */
   append(messages: readonly LogMessage[]): void {
     const pieces: Buffer[] = [];
     for (const { second, bytes } of messages) {
-      // After the mark, an earlier time only means that the clock was set back.
+      // Skip messages from before the mark. Once the mark is reached, an earlier time means that the clock was set
+      // back.
       if (second < this.#second && !this.#hasReachedMark) continue;
       if (second > this.#second) {
         this.#write(pieces.splice(0));

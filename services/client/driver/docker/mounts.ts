@@ -82,9 +82,10 @@ async function sourceOf(bind: Bind, launch: Launch, staging: Staging): Promise<R
 }
 
 /**
- * Allows only the task's own files and the shared folder. The daemon looks the path up again later. Nobody can change the
- * task's own files until then, because the task is not running. Other tasks can change the shared folder at any time,
- * so paths in it go through `Staging`.
+ * Returns the source of a bind mount, which must be among the task's own files or in the shared folder. The daemon
+ * resolves the path again when it mounts it, so the path must not change after this check. Nobody can change the task's
+ * own files until then, because the task is not running. Other tasks can change the shared folder at any time, so paths
+ * in it go through `Staging`.
  */
 async function confinedSource(
   path: string,

@@ -21,7 +21,7 @@ export function policyViolationOf({ name, options, config }: PolicyInput): strin
     return refuse(`configuring the logging type "${logging}"`, "allow_logging_types");
   if (options.pids_limit > 0 && config.pids_limit > options.pids_limit)
     return refuse(`pids_limit = ${config.pids_limit}`, "pids_limit");
-  // The options of a volume can name any folder of the node.
+  // Named volumes need `volumes.enabled`, because their options can refer to any folder of the node.
   const hasVolume =
     config.volume_driver !== "" || [...config.mount, ...config.mounts].some(({ type }) => type === "volume");
   return hasVolume && !options.volumes.enabled ? refuse("a named volume", "volumes.enabled") : undefined;

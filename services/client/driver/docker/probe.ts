@@ -17,20 +17,21 @@ interface DaemonFacts {
   readonly Runtimes?: object;
 }
 
-/** Asks whether the daemon works. It does so without dockerode, which takes half a second and 20 MB to load. */
+/** Checks whether the daemon works. The check avoids dockerode, which takes half a second and 20 MB to load. */
 export class Probe {
   readonly #setup: Setup;
   #last: DriverFingerprint;
 
   constructor(setup: Setup) {
     this.#setup = setup;
-    // After a reboot, the agent may start before the daemon. Its tasks must then be tried again, and not be refused.
+    // A driver that has been used before counts as detected. After a reboot, the agent may start before the daemon, and
+    // the tasks must then be retried and not refused.
     this.#last = { ...undetected(""), detected: existsSync(setup.context.stateDirectory) };
   }
 
   async fingerprint(): Promise<DriverFingerprint> {
     try {
-      // A daemon starts several programs to answer /info, so it is asked for that only when it appears.
+      // A daemon starts several programs to answer /info, so a daemon that is already healthy is only pinged.
       if (this.#last.healthy) await this.#get("/_ping");
       else this.#last = this.#healthy(JSON.parse(await this.#get("/info")) as DaemonFacts);
     } catch (cause) {

@@ -7,7 +7,8 @@ import type { ImageReference } from "./reference.ts";
 import type { Setup } from "./setup.ts";
 
 /**
- * The delay of the first progress report. It doubles after each report, because a task keeps only its last few events.
+ * The delay of the first progress report. It doubles after each report, because every report becomes a task event and a
+ * task keeps only its last few.
  */
 const FIRST_REPORT_MS = 5_000;
 /** Matches registry errors that a retry cannot fix. */

@@ -51,7 +51,10 @@ export class Records {
     return names.map((name) => name.slice(kind.length + 1));
   }
 
-  /** A damaged file counts as missing. Only a power failure damages one, and no container survives that. */
+  /**
+   * Reads a record. A damaged file counts as missing. That is safe, because only a power failure damages a file, and no
+   * container survives a power failure.
+   */
   read<K extends keyof Kinds>(kind: K, id: string): Kinds[K] | undefined {
     const read = readChecked(this.#path(kind, id), VERSIONS);
     return read.ok ? (read.value?.body as Kinds[K] | undefined) : undefined;

@@ -11,7 +11,10 @@ export interface ImageReference {
 
 export const DOCKER_HUB = "docker.io";
 const LENGTH_MAX = 512;
-/** A reference becomes a part of the path of requests, so it must not contain `/..`, `?` or the like. */
+/**
+ * Matches a valid image reference. References become part of the URL path of API requests, so they must not contain
+ * `/..`, `?` or the like.
+ */
 const REFERENCE = /^((?:\w[\w.-]*:\d+\/)?\w[\w.-]*(?:\/\w[\w.-]*)*)(?::(\w[\w.-]*))?(?:@(sha\d+:[\da-f]+))?$/;
 
 export function parseReference(image: string): Result<ImageReference> {

@@ -30,7 +30,7 @@ export class ContainerRun {
   readonly #parts: RunParts;
   /** Aborts when nobody is interested in the container any more. */
   readonly #detached = new AbortController();
-  /** Also aborts when the container has ended. */
+  /** Aborts together with `#detached`, and also when the container has exited. */
   readonly #following = new AbortController();
   #record: RunRecord;
   #owesKill = false;
@@ -65,7 +65,7 @@ export class ContainerRun {
 
   async signal(signal: string): Promise<Result<void>> {
     if (signalNumber(signal) === undefined) return err("invalid", `failed to parse signal: unknown signal "${signal}"`);
-    // The runner sends SIGKILL only once, so it must reach the container even if the daemon is down now.
+    // The runner sends SIGKILL only once, so remember it. If the daemon is down now, `#awaitExit` sends it again.
     this.#owesKill ||= signal === "SIGKILL";
     const sent = await this.#parts.daemon.kill(this.#record.containerId, signal);
     if (sent.ok) return ok(undefined);
@@ -97,7 +97,7 @@ export class ContainerRun {
     if (boot !== bootId()) return { ...unknownExit("the machine was restarted"), isReboot: true };
     while (!signal.aborted) {
       if (this.#owesKill) await daemon.kill(containerId, "SIGKILL");
-      // Whatever ends the wait, the inspection shows what has happened.
+      // The result of the wait is ignored, because the inspection afterwards shows what has happened.
       const waiting = daemon.stream("POST", `/containers/${containerId}/wait`, {}, signal);
       await waiting.then((answer) => answer.toArray()).catch(() => undefined);
       if (signal.aborted) break;
@@ -181,7 +181,10 @@ function ipOf({ NetworkSettings: settings }: Inspected, prefersIpv6: boolean): s
   return networks.map((network) => (prefersIpv6 && network.GlobalIPv6Address) || network.IPAddress).find(Boolean);
 }
 
-/** Resident memory is called `rss` under cgroups v1 and `anon` under v2. Podman reports only the total. */
+/**
+ * Converts the daemon's statistics. Resident memory is called `rss` under cgroups v1 and `anon` under v2. Podman
+ * reports only the total.
+ */
 function usageOf({ memory_stats: memory, cpu_stats: cpu }: Partial<Docker.ContainerStats>): TaskUsage {
   const details = memory?.stats as { readonly rss?: number; readonly anon?: number } | undefined;
   return {

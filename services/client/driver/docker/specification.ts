@@ -9,14 +9,14 @@ import type { Launch, Setup } from "./setup.ts";
 export const OWNER_LABEL = "drover.owner";
 /** Holds the id of the run, or for a pause container the id of the allocation. */
 export const HOLDER_LABEL = "drover.holder";
-/** Collectors of logs and metrics look for Nomad's labels. */
+/** The prefix of Nomad's labels. Containers get these too, because collectors of logs and metrics look for them. */
 const COMPATIBLE_LABELS = "com.hashicorp.nomad.";
 
 const MIB = 1024 * 1024;
 const SHARES = { min: 2, max: 262_144 };
 const QUOTA_MIN_US = 1_000;
 
-/** Returns `TASK-ALLOCATION`. A task name that a container cannot have is replaced by its hash. */
+/** Returns `TASK-ALLOCATION`. A task name that is not valid in a container name is replaced by its hash. */
 export function containerName({ taskName, allocId }: LaunchRequest): string {
   const isUsable = /^[a-z\d][\w.-]{0,127}$/i.test(taskName);
   return `${isUsable ? taskName : createHash("sha256").update(taskName).digest("hex").slice(0, 12)}-${allocId}`;
@@ -157,7 +157,8 @@ function ulimitsOf(limits: Readonly<Record<string, string>>): Result<Docker.Ulim
 
 /**
  * Configures the daemon's log. It holds the output while no agent runs, so by default it may grow as large as the
- * task's own. Docker's format `local` is not used, because version 20.10 drops the line break after a long line in it.
+ * task's own log files. Docker's format `local` is not used, because version 20.10 drops the line break after a long
+ * line in it.
  */
 function loggingOf({ name, request: { logs }, config: { logging }, options }: Launch): Docker.HostConfig["LogConfig"] {
   const type = logging.type || options.logging.type;

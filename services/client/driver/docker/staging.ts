@@ -44,13 +44,13 @@ export class Staging {
   }
 
   /**
-   * Unmounts and removes the staged paths. Nothing is removed recursively, because a mount that could not be undone
-   * would lead into the data of the allocation.
+   * Unmounts and removes the staged paths. Nothing is removed recursively, because if an unmount failed, that would
+   * delete the allocation's data.
    */
   async clear(): Promise<void> {
     for (const name of await readdir(this.#folder).catch(() => [])) {
       const path = join(this.#folder, name);
-      // After a reboot, the path exists without its mount.
+      // A failure is ignored, because after a reboot the path exists without its mount.
       await run("umount", ["--lazy", path]).catch(() => undefined);
       await lstat(path)
         .then((stats) => (stats.isDirectory() ? rmdir(path) : unlink(path)))

@@ -39,8 +39,8 @@ const BUNDLES = "/run/drover/containers";
 export abstract class IsolatingDriver<Options extends IsolationOptions = IsolationOptions> extends SupervisedDriver {
   protected readonly options: Options;
   /**
-   * Whether the driver can also run tasks without isolation. It does so only where raw_exec is enabled, which gives
-   * jobs the same access.
+   * Whether the driver can also run tasks without isolation. It does so only on nodes with raw_exec enabled, where jobs
+   * can run without isolation anyway.
    */
   protected abstract readonly worksUnisolated: boolean;
   #runtime: Result<string>;
@@ -66,7 +66,8 @@ export abstract class IsolatingDriver<Options extends IsolationOptions = Isolati
   }
 
   async fingerprint(): Promise<DriverFingerprint> {
-    // A driver that has once isolated its tasks never stops doing so, not even while runc is being upgraded.
+    // The runtime is looked for only until it is found. Otherwise, the driver could stop isolating its tasks while runc
+    // is being upgraded.
     if (!this.#runtime.ok) this.#runtime = this.findRuntime();
     const refusal = this.#refusal();
     if (refusal !== undefined) return undetected(refusal);

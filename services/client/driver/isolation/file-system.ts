@@ -24,7 +24,10 @@ export function bindMount(hostPath: string, taskPath = hostPath, isReadOnly = tr
   return { hostPath, taskPath, isReadOnly, propagation: "private" };
 }
 
-/** Returns the parts of the node that tasks may read. `needed` is added where `chroot_env` does not contain it. */
+/**
+ * Returns mounts for the parts of the node that tasks may read. Paths in `needed` are added unless another mount
+ * already covers them.
+ */
 export function chrootMounts(chrootEnv: Readonly<Record<string, string>>, needed: readonly string[]): TaskMount[] {
   const chosen = Object.entries(chrootEnv).map(([hostPath, taskPath]) => bindMount(hostPath, resolve("/", taskPath)));
   const mounts = chosen.length > 0 ? chosen : DEFAULT_CHROOT.map((path) => bindMount(path));
@@ -68,7 +71,8 @@ export function fileSystemOf(request: LaunchRequest, ofNode: readonly TaskMount[
     nested,
     hidden: ["/private", ...otherAllocations(request, ofNode)],
   };
-  // The node's own folders have links, such as /etc/resolv.conf. A job must not use them to redirect a volume.
+  // Links in the node's own folders, such as /etc/resolv.conf, are normally trusted. Volumes are checked again without
+  // that exception, because a job could use such a link to redirect a volume.
   const linked =
     [...KERNEL_FOLDERS, ...mounts.map(({ taskPath }) => taskPath)].find((path) => isLinked(files, path, ofNode)) ??
     volumes.find(({ taskPath }) => isLinked(files, taskPath, []))?.taskPath;
@@ -134,7 +138,7 @@ export function findInside(files: FileSystem, command: string, path: string): Re
   return err("not_found", `binary "${command}" could not be found in the task's directory or in the node's chroot_env`);
 }
 
-/** A link counts as a file, because only the task can see where it leads. */
+/** Whether the task sees a file at `path`. A link counts as a file, because only the task can resolve it. */
 function hasFile(files: FileSystem, path: string): boolean {
   const { hostPath, taskPath } = mountOf(files, path);
   try {

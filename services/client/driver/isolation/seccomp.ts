@@ -4,7 +4,7 @@ import { constants } from "node:os";
 const ALWAYS_DENIED = `add_key keyctl request_key kexec_load kexec_file_load swapon swapoff userfaultfd uselib ustat sysfs
   _sysctl nfsservctl vm86 vm86old io_uring_setup io_uring_enter io_uring_register open_by_handle_at pivot_root`;
 
-/** These calls are allowed for tasks that have the capability. */
+/** Maps a capability to the system calls that are denied to tasks without it. */
 const DENIED_WITHOUT = new Map([
   [
     "CAP_SYS_ADMIN",
@@ -22,7 +22,10 @@ const DENIED_WITHOUT = new Map([
   ["CAP_SYSLOG", "syslog"],
 ]);
 
-/** A processor can also run programs for these architectures, whose calls have other numbers. */
+/**
+ * The architectures whose programs each kind of processor can run. The filter must cover all of them, because each
+ * numbers its system calls differently.
+ */
 const ARCHITECTURES = new Map([
   ["x64", ["SCMP_ARCH_X86_64", "SCMP_ARCH_X86", "SCMP_ARCH_X32"]],
   ["arm64", ["SCMP_ARCH_AARCH64", "SCMP_ARCH_ARM"]],

@@ -24,7 +24,10 @@ interface Container {
 
 const MIB = 1024 * 1024;
 const SHARES = { min: 2, max: 262_144 };
-/** The name ends in `sh`, because busybox looks at its name to decide what it is. */
+/**
+ * The path of the node's shell inside the container. It ends in `sh`, because the shell may be busybox, which acts as
+ * the program that it is invoked as.
+ */
 const INIT_PATH = "/dev/init/sh";
 /** The annotation that tells later commands the working directory of the task. */
 export const WORK_DIR = "drover.work_dir";
@@ -75,8 +78,9 @@ export function containerSpec(container: Container): object {
 }
 
 /**
- * runc follows links in the destination of a mount, and another task could put one there at the last moment. Nested mounts
- * are therefore made in the container's own /dev, and moved to their places before the task starts.
+ * Returns the mounts and hooks of a container. runc follows links in the destination of a mount, and another task could
+ * create such a link at the last moment. Nested mounts are therefore made in the container's own /dev, and moved to
+ * their places before the task starts.
  */
 function mountsOf({ root, mounts, nested }: FileSystem): object {
   const parked = (index: number): string => `/dev/init/mount-${index}`;
@@ -120,7 +124,7 @@ function processOf({ words, cwd, env, privileges: { user, groups, capabilities }
 /**
  * Returns a command that enters a folder and runs `words` there. runc must never resolve a path that a job has chosen:
  * before version 1.1.12, it leaks descriptors of the node's folders, which are reachable through /proc/self/fd
- * (CVE-2024-21626). They are closed by the time this shell runs.
+ * (CVE-2024-21626). Those descriptors are closed by the time this shell runs.
  */
 export function inFolder(folder: string, words: readonly string[]): string[] {
   return [INIT_PATH, "-c", 'cd -P -- "$1" && shift && exec "$@"', "drover", folder, ...words];
@@ -139,7 +143,7 @@ function namespacesOf({ request: { network }, privileges }: Container): object[]
 function limitsOf({ request: { resources, cores }, pidsLimit }: Container): object {
   const { cpuMhz, memoryMb, memoryMaxMb } = resources;
   const limit = memoryMaxMb < 0 ? undefined : Math.max(memoryMb, memoryMaxMb) * MIB;
-  // `swap` limits the sum of memory and swap space. Many kernels cannot count that under version 1.
+  // `swap` limits the sum of memory and swap space. Many kernels have no swap accounting under cgroup v1.
   const noSwap = hierarchies().version === 2 ? { swap: limit } : { swappiness: 0 };
   return {
     memory: { limit, reservation: memoryMaxMb === 0 ? undefined : memoryMb * MIB, ...noSwap },
@@ -152,7 +156,9 @@ function kernelMount(destination: string, type: string, options: readonly string
   return { destination, type, source: type, options };
 }
 
-/** Mounts never spread from a task to the node, so `bidirectional` works like `host-to-task`. */
+/**
+ * Describes a bind mount. Mounts never propagate from a task to the node, so `bidirectional` works like `host-to-task`.
+ */
 function bindOf({ hostPath, taskPath, isReadOnly, propagation }: TaskMount): object {
   const access = isReadOnly ? readOnlyOptions() : ["rbind"];
   const options = [...access, "nosuid", "nodev", propagation === "private" ? "rprivate" : "rslave"];

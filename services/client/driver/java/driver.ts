@@ -19,7 +19,10 @@ class JavaDriver extends IsolatingDriver {
   protected readonly worksUnisolated = true;
   readonly #probe = new ToolProbe();
 
-  /** Prefers the file `release` of the installation, because starting a JVM would delay the start of the agent. */
+  /**
+   * Detects the Java version. It is read from the installation's `release` file if possible, because starting a JVM
+   * would delay the start of the agent.
+   */
   protected async detect(): Promise<Result<Record<string, string>>> {
     const runtime = this.#findJava();
     if (!runtime.ok) return runtime;

@@ -23,7 +23,10 @@ const GUEST_AGENT = [
  * limit does not allow for.
  */
 const EMULATION = ["-accel", "tcg,tb-size=48"];
-/** The task's memory must also hold QEMU itself, and page tables that grow with the guest. */
+/**
+ * The part of the task's memory that the guest does not get: a fixed amount for QEMU itself, and a share for page
+ * tables, which grow with the guest.
+ */
 const OVERHEAD_MB = 128;
 const OVERHEAD_PER_MB = 1 / 128;
 const MEMORY_MIN_MB = 192;
@@ -65,7 +68,7 @@ export function machineArguments(config: QemuConfig, granted: Granted): Result<s
   return ok(groups.flat());
 }
 
-/** In QEMU's options, a single comma would begin the next option. */
+/** Escapes commas, which QEMU would otherwise read as the start of the next option. */
 function escaped(value: string): string {
   return value.replaceAll(",", ",,");
 }

@@ -113,8 +113,8 @@ function canOpen(device: string): boolean {
 }
 
 /**
- * Says whether the processor supports virtualization. Some virtual machines offer KVM without that, and ordinary guests
- * hang there.
+ * Says whether the processor supports virtualization. Some virtual machines offer /dev/kvm although their processor
+ * does not, and ordinary guests hang if they use it.
  */
 function hasVirtualization(): boolean {
   return machine() !== "x86_64" || /\b(vmx|svm)\b/.test(readFileSync("/proc/cpuinfo", "utf8"));

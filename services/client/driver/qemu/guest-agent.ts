@@ -93,7 +93,10 @@ export class GuestAgent {
     if (next !== undefined) this.#socket?.write(next);
   }
 
-  /** The socket is pinned, because the task could replace it with a link to any socket of the node. */
+  /**
+   * Connects to the guest agent. The socket file is pinned, because the task could replace it with a link to any socket
+   * of the node.
+   */
   #connect(): Socket {
     const pinned = pinInside(`/proc/${this.#pid}/cwd/`, GUEST_AGENT_SOCKET);
     if (!pinned.ok) throw new Error("it has no socket for a guest agent; set guest_agent = true in the task's config");

@@ -7,7 +7,7 @@ import { isolatedDirectories, type LaunchRequest } from "#client/driver/contract
 interface Image {
   /** The absolute path at which QEMU finds the image. */
   readonly path: string;
-  /** The folders of the node that QEMU must see for that. */
+  /** The folders of the node that must be mounted for QEMU to reach the image. */
   readonly folders: readonly string[];
 }
 

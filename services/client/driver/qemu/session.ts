@@ -30,7 +30,10 @@ exec 3<>$0/in <$0/in
 (sleep 2147483647 4>&- 5>&- & echo $! >$0/holder)
 echo >$0/ready
 exec env "$@" >&4 2>&5 3>&- 4>&- 5>&- 6>&- 7>&-`;
-/** Both scripts briefly open their pipe in both directions, so that they do not wait for a command that has exited. */
+/**
+ * `READ` and `WRITE` first open their pipe for both reading and writing. Opening only one end would block forever if
+ * the command has exited.
+ */
 const READ = "exec 3<>$0/$1 <$0/$1 3>&-; exec dd bs=65536 count=1";
 const WRITE = "exec 3<>$0/in >$0/in 3>&-; exec cat";
 const END_INPUT = "kill $(cat $0/holder)";

@@ -46,7 +46,10 @@ class RawExecDriver extends SupervisedDriver {
   }
 }
 
-/** The process sets its score before it becomes the task's user, because only root may lower a score. */
+/**
+ * Wraps a plan in a shell that sets the OOM score. This happens before the switch to the task's user, because only root
+ * may lower a score.
+ */
 function withOomScore(plan: RunPlan, score: number | undefined): RunPlan {
   if (score === undefined) return plan;
   const args = ["-c", 'echo "$0" >/proc/self/oom_score_adj; exec "$@"', String(score), plan.command, ...plan.args];

@@ -1,4 +1,5 @@
 /**
- * The raw_exec driver, which runs commands as plain processes without isolation. The supervisor of the node holds them.
+ * The raw_exec driver, which runs commands as plain processes without isolation. The node's supervisor starts and
+ * watches them.
  */
 export { rawExec } from "./driver.ts";

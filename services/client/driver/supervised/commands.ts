@@ -39,8 +39,9 @@ function wrapEnv(env: ExecContext["env"]): { readonly env: ExecContext["env"]; r
 }
 
 /**
- * Finds the execution context of a task that an earlier agent has started. It is not on disk, because the environment may
- * hold secrets. A task can overwrite its own environment, but the shell that leads its process group has the original.
+ * Finds the execution context of a task that an earlier agent has started. The context is not saved on disk, because
+ * the environment may hold secrets. The environment is read from the shell that leads the task's process group, because
+ * the task may have overwritten its own copy.
  */
 export function readExecContext(pid: number, ownUid: number): Result<ExecContext> {
   try {

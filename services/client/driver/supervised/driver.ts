@@ -118,7 +118,10 @@ export abstract class SupervisedDriver implements Driver {
     return join("/", this.context.isolation.cgroupParent, `${runId}-${agent}`);
   }
 
-  /** Plans a plain process. Its control group sets no limits, and only finds the processes that the task leaves behind. */
+  /**
+   * Plans a plain process. Its control group sets no limits. It serves to measure usage and to find the processes that
+   * the task leaves behind.
+   */
   protected planOnHost(request: LaunchRequest, program: HostProgram): Result<RunPlan> {
     const { taskDirectory, env, user, cores } = request;
     const { ownUid } = this.context;

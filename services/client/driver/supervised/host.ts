@@ -4,7 +4,10 @@ import { findUser } from "#client/process";
 import { enterNetwork } from "./network.ts";
 import { becomeUser } from "./user.ts";
 
-/** The folder, variables, user and network of a task without isolation. Commands in the task share them. */
+/**
+ * The folder, variables, user and network of a task without isolation. Commands that are run in the task use the same
+ * ones.
+ */
 export interface ExecContext extends Pick<LaunchRequest, "network" | "resolvFile"> {
   readonly cwd: string;
   readonly env: Readonly<Record<string, string>>;

@@ -1,3 +1,6 @@
-/** The common part of the drivers whose tasks the supervisor of the node holds. It can also start plain processes. */
+/**
+ * The common part of the drivers whose tasks run under the node's supervisor. It includes the code for running a task
+ * as a plain process.
+ */
 export { binaryCandidates, makeExecutable } from "./binary.ts";
 export { launchFailure, type RunPlan, SupervisedDriver } from "./driver.ts";

@@ -10,7 +10,7 @@ import type { ApiRequest } from "../request.ts";
 const TEXT_LENGTH_MAX = 256;
 /** The maximum number of the caller's roles in a line of the audit log. */
 const ROLES_MAX = 32;
-/** The audit log takes names and ids from bodies of up to this many characters. */
+/** The maximum length of a body from which the audit log takes names and ids. Longer bodies are not parsed. */
 const BODY_LENGTH_MAX = 64 * 1024;
 
 const UUID_LENGTH = 36;

@@ -9,10 +9,13 @@ import { auditEvent, type AuditOutcome, type Details, namesIn, queryDetails } fr
 
 type Answer = Reply | Upgrade;
 
-/** These endpoints take a body and change nothing. */
-const QUESTIONS: ReadonlySet<EndpointName> = new Set(["job.plan", "jobs.parse", "search.prefix", "search.fuzzy"]);
+/** These endpoints take a body but change nothing, so they are not audited as actions. */
+const READ_ONLY: ReadonlySet<EndpointName> = new Set(["job.plan", "jobs.parse", "search.prefix", "search.fuzzy"]);
 
-/** Runs the handler of a request that the guard has let through. The answer is a promise only if the handler's is. */
+/**
+ * Runs the handler of a request that the guard has let through, and records actions and denials in the audit log. It
+ * returns a promise only if the handler does.
+ */
 export function runAudited(request: ApiRequest, ports: HttpPorts): Answer | Promise<Answer> {
   const { audit } = ports;
   if (audit === undefined) return handlers[request.endpoint](request, ports);
@@ -32,7 +35,7 @@ export function auditDenial(request: ApiRequest, { code, hint = "" }: Failure, {
 function isAction({ endpoint, method }: ApiRequest): boolean {
   const { kind } = endpoints[endpoint];
   return (
-    !QUESTIONS.has(endpoint) && (kind === "write" || kind === "websocket" || (kind === "local" && method !== "GET"))
+    !READ_ONLY.has(endpoint) && (kind === "write" || kind === "websocket" || (kind === "local" && method !== "GET"))
   );
 }
 
@@ -54,8 +57,8 @@ function runAction(request: ApiRequest, ports: HttpPorts, audit: AuditLog): Answ
 }
 
 /**
- * Picks only the auth method from the body. With other fields, an anonymous caller could forge a line that says a token
- * was issued to them.
+ * Returns the details of a request that needs no permission: only the auth method in its body. If other fields were
+ * recorded, an anonymous caller could forge a line that says a token was issued to them.
  */
 function loginDetails({ body }: ApiRequest): Details {
   const { AuthMethodName } = namesIn(body);

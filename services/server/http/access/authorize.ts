@@ -14,8 +14,8 @@ import { ALL_NAMESPACES, type ApiRequest } from "../request.ts";
 import { missingText, namespaceInBody, ownerOf, poolOf, runsOnHost } from "./targets.ts";
 
 /**
- * The form of a valid namespace name. Others are denied, because a policy's glob would match even `*` or a name that
- * contains the store's key separator.
+ * The form of a valid namespace name. Other names are denied, because a policy's glob would also match the name `*`, or
+ * a name that contains the store's key separator.
  */
 const NAMESPACE_NAME = /^[a-zA-Z0-9-]{1,128}$/;
 
@@ -116,7 +116,8 @@ function onOwnedObject(kind: OwnedKind, anyOf: Alternatives, request: ApiRequest
     return inOneNamespace(anyOf, movedTo(owner, request));
   if (request.caller.permissions.isManagement) return { request };
   const denial = lacking(request.caller, `${capabilityText(anyOf)} in the namespace of the ${kind}`);
-  // Nomad's API looks allocations up before it checks anything.
+  // A caller who has the capability in no namespace is denied. Allocations are the exception and yield "not found",
+  // because Nomad's API looks them up before it checks permissions.
   if (kind !== "allocation" && !isAllowedAnywhere(anyOf, request)) return { request, refusal: denial };
   const refusal = failure("not_found", missingText(kind, request), { hint: `if it exists, ${denial.hint}` });
   return { request, refusal, isMissing: owner === undefined };

@@ -14,10 +14,12 @@ import { onHandshake } from "./handshake.ts";
 
 /** The interval at which open streams, commands and blocking queries are checked again. */
 const RECHECK_MS = 700;
-/** The time that a caller gets to read why its WebSocket ends. */
+/**
+ * The time between the close frame of a WebSocket and cutting its connection, in which the caller can read the reason.
+ */
 const CLOSE_MS = 100;
 
-/** The response to a request, as far as a stream needs it. */
+/** The part of an HTTP response that the guard needs to end a stream. */
 interface Connection {
   readonly destroyed: boolean;
   destroy(): void;
@@ -33,7 +35,7 @@ export class Guard {
     this.#authenticator = new Authenticator(ports);
   }
 
-  /** Says whether the credentials of a request matter. */
+  /** Whether the credentials of a request must be checked. */
   authenticates({ endpoint }: ApiRequest, { isFromTask }: Credentials): boolean {
     return isFromTask || (this.#ports.aclEnabled && endpoints[endpoint].access.scope !== "none");
   }
@@ -78,11 +80,14 @@ export class Guard {
     return caller.ok && !aclEnabled ? ok(uncheckedCaller) : caller;
   }
 
-  /** Runs a blocking query. If the permissions change meanwhile, its answer is dropped and made again without waiting. */
+  /**
+   * Runs a blocking query. If the caller's permissions change meanwhile, the answer is discarded and the query runs
+   * again without blocking.
+   */
   async #wait(request: ApiRequest, check: () => Verdict): Promise<Reply | Upgrade> {
     const isOutdated = (now: Verdict): boolean => unlessChanged(request, now).refusal !== undefined;
-    // Thousands of nodes wait all the time, and checking one reads its allocations, so they are checked only after a
-    // policy change. A node cancels a query itself when its task ends.
+    // The queries of nodes are rechecked only after a policy change, because thousands of them are open all the time
+    // and each check reads the node's allocations. When a task ends, its node cancels the query itself.
     const isDue = request.nodeCredentials === undefined ? () => true : policyChanges(this.#ports);
     const ended = new AbortController();
     const signal = AbortSignal.any([request.signal, ended.signal]);
@@ -130,7 +135,7 @@ export class Guard {
 
   /**
    * Closes a WebSocket, and cuts the connection soon after. A caller could otherwise ignore the close frame and keep
-   * its command.
+   * its command running.
    */
   #close(socket: WebSocket, reason: Failure): void {
     closeWithFailure(socket, reason);
@@ -174,8 +179,8 @@ export class Guard {
 }
 
 /**
- * Turns a verdict into a refusal if the caller's permissions have changed, because an open answer is still filtered
- * with the old ones.
+ * Turns a verdict into a refusal if the caller's permissions have changed, because a response that is in progress is
+ * still filtered with the old permissions.
  */
 function unlessChanged({ caller }: ApiRequest, now: Verdict): Verdict {
   if (now.refusal || now.request.caller.permissions.version === caller.permissions.version) return now;

@@ -3,8 +3,8 @@ import type { Caller } from "#core/acl";
 import type { GroupExplanation, Job, JobPlanResponse, StoredVariable } from "#core/model";
 
 /**
- * Removes the nodes unless the caller may read nodes. The counts of obstacles remain, because the evaluations of the
- * job contain them too.
+ * Removes the nodes from placement explanations unless the caller may read nodes. The counts of obstacles remain,
+ * because the caller can also see them in the evaluations of the job.
  */
 export function redactedGroups(
   groups: readonly GroupExplanation[] | null,
@@ -27,7 +27,10 @@ export function redactedPlan(plan: JobPlanResponse, caller: Caller): JobPlanResp
   };
 }
 
-/** Only management tokens see the id of a lock, because a caller with that id can act as the holder. */
+/**
+ * Removes the id of the lock unless the caller has a management token, because anyone with that id can act as the
+ * holder.
+ */
 export function redactedVariable(stored: StoredVariable, { permissions }: Caller): StoredVariable {
   return stored.lock === null || permissions.isManagement ? stored : { ...stored, lock: { ...stored.lock, id: "" } };
 }

@@ -4,7 +4,10 @@ import { ref, struct, text } from "#core/schema";
 import type { Store } from "#core/store";
 import { type ApiRequest, decodeBody, decodeSharedBody } from "../request.ts";
 
-/** Every other driver counts as one without isolation. That includes `java`, which runs without it on some nodes. */
+/**
+ * The drivers that isolate their tasks. `java` is not among them, because it runs tasks without isolation on some
+ * nodes.
+ */
 const ISOLATING_DRIVERS: ReadonlySet<string> = new Set(["exec", "docker", "podman"]);
 
 const Placed = struct("Job", { namespace: text(1) });
@@ -66,7 +69,7 @@ const allocationTexts: ReadonlyMap<EndpointName, string> = new Map([
   ["allocation.services", "allocation not found"],
 ]);
 
-/** Returns the words with which Nomad's API says that an object does not exist. */
+/** Returns the message of Nomad's API for an object that does not exist. */
 export function missingText(kind: OwnedKind, request: ApiRequest): string {
   if (kind === "allocation")
     return allocationTexts.get(request.endpoint) ?? `Unknown allocation ${JSON.stringify(idOf(request))}`;

@@ -34,7 +34,8 @@ function listOwned<T extends { readonly modifyIndex: number }>({
     const { prefix, nextToken: from, reverse: isReversed } = request.options;
     const visible = (store: Store): Pick<RowTable<T>, "values"> =>
       caller.permissions.isManagement ? all(store) : tableOf(own(store, caller), keyOf);
-    // The index of the table would tell other callers when rows change that they may not read.
+    // Only management tokens get the index of the table. It would reveal to other callers when rows that they may not
+    // read change.
     const indexes = (store: Store): number[] =>
       caller.permissions.isManagement ? [store.tableIndex(table)] : own(store, caller).map((row) => row.modifyIndex);
     return readList<T, T>(

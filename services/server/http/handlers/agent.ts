@@ -42,7 +42,7 @@ const uiFile: Handler = (request, ports) => page(request.params["file"] ?? "", p
 const uiPage: Handler = (_, ports) => page("index.html", ports);
 
 function page(file: string, ports: HttpPorts): Reply {
-  // The UI is a single page that handles the paths of the application itself.
+  // The UI is a single-page application that does its own routing, so every unknown path gets index.html.
   const found = ports.uiPage(file) ?? ports.uiPage("index.html");
   if (!found) return { kind: "empty", status: 404 };
   return { kind: "html", text: found.body, status: 200, headers: { "Content-Type": found.contentType } };

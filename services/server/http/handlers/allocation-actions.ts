@@ -9,7 +9,9 @@ import type { Handler, Handlers } from "./handler.ts";
 const RestartBody = struct("AllocationRestartRequest", { taskName: text(1), allTasks: bool(2) });
 const SignalBody = struct("AllocationSignalRequest", { task: text(1), signal: text(2) });
 const PauseBody = struct("AllocationPauseRequest", { task: text(1), scheduleState: text(2) });
-/** The actions of a node are not written to the log, so they have no index. */
+/**
+ * The reply to an action that a node has carried out. Such actions are not written to the Raft log, so the index is 0.
+ */
 const DONE = json('{"Index":0}');
 
 const restart: Handler = (request, ports) => {

@@ -34,8 +34,9 @@ async function read(file: Result<FileRequest>, request: ApiRequest, ports: HttpP
 }
 
 /**
- * Nomad's API answers an invalid request for a file with status 200 and the error as the content. The header lets
- * callers tell that from a file. Other failures, such as a node that is down, have their proper status.
+ * Returns the reply for a file that cannot be read. Nomad's API answers an invalid request with status 200 and the
+ * error as the content, so Drover adds a header that distinguishes the error from a file. Other failures, such as a
+ * node that is down, have their proper status.
  */
 function failedToRead(reason: Failure): Reply {
   if (reason.code !== "bad_request" && reason.code !== "denied") return failed(reason);
@@ -56,7 +57,8 @@ const logs: Handler = async (request, ports) => {
   if (!wanted.ok) return failed(wanted.failure);
   const plain = flagOf(request, "plain", false);
   if (!plain.ok) return failed(plain.failure);
-  // The servers may have forgotten an allocation whose logs are kept, so the caller names its node.
+  // A node may keep the logs of an allocation that the servers no longer know. The caller then names that node in
+  // `kept_on`.
   const [nodeId, nodeRequest] = [request.query("kept_on"), { logs: wanted.value }];
   const { allocId } = wanted.value;
   if (nodeId && request.sees && !(await keptOn(nodeId, allocId, request, ports)).some((kept) => kept.ID === allocId))
@@ -124,7 +126,7 @@ function positionOf(request: ApiRequest, followsByDefault: boolean): Result<Posi
   return ok({ origin, offset: offset.value, follow: follow.value });
 }
 
-/** A negative number counts as zero. */
+/** Parses a number of bytes. A negative number counts as zero. */
 function byteCount(field: string, value: string): Result<number> {
   if (/^[+-]?\d+$/.test(value)) return ok(Math.min(Math.max(0, Number(value)), Number.MAX_SAFE_INTEGER));
   return err("bad_request", `error parsing ${field}: strconv.ParseInt: parsing ${jsonText(value)}: invalid syntax`, {

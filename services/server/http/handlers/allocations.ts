@@ -51,7 +51,9 @@ export function slotsFromToken(store: Store, slots: readonly number[], request: 
   return fromToken(ordered, (slot) => tokenOf(store, slot), request);
 }
 
-/** Creates whole allocations only if the expression uses a field that the short form does not have. */
+/**
+ * Filters allocations. It builds the full allocation only if the expression uses a field that the stub does not have.
+ */
 const filter = filterOn(Allocation, (slot: number, store, fields): Partial<Allocation> => {
   const isShort = [...fields].every((name) => AllocListStub.field(name) !== undefined);
   return isShort ? readAllocationStub(store, slot, { resources: true, taskStates: true }) : withJob(store, slot);

@@ -77,7 +77,7 @@ function changesOf(entries: readonly [string, unknown][]): Result<MetaRequest> {
   return ok({ set: Object.fromEntries(set), unset });
 }
 
-/** An agent without a server answers the requests about its servers itself (services/client/http). */
+/** Lists the servers of this agent's own client. On a client-only agent, services/client/http handles this instead. */
 const servers: Handler = (_, { clients, agent }) =>
   clients.ownNodeId() === undefined ? NO_CLIENT : json(JSON.stringify(agent.peerAddresses()));
 

@@ -45,8 +45,8 @@ const stream: Handler = ({ queryAll, namespace, caller, options, signal }, ports
 };
 
 /**
- * Returns the key under which a caller's streams are limited. It is not the token or identity, because a team can get
- * any number of those.
+ * Returns the key by which a caller's streams are counted towards a limit. The key is the namespace of a workload or
+ * the policies of a token, because a team can get any number of tokens and identities.
  */
 function ownerOf({ kind, name, policyNames, permissions }: Caller): string | undefined {
   if (permissions.isManagement) return undefined;

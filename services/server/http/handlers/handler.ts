@@ -44,13 +44,13 @@ export function readOne<T extends { readonly modifyIndex: number }>(
 export interface Listing<R, S> {
   readonly noun: Struct<S>;
   readonly watch: (request: ApiRequest) => readonly WatchKey[];
-  /** The rows in order, beginning with the one that the request's token names. Only those of the page are taken. */
+  /** Returns the rows in order, beginning at the request's `next_token`. Iteration stops when the page is full. */
   readonly rows: (store: Store, request: ApiRequest) => Result<Iterable<R>>;
   /** Says whether a row belongs to the list. By default all do. */
   readonly isShown?: (row: R, store: Store) => boolean;
   /**
-   * Required if the rows belong to namespaces but have no `namespace` field. Without it, restricted callers see no
-   * rows.
+   * Returns the namespace of a row. It is required if the rows belong to namespaces but have no `namespace` field,
+   * because restricted callers would otherwise see no rows.
    */
   readonly namespaceOf?: (row: R, store: Store) => string;
   /** Lets callers filter by the fields of the complete object if the list shows only its short form. */
@@ -112,7 +112,7 @@ async function walk<R, S>(
   const { options, signal, sees } = request;
   const { isShown = () => true, token, filter = filterOn(listing.noun, listing.stub) } = listing;
   const { namespaceOf = (row: R) => (row as { readonly namespace?: string }).namespace ?? "" } = listing;
-  // Hidden rows must reach neither the filter, whose errors depend on them, nor the token of the next page.
+  // Hidden rows are dropped first. Otherwise an error of the filter or the token of the next page could reveal them.
   const isVisible = (row: R, store: Store): boolean => isShown(row, store) && (!sees || sees(namespaceOf(row, store)));
   const passes = options.filter === "" ? ok(() => ok(true)) : filter(options.filter);
   if (!passes.ok) return failed(passes.failure);

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { keptIn } from "./job-logs.ts";
 
-test("only allocations are taken from the answer of a node, and they get the id of that node", () => {
+test("only objects are taken from the answer of a node, and their NodeID is set to that node", () => {
   const answer = JSON.stringify(["a long text", [1, 2], { ID: "a", NodeID: "other" }]);
   expect(keptIn(answer, "node")).toEqual([{ ID: "a", NodeID: "node" }]);
 });

@@ -20,7 +20,10 @@ const pages: Handler = ({ body, query, namespace, signal, agentNodeId = "" }, { 
   return relay(clients.ask(nodeId, { logPages: { namespace, logs } }, signal));
 };
 
-/** Asks the nodes which logs they have kept, because only they know. A node that does not answer is left out. */
+/**
+ * Asks the nodes which logs they have kept, because the servers do not track that. A node that does not answer is left
+ * out.
+ */
 const kept: Handler = async (request, ports) => {
   const { clients, state } = ports;
   const ask = (nodeId: string): Promise<Kept[]> => keptOn(nodeId, request.options.prefix, request, ports);
@@ -45,7 +48,7 @@ interface Kept {
   readonly Namespace?: unknown;
 }
 
-/** Lists the allocations whose logs a node has kept, as far as the caller may see them. */
+/** Lists the allocations whose logs a node has kept and that the caller may see. */
 export async function keptOn(
   nodeId: string,
   idPrefix: string,
@@ -61,8 +64,8 @@ export async function keptOn(
 }
 
 /**
- * Parses the answer of a node. Only objects are copied, because spreading a long string would create millions of
- * members.
+ * Parses the list that a node has sent, and adds the node's ID to each item. Items other than objects are dropped,
+ * because spreading a long string would create millions of properties.
  */
 export function keptIn(answer: string, nodeId: string): object[] {
   const list = parseJson(answer);

@@ -5,7 +5,7 @@ import { indexHeaders } from "../read.ts";
 import { failed, json } from "../reply.ts";
 import type { Handler, Handlers } from "./handler.ts";
 
-/** Lists the commands that the tasks of a job offer. Nomad's API sends these headers with fixed values. */
+/** Lists the actions of a job's tasks. The index and leader headers have fixed values here, as in Nomad's API. */
 const actions: Handler = (request, ports) => {
   const id = request.params["id"] ?? "";
   const job = ports.state.store().job(request.namespace, id);

@@ -17,7 +17,7 @@ const StatusesBody = struct("JobStatusesRequest", {
   includeChildren: bool(2),
 });
 
-/** The jobs that a caller wants to see. Without `names`, these are all of a namespace. */
+/** The jobs that a caller wants to see. Without `names`, all jobs of the namespace are selected. */
 interface JobSelection {
   readonly names: readonly { readonly id: string; readonly namespace: string }[] | undefined;
   readonly withChildren: boolean;
@@ -35,7 +35,7 @@ function selectionOf(request: ApiRequest): Result<JobSelection> {
   return ok({ names, withChildren: includeChildren || withChildren.value });
 }
 
-/** Several jobs may have the same index, so a token also names the job. */
+/** Returns the pagination token of a job. It includes the job's name, because several jobs may have the same index. */
 const tokenOf = ({ modifyIndex, namespace, id }: Job): string => `${modifyIndex}.${namespace}.${id}`;
 
 /** Returns the jobs in the order of their last changes: the newest first, or the oldest first with `reverse`. */
@@ -47,7 +47,7 @@ function rowsOf(store: Store, request: ApiRequest, { names, withChildren }: JobS
     const from = parts ? `${parts[1]}.${rowKey(parts[2] as string, parts[3] as string)}` : undefined;
     return ok(store.jobs.sequence({ from, isReversed: !reverse }));
   }
-  // A caller may name a job thousands of times, and finding its children is slow.
+  // Remove duplicates first, because a caller may name a job thousands of times, and finding its children is slow.
   const named = new Set(names.map(({ id, namespace }) => store.job(namespace, id)).filter((job) => job !== undefined));
   const found = new Set(named);
   for (const job of named) {

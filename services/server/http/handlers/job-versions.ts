@@ -44,7 +44,7 @@ function diffOptionsOf(request: ApiRequest): Result<DiffOptions> {
 
 function findVersions(store: Store, request: ApiRequest, ports: HttpPorts, diffOptions: DiffOptions): Result<Found> {
   const found = store.versionsOf(request.namespace, request.params["id"] ?? "");
-  // An older version can also change, when it is tagged.
+  // Use the highest index of all versions, because an older version also changes when it is tagged.
   const index = Math.max(0, ...found.map((job) => job.modifyIndex)) || store.tableIndex("job_versions");
   if (found.length === 0) return ok({ index, json: undefined, missing: "job versions not found" });
   const pairs = diffOptions.withDiffs ? pairsOf(found, diffOptions.base) : ok([]);

@@ -15,7 +15,7 @@ import { versions } from "./job-versions.ts";
 const idOf = (request: ApiRequest): string => request.params["id"] ?? "";
 const jobIndex = (store: Store): number => store.tableIndex("jobs");
 
-/** Returns the jobs in the order of their namespaces and ids. A token has the form `namespace.id`. */
+/** Returns the jobs in the order of their namespaces and ids. A pagination token has the form `namespace.id`. */
 export function jobsIn(store: Store, request: ApiRequest): Result<Iterable<Job>> {
   return namespacedRows(store.jobs, request);
 }
@@ -86,7 +86,7 @@ const evaluations: Handler = (request, ports) =>
     ports,
   );
 
-/** The deployments of a job. Those of an earlier job with the same id were created before the present one. */
+/** Returns the deployments of a job. Those of an earlier job with the same id are left out unless `all` is set. */
 function deploymentsOf(store: Store, request: ApiRequest, all: boolean): Deployment[] {
   const { namespace } = request;
   const job = store.job(namespace, idOf(request));

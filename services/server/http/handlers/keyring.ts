@@ -11,7 +11,7 @@ import { failed, json, text, writeHeaders } from "../reply.ts";
 import { decodeBody } from "../request.ts";
 import type { Handler, Handlers } from "./handler.ts";
 
-/** Verifiers that honour this header stop trusting a removed key within five minutes. */
+/** The caching header of the public keys. Verifiers that honour it stop trusting a removed key within five minutes. */
 const KEY_SET_CACHING = { "Cache-Control": "max-age=300" };
 const IntroductionBody = struct("ClientIntroductionTokenRequest", {
   ttl: any(1),
@@ -54,7 +54,7 @@ const remove: Handler = async ({ query, params }, ports) => {
   return json(encodeValue({ Index: removed.value.index }), writeHeaders(removed.value.index));
 };
 
-/** A parameter without a value, as in `?full`, counts as true. */
+/** Parses a boolean query parameter. One without a value, as in `?full`, counts as true. */
 function isSwitchedOn(query: QueryText, name: string): Result<boolean> {
   return queryBool(query, name, query(name) !== undefined);
 }
@@ -73,7 +73,7 @@ const discovery: Handler = (_, { identities: { issuer } }) => {
     JSON.stringify({
       issuer,
       jwks_uri: `${issuer.replace(/\/$/, "")}/.well-known/jwks.json`,
-      // This is the list of Nomad's API. Drover's own keys all use RS256.
+      // The list matches Nomad's, although all of Drover's keys use RS256.
       id_token_signing_alg_values_supported: ["RS256", "EdDSA"],
       response_types_supported: ["code"],
       subject_types_supported: ["public"],

@@ -64,9 +64,9 @@ const drain: Handler = async (request, ports) => {
   const changed = await ports.nodes.drain(idOf(request), body.value, `token:${request.caller.accessorId}`);
   if (!changed.ok) return failed(changed.failure);
   const { index } = changed.value;
-  // Making a node eligible may unblock evaluations, which the response does not list.
-  const isOpen = body.value.drainSpec === null && body.value.markEligible;
-  const answer = { ...evaluationsOf(changed.value), nodeModifyIndex: index, evalCreateIndex: isOpen ? index : 0 };
+  // Making a node eligible may unblock evaluations. The response then has an `evalCreateIndex`, but does not list them.
+  const reopens = body.value.drainSpec === null && body.value.markEligible;
+  const answer = { ...evaluationsOf(changed.value), nodeModifyIndex: index, evalCreateIndex: reopens ? index : 0 };
   return json(encodeJson(NodeChangeResponse, answer), writeHeaders(index));
 };
 

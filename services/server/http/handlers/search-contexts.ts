@@ -5,11 +5,11 @@ import { rowKey, type RowTable, type Store, type TableName } from "#core/store";
 import { namespacesIn } from "#server/jobs";
 import { ALL_NAMESPACES } from "../request.ts";
 
-/** A string that a fuzzy search examines, and the ids that lead to it. */
+/** A string that a fuzzy search examines. `scope` holds the ids that locate it, such as the namespace and the job. */
 interface Term {
   readonly text: string;
   readonly scope?: readonly string[];
-  /** The list of the answer to which a match belongs, if it is not that of the context. */
+  /** The list under which the response reports a match, such as `tasks`. The default is the name of the context. */
   readonly list?: string;
 }
 
@@ -22,12 +22,15 @@ export interface Candidate {
 export interface SearchContext {
   readonly table?: TableName;
   readonly hasUuids?: boolean;
-  /** Objects without names are found by the prefix of their id, even by a fuzzy search. */
+  /** Whether the objects have names. If not, even a fuzzy search finds them by the prefix of their id. */
   readonly hasNames?: boolean;
   /** Whether the caller may search the namespace at all. The namespace may be `*`. */
   readonly isOpen: (permissions: Permissions, namespace: string) => boolean;
   readonly isVisible?: (permissions: Permissions, candidate: Candidate) => boolean;
-  /** Returns at least the objects with the prefix and the namespace. The store may change between two of them. */
+  /**
+   * Returns the objects with the prefix in the namespace, and possibly others. It must tolerate changes of the store
+   * during the iteration.
+   */
   readonly candidates: (store: Store, prefix: string, namespace: string) => Iterable<Candidate>;
 }
 

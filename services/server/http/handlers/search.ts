@@ -61,7 +61,7 @@ class Search {
     });
   }
 
-  /** Returns false if the list is full. */
+  /** Adds a match to a list. Returns false if the list is full. */
   #add(list: string, match: unknown, lengthMax: number): boolean {
     const matches = this.#matches.get(list) ?? [];
     if (matches.length >= lengthMax) return false;
@@ -121,7 +121,7 @@ class Search {
   }
 }
 
-/** `all` stands for the contexts in which the caller may search. */
+/** Returns the contexts to search. `all` stands for every context in which the caller may search. */
 function contextsOf(wanted: string, { caller, namespace }: ApiRequest): Result<Contexts> {
   const named = [...searchContexts].filter(([name]) => wanted === "all" || wanted === name);
   if (named.length === 0) {

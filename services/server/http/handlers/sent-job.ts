@@ -34,7 +34,7 @@ export async function admitSent(
   return denial ? { ok: false, failure: denial } : admitted;
 }
 
-/** The region and namespace of the job in a body. Regions other than this one cannot be reached. */
+/** Returns the region and namespace of the job in a body. Fails if the job is meant for another region. */
 export function contextOf(
   { region, namespace }: SentJob,
   job: object,
@@ -46,7 +46,7 @@ export function contextOf(
   return ok({ region: ports.region, namespace: request.namedNamespace ?? (namespace || undefined) });
 }
 
-/** The id and region of a job that is not decoded yet; their names are matched regardless of case. */
+/** Returns the id and region of a job that is not decoded yet. Field names are matched regardless of case. */
 function fieldsOf(job: object): { readonly id: string; readonly region: string } {
   const find = (name: string): string => {
     const value = Object.entries(job).find(([key]) => key.toLowerCase() === name)?.[1] as unknown;

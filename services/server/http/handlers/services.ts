@@ -18,7 +18,10 @@ const nameOf = (request: ApiRequest): string => request.params["name"] ?? "";
 const idOf = (request: ApiRequest): string => request.params["id"] ?? "";
 const wantedNamespace = ({ namespace }: ApiRequest): string | undefined =>
   namespace === ALL_NAMESPACES ? undefined : namespace;
-/** The index is at least 1, because a blocking query with index 0 would not wait for the first service. */
+/**
+ * Returns the index of the table, but at least 1, because a blocking query with index 0 would not wait for the first
+ * service.
+ */
 const tableIndex = (store: Store): number => Math.max(1, store.tableIndex(TABLE));
 
 function byNamespace(store: Store, request: ApiRequest): NamespaceServices[] {

@@ -17,7 +17,7 @@ import { failed, json, type Reply, writeHeaders } from "../reply.ts";
 import { type ApiRequest, decodeBody } from "../request.ts";
 import { type Handler, type Handlers, readList } from "./handler.ts";
 
-/** Describes auth methods or binding rules for the handlers that both have in common. */
+/** Describes either auth methods or binding rules, so that both can share the same handlers. */
 interface Collection<T> {
   readonly table: "acl_auth_methods" | "acl_binding_rules";
   readonly noun: Struct<T>;
@@ -39,7 +39,8 @@ const methods: Collection<AuthMethod> = {
   keyTitle: "name",
   rows: (store) => store.signIn.methods,
   keyOf: ({ name }) => name,
-  // The secret fields of a stored method hold only the word "redacted", which clients send back to keep the secret.
+  // This reveals nothing: the secret fields of a stored method hold only the word "redacted". Clients send that word
+  // back to keep the secret unchanged.
   encode: (method) => encodeJsonWithSecrets(AuthMethod, method),
 };
 
@@ -129,7 +130,7 @@ const completeOidc: Handler = async ({ body, address }, { signIn }) => {
   return issued(sent.ok ? await signIn.completeOidc(sent.value, address) : sent);
 };
 
-/** Nomad's API answers a sign-in with the index 0. */
+/** Replies with a newly issued token. The index is always 0, as in Nomad's API. */
 function issued(token: Result<AclToken>): Reply {
   return token.ok
     ? json(encodeJsonWithSecrets(AclToken, token.value), { "X-Nomad-Index": "0" })

@@ -19,7 +19,10 @@ const check: Handler = (request, ports) => {
   return answer({ watch: [watchKey.table("jobs"), watchKey.table("nodes")], find }, request, ports);
 };
 
-/** Lists the obstacles to logging in to Vault with identities. The servers of Drover never hold Vault tokens for tasks. */
+/**
+ * Lists the jobs and nodes that cannot log in to Vault with workload identities. `VaultTokens` is always null, because
+ * Drover's servers never hold Vault tokens for tasks.
+ */
 function vaultReport(index: number, { caller }: ApiRequest, { state }: HttpPorts): string {
   const [store, { knownLeader, lastContactMs }] = [state.store(), state.contact()];
   const jobs = [...store.jobs.values()]

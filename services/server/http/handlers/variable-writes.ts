@@ -56,7 +56,7 @@ export const putVariable = withFlags(targetOf, async (request, ports, named) => 
   const written = await ports.variables.put(sent, target.checkIndex);
   if (!written.ok || written.value.kind !== "changed" || !written.value.variable || !mayRead(target))
     return replyTo(written, target, ports);
-  // The items were encrypted a moment ago, so the answer does not have to decrypt them.
+  // The response uses the items from the request, so the stored ones do not have to be decrypted.
   const shown = { ...shownVariable(written.value.variable), items: sent.items };
   return json(encodeJson(Variable, shown), writeHeaders(written.value.index));
 });
@@ -75,7 +75,10 @@ async function renewOrRelease(lockId: string, target: Target, ports: HttpPorts):
   return renewed.ok ? json(metadataJson(renewed.value)) : failed(renewed.failure);
 }
 
-/** As in Nomad's API, the answer to a conflict is a variable in JSON whose content type says that it is plain text. */
+/**
+ * Returns the reply to a write. As in Nomad's API, a conflict is answered with a variable as JSON, but with the content
+ * type of plain text.
+ */
 async function replyTo(written: Result<VariableWrite>, target: Target, ports: HttpPorts): Promise<Reply> {
   if (!written.ok) {
     const reply = failed(written.failure);
@@ -97,8 +100,8 @@ async function replyTo(written: Result<VariableWrite>, target: Target, ports: Ht
 }
 
 /**
- * Returns the variable with its items, or only its metadata if the caller may not read them or their key is lost. The
- * caller must learn the outcome of its write either way.
+ * Returns the variable with its items, or only its metadata if the caller may not read them or their key is lost.
+ * Neither case is an error, because the caller must still learn the outcome of its write.
  */
 async function readableJson(stored: StoredVariable, target: Target, ports: HttpPorts): Promise<string> {
   if (!mayRead(target)) return metadataJson(stored);

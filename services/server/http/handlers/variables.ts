@@ -12,10 +12,16 @@ import type { ApiRequest } from "../request.ts";
 import { filterOn, type Handler, type Handlers, readList, type RowFilter } from "./handler.ts";
 import { decryptedJson, deleteVariable, pathOf, putVariable } from "./variable-writes.ts";
 
-/** The index is at least 1, because a blocking query with index 0 would not wait for the first variable. */
+/**
+ * Returns the index of the table, but at least 1, because a blocking query with index 0 would not wait for the first
+ * variable.
+ */
 const variablesIndex = (store: Store): number => Math.max(1, store.tableIndex("variables"));
 
-/** Nomad's API refuses a filter on `Path`, so the fields of a variable are nested under `VariableMetadata`. */
+/**
+ * The object that filters are applied to. As in Nomad's API, a filter must say `VariableMetadata.Path` and not just
+ * `Path`.
+ */
 const Filtered = struct("FilteredVariable", { variableMetadata: ref(1, () => Variable) });
 
 const shownTo = ({ caller }: ApiRequest, row: StoredVariable): Variable => shownVariable(redactedVariable(row, caller));

@@ -12,7 +12,10 @@ import { filterOn, type Handler, type Handlers, readList, readOne, withFlags } f
 
 const idOf = (request: ApiRequest): string => (request.params["id"] ?? "").toLowerCase();
 const tokenOf = ({ namespace, id }: HostVolume | HostVolumeClaim): string => `${namespace}.${id}`;
-/** The index is at least 1, because a blocking query with index 0 would not wait for the first volume. */
+/**
+ * Returns the index of the table, but at least 1, because a blocking query with index 0 would not wait for the first
+ * volume.
+ */
 const volumesIndex = (store: Store): number => Math.max(1, store.tableIndex("host_volumes"));
 
 /** Whether a row has the prefix and the values that the request asks for. The keys of `values` are query parameters. */
