@@ -10,7 +10,10 @@ const PORT_FIRST = 10_100;
 const PORT_END = 19_000;
 const BLOCK_PORTS = 4;
 const TRIES_MAX = 1_000;
-const CLAIM_MS = 5 * 60_000;
+/** The maximum number of blocks that one process keeps reserved. Beyond it, the oldest reservation is given up. */
+const CLAIMS_MAX = 400;
+
+const claims: Server[] = [];
 
 /** Returns ports on loopback that are not in use, and that no other test has been given lately. */
 export function freeTcpPorts(count: number): Promise<number[]> {
@@ -28,7 +31,7 @@ async function freeTcpPort(): Promise<number> {
     const claim = await listening(port + BLOCK_PORTS - 1);
     if (!claim) continue;
     claim.unref();
-    setTimeout(() => claim.close(), CLAIM_MS).unref();
+    if (claims.push(claim) > CLAIMS_MAX) claims.shift()?.close();
     const probe = await listening(port);
     if (probe) return new Promise((resolve) => probe.close(() => resolve(port)));
   }
