@@ -94,7 +94,7 @@ export function countList<R, S>(listing: Listing<R, S>, paged: ApiRequest, ports
     encodeValue({
       Count: items.length,
       Index: index,
-      LastContact: lastContactMs,
+      LastContact: lastContactMs * 1_000_000,
       KnownLeader: knownLeader,
       NextToken: "",
     });

@@ -50,7 +50,12 @@ function findVersions(store: Store, request: ApiRequest, ports: HttpPorts, diffO
   const pairs = diffOptions.withDiffs ? pairsOf(found, diffOptions.base) : ok([]);
   if (!pairs.ok) return pairs;
   const { knownLeader, lastContactMs } = ports.state.contact();
-  const meta = encodeValue({ Index: index, KnownLeader: knownLeader, LastContact: lastContactMs, NextToken: "" });
+  const meta = encodeValue({
+    Index: index,
+    KnownLeader: knownLeader,
+    LastContact: lastContactMs * 1_000_000,
+    NextToken: "",
+  });
   const text = async (): Promise<Result<string>> => {
     const diffs = pairs.value.length === 0 ? ok("null") : await ports.jobs.compare(pairs.value);
     if (!diffs.ok) return diffs;

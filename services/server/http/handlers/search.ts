@@ -116,7 +116,13 @@ class Search {
   #reply(): Reply {
     const { knownLeader, lastContactMs } = this.#ports.state.contact();
     const found = { Matches: Object.fromEntries(this.#matches), Truncations: Object.fromEntries(this.#truncations) };
-    const body = { ...found, Index: this.#index, KnownLeader: knownLeader, LastContact: lastContactMs, NextToken: "" };
+    const body = {
+      ...found,
+      Index: this.#index,
+      KnownLeader: knownLeader,
+      LastContact: lastContactMs * 1_000_000,
+      NextToken: "",
+    };
     return json(JSON.stringify(body), indexHeaders(this.#index, this.#ports));
   }
 }
