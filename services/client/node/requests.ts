@@ -105,7 +105,7 @@ function answerMeta(node: ClientNode, { set, unset }: MetaRequest): Answer {
   const changes = { ...Object.fromEntries((unset ?? []).map((key) => [key, null])), ...set };
   const remaining = Object.entries({ ...node.meta.dynamic, ...changes }).filter(([, value]) => value !== null);
   if (Buffer.byteLength(JSON.stringify(remaining)) > DYNAMIC_META_BYTES_MAX)
-    return err("too_large", `the dynamic metadata of a node may have ${DYNAMIC_META_BYTES_MAX} bytes`, {
+    return err("too_large", `the dynamic metadata of a node may have at most ${DYNAMIC_META_BYTES_MAX} bytes`, {
       hint: "remove keys with `drover node meta apply -unset KEY`",
     });
   const changed = Object.keys(changes).length === 0 ? ok(node.meta) : node.setMeta(changes);

@@ -133,7 +133,9 @@ export class TemplateRenderer {
     if (worker !== this.#worker) return;
     const { file } = (this.#current ?? this.#queue[0])?.job.text ?? { file: "(dynamic)" };
     const isMemory = (error as NodeJS.ErrnoException).code === "ERR_WORKER_OUT_OF_MEMORY";
-    const what = isMemory ? `took more than ${this.#limits.memoryMib} MiB of memory` : "ended its renderer";
+    const what = isMemory
+      ? `took more than ${this.#limits.memoryMib} MiB of memory`
+      : `could not be rendered, because the worker thread failed (${error.name})`;
     this.#forget();
     this.#finish(err(isMemory ? "too_large" : "internal", `${file}: execute: the template ${what}`));
     this.#next();

@@ -93,9 +93,7 @@ function readBody(body: string): Result<unknown> {
     return err(
       "too_large",
       `the body of this request may have at most ${BODY_VALUES_MAX} values, and ${BODY_MEMBERS_MAX} in one object`,
-      {
-        hint: "split it into several jobs",
-      },
+      { hint: "split it into smaller objects" },
     );
   const parsed = parseJson(body);
   return parsed.ok && parsed.value === null ? err("bad_request", "the body must be a JSON object, not null") : parsed;

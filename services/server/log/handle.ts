@@ -148,7 +148,7 @@ export class LogHandle {
     if (this.#isOver || !this.#isReady) return;
     this.#isOver = true;
     const hint =
-      "check the disk, and start the agent again; it stops because only what is on disk counts after a failed write";
+      "check the disk, and start the agent again; it has stopped because it cannot tell which entries reached the disk";
     this.#listener.fatal(failure("io", `raft log: ${message}`, { cause, hint }));
   }
 }

@@ -61,7 +61,7 @@ export class Nodes {
     const known = store.nodes.get(node.id);
     if (known && secretOf(known) !== secretOf(node)) {
       return err("denied", "node secret ID does not match", {
-        hint: "another client registered this node id; use a state directory of its own",
+        hint: "another client registered this node id; give each client its own state directory",
       });
     }
     const introduced = checkIntroduction?.();

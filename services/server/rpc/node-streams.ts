@@ -39,7 +39,7 @@ export class NodeStreams {
     const stream = this.#byNode.get(nodeId);
     if (!stream)
       return Promise.resolve(
-        err("no_path", "No path to node", { hint: `node ${nodeId} is not connected: see \`node status\`` }),
+        err("no_path", "No path to node", { hint: `node ${nodeId} is not connected: see \`drover node status\`` }),
       );
     return this.#calls.ask((open) => stream.ask(open), nodeRequest, { signal, ended: stream.ended });
   }

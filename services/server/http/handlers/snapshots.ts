@@ -10,7 +10,7 @@ const DOWNLOAD_MAX_MS = 30 * 60_000;
 /** The maximum pause in the upload of a snapshot. */
 const UPLOAD_PAUSE_MAX_MS = 60_000;
 const TEMPORARY_STATE = failure("invalid", "failed to open snapshot: open is not supported:", {
-  hint: "a development agent removes its keys when it ends, so its snapshots would be unusable; start it with -data-dir",
+  hint: "a development agent removes its keys when it exits, so its snapshots would be unusable; start it with -data-dir",
 });
 
 const save: Handler = ({ signal }, { backups, isTemporary, timers }) => {
