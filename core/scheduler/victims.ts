@@ -37,7 +37,7 @@ export interface Victim {
   readonly usage: Usage;
   readonly priority: number;
   readonly version: GroupVersion;
-  /** How far its resources are from those that are missing. Among equal priorities, the lowest is evicted first. */
+  /** The distance between its resources and the missing ones. Among equal priorities, the lowest is evicted first. */
   distance: number;
 }
 

@@ -5,7 +5,7 @@ import { isTimeZone, nextLaunchMs } from "./next-launch.ts";
 
 const MINUTE_MS = 60_000;
 /**
- * How far back to search for the most recent end of a period. The `end` expression matches every day unless a clock
+ * The time that is searched for the last end of a period. The `end` expression matches every day unless a clock
  * change skips its time, so two days and an hour are enough.
  */
 const LOOK_BACK_MS = 49 * 60 * MINUTE_MS;

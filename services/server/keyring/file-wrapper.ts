@@ -43,7 +43,7 @@ export class FileWrapper implements KeyWrapper {
     const wrappingKey = await this.#read(wrappingKeyId);
     if (!wrappingKey.ok) return wrappingKey;
     const key = unseal(wrappingKey.value, data, context);
-    return key ? ok(key) : lost(this.#pathOf(wrappingKeyId), "cannot decrypt it");
+    return key ? ok(key) : lost(this.#pathOf(wrappingKeyId), "cannot decrypt the root key");
   }
 
   /** Returns a wrapping key in Base64, for another server. */
