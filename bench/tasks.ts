@@ -101,8 +101,8 @@ function taskMemory(): Promise<boolean> {
 }
 
 /**
- * Adds up the proportional set size (PSS) of the supervisor, the agent and the shells. The agent and the shells are
- * recognized by `folder` in their command lines.
+ * Adds up the proportional set size (PSS) of the supervisor, the agent and the shells that wrap the tasks. The agent
+ * and the shells are recognized by `folder` in their command lines.
  */
 function ownMemoryMib(folder: string): number {
   const supervisor = readFileSync(supervisorPlaces(join(folder, "state/supervisor")).self, "utf8");

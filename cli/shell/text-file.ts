@@ -25,7 +25,7 @@ export async function readInput({ io }: Context, path: string): Promise<Result<s
   }
 }
 
-/** Creates a file. It fails if the file exists, so that an example never replaces the user's work. */
+/** Creates a file. It fails if the file exists, so that an `init` command never overwrites the user's work. */
 export function writeNewFile(path: string, text: string, mode = 0o666): Result<void> {
   try {
     writeFileSync(path, text, { flag: "wx", mode });

@@ -59,8 +59,8 @@ const READING = new Set(["GET", "HEAD", "OPTIONS"]);
  *
  * Browsers state the origin of a page. A request that changes something must not have a foreign origin. That is not
  * enough, because a page can make its own host name point to this agent (DNS rebinding), and then its requests count as
- * same-origin. Therefore the agent must also know the host name of the request. Programs send no `Origin` header, so
- * the check of the origin does not affect them.
+ * same-origin. Therefore the agent also refuses a request whose `Host` header has a name that it does not know.
+ * Programs send no `Origin` header, so the check of the origin does not affect them.
  */
 export function refuseCaller(caller: CallerHeaders, names: HostNames): Failure | undefined {
   const { method, host, origin, site } = caller;

@@ -86,7 +86,7 @@ describe("the state of a check", () => {
     services: [serviceWith(httpCheck({ checkRestart: empty(CheckRestart, { limit: 2, graceNs: 5 * SECOND_NS }) }))],
   }) as [Check];
 
-  /** Applies answers at these times. Each is `ok` or the reason for a failure. The tasks started at time 0. */
+  /** Applies the answers in order. Each is a time, and `ok` or the reason for a failure. The tasks start at time 0. */
   function play(...answers: readonly Answer[]): CheckState {
     return answers.reduce(
       (state, [atMs, output]) =>
@@ -104,7 +104,7 @@ describe("the state of a check", () => {
     expect(nextCheckMs(check, started, 1200)).toBe(10_000);
   });
 
-  test("stays a success when another agent takes the service over, until it has failed for an interval", () => {
+  test("stays a success after an agent restart, until the check has failed for a whole interval", () => {
     const refused = { isPassing: false, statusCode: 0, output: "refused" };
     const taken = afterAnswer(check, newCheckState(check, 0, true), refused, 100, 100);
     expect(taken.status).toBe("success");

@@ -10,7 +10,7 @@ import type { Applying, Outcome } from "./outcome.ts";
 import { cancelDeployment, STOPPED, SUPERSEDED } from "./put-deployment.ts";
 import { emptySummary, withGroups } from "./summary.ts";
 
-/** Stores a new version of a job, unless the job is unchanged, and the evaluation that will schedule it. */
+/** Stores a job and the evaluation that will schedule it. An unchanged job gets no new version. */
 export function applyJobRegister(applying: Applying, command: JobRegister): Result<Outcome> {
   const { store, index } = applying;
   const existing = store.job(command.job.namespace, command.job.id);

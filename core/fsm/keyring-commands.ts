@@ -30,7 +30,7 @@ const RootKeyRewrap: Struct<RootKeyRewrap, DraftFields<typeof rootKeyRewrapField
 );
 
 const rootKeyUseFields = { keyId: text(1), signedUntilMs: int(2), signsFromIndex: int(3) };
-/** Keeps a key from being removed while the tokens that it is about to sign are valid. */
+/** Records that a key is about to sign tokens, so that the key is not removed while they are valid. */
 export interface RootKeyUse extends InferFields<typeof rootKeyUseFields> {}
 const RootKeyUse: Struct<RootKeyUse, DraftFields<typeof rootKeyUseFields>> = struct("RootKeyUse", rootKeyUseFields);
 

@@ -56,8 +56,8 @@ export function nodeIdentityTtlMs({ nodePools }: Store, node: Node): number {
 }
 
 /**
- * Whether an allocation may still have running tasks. One that was told to stop does, until its node reports that it
- * has ended.
+ * Whether an allocation may still have running tasks. This is true even for an allocation that was told to stop, until
+ * its node reports that it has ended.
  */
 export function mayRunTasks({ allocations }: Store, slot: number): boolean {
   const status = allocations.clientAt(slot);

@@ -79,7 +79,7 @@ const jobExplanationFields = {
   namespace: text(2),
   /** The answer in one sentence. */
   summary: text(3),
-  /** The reasons why the job waits that have nothing to do with nodes. */
+  /** The reasons why the job waits, other than problems with nodes. */
   waits: list(
     4,
     ref.of(() => JobWait),

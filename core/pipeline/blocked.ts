@@ -66,8 +66,8 @@ export class BlockedEvaluations {
   }
 
   /**
-   * Removes and returns the evaluations that were blocked because their plans kept conflicting with other plans. The
-   * nodes did have room when they were scheduled, so they cannot rely on a node change to wake them.
+   * Removes and returns the evaluations that were blocked because their plans kept conflicting with other plans. These
+   * evaluations did not lack room, so there may never be a node change that wakes them.
    */
   unblockConflicts(): Evaluation[] {
     const woken = [...this.#byJob].filter(([, evaluation]) => evaluation.triggeredBy === "max-plan-attempts");
@@ -83,7 +83,7 @@ export class BlockedEvaluations {
 
   /**
    * Removes and returns further evaluations whose quotas still have room. With `isThorough`, it checks every quota,
-   * even one whose usage has not changed. That finds room that was counted for a plan that was then never written.
+   * even one whose usage has not changed. This recovers room that was set aside for a plan that was never written.
    */
   unblockUnusedQuota(store: Store, isThorough: boolean): Evaluation[] {
     return this.#removeAll(this.#quotaWaiters.chooseAgain(store, isThorough));

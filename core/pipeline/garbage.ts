@@ -34,7 +34,7 @@ export interface Garbage {
  * The number of rows after which the search pauses. Allocations count too, because one evaluation may have thousands.
  */
 const ROWS_PER_STEP = 500;
-/** The maximum number of finished evaluations that a job keeps among those that were triggered by node changes. */
+/** The maximum number of finished, node-triggered evaluations that are kept for each job. */
 const NODE_EVALUATIONS_MAX = 10;
 /** Evaluations younger than this are always kept, because a command may be monitoring them. */
 const FOLLOWED_MS = 60_000;
@@ -197,8 +197,8 @@ function isCollectableDeployment(store: Store, deployment: Deployment, rules: Ga
 
 /**
  * A node may be removed if no allocations on it would remain after those in `leaving` are gone. Completed sysbatch
- * allocations do not count. They are kept as long as their job, and would therefore keep every node on which it ever
- * ran.
+ * allocations do not count: they are kept as long as their job exists, so no node on which that job ever ran could be
+ * removed.
  */
 function isCollectableNode(
   store: Store,

@@ -92,7 +92,8 @@ function followCommit(server: Server, index: number): void {
 }
 
 /**
- * A server that lost acknowledged entries may vote again once a leader has replicated the log to it past the lost part.
+ * Records that the log matches the leader's up to `lastVerified`. A server that has lost acknowledged entries may vote
+ * again once that index covers the lost part.
  */
 function noteVerified(server: Server, lastVerified: number): void {
   if (server.mustReach > 0 && lastVerified >= server.mustReach) server.clearMustReach();

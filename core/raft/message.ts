@@ -57,8 +57,8 @@ export interface AppendResponse extends Envelope {
 }
 
 /**
- * Sent at every heartbeat interval, no matter whether there are entries to send. `round` is the read round that the
- * leader wants confirmed.
+ * Sent at every heartbeat interval, no matter whether there are entries to send. The follower echoes `round`, which
+ * lets the leader confirm linearizable reads (see `ReadRounds`).
  */
 export interface Heartbeat extends Envelope {
   readonly type: "heartbeat";

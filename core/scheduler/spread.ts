@@ -113,7 +113,7 @@ class SpreadRule {
   /** The lowest and the highest number of allocations that any value in use has. */
   #least = 0;
   #most = 0;
-  /** How many values have the lowest allocation count. The minimum is recomputed only when this reaches zero. */
+  /** The number of values whose count is `#least`. When it reaches zero, `#least` must be recomputed. */
   #atLeast = 0;
   #lowestBoost = WORST;
   #isStale = true;

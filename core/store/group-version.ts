@@ -3,8 +3,8 @@ import type { GroupCounts, JobCounts } from "./job-counts.ts";
 import { groupUsage, type Usage } from "./usage.ts";
 
 /**
- * A task group in one version of its job, which all its allocations share. It exists as long as an allocation runs it,
- * even if the job has been purged or registered again.
+ * A task group as one version of a job defines it. All allocations of that group and version share this object. It is
+ * kept as long as one of them exists, even if the job has been purged or registered again.
  */
 export interface GroupVersion {
   readonly job: Job;

@@ -73,7 +73,7 @@ describe("a blocking query", () => {
     ["its evaluation", watchKey.allocsOfEvaluation(book.store.allocations.evaluationAt(slot))],
   ];
 
-  test("wakes when an allocation changes, whatever it watches", () => {
+  test("wakes when an allocation changes, whichever of its keys is watched", () => {
     const book = running(2);
     const [slot, other] = book.slots() as [number, number];
     for (const [what, key] of keys(book, slot)) {

@@ -21,8 +21,8 @@ interface JobShare {
 }
 
 /**
- * Finds the allocation that holds a port of the node. For a port that is in use, undefined means that the node itself
- * has reserved it.
+ * Finds the allocation that holds a port of the node. Returns undefined if none does, which means that the port is
+ * free or that the node itself has reserved it.
  */
 export function portHolder(place: Place, port: number): Holder | undefined {
   const usesPort = ({ ports }: Usage): number => (ports.some(({ value }) => value === port) ? 1 : 0);

@@ -22,7 +22,7 @@ export interface RelayedAnswer {
   readonly body: Buffer;
 }
 
-/** A pool of connections to a Consul agent that passes requests on unchanged. */
+/** Relays requests to a Consul agent over a pool of connections. */
 export class ConnectionPool {
   readonly #address: ConsulAddress;
   readonly #agent: HttpAgent;

@@ -26,7 +26,7 @@ import { decodeBinary, encodeBinary, encodeShortLived } from "#core/wire";
 import { framed, MessageReader } from "#server/rpc";
 import { realRandom } from "./machine.ts";
 
-/** How long a node collects reports before it sends them. A real client waits equally long. */
+/** The time for which a node collects reports before it sends them. A real client waits equally long. */
 const REPORT_MS = 200;
 const RECONNECT_MS = 1000;
 const JOIN_ATTEMPTS_MAX = 30;

@@ -42,7 +42,7 @@ const CERTIFICATE =
 const OUTPUT_MAX = 20_000;
 
 /**
- * A real Consul process that is server and agent at the same time. Its state is in a folder, so it survives a restart.
+ * A real Consul agent, which is a server unless `clientOf` is set. Its state is in a folder, so it survives a restart.
  */
 export class ConsulProcess {
   readonly datacenter: string;

@@ -1,6 +1,9 @@
 import { type Clock, ok, type Result } from "#core/base";
 
-/** The time budget of a round for one kind of request. It is short, so that new work is noticed soon. */
+/**
+ * The time that one round of synchronising with Consul may spend on one kind of request. It is short, so that new work
+ * is noticed soon.
+ */
 const BUDGET_MS = 200;
 
 /** A request to Consul that may be due. */
@@ -42,7 +45,10 @@ export class Turns {
     return ok(undefined);
   }
 
-  /** Returns the errands of each allocation in the order of their turns, and forgets the turns of all others. */
+  /**
+   * Groups the errands by allocation, with those that have waited longest first. It also forgets the turns of errands
+   * and allocations that are no longer listed.
+   */
   #queuesOf(errands: readonly Errand[]): Errand[][] {
     const turnOf = (key: string | undefined): number => this.#turns.get(key) ?? 0;
     this.#turns = new Map(errands.flatMap(({ id, allocId }) => [id, allocId]).map((key) => [key, turnOf(key)]));

@@ -43,7 +43,7 @@ test("a line gets the time at which it ended, even across files, and a partial l
   expect((await read({ from: page.next, waitsForLineEnd: false })).lines).toEqual([{ time: 300, text: "fo" }]);
 });
 
-test.each([1, 5, 10])("pages of %i bytes contain everything once, even with forged marks", async (pageBytes) => {
+test.each([1, 5, 10])("pages of %i bytes return all text once, despite forged timestamps", async (pageBytes) => {
   write(100, "a\n\nrather long line\nend\n");
   writeFileSync(join(root, "alloc/logs/.main-stdout-1.times"), Buffer.alloc(50, "\0\0\0\0\0\0\0\xff", "latin1"));
   const pages = [await read({}, pageBytes)];

@@ -181,20 +181,20 @@ describe("interpolation", () => {
   });
 });
 
-describe("features that are missing", () => {
+describe("unsupported features", () => {
   const refusals = (more: Partial<Task>, group = {}) => {
     const task = shellTask("main", "", more);
     const job = jobOf("web", "service", [task], group);
     return notActedOn(job, job.taskGroups![0]!, task);
   };
 
-  test("do not affect an ordinary task, even though it has an implicit identity", () => {
+  test("are not reported for an ordinary task with only its implicit identity", () => {
     expect(refusals({ identity: empty(WorkloadIdentity, { name: "default", audience: ["nomadproject.io"] }) })).toEqual(
       [],
     );
   });
 
-  test("are named with their places in the job", () => {
+  test("are reported together with their location in the job", () => {
     expect(
       refusals({ artifacts: [empty(TaskArtifact, { getterSource: "hg::repository" })] }, { volumes: { data: {} } }),
     ).toEqual([

@@ -39,8 +39,8 @@ export class OverdueLease {
     if (verdict === "wait" && this.#hasWarned) return;
     this.#hasWarned = true;
     this.#observer.notReplaced?.(`its lease ${leaseEnding(countdown)}: ${this.#reason}`);
-    // This message omits `#reason`, which may quote a path that was built from a secret. Only the observer can redact
-    // secrets.
+    // Unlike the warning, the stop message omits `#reason`. The reason may quote a path that was built from a secret,
+    // and only messages that go through the observer are redacted.
     if (verdict === "stop") this.#task.stop('a lease has ended without a replacement, and on_outage is "stop"');
   }
 }

@@ -83,7 +83,7 @@ export interface ConsensusPorts {
 }
 
 export interface ConsensusOptions {
-  /** The minimum number of entries between two snapshots, as long as snapshots are small. */
+  /** The minimum number of entries between two snapshots, unless the log has grown by 64 MiB before that. */
   readonly snapshotThreshold: number;
 }
 
@@ -170,7 +170,7 @@ export class Consensus {
     return this.#leadership;
   }
 
-  /** The time since this server led or heard from a leader. Unlike `status`, this getter works without a leader. */
+  /** The time since this server last led or heard from a leader. Unlike in `status()`, it is never undefined. */
   get lastContactMs(): number {
     return this.#leadership.isLeader ? 0 : Math.round(this.#ports.clock.monotonicMs() - this.#contactAtMs);
   }

@@ -38,7 +38,7 @@ export class Quotas {
   }
 }
 
-/** Copies the older form of the limit for variables to the newer one. */
+/** Copies the legacy field `variablesLimit` to `storage.variablesMb`, unless that field is already set. */
 function withStorage(limit: QuotaLimit): QuotaLimit {
   const amounts = limit.regionLimit ?? empty(QuotaResources);
   if (!limit.variablesLimit || amounts.storage?.variablesMb) return limit;

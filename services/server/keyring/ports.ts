@@ -9,7 +9,7 @@ export interface KeyWrapper {
   readonly provider: string;
   /** Returns false for a key that should be wrapped again, because the configuration names another wrapping key. */
   isCurrent(wrapped: WrappedKey): boolean;
-  /** Resolves only when the result could also be unwrapped after a power failure. */
+  /** Encrypts a key. It resolves only once the wrapping key is stored durably, so a power failure cannot lose it. */
   wrap(key: Uint8Array, context: string): Promise<Result<WrappedKey>>;
   /** Fails with `corrupt` if the wrapping key is lost. Other failures are taken to be temporary. */
   unwrap(wrapped: WrappedKey, context: string): Promise<Result<Uint8Array>>;

@@ -61,7 +61,7 @@ describe("after a change of the wall clock, a leader", () => {
     expect(server.store.allocations.ofJob("default", "web")).toHaveLength(2);
   });
 
-  test.each([1, -1])("preserves the remaining time of a drain, as does its successor (%i day)", async (days) => {
+  test.each([1, -1])("keeps the remaining time of a drain, as does the next leader (%i day)", async (days) => {
     const server = await region();
     const spec = { deadlineNs: 4 * MINUTE_MS * 1e6, ignoreSystemJobs: false };
     const rest = { markEligible: false, meta: null, accessorId: "", evaluations: [] };

@@ -10,7 +10,7 @@ const SLICE_MS = 5;
 const IDS_PER_ENTRY = 250;
 /**
  * The maximum size, in characters, of the list of jobs that one log entry removes. Job ids vary in length, so a count
- * would not limit the size. A character takes at most three bytes.
+ * would not limit the size. At up to three bytes per character, the list takes at most 300 kB.
  */
 const JOB_CHARACTERS_PER_ENTRY = 100_000;
 /** The estimated size of a job in that list, apart from its namespace and id. */

@@ -4,8 +4,8 @@ import { type ResourceLimits, Worker } from "node:worker_threads";
 import { assert } from "#core/base";
 
 /**
- * Returns the built file of a worker or process entry, such as `services/server/log/worker.js`. Entries always come
- * from `dist`, even if the caller runs from source in a test, because a worker thread cannot load TypeScript.
+ * Returns the URL of the compiled entry point of a worker or process, such as `services/server/log/worker.js`. The file
+ * is always in `dist`, even if the caller runs from source in a test, because a worker thread cannot load TypeScript.
  */
 export function builtEntry(path: string): URL {
   const own = fileURLToPath(import.meta.url);
@@ -18,8 +18,8 @@ export function builtEntry(path: string): URL {
 }
 
 /**
- * Starts a built entry as a worker thread. The thread does not inherit the flags of its parent, because they would make
- * it load source files.
+ * Starts a compiled entry point as a worker thread. The thread does not inherit the flags of its parent, because they
+ * would make it load source files.
  */
 export function startWorker(path: string, workerData: unknown, resourceLimits: ResourceLimits = {}): Worker {
   return new Worker(builtEntry(path), { workerData, execArgv: [], resourceLimits });

@@ -2,8 +2,8 @@ import { assert, utf8Decode, utf8Encode } from "#core/base";
 import { type EntryRecords, entryRecordsBytes, type LaidOutBatch, layOutEntries, type LogBatch } from "#core/log";
 
 /**
- * A command from the main thread to the worker. A batch that is too large for the ring is sent in several pieces, and
- * `isComplete` is true only for the last one.
+ * A command that the main thread sends to the worker through a shared ring buffer. A batch that is too large for the
+ * ring is sent in several pieces, and `isComplete` is true only for the last one.
  */
 export type LogCommand =
   | { readonly type: "append"; readonly batch: LogBatch; readonly isComplete: boolean }
@@ -81,7 +81,7 @@ function flagsOf(batch: LogBatch, isComplete: boolean): number {
   );
 }
 
-/** Decodes a command. The records of its entries stay in shared memory, and are valid until the ring is consumed. */
+/** Decodes a command. Its records are not copied, so they are valid only until the command is freed in the ring. */
 export function decodeCommand(bytes: Uint8Array): WorkerCommand {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const type = view.getUint32(0, true);

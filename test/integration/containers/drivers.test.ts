@@ -165,7 +165,7 @@ describe.skipIf(!isAvailable).concurrent.each(kinds)("%s runs a task exactly onc
     expect(socket.hasStruck).toBe(true);
   });
 
-  test("if the agent is replaced while its start is under way", async () => {
+  test("if the agent is replaced while the container is starting", async () => {
     using socket = new FaultySocket(daemonOf(kind), "/start", "holds the request");
     using rig = new DriverRig(daemonOf(kind), { endpoint: socket.endpoint });
     const [task, stopped] = [rig.task(script), new AbortController()];

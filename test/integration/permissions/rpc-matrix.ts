@@ -75,7 +75,7 @@ function rowsOf({ silentNode: node, ports, hasAccessControl }: Region, allocId: 
   };
 }
 
-/** Tries every RPC with the secret of every caller. `allocId` is on the silent node. */
+/** Tries every RPC with the secret of every caller. `allocId` must name an allocation on `region.silentNode`. */
 export async function tryRpcs(
   region: Region,
   allocId: string,

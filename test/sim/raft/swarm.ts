@@ -50,8 +50,8 @@ export interface Swarm {
   readonly enabled: readonly FaultKind[];
   readonly actions: readonly Action[];
   /**
-   * The time at which the phase with faults ends. With `endsWhenCounting`, the phase ends earlier, as soon as the seed
-   * counts as a valid test. That takes a minimum of events, writes and faults (see docs/simulator.md).
+   * The time at which the phase with faults ends. With `endsWhenCounting`, the phase ends earlier, as soon as the run
+   * has had enough events, writes and faults to count as a valid test (see docs/simulator.md).
    */
   readonly hostileMs: number;
   readonly endsWhenCounting: boolean;
@@ -95,7 +95,7 @@ const optional: readonly FaultKind[] = [
   "transfer",
 ];
 
-/** The maximum duration of the phase with faults, whether or not the seed counts by then. */
+/** The maximum duration of the phase with faults, even if the run does not yet count as a valid test. */
 const HOSTILE_MS_MAX = 45_000;
 
 export function drawSwarm(seed: number, profile: Profile): Swarm {

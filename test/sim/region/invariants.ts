@@ -114,8 +114,8 @@ export class Invariants {
   }
 
   /**
-   * Checks that a job does not have too many allocations. The counts of newer versions are allowed too, because a
-   * replacement may run an old version under the count of a newer one.
+   * Checks that a job does not have too many allocations. The limit is the highest count of this or any newer version,
+   * because a replacement may run an old version while the count of a newer one applies.
    */
   #checkCount({ type, namespace, id, version }: Job): void {
     if (type === "system") return;

@@ -113,7 +113,8 @@ async function waitUntilCalm(world: World, limitMs: number, look: () => Unrest |
   let commonest: Unrest | undefined;
   for (let unrest = look(); unrest; unrest = look()) {
     const [, reason] = unrest;
-    // Periodic jobs keep causing short-lived reasons, so the failure names the reason that was seen most often.
+    // Periodic jobs keep disturbing the region briefly, so the last reason for waiting may be harmless. The failure
+    // therefore names the reason that was seen most often.
     const count = (looks.get(reason) ?? 0) + 1;
     if (!commonest || count > (looks.get(commonest[1]) ?? 0)) commonest = unrest;
     looks.set(reason, count);

@@ -13,9 +13,9 @@ export interface MarkKeeper {
  * Appends the output from one request for a container's log to the task's log, skipping the bytes that are already
  * there.
  *
- * A mark is saved before the first byte of each second is written. Everything in the task's log after the mark therefore
- * belongs to that second, and the size of the log says how much of it to skip. This holds no matter when an agent was
- * killed.
+ * Each message has a timestamp in seconds. Before the first output of a new second is written, that second and the
+ * position in the task's log are saved as a mark. All bytes after the last mark therefore belong to its second, and
+ * their number says how much of that second's output to skip. This holds no matter when an agent was killed.
  */
 export class LogCopy {
   readonly #log: RotatingLog;

@@ -6,6 +6,6 @@ test("only objects are taken from the answer of a node, and their NodeID is set 
   expect(keptIn(answer, "node")).toEqual([{ ID: "a", NodeID: "node" }]);
 });
 
-test("a node that lists more allocations than any node keeps is left out", () => {
+test("the answer of a node is ignored if it lists implausibly many allocations", () => {
   expect(keptIn(JSON.stringify(Array.from({ length: 10_001 }, () => ({}))), "node")).toEqual([]);
 });
