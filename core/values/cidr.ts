@@ -26,6 +26,8 @@ function parseV4(text: string): bigint | undefined {
 function parseV6(text: string): bigint | undefined {
   const halves = text.split("::");
   if (halves.length > 2) return undefined;
+  // An embedded IPv4 address may appear only at the very end.
+  if (halves.length === 2 && halves[0]?.includes(".")) return undefined;
   const [head, tail] = [groupsOf(halves[0] ?? ""), groupsOf(halves[1] ?? "")];
   if (head === undefined || tail === undefined) return undefined;
   const missing = 8 - head.length - tail.length;

@@ -72,7 +72,8 @@ test("a cron expression gives the next matching time or names the wrong field", 
 test("addresses and timestamps survive a round trip, and malformed ones are refused", () => {
   for (const text of ["10.0.0.1", "2001:db8::102", "::1", "fe80::1:0:0:1", "::ffff:0:0"])
     expect(formatIp(parseIp(text)!)).toBe(text);
-  for (const text of ["10.0.0", "1.2.3.256", "1::2::3", ":::", "12345::"]) expect(parseIp(text), text).toBeUndefined();
+  for (const text of ["10.0.0", "1.2.3.256", "1::2::3", ":::", "12345::", "1.2.3.4::1"])
+    expect(parseIp(text), text).toBeUndefined();
   expect(parseCidr("10.1.2.3/8")?.prefixLength).toBe(8);
   expect(parseCidr("10.1.2.3/33")).toBeUndefined();
   for (const text of ["2024-02-29T23:05:09Z", "2023-01-02T15:04:05.25+05:30", "1969-12-31T23:59:59Z"])
