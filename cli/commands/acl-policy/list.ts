@@ -6,7 +6,7 @@ export const command: Command = {
   path: ["acl", "policy", "list"],
   summary: "List ACL policies",
   usage: "[options]",
-  help: "Lists all policies for a management token, and its own policies for any other token.",
+  help: "Lists the policies of your token. A management token sees all policies.",
   usesApi: true,
   flags: jsonAndTemplateFlags,
   run,

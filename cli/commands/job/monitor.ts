@@ -22,7 +22,7 @@ const CALM_MS = 2000;
 /** The maximum wait for allocations to settle. It is long enough for a failing task to use up its default restarts. */
 const SETTLE_MS_MAX = 90_000;
 const NO_NODE_HINT =
-  "no ready and eligible node is in a datacenter and the node pool of the job; `drover node status` shows those of each node";
+  "no ready and eligible node is in a datacenter and the node pool of the job; `drover node status` shows the datacenter and pool of each node";
 const NO_DRIVER_HINT =
   '`drover node status -verbose NODE` says why a driver does not work there; raw_exec needs the block `plugin "raw_exec"` in the configuration of the agent';
 
@@ -69,7 +69,10 @@ class Monitor {
         this.#context.api.read("evaluation.read", Evaluation, { params: { id: this.#evalId } }),
       );
       if (!evaluation.ok && evaluation.failure.code === "denied")
-        hint(this.#context, "only the progress cannot be shown; -detach submits a change without following it");
+        hint(
+          this.#context,
+          "the change was submitted, but your token may not read its progress; -detach submits a change without following it",
+        );
       if (!evaluation.ok) return fail(this.#context, "Error reading evaluation: ", evaluation.failure);
       const allocs = await this.#update(evaluation.value);
       if (!isEvaluationOver(evaluation.value)) continue;

@@ -33,7 +33,7 @@ export const envoyFlags: readonly Flag[] = [
     name: "admin-bind",
     type: "text",
     value: "address:port",
-    help: "Opens Envoy's admin interface at this address, for everybody who can reach it. Default: only a socket of the user.",
+    help: "Opens Envoy's admin interface at this address, for everybody who can reach it. By default, it is only on a Unix socket that belongs to you.",
   },
 ];
 

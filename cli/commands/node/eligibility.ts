@@ -7,7 +7,7 @@ export const command: Command = {
   path: ["node", "eligibility"],
   summary: "Toggle scheduling eligibility for a given node",
   usage: "[options] <node>",
-  help: "Decides whether a node accepts new allocations. Those that it already runs stay. `node drain` moves them too.",
+  help: "Decides whether a node accepts new allocations. Those that it already runs stay. To move them, use `node drain`.",
   usesApi: true,
   flags: [
     { name: "disable", type: "bool", help: "Stops new allocations from being placed on the node." },

@@ -6,7 +6,7 @@ export const command: Command = {
   path: ["volume", "claim", "delete"],
   summary: "Delete a claim on a sticky volume",
   usage: "[options] <claim>",
-  help: "Deletes a claim, so that the next allocation of its instance may use another volume of the same name.\nThe data stays in the old volume.",
+  help: "Deletes a claim, so that the allocation that replaces its holder may use another volume of the same name.\nThe data stays in the old volume.",
   usesApi: true,
   flags: [{ name: "y", type: "bool", help: "Has no effect, because the command asks no questions." }],
   run,

@@ -159,7 +159,7 @@ test("after Ctrl-C, job run says that the servers continue to start the job", as
 test("the error for a job in a datacenter without nodes says where to look", async () => {
   writeFileSync(join(folder, "job.hcl"), job({ id: "far", top: 'datacenters = ["mars"]' }));
   const { code, out } = await cli(agent.address, "job", "run", "job.hcl");
-  expect([code, out]).toEqual([2, expect.stringContaining("`drover node status` shows those of each node")]);
+  expect([code, out]).toEqual([2, expect.stringContaining("`drover node status` shows the datacenter and pool")]);
 });
 
 test("a system job that no node may run is not reported as a success", async () => {
