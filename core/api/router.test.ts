@@ -6,7 +6,7 @@ const named = (method: string, path: string) => {
   return route.kind === "endpoint" ? `${route.name} ${JSON.stringify(route.params)}` : route.kind;
 };
 
-test("an id may contain slashes, and words that also end routes, such as summary", () => {
+test("an id may contain slashes and route suffixes such as /summary", () => {
   expect(named("GET", "/v1/job/batch/dispatch-1-2")).toBe('job.read {"id":"batch/dispatch-1-2"}');
   expect(named("GET", "/v1/job/a/allocations")).toBe('job.allocations {"id":"a"}');
   expect(named("GET", "/v1/job/a/summary/allocations")).toBe('job.allocations {"id":"a/summary"}');

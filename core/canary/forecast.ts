@@ -2,13 +2,16 @@ import type { CanaryPlan } from "./plan.ts";
 import { errorBounds, expectedSamples } from "./sequential.ts";
 import type { Tally } from "./window.ts";
 
-/** The time and requests that a step will need at a given traffic if the new version is as good as stable. */
+/**
+ * The time and the number of requests that a step will need at a given request rate, assuming that the new version
+ * performs as well as the stable one.
+ */
 export interface Forecast {
   readonly percent: number;
   readonly canaryPerSecond: number;
   /**
    * The average number of requests to the new version until the step passes. `requestsToFail` is the average number
-   * until the step fails, if the version's error rate is exactly the bad rate.
+   * until the step fails, if the version's error rate is exactly the rate that counts as bad (see `errorBounds`).
    */
   readonly requestsToPass: number;
   readonly requestsToFail: number;

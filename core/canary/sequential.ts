@@ -66,8 +66,8 @@ export function errorBounds(
 }
 
 /**
- * Judges the counts of the new version. `decision` is the evidence that a failure needs; pass a higher value than the
- * default if several tests of the same kind are made.
+ * Judges the counts of the new version. `decision` is the value that `logRatio` must reach for the version to fail. If
+ * you run several tests of the same kind, raise it, because each test adds a chance of failing a good version.
  */
 export function sequentialTest(
   errors: number,

@@ -46,7 +46,7 @@ export interface Recovery {
   readonly voidSequences: readonly number[];
   readonly nextSequence: number;
   readonly findings: readonly RecoveryFinding[];
-  /** The offset of the last batch. The writer syncs this batch again, as the previous process may have died first. */
+  /** The offset of the last batch. The writer syncs it, since the previous process may have died before doing so. */
   readonly lastBatchOffset: number;
   /** The hard state slot (0 or 1) to write next. It is never the slot with the newest state. */
   readonly nextSlot: number;
@@ -330,8 +330,8 @@ class LogRecovery {
   }
 
   /**
-   * Checks that the newest segment is the one that the slots name as being written. If that segment is missing, an
-   * unknown part of the log is lost.
+   * The hard state slots record which segment was being written. Checks that this segment is present: if it is
+   * missing, an unknown part of the log is lost.
    */
   #checkHead(head: SegmentHeader | undefined): void {
     const active = Math.max(0, ...this.#slots.map((slot) => slot.activeSequence));

@@ -36,8 +36,8 @@ export interface BrokerTick {
 
 /**
  * Hands evaluations to workers, by priority and then by age. Only one evaluation of a job is with a worker at a time.
- * If several more evaluations of that job are waiting, the broker keeps only the newest of them. A worker must
- * acknowledge an evaluation in time; otherwise the broker hands it out again, at most three times in total.
+ * When it is finished, the newest of the job's waiting evaluations goes next, and the others are cancelled. A worker
+ * must acknowledge an evaluation in time; otherwise the broker hands it out again, at most three times in total.
  */
 export class Broker {
   readonly #newToken: () => string;

@@ -157,8 +157,8 @@ export class Raft {
   }
 
   /**
-   * Describes everything except time that decides what this server does next. A state-space search uses it to
-   * recognize a state that it has seen before.
+   * Returns a string that describes all state on which this server's next step depends, leaving out time. A state-space
+   * search uses the string to recognize a state that it has seen before.
    */
   fingerprint(): string {
     return fingerprintOf(this.#server);

@@ -88,15 +88,18 @@ function install(server: Server, snapshot: SnapshotDescription): void {
   server.emit({ type: "restore", term: server.term, index, epoch: server.writes.epoch, snapshot });
 }
 
-/** The service's own snapshot is durable, so the log on disk may drop all but the trailing entries (paper §7). */
+/**
+ * Records a snapshot that this server has taken and made durable. The log on disk may then drop the entries that the
+ * snapshot covers, except for the last `trailingEntries` (paper §7).
+ */
 export function handleSnapshotSaved(server: Server, snapshot: SnapshotDescription): void {
   assert(snapshot.index <= server.appliedIndex, "a snapshot contains only applied entries");
   // A lost snapshot that is written again keeps its id, but may have different bytes, so its description is replaced.
   if (snapshot.id === server.snapshot?.id) server.snapshot = snapshot;
   if (server.snapshot !== undefined && snapshot.index <= server.snapshot.index) return;
   server.snapshot = snapshot;
-  // Never release past the snapshot. The entries in memory may begin later, and the entries in between then exist only
-  // on disk.
+  // Never release entries that follow the snapshot, even if `baseIndex` is already past it. The entries between the
+  // snapshot and `baseIndex` have left memory, so the disk has the only copy.
   const before = Math.min(
     snapshot.index,
     Math.max(server.log.baseIndex, snapshot.index - server.options.trailingEntries),

@@ -23,7 +23,7 @@ test.each([
   { type: "service", region: true, pool: null, granted: 512 },
   { type: "system", region: true, pool: false, granted: 0 },
   { type: "system", region: false, pool: true, granted: 512 },
-])("memory_max is $granted if the region says $region and the pool $pool", ({ type, region, pool, granted }) => {
+])("oversubscription (region: $region, pool: $pool) grants memory_max $granted", ({ type, region, pool, granted }) => {
   const book = regionWith({ memoryOversubscriptionEnabled: pool });
   const tasks = [sampleTask({ resources: empty(Resources, { cpu: 100, memoryMb: 128, memoryMaxMb: 512 }) })];
   oversubscribe(book, region);

@@ -77,8 +77,8 @@ export class Spreads {
   }
 
   /**
-   * Returns the number of allocations on nodes with this combination's value for the first spread. The result is
-   * infinite if the combination lacks that attribute.
+   * Looks at the first spread only, and counts the allocations on all nodes that have the same attribute value as this
+   * combination. The result is infinite if the combination lacks the attribute.
    */
   countOf({ values }: Combination): number {
     return (this.#rules[0] as SpreadRule).countOf(values[0] as number);

@@ -107,7 +107,7 @@ export async function readAgentServices(transport: Transport): Promise<Result<re
   return services.ok ? ok(Object.values(services.value ?? {})) : services;
 }
 
-/** Registers a service instance. Checks that the registration does not contain are removed. */
+/** Registers a service instance. Consul removes any existing health check that the registration does not list. */
 export function registerService(
   transport: Transport,
   registration: ServiceRegistration | Registration,

@@ -33,8 +33,8 @@ export class TakeoverNode {
   }
 
   /**
-   * Starts the next agent, and resolves when its server has replayed the Raft log. The replayed state already lists the
-   * node as ready, so the client may not have taken over its tasks yet.
+   * Starts the next agent, and resolves when the node is listed as ready. That happens as soon as the server has
+   * replayed the Raft log, so the client may not have taken over its tasks yet.
    */
   async startAgent(): Promise<void> {
     this.agent = await AgentProcess.start(["-config", "agent.hcl"], this.#folder, PORTS);

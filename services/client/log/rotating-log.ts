@@ -17,8 +17,8 @@ export interface RotationRules {
 /** Tasks can write to the parent of the log folder, so a symbolic link in the place of that folder is not followed. */
 const FOLDER_FLAGS = constants.O_RDONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW;
 /**
- * The maximum number of rotations in one write. A task can create any number of full files under the next names of its
- * log, and every rotation reads the whole folder.
+ * The maximum number of rotations in one write. Without it, a task could stall the writer by creating thousands of full
+ * files under the next names of its log: each would cause a rotation, and every rotation reads the whole folder.
  */
 const ROTATIONS_AT_ONCE_MAX = 2;
 

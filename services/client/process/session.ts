@@ -15,7 +15,7 @@ export interface SessionCommand {
   readonly env: Readonly<Record<string, string>>;
   /** The size of the command's terminal. Without one, the command is connected to pipes. */
   readonly terminal: TerminalSize | undefined;
-  /** If the command starts a second session, as `runc exec` does, it writes the pid of its leader to this file. */
+  /** A command that starts a second session, as `runc exec` does, writes the pid of that session's leader here. */
   readonly leaderFile?: string;
 }
 

@@ -13,7 +13,7 @@ export function signalNumber(name: string): number | undefined {
   return numbers.get(upper.startsWith("SIG") ? upper : `SIG${upper}`);
 }
 
-/** Sends a signal to exactly this process. Fails with `not_found` if it has ended. */
+/** Sends a signal to `target`, and not to a process that reuses its pid. Fails with `not_found` if it has exited. */
 export function sendSignal(target: ProcessIdentity, signal: number): Result<void> {
   if (!isSame(target)) return err("not_found", `process ${target.pid} has ended`);
   return send(target.pid, signal);

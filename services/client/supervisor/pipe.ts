@@ -91,8 +91,8 @@ export class Pipe {
   }
 
   /**
-   * Copies output through this process if the kernel cannot move it, for example because the disk is full. The task
-   * must be able to continue in any case.
+   * Copies output through this process if the kernel cannot move it. If the write fails too, as on a full disk, the
+   * bytes are dropped. The pipe is emptied either way, so the task does not block on it.
    */
   #copy(): number {
     const buffer = Buffer.allocUnsafe(CHUNK_BYTES);

@@ -140,7 +140,8 @@ export class SecretReader {
    */
   async #lease(key: string, call: VaultCall, source: LeaseSource): Promise<Result<Reading>> {
     const own = await logIn(this.#scope, key, source);
-    // Secrets must rotate even while the servers are unreachable, so fall back to the task's own token.
+    // A new login needs an identity that the servers sign. If they are unreachable, use the task's existing token, so
+    // that secrets still rotate.
     if (!own.ok) return own.failure.code === "no_leader" ? this.#fetch(key, call, source) : own;
     const read = await this.#fetch(key, { ...call, ...own.value.caller }, source, own.value);
     void this.#scope.manager.maintain(own.value);

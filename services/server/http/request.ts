@@ -35,7 +35,8 @@ export interface ApiRequest {
   /** The details that the audit log records for this action. A handler may add to them, but never a secret. */
   readonly auditDetails?: Record<string, string>;
   /**
-   * The node ID of the agent that first received the request, and may have forwarded it, if that agent runs a client.
+   * The node ID of the agent that first received the request, before any forwarding. It is undefined if that agent runs
+   * no client.
    */
   readonly agentNodeId?: string | undefined;
   /** Aborts when the caller hangs up or the server stops. */

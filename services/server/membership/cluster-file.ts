@@ -91,7 +91,8 @@ export class ClusterFile {
 function parseRecord(text: string): ClusterRecord {
   const { checksum, ...record } = JSON.parse(text) as ClusterRecord & { readonly checksum?: number };
   if (checksum === checksumOf(record)) return record;
-  // Damage to the word "checksum" leaves an unknown key, so it cannot be mistaken for a file that never had one.
+  // Accept an old file without a checksum only if all its keys are known. Otherwise a newer file in which the key
+  // "checksum" itself is damaged would pass as an old one.
   if (checksum === undefined && Object.keys(record).every((key) => KEYS_BEFORE_CHECKSUM.has(key))) return record;
   throw new FailureError(failure("corrupt", "the file does not match its checksum"));
 }

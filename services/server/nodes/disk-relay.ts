@@ -21,8 +21,8 @@ export class DiskRelay {
   }
 
   /**
-   * Streams the data. If the request names no replacement, it lists the allocations whose data the caller may delete
-   * instead. Throws a `FailureError`: `not_found` means that there is no data, and `conflict` that there is none yet.
+   * Streams the data. If the request names no replacement, the answer instead lists the allocations whose data the
+   * caller may delete. Throws a `FailureError`: `not_found` if there is no data, and `conflict` if there is none yet.
    */
   async *answer(request: DiskRequest, signal: AbortSignal): AsyncGenerator<AnswerFrame> {
     orThrow(await this.#ports.identify(request.nodeId, request.secretId));

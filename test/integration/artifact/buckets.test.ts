@@ -48,14 +48,14 @@ describe.skipIf(minio === undefined).concurrent("a bucket of a real S3 server", 
     rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
   });
 
-  test("gives a folder to a job with credentials", async () => {
+  test("serves a folder if the job supplies credentials", async () => {
     expect(await download(`s3::${address}/bucket/site`, keys)).toEqual([
       "deep/a & b: site/deep/a & b",
       "index: site/index",
     ]);
   });
 
-  test("gives an object to a node with credentials only if the operator has named the server", async () => {
+  test("gets the node's credentials only if AWS_ENDPOINT_URL names the server", async () => {
     const env = { AWS_ACCESS_KEY_ID: accessKeyId, AWS_SECRET_ACCESS_KEY: secretAccessKey };
     expect(await download(`s3::${address}/bucket/site/index`, {}, env)).toContain("403");
     const trusting = { ...env, AWS_ENDPOINT_URL: address };

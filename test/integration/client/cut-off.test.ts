@@ -26,7 +26,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-test("the servers learn that a task has ended before its node is ready again", async () => {
+test("a node that was down reports a finished task before it becomes ready again", async () => {
   const script = `echo run >>${folder}/runs; while [ ! -e ${folder}/go ]; do sleep 0.1; done; echo end >>${folder}/runs`;
   const runs = () => readFileSync(join(folder, "runs"), "utf8").split("\n").filter(Boolean);
   const { server } = region;

@@ -127,7 +127,7 @@ describe.concurrent("variables", () => {
     ["foreign-secret", secret("shared", { Config: { namespace: "team" } }), "only the variables of its own namespace"],
     ["missing-item", secret("missing-item"), 'secret "db" has no item "word"'],
     ["misspelled", secret("misspelled", { Name: "bd" }), 'the task has no secret block "db"'],
-  ])("fail the job %s with the reason", async (id, task, reason) => {
+  ])("that a task cannot read fail its job, which reports why (%s)", async (id, task, reason) => {
     await put(id, { other: "item" });
     const job = await run(id, "true", task);
     await job.reports(reason);

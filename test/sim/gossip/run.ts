@@ -73,9 +73,9 @@ export type PoolNarrator = ((line: string) => void) | undefined;
 
 /**
  * Runs a pool of 3 to 50 members. For 18 s, members crash, leave, return, pause and lose packets. Then the disturbances
- * end, and all members must agree on the true state: no live member is missing, no dead one is considered alive, and no
- * member that left counts as failed. They have up to 150 s for that, because a member that missed an update learns of
- * it only from a full state exchange or from a probe of its own.
+ * end, and all members must agree on the true state: no live member is missing, and no dead one is considered alive.
+ * Most members must also have heard of each orderly departure. They have up to 150 s for that, because a member that
+ * missed an update learns of it only from a full state exchange or from a probe of its own.
  */
 export function runPool(swarm: PoolSwarm, narrate?: PoolNarrator): GossipSeedResult {
   const { seed, members, hostileMs } = swarm;

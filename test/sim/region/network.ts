@@ -8,8 +8,8 @@ import type { World } from "./world.ts";
 const RETRANSMIT_MS = 200;
 const PING_MS = 1000;
 /**
- * The maximum number of simulated pings that a stream may miss. It approximates real connections, which notice a silent
- * peer after one or two pings that are four seconds apart.
+ * The maximum number of simulated pings that a stream may miss. At one ping per second, a stream breaks after about
+ * seven seconds of silence. A real connection notices a silent peer after four to eight seconds.
  */
 const MISSED_PINGS_MAX = 6;
 const LOSS_RATE = 0.03;

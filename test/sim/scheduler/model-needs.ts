@@ -40,8 +40,8 @@ function byCount(needs: Needs, allocs: readonly ModelAlloc[], staying: ModelAllo
   const { job, group } = needs;
   const leaves = (alloc: ModelAlloc): boolean =>
     isLost(alloc) || (alloc.status === "failed" && alloc.group.reschedules);
-  // In the model, a new version of a job always changes more than its counts. It therefore repeats the work that
-  // earlier versions have completed.
+  // A new version repeats the work that earlier versions have completed, unless it changes only counts. The model never
+  // creates such a version, so a completed allocation of an earlier version never counts as done.
   const isPast = (alloc: ModelAlloc): boolean => alloc.status === "complete" && alloc.job !== job;
   const remaining = allocs
     .filter((alloc) => !leaves(alloc) && !isPast(alloc))

@@ -194,7 +194,7 @@ suite("running tasks", () => {
     expect(task.output()).toBe("ready\n");
   });
 
-  test("a plain process inherits no signal settings, and its arguments are never cut short", async () => {
+  test("a raw_exec task inherits no signal settings, and an argument with a NUL byte is refused", async () => {
     const driver = harness.driver(rawExec);
     expect(await outputOf("exec cat /proc/self/status", {}, driver)).toMatch(/SigBlk:\t0+\nSigIgn:\t0+\n/);
     await expect(harness.run("true\0; false", {}, driver)).rejects.toThrow(/null|NUL/);

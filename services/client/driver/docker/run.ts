@@ -45,7 +45,10 @@ export class ContainerRun {
     return ip === undefined ? undefined : { ip, ports };
   }
 
-  /** Resolves after the container's exit has been reported. `seen` is undefined if the daemon did not answer. */
+  /**
+   * Resolves after the container's exit has been reported. `seen` is the result of inspecting the container, or
+   * undefined if the daemon did not answer.
+   */
   async watch(seen: Inspected | undefined): Promise<void> {
     if (seen?.State.Running)
       this.#save({ process: identify(seen.State.Pid), ip: ipOf(seen, this.#record.prefersIpv6) });

@@ -35,8 +35,8 @@ function contains(folder: string, path: string): boolean {
 }
 
 /**
- * Makes the task's user the owner of an image: an artifact belongs to the agent, but the machine must write to its
- * disk. Returns false if there is no such file.
+ * Makes the task's user the owner of an image. A downloaded artifact belongs to the agent, but QEMU runs as the task's
+ * user and must write to the image. Returns false if there is no such file.
  */
 function giveToTask(folder: string, path: string, { taskDirectory }: LaunchRequest): boolean {
   const pinned = pinInside(folder, path, { followsLinks: true });
