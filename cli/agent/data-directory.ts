@@ -95,7 +95,7 @@ function ownUid(): number {
 function refuseOwner(root: string, owner: number): Result<never> {
   return err("denied", `data directory ${root} belongs to another user (${owner})`, {
     field: "data_dir",
-    hint: `run this as that user, or give the files to yours: chown -R ${ownUid()} ${root}`,
+    hint: `run this as that user, or take ownership of the files: chown -R ${ownUid()} ${root}`,
   });
 }
 

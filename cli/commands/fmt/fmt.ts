@@ -14,7 +14,7 @@ export const command: Command = {
   summary: "Rewrites Nomad config and job files to canonical format",
   usage: "[options] [path ...]",
   help: `Rewrites job files and configuration files in the canonical layout, and prints the names of the files that changed.
-A folder stands for the files in it that end in ${ENDINGS.join(", ")}. The path - stands for standard input. The default is the current folder.
+A folder stands for the files in it that end in ${ENDINGS.join(", ")}. Use - to read from standard input. The default is the current folder.
 If a file cannot be read, it stays as it is. The other files are still formatted, and the exit code is 1.`,
   usesApi: false,
   flags: [

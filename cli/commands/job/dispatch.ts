@@ -14,7 +14,7 @@ export const command: Command = {
   path: ["job", "dispatch"],
   summary: "Dispatch an instance of a parameterized job",
   usage: "[options] <parameterized job> [input source]",
-  help: "Starts a parameterized job and follows its evaluation. The input source is a file whose content becomes the payload.\nThe source - stands for standard input. A payload may have up to 16 KiB.",
+  help: "Starts a parameterized job and follows its evaluation. The input source is a file whose content becomes the payload.\nUse - to read from standard input. A payload may have up to 16 KiB.",
   usesApi: true,
   flags: [
     { name: "detach", type: "bool", help: "Returns at once instead of following the evaluation." },

@@ -29,7 +29,7 @@ export const command: Command = {
   usesApi: true,
   takesLateOptions: true,
   flags: [
-    { name: "all", type: "bool", help: "Includes the logs that nodes have kept of collected allocations." },
+    { name: "all", type: "bool", help: "Includes the logs that nodes have kept from garbage-collected allocations." },
     { name: "f", type: "bool", help: "Continues to print new lines, including those of instances that start later." },
     { name: "group", type: "text", value: "name", help: "Shows only this group." },
     { name: "json", type: "bool", help: "Prints each line as a JSON object." },
@@ -37,7 +37,7 @@ export const command: Command = {
       name: "n",
       type: "int",
       value: "lines",
-      help: "Begins with this many lines from the end of each log, or -1 for all. Default all, and 10 with -f.",
+      help: "Shows only the last lines of each log; -1 shows all. The default is all, or 10 with -f.",
     },
     { name: "stderr", type: "bool", help: "Shows only the error output." },
     { name: "stdout", type: "bool", help: "Shows only the standard output." },

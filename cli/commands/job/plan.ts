@@ -19,7 +19,7 @@ export const command: Command = {
   aliases: [["plan"]],
   summary: "Dry-run a job update to determine its effects",
   usage: "[options] <path>",
-  help: "Shows what would change if the job were registered. The exit code is 0 if no allocation would start or stop, 1 if some would, and 255 after an error.\nThe path - stands for standard input.",
+  help: "Shows what would change if the job were registered. The exit code is 0 if no allocation would start or stop, 1 if some would, and 255 after an error.\nUse - to read from standard input.",
   usesApi: true,
   flags: [
     { name: "diff", type: "bool", help: "Shows the differences from the running job. Default true." },

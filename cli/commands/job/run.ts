@@ -25,7 +25,7 @@ export const command: Command = {
   aliases: [["run"]],
   summary: "Run a new job or update an existing job",
   usage: "[options] <path>",
-  help: "Registers a job, and waits until its tasks run or have ended. If the job is rolled out in steps, waits until that has\nended or somebody must promote its canaries. The exit code is 1 if the job is refused or a task fails, and 2 if no node\nhas room for some of its tasks.\nThe path - stands for standard input.",
+  help: "Registers a job, and waits until its tasks run or have ended. If the job is rolled out in steps, waits until that has\nended or somebody must promote its canaries. The exit code is 1 if the job is refused or a task fails, and 2 if no node\nhas room for some of its tasks.\nUse - to read from standard input.",
   usesApi: true,
   flags: [
     {

@@ -13,7 +13,7 @@ export const command: Command = {
   aliases: [["validate"]],
   summary: "Checks if a given job specification is valid",
   usage: "[options] <path>",
-  help: "Asks a server to list all problems of a job file. Nothing is registered.\nThe path - stands for standard input.",
+  help: "Asks a server to list all problems of a job file. Nothing is registered.\nUse - to read from standard input.",
   usesApi: true,
   flags: [...jobFileFlags, policyOverrideFlag, vaultNamespaceFlag],
   run,

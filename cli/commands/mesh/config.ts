@@ -5,7 +5,7 @@ export const command: Command = {
   path: ["mesh", "config"],
   summary: "Shows the configuration of a mesh proxy's Envoy",
   usage: "PROXY [options]",
-  help: "Prints the configuration that a proxy's Envoy uses. PROXY is the ID of the proxy or of its service instance. -diff shows\nonly differences from the configuration that was sent: missing -, other version ~, refused !, superfluous +. Exits 1 if\nthere are any.",
+  help: "Prints the configuration that a proxy's Envoy uses. PROXY is the ID of the proxy or of its service instance.\nWith -diff, it shows only how that differs from the configuration that was sent, and exits with 1 if there are differences.\nEach line then begins with - (missing), ~ (other version), ! (refused) or + (superfluous).",
   usesApi: false,
   takesLateOptions: true,
   flags: [{ name: "diff", type: "bool", help: "Shows the differences only." }],

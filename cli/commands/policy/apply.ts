@@ -8,7 +8,7 @@ export const command: Command = {
   summary: "Create or update an admission policy",
   usage: "[options] <name> <file>",
   help: `Stores rules that jobs must meet from now on. Jobs that already run are checked when they next change.
-The file - stands for standard input. \`policy init\` writes an example.`,
+Use - to read from standard input. \`policy init\` writes an example.`,
   usesApi: true,
   takesLateOptions: true,
   flags: [

@@ -24,12 +24,12 @@ name = "data"
 # The built-in plugin mkdir creates a folder. Other plugins can also obey capacity_min and capacity_max.
 plugin_id = "mkdir"
 
-# This mode lets a task write whatever its user is. If you know that user, set uid and gid and a stricter mode.
+# This mode lets a task write, no matter which user it runs as. If you know that user, set uid and gid and a stricter mode.
 parameters {
   mode = "0777"
 }
 
-# With single-node-single-writer, only one allocation at a time may write.
+# To allow only one writing allocation at a time, use single-node-single-writer.
 capability {
   access_mode     = "single-node-writer"
   attachment_mode = "file-system"
