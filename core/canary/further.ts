@@ -1,6 +1,9 @@
 import type { CheckOutcome, Limits } from "./outcome.ts";
 
-/** A check in addition to the counters of the callers' proxies: a Prometheus query, a web page or a program. */
+/**
+ * An extra check of a canary: a Prometheus query, a web page or a program. It complements the built-in check, which
+ * uses the request counters of the callers' proxies.
+ */
 export interface FurtherCheck {
   readonly name: string;
   /** The time between two runs. Without it, the plan's interval applies. */

@@ -92,9 +92,7 @@ function serviceRecords(name: string, domain: string, instances: readonly DnsIns
   return { status: "found", records, additional };
 }
 
-/**
- * Returns the addresses of the wanted type. If the only address is a host name, the answer is a CNAME record for it.
- */
+/** Returns the addresses of the wanted type. If there are only host names, returns a CNAME record for the first one. */
 function addressRecords(name: string, type: string, addresses: readonly string[]): DnsRecord[] {
   const isWanted = (kind: string): boolean => type === kind || type === "ANY";
   const records = addresses.flatMap((data): DnsRecord[] => {

@@ -40,7 +40,7 @@ test("a subscriber resumes at its index, or at the oldest one that is kept", () 
   expect([0, 1, 4].map((from) => indexesOf(subscribe("Job:web", from)))).toEqual([[], [3, 4, 5], [4, 5]]);
 });
 
-test("large allocation changes are recorded only while subscribed to, and a stream starts after the gap", () => {
+test("a change of many allocations is not recorded without a subscriber, and a later stream starts after it", () => {
   const { change, subscribe } = world();
   for (const allocations of [1, 1000, 1]) change(allocations);
   expect(indexesOf(subscribe("Job", 1))).toEqual([1, 2, 3]);

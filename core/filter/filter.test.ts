@@ -60,7 +60,7 @@ test.each([
   expect(matches(`not (${expression})`)).toBe(false);
 });
 
-test("a value that is missing equals nothing, and is empty", () => {
+test("a missing value is not equal to any value, and counts as empty", () => {
   expect(matches('Meta.toString == ""')).toBe(false);
   expect(matches('Meta.other != "x"')).toBe(true);
   expect(matches("Meta.other is empty")).toBe(true);

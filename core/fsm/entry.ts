@@ -8,8 +8,8 @@ const ENVELOPE_VERSION = 1;
 
 /**
  * A log entry. It contains everything that the state machine needs from the outside world: the time, a seed for random
- * numbers, and ids. The leader adds these, so that all servers apply the same values. Field numbers and types are never
- * used again for something else.
+ * numbers, and ids. The leader adds these, so that all servers apply the same values. The numbers that identify entry
+ * types and payload fields are never reused.
  */
 export interface LogEntry {
   readonly type: number;

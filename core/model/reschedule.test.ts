@@ -9,7 +9,8 @@ function policy(known: Partial<ReschedulePolicy>): ReschedulePolicy {
 }
 
 /**
- * Simulates repeated failures, each `runsForSeconds[n]` after the replacement starts. Returns the delays in seconds.
+ * Simulates repeated failures, and returns the delay in seconds after each. Attempt `n` runs for `runsForSeconds[n]`
+ * seconds before it fails.
  */
 function delays(of: ReschedulePolicy, attempts: number, runsForSeconds: readonly number[] = []): (number | "none")[] {
   let events: readonly RescheduleEvent[] = [];

@@ -17,8 +17,9 @@ interface Held {
 
 /**
  * Tracks the writes that the disk has not confirmed yet, and the messages that may leave only after them. Every write
- * has its own number, the epoch. A confirmation names the epoch, the index and the term, so it can never be mistaken
- * for one about entries that have replaced the original ones (the "ABA" problem).
+ * has its own number, the epoch. A confirmation names the epoch as well as the index and the term. If entries are
+ * replaced in the meantime, a late confirmation of the old ones therefore cannot count for the new ones (the "ABA"
+ * problem).
  */
 export class Writes {
   readonly #outstanding: Outstanding[] = [];

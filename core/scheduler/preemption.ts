@@ -11,7 +11,10 @@ import { chooseVictims, type Victim, type VictimContext } from "./victims.ts";
  */
 const DESCRIBED_MAX = 20;
 const DESCRIPTION_BYTES_MAX = 128 * 1024;
-/** The limit for a dry run, which is not stored and so can list more allocations. It leaves out their task states. */
+/**
+ * A dry run describes at most this many evicted allocations, without their task states. The limit is higher because a
+ * dry run is not stored.
+ */
 const ANNOUNCED_MAX = 500;
 const NODES_PER_STEP = 200;
 
@@ -34,7 +37,7 @@ export class Preemptions {
   readonly #evicted = new Set<number>();
   /** The number of allocations that were evicted for each group of the job. */
   readonly #counts = new Map<string, number>();
-  /** The number of allocations that each other group loses. */
+  /** The number of allocations that have been evicted from each group of other jobs. */
   readonly #crowds = new Map<GroupVersion, number>();
 
   /** Only allocations whose priority is at most `priorityMax` are evicted. `changes` are those of the plan. */

@@ -47,9 +47,9 @@ export function quotaEffects(store: Store, plan: Plan): QuotaEffect[] | null {
 }
 
 /**
- * Returns the charge that the part of a plan that is not applied yet will add to a quota. Stops are not subtracted,
- * because they may never be written. Replacements count from the start, so no other job can take the quota that an
- * update frees by stopping its old allocations.
+ * Returns how much a partly applied plan has yet to charge to a quota. Stops are not subtracted, because they may never
+ * be written. Replacements count from the start, so no other job can take the quota that an update frees by stopping
+ * its old allocations.
  */
 export function pendingCharge(store: Store, quota: QuotaAccount, plan: Plan, appliedPlacements: number): Charge {
   if (!plan.job || !quota.namespaces.has(plan.job.namespace)) return [];

@@ -157,8 +157,8 @@ const replacedLater: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Finds the allocations that were stopped to be replaced, or evicted by a more important job, but whose replacements have found
- * no room yet. The newest come first.
+ * Finds the allocations that were stopped to be replaced, or evicted by a more important job, but whose replacements
+ * have found no room yet. The newest come first.
  */
 function leftBehind(store: Store, slots: readonly number[], rollout: Rollout | undefined): number[] {
   const { allocations } = store;
@@ -283,8 +283,8 @@ function planCanaries(
 
 /**
  * Returns the allocations that occupy the names of a group. A finished batch allocation gives up its name if the job
- * now asks for different work, or if a newer allocation has the same name. The second rule is needed because the job
- * versions that show the change of work may have been deleted.
+ * now asks for different work. It also does so if a newer allocation has the same name, because a change of work cannot
+ * be detected once the job versions in between have been deleted.
  */
 function holdersAmong(store: Store, job: Job, slots: readonly number[], { isDone }: Circumstances): number[] {
   const { allocations } = store;
@@ -299,8 +299,9 @@ function holdersAmong(store: Store, job: Job, slots: readonly number[], { isDone
 }
 
 /**
- * Whether an allocation still occupies its name, so that no new one is needed for it. This is true for live allocations, for
- * finished ones of a batch job, and for failed ones, which only the reschedule policy or a new version of the job may replace.
+ * Whether an allocation still occupies its name, so that no new one is needed for it. This is true for live
+ * allocations, for finished ones of a batch job, and for failed ones, which only the reschedule policy or a new version
+ * of the job may replace.
  */
 function holdsName({ allocations }: Store, job: Job, slot: number): boolean {
   if (allocations.desiredAt(slot) !== "run" || allocations.columns.isReplaced.get(slot) === 1) return false;

@@ -122,7 +122,7 @@ describe("a new job version", () => {
       taskGroups: [sampleGroup({ count: 2, tasks: [sampleTask({ config: { command: "/bin/true", args } })] })],
     });
 
-  test("replaces each allocation under its name if it changes the task itself", () => {
+  test("that changes a task replaces each allocation with a new one of the same name", () => {
     const book = region(2, [web(2)]);
     book.run();
     book.register(changed(["x"]));

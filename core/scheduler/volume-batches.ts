@@ -5,8 +5,8 @@ import { VolumeNeeds } from "./volumes.ts";
 
 /**
  * Splits a batch so that the instances in each part need the same volumes. If an instance has a volume of its own, only
- * the nodes with that volume are its candidates. Otherwise the cost of scheduling a job would be the number of its
- * instances times the number of nodes.
+ * the nodes with that volume are its candidates. Without this filter, the cost of scheduling a job would be the number
+ * of its instances times the number of nodes.
  */
 export function* splitByVolumes(
   store: Store,

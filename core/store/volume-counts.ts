@@ -1,6 +1,6 @@
 import type { VolumeUse } from "#core/model";
 
-/** Counts the allocations that use each host volume in each way. Nodes are named by their slots. */
+/** Counts the allocations that use each host volume, by kind of access. Nodes are identified by their slots. */
 export class VolumeCounts {
   readonly #counts = new Map<string, number>();
 

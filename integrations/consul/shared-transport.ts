@@ -197,8 +197,8 @@ export class SharedTransport implements Transport {
 /**
  * Whether a request may be repeated after the relay was lost. That is safe if it was never sent, or if it is a plain
  * read. A write is not repeated, because it may have been carried out although its answer was lost. A blocking query is
- * not repeated either: Consul may have been unreachable too, so the caller must see a failure and ask for a consistent
- * answer next.
+ * not repeated either. Consul itself may have been down, and a new leader can answer from an outdated state. The caller
+ * must see the failure, so that it starts again with a consistent read.
  */
 function mayRepeat(lost: Failure, { method, query }: ConsulRequest): boolean {
   const code = codeOf(lost);

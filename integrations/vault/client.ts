@@ -55,7 +55,7 @@ export class VaultClient {
 
   async #load(): Promise<NodeVault.client> {
     const { default: connect } = await import("node-vault");
-    // node-vault ignores errors for any path that contains "sys/health", so the response reports an empty path.
+    // Hide the path from node-vault, which would ignore the errors of any path that contains "sys/health".
     const send = async (exchange: Exchange) => ({
       ...(await this.#transport.exchange(exchange)),
       request: { path: "" },

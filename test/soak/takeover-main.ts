@@ -81,7 +81,7 @@ async function secondBoot(): Promise<void> {
   );
   await expectRunning(node);
   await node.expectCensus(busy, "after the reboot");
-  // The tasks see the request to exit only if their volume was mounted again.
+  // This also checks that the volume was mounted again, because the request to exit reaches the tasks through it.
   await exitUnseen(node, lasting, volumePath);
   await node.expectCensus(idle, "after all jobs were removed");
   say("all tasks ran again, and left nothing behind");

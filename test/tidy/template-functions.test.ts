@@ -6,7 +6,7 @@ import { functionsPage } from "./template-functions.ts";
 
 const path = join(import.meta.dirname, "../../docs/templates-functions.md");
 
-test("the page of template functions lists the functions in the table", () => {
+test("the generated page of template functions is up to date", () => {
   const page = functionsPage(templateFunctions);
   if (process.env["DROVER_WRITE_FUNCTIONS"]) writeFileSync(path, page);
   expect(readFileSync(path, "utf8"), "generate it again with DROVER_WRITE_FUNCTIONS=1").toBe(page);

@@ -51,8 +51,8 @@ interface Reader {
 }
 
 /**
- * Merges many logs and prints their lines in chronological order, with about one page of each log in memory. This class
- * tracks the position in each log and the agents keep no state, so no line is lost or repeated when an agent restarts.
+ * Merges many logs and prints their lines in chronological order, with about one page of each log in memory. The
+ * position in each log is tracked here and not by the agents, so no line is lost or repeated when an agent restarts.
  */
 export class LogMerge {
   readonly #ports: MergePorts;

@@ -218,7 +218,7 @@ export class CanaryController {
     return err(reason.code, reason.message, reason);
   }
 
-  /** Returns the environment variables that describe the rollout to the programs that checks run. */
+  /** Returns the environment variables for the program of a command check. They describe the rollout. */
   #about(): Readonly<Record<string, string>> {
     const { plan, step } = this.#canary.state;
     return {

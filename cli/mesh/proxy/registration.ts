@@ -3,8 +3,9 @@ import type { ExposedPath } from "#integrations/envoy";
 import { registeredUpstreams, type SidecarOptions } from "./definition.ts";
 
 /**
- * The time within which a proxy must report to its Consul agent. After a longer outage, the agent treats every proxy as
- * critical until that proxy reports again. Half a minute is enough for the agent to restart on a busy machine.
+ * The time within which a proxy must report to its Consul agent. If the agent is down for longer than this, it comes
+ * back with every proxy marked as critical, until that proxy reports again. Half a minute is enough for the agent to
+ * restart on a busy machine.
  */
 const CHECK_TTL = "30s";
 /** Consul removes a proxy whose own check has been critical for this long. */

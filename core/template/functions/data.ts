@@ -68,7 +68,7 @@ function exists(session: Session, dependency: Dependency): Value {
   return answer?.kind === "value";
 }
 
-/** Returns the code of `ls` or `tree`, or with `isSafe` that of `safeLs` or `safeTree`. */
+/** Returns the implementation of `ls` or `tree`. With `isSafe`, it implements `safeLs` or `safeTree` instead. */
 function pairs(kind: "ls" | "tree", isSafe: boolean) {
   return ([path]: readonly Value[], session: Session): Value => {
     const none = new List([], KEY_PAIR);

@@ -159,7 +159,7 @@ describe("a set of templates", () => {
     expect(play.at(3, { d: "3" })).toEqual(['write d "3"']);
   });
 
-  it("fails on a missing key only if the template asks for it", () => {
+  it("fails on a missing map key only if `failsOnMissingKey` is set", () => {
     const source = "[{{ (parseJSON `{}`).b }}]";
     const parsed = parseTemplate(source);
     if (!parsed.ok) throw new Error(parsed.failure.message);

@@ -24,8 +24,8 @@ export function textOf(value: Value): string {
 }
 
 /**
- * Converts the elements of a list to strings, and skips those that are nil. Nil counts as an empty list, and any other
- * value as a list with one element.
+ * Converts the elements of a list to strings, and skips nil elements. If `value` itself is nil, the result is empty.
+ * Any other value that is not a list counts as a list with one element.
  */
 export function textsOf(value: Value): string[] {
   if (value == null) return [];

@@ -15,7 +15,7 @@ function world() {
 
 const range = (count: number): number[] => Array.from({ length: count }, (_, at) => at);
 
-test("48 connections are admitted in order, and one more for each that is configured", async () => {
+test("48 connections are admitted in order, and another whenever one has got its configuration", async () => {
   const { admitted, queue } = world();
   await turn();
   expect(admitted).toEqual(range(48));

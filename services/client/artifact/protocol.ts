@@ -8,7 +8,7 @@ export interface ArtifactSettings {
   readonly unpackedBytesMax: number;
   readonly unpackedFilesMax: number;
   readonly allowsLoopback: boolean;
-  /** The variables of the agent that downloads may use, such as credentials. */
+  /** The environment variables that the agent passes on to downloads, such as credentials. */
   readonly env: Readonly<Record<string, string | undefined>>;
 }
 

@@ -60,7 +60,7 @@ export async function stopTasks(options: StopOptions): Promise<Result<number>> {
   if (!existsSync(stateDirectory))
     return err("not_found", `${stateDirectory} does not exist`, { hint: "name the data directory of the agent" });
   // Only the agent's user may stop the tasks. The supervisor would refuse any other user, and the next agent could not
-  // read the files that this user writes.
+  // read the files that another user has written.
   const refused = refuseForeign(stateDirectory);
   if (refused) return refused;
   const lock = lockDirectory(stateDirectory);
@@ -93,7 +93,8 @@ async function stopProcesses(options: StopOptions): Promise<Result<number>> {
 }
 
 /**
- * Marks the allocations that their region has forgotten as stopped, so that the next agent does not start them again.
+ * Finds the allocations that their region has forgotten, and marks them as stopped so that the next agent does not
+ * start them again.
  */
 function endForgotten({ stateDirectory, timers, logger }: StopOptions): Result<void> {
   const region = RegionMemory.open(stateDirectory, logger);

@@ -83,8 +83,8 @@ export function makeAllocDirectory(places: AllocPlaces, users: readonly Owner[] 
 
 /**
  * Creates the folders of an allocation with containers. The shared folders are writable for all users, because an image
- * chooses its own user. Containers reach them through mounts, so their parent folder is closed to the users of the
- * node. The parent stays open only if a task without isolation runs as such a user.
+ * chooses its own user. To keep the node's users out, the parent folder is closed; containers do not need it, because
+ * they use mounts. The parent stays open only if a task without isolation runs as one of the node's users.
  */
 export function makeContainerAllocDirectory(places: AllocPlaces, hasUserOfNode: boolean): Result<void> {
   return attempt(`the allocation's directory ${places.root}`, () => {

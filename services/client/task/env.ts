@@ -16,8 +16,8 @@ import { interpolate, type Scope } from "./interpolate.ts";
 
 /**
  * The variables that tasks inherit from the agent's environment. `*` at the end stands for any characters. No other
- * variables are passed on, because they may contain secrets of the user who started it, or options that change how
- * programs run.
+ * variables are passed on, because they may contain secrets of the user who started the agent, or options that change
+ * how programs run.
  */
 const PASSED_ON = ["PATH", "HOME", "USER", "LOGNAME", "SHELL", "LANG", "LANGUAGE", "LC_*", "TZ", "TMPDIR"];
 

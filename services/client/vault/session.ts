@@ -11,8 +11,8 @@ import { SecretReader } from "./reader.ts";
 import { TaskToken } from "./token.ts";
 
 /**
- * The margin that is added to the wait for the end of a lease. A timer that fired slightly early by the wall clock
- * would add the outage event a second time.
+ * The margin that is added to the wait for the end of a lease. If the timer fired slightly early by the wall clock, the
+ * lease would still look valid, and the task would get a second event about the outage.
  */
 const TIMER_MARGIN_MS = 10;
 
@@ -64,7 +64,10 @@ export class TaskSession implements TaskSecrets {
     for (const follower of this.#followers) follower.stop();
   }
 
-  /** Runs background work. An exception stops the task and not the agent, because a job's requests can cause one. */
+  /**
+   * Runs background work. An exception stops only the task. The requests of a job can cause exceptions, and a job must
+   * not be able to crash the agent.
+   */
   #run(work: () => Promise<void>): Promise<void> {
     return this.#scope.manager.during(work).catch((error: unknown) => this.#scope.task.stop(failureOf(error).message));
   }

@@ -122,7 +122,7 @@ describe("a snapshot that fails", () => {
     expect(lines).toHaveLength(3);
   });
 
-  it("is not repeated earlier because more entries arrive", async () => {
+  it("waits for its retry delay even if many more entries arrive", async () => {
     const { disk, snapshots, entriesUntilNext, end } = open();
     entriesUntilNext(100);
     await end(full);

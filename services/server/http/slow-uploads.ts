@@ -17,7 +17,10 @@ export class SlowUploads {
     });
   }
 
-  /** Exempts a request until its response begins. A caller that has been refused is thus subject to the limit again. */
+  /**
+   * Exempts a request until its response begins. Once a refusal has been sent, the rest of the upload is therefore
+   * subject to the limit again.
+   */
   allow({ socket }: IncomingMessage, response: ServerResponse): void {
     this.#responses.set(socket, response);
   }

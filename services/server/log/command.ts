@@ -23,13 +23,13 @@ const HAS_RESET = 2;
 const HAS_HARD_STATE = 4;
 const IS_COMPLETE = 8;
 /**
- * The size of the header of every command. It has the type at offset 0, the flags at 4, and at 8 either the epoch or
- * the index to release before.
+ * The size of the header that every command has. The header holds the type at offset 0 and the flags at 4. Offset 8
+ * holds the epoch of an append command, or the index `before` of a release command.
  */
 const FIXED_BYTES = 16;
 /**
- * The size of the header of an append command, which the records follow. It adds the size of the records at offset 16,
- * their number at 24, the first index at 32, the last index at 40, and the term of the last entry at 48.
+ * The size of the longer header of an append command. It also holds the size of the records at offset 16, their number
+ * at 24, the first index at 32, the last index at 40, and the term of the last entry at 48. The records come next.
  */
 const APPEND_BYTES = FIXED_BYTES + 40;
 

@@ -41,7 +41,7 @@ interface Feed {
   next: Feed | undefined;
 }
 
-/** Tells nodes what to do with their allocations: first all of them, and then every change that the servers make. */
+/** Sends each node its allocations: first the full list, and then every change that the servers make. */
 export class Pushes {
   readonly #ports: PushesPorts;
   readonly #feeds = new Map<string, Feed>();

@@ -132,7 +132,7 @@ class PlanInFlight {
   readonly #takes: readonly { readonly node: number; readonly usage: Usage }[];
   readonly #pendingCharge: PendingCharge;
   #released = 0;
-  /** The number of placements in entries that have been written. */
+  /** The number of placements in the entries that have been proposed to the log so far. */
   #written = 0;
 
   constructor(

@@ -14,8 +14,9 @@ interface Version {
 }
 
 /**
- * Records what the clients of a world saw, as operations on registers. A command is a write. Every third one is a
- * compare-and-set that expects the value that its client saw last. The shared history says whether it succeeded.
+ * Records what the simulated clients saw, as operations on registers. Most commands are writes. Every third one is a
+ * compare-and-set that expects the value that a client saw last. Its position in the committed log decides whether it
+ * succeeds.
  */
 export class RegisterHistory {
   readonly #operations: Operation[] = [];
@@ -42,7 +43,7 @@ export class RegisterHistory {
     this.#open.delete(proposal);
   }
 
-  /** Records that a command was committed at `index` of the shared history. */
+  /** Records that a command was committed at `index` of the log. */
   committed(proposal: number, index: number): void {
     const action = this.#open.get(proposal)?.action;
     if (action === undefined || action.type === "read") return;

@@ -6,7 +6,10 @@ import { Violation } from "../raft/ledger.ts";
 import type { Agent } from "./host.ts";
 import type { Surroundings } from "./surroundings.ts";
 
-/** The check tolerates this difference, because stalls can move the clock after the server has read it. */
+/**
+ * A node may be marked as down this much too early, because a simulated stall can advance the clock after the server
+ * has read it.
+ */
 const TOLERANCE_MS = 50;
 
 /** Checks that a leader marks a node as down only after the heartbeat deadline that it has promised to that node. */

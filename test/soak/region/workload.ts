@@ -20,8 +20,9 @@ const BURST_PAUSE_MAX_MS = 2400;
 const OPEN_PER_SERVER_MAX = 4;
 
 /**
- * Sends requests to random servers, including paused and isolated ones. It checks one history after another, and also
- * writes variables that are never overwritten, so that the loss of any of them shows at the end.
+ * Sends requests to random servers, including paused and isolated ones. It records the operations in histories of one
+ * minute, and checks that each history is linearizable. It also writes variables that are never overwritten, so that
+ * the loss of any of them shows at the end.
  */
 export class Workload {
   readonly #region: ServerRegion;

@@ -26,7 +26,7 @@ function service(name: string, policy: "read" | "write", lacking = `service:${po
 }
 
 /** Returns a rule that grants write access to a service. The test for the missing rule grants read access instead. */
-function onlyRead(name: string): Rule {
+function writeAccess(name: string): Rule {
   return { ...service(name, "write"), weaker: service(name, "read").hcl };
 }
 
@@ -93,14 +93,14 @@ const rows: readonly Row[] = [
   {
     what: "mesh split",
     args: ["mesh", "split", "api", "v1=100", "v2=0"],
-    rules: [onlyRead("api"), sidecars, nodes],
+    rules: [writeAccess("api"), sidecars, nodes],
   },
   {
     what: "mesh canary",
     args: ["mesh", "canary", "api", "-from", "v1", "-to", "v2", "-json"],
     goesOn: { words: '"Event":"measuring"' },
     rules: [
-      onlyRead("api"),
+      writeAccess("api"),
       sidecars,
       nodes,
       {

@@ -3,8 +3,8 @@ import { Agent, request } from "node:http";
 export interface LoadResult {
   readonly sent: number;
   /**
-   * The number of answers by their kind: the body (a version) for status 200, the status for others, and `error …` if
-   * there was no answer.
+   * Counts the answers. The key is the body (a version name) if the status was 200, and otherwise the status. Requests
+   * without an answer have a key that begins with `error`.
    */
   readonly answers: ReadonlyMap<string, number>;
 }

@@ -100,7 +100,7 @@ test("a group moves away from a draining node with its disk, although the new no
   );
 });
 
-test("the data survives a crash of the old node, and a replacement that is itself replaced before it starts", async () => {
+test("the data survives if the old node crashes and the new allocation is replaced before it starts", async () => {
   await startClient("third");
   await drain(current);
   const pending = await allocation("third", () => true);

@@ -170,7 +170,7 @@ live("the instances of a task share their queries to Consul", async () => {
   expect(connections() - before).toBeLessThan(40);
 });
 
-live("an agent that restarts while Consul is away reports only real changes to its tasks", async () => {
+live("if the agent restarts while Consul is down, a task is notified only of data that has changed", async () => {
   const { region, vault } = servers;
   await Promise.all([region.putKey("steady", "same"), vault.call("kv/moving", { word: "before" })]);
   const steady = [

@@ -4,8 +4,9 @@ import { isolatedDirectories } from "#client/driver/contract";
 import type { TaskContext } from "./contract.ts";
 
 /**
- * Converts the interpolated `destination` of a template or artifact to a path on the node. An absolute path begins in the
- * task's folder, unless it comes from a variable such as `NOMAD_ALLOC_DIR`. The result may still lead out of the allocation.
+ * Converts the interpolated `destination` of a template or artifact to a path on the node. An absolute path is treated
+ * as relative to the task's folder, unless it comes from a variable such as `NOMAD_ALLOC_DIR`. The result may still
+ * lead out of the allocation.
  */
 export function destinationOnNode(written: string, { places, taskPlaces }: TaskContext): string {
   const path = normalize(written);

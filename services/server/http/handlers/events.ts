@@ -45,8 +45,8 @@ const stream: Handler = ({ queryAll, namespace, caller, options, signal }, ports
 };
 
 /**
- * Returns the key by which a caller's streams are counted towards a limit. The key is the namespace of a workload or
- * the policies of a token, because a team can get any number of tokens and identities.
+ * Returns the key under which a caller's streams count towards a limit: the namespace of a workload, or the policies of
+ * a token. A limit for each token or identity would be easy to evade, because a team can get any number of them.
  */
 function ownerOf({ kind, name, policyNames, permissions }: Caller): string | undefined {
   if (permissions.isManagement) return undefined;
