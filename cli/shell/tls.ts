@@ -25,9 +25,9 @@ export function tlsHint({ code = "", message }: NodeJS.ErrnoException, address: 
     return "name the authority that signed the agent's certificate with -ca-cert or DROVER_CACERT";
   if (code === "ERR_TLS_CERT_ALTNAME_INVALID")
     return "give one of the certificate's names with -tls-server-name or DROVER_TLS_SERVER_NAME";
-  if (code === "CERT_HAS_EXPIRED") return "replace the agent's certificate, and send it SIGHUP";
+  if (code === "CERT_HAS_EXPIRED") return "replace the agent's certificate, and send SIGHUP to the agent";
   if (code !== "ECONNRESET" && !message.includes(" alert ")) return undefined;
   if (address.startsWith("https:"))
-    return "the agent may require a certificate of its authority: set -client-cert and -client-key";
+    return "the agent may require a client certificate signed by its CA: set -client-cert and -client-key";
   return address.startsWith("http:") ? `if the agent uses TLS, try ${address.replace("http", "https")}` : undefined;
 }

@@ -52,12 +52,12 @@ export const tokenEndpoints = {
     ...write,
     path: "/v1/acl/token/onetime",
     access: own,
-    help: "creates a one-time token for the caller's token",
+    help: "creates a one-time token that can be exchanged for the caller's ACL token",
   },
   "acl.onetime.exchange": {
     ...write,
     path: "/v1/acl/token/onetime/exchange",
     access: open,
-    help: "exchanges a one-time token for its token",
+    help: "exchanges a one-time token for the ACL token that created it",
   },
 } as const satisfies Readonly<Record<string, Endpoint>>;

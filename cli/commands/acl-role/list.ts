@@ -7,7 +7,7 @@ export const command: Command = {
   path: ["acl", "role", "list"],
   summary: "List ACL roles",
   usage: "[options]",
-  help: "Lists all roles for a management token, and its own roles for any other token.",
+  help: "Lists the roles of your token. A management token sees all roles.",
   usesApi: true,
   flags: jsonAndTemplateFlags,
   run,

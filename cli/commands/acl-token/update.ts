@@ -6,7 +6,7 @@ export const command: Command = {
   path: ["acl", "token", "update"],
   summary: "Update an existing ACL token",
   usage: "[options] <token_accessor_id>",
-  help: "Changes a token. Policies replace all its policies, and roles replace all its roles. An empty -policy= or\n-role-name= removes them. The secret and the expiration stay the same.",
+  help: "Changes a token. If you give policies or roles, they replace the existing ones. An empty -policy= or\n-role-name= removes them. The secret and the expiration stay the same.",
   usesApi: true,
   flags: [...grantFlags, ...jsonAndTemplateFlags],
   run,

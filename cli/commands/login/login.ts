@@ -26,7 +26,7 @@ browser. A JWT method needs -login-token. To use the token in your shell:
       name: "login-token",
       type: "text",
       value: "jwt",
-      help: "The token for a JWT method. - reads it from the standard input.",
+      help: "The token for a JWT method. Use - to read it from standard input.",
     },
     {
       name: "oidc-callback-addr",

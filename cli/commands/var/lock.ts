@@ -30,7 +30,7 @@ The exit code is that of the command. If the lock is lost, the command is stoppe
       name: "delay",
       type: "text",
       value: "duration",
-      help: "The time for which nobody gets a lock that has expired. Default 15s.",
+      help: "The time for which an expired lock stays unavailable to others. Default 15s.",
     },
     { name: "early-return", type: "bool", help: "Exits with 1 instead of waiting if somebody else holds the lock." },
     inputFlag,
