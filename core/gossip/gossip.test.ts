@@ -1,5 +1,5 @@
 import { createCipheriv, createDecipheriv, randomBytes } from "node:crypto";
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { crc32c, Prng, toHex, utf8Encode } from "#core/base";
 import {
@@ -232,7 +232,6 @@ describe("datagrams", () => {
       ...samples.map((message) => `${message.type} ${toHex(packetOf([message], "wan"))}`),
       `push-pull ${toHex(encodePushPull("wan", "a", state))}`,
     ];
-    if (!existsSync(golden)) writeFileSync(golden, `${lines.join("\n")}\n`);
     expect(lines).toEqual(readFileSync(golden, "utf8").trim().split("\n"));
   });
 

@@ -155,10 +155,12 @@ describe("JSON", () => {
     );
   });
 
-  test.each(["", "{", '{"a" 1}', "[1,]", "nul", '"\\x"', "01a"])("refuses %j without throwing", (text) => {
-    const parsed = parseJson(text);
-    if (parsed.ok) expect(text).toBe("01a");
-    else expect(parsed.failure.code).toBe("bad_request");
+  test.each(["", "{", '{"a" 1}', "[1,]", "nul", '"\\x"'])("refuses %j without throwing", (text) => {
+    expect(parseJson(text)).toMatchObject({ failure: { code: "bad_request" } });
+  });
+
+  test("reads only the first value, and ignores what follows it", () => {
+    expect(parseJson("01a")).toEqual({ ok: true, value: 0 });
   });
 
   test("refuses values that are nested too deeply", () => {
