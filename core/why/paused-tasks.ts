@@ -2,7 +2,7 @@ import { shortId } from "#core/base";
 import { isTaskPaused, JobWait } from "#core/model";
 import { empty } from "#core/schema";
 import { readAllocationStub, type Store } from "#core/store";
-import { clipped, type Situation } from "./situation.ts";
+import { clipped, type Situation, taskArguments } from "./situation.ts";
 
 /** The maximum number of allocations that are examined per job, because decoding their task states is costly. */
 const EXAMINED_MAX = 100;
@@ -36,7 +36,7 @@ function pauseAt(store: Store, slot: number): JobWait | undefined {
   const isForced = found[1].paused === "force_pause";
   const cause = isForced ? "was paused by hand" : "is outside the hours of its schedule";
   const message = `Task ${JSON.stringify(task)} of allocation ${shortId(id)} ${cause}.`;
-  const target = `${namespace === "default" ? "" : `-namespace ${namespace} `}${shortId(id)} ${task}`;
+  const target = taskArguments(namespace, id, task);
   const remedy = isForced
     ? `Let it follow its schedule with \`drover alloc pause -state=scheduled ${target}\`.`
     : `Start it now with \`drover alloc pause -state=run ${target}\`.`;

@@ -1,3 +1,4 @@
+import { shortId } from "#core/base";
 import type { Job, Node, TaskGroup } from "#core/model";
 import type { Decision } from "#core/scheduler";
 import type { Store } from "#core/store";
@@ -59,4 +60,9 @@ export function allocationsText(count: number): string {
 export function jobCommand(verb: string, { id, namespace }: Job, rest = ""): string {
   const place = namespace === "default" ? "" : ` -namespace ${namespace}`;
   return `\`drover ${verb}${place} ${id}${rest}\``;
+}
+
+/** Formats the arguments with which an `alloc` command names a task. `-namespace` is left out for the default one. */
+export function taskArguments(namespace: string, allocId: string, task: string): string {
+  return `${namespace === "default" ? "" : `-namespace ${namespace} `}${shortId(allocId)} ${task}`;
 }

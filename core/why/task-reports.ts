@@ -2,7 +2,7 @@ import { shortId } from "#core/base";
 import { consulServicesOf, FAILING_CHECK_DETAIL, isSameVersion, JobWait, type TaskEvent } from "#core/model";
 import { empty } from "#core/schema";
 import { readAllocationStub, type Store } from "#core/store";
-import { clipped, type Situation } from "./situation.ts";
+import { clipped, type Situation, taskArguments } from "./situation.ts";
 
 /**
  * The maximum number of allocations that are examined for failing checks and restarts, because decoding their task
@@ -38,7 +38,7 @@ export function restartWaits({ store, slots }: Situation): JobWait[] {
       if (exit?.type !== "Terminated" || restart?.type !== "Restarting") continue;
       const task = clipped(name);
       const message = `Task ${JSON.stringify(task)} of allocation ${shortId(id)} has exited (${clipped(exit.displayMessage)}) and waits for its restart.`;
-      const target = `${namespace === "default" ? "" : `-namespace ${namespace} `}${shortId(id)} ${task}`;
+      const target = taskArguments(namespace, id, task);
       const remedy = `Read its errors with \`drover alloc logs -stderr ${target}\`.`;
       return [empty(JobWait, { kind: "task-restart", group: taskGroup, message, remedy })];
     }
