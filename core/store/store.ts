@@ -6,7 +6,6 @@ import {
   type Deployment,
   type DesiredStatus,
   type Evaluation,
-  isDeploymentActive,
   type Job,
   type JobScalingEvents,
   type JobSubmission,
@@ -22,6 +21,7 @@ import { AdmissionTable } from "./admission-table.ts";
 import { AllocationTable, type Health, healths, type NewAllocation } from "./allocation-table.ts";
 import type { AllocationChange, AllocationEvent, ChangeSet, RowChange, TableName } from "./change.ts";
 import { tableNames } from "./change.ts";
+import { DeploymentIndexes } from "./deployment-indexes.ts";
 import { EvaluationCounts } from "./evaluation-counts.ts";
 import { freezeAllocations, type FrozenStore } from "./frozen-store.ts";
 import { JobIndexes } from "./job-indexes.ts";
@@ -76,10 +76,7 @@ export class Store {
   readonly volumes = new VolumeTable((change) => this.#note(change));
   readonly #evaluationsOfJob = new RowTable<string>();
   readonly #jobIndexes = new JobIndexes();
-  readonly #deploymentsOfJob = new RowTable<string>();
-  /** The id of the newest deployment of each job. */
-  readonly #latestDeployments = new Map<string, string>();
-  readonly #activeDeployments = new Set<string>();
+  readonly #deploymentIndexes = new DeploymentIndexes(this.deployments);
   readonly #evaluationCounts = new EvaluationCounts(this.allocations);
   readonly #indexes = new Map<TableName, number>();
   readonly autopilot = new SingleRow<AutopilotConfiguration>("autopilot_config", (change) => this.#note(change));
@@ -204,19 +201,17 @@ export class Store {
   }
 
   deploymentsOf(namespace: string, jobId: string): Deployment[] {
-    const ids = [...this.#deploymentsOfJob.values(rowKey(namespace, jobId, ""))];
-    return ids.map((id) => this.deployments.get(id)).filter((deployment) => deployment !== undefined);
+    return this.#deploymentIndexes.of(namespace, jobId);
   }
 
   /** Returns the newest deployment of a job, or undefined if it has none. */
   latestDeployment(namespace: string, jobId: string): Deployment | undefined {
-    const id = this.#latestDeployments.get(rowKey(namespace, jobId));
-    return id === undefined ? undefined : this.deployments.get(id);
+    return this.#deploymentIndexes.latest(namespace, jobId);
   }
 
   /** The ids of the deployments that are still active. */
   get activeDeployments(): ReadonlySet<string> {
-    return this.#activeDeployments;
+    return this.#deploymentIndexes.active;
   }
 
   get schedulerConfiguration(): SchedulerConfiguration | undefined {
@@ -332,27 +327,17 @@ export class Store {
   }
 
   putDeployment(deployment: Deployment): void {
-    const { id, namespace, jobId, createIndex } = deployment;
-    const latest = this.latestDeployment(namespace, jobId);
+    const { id, namespace, jobId } = deployment;
     this.deployments.set(id, deployment);
-    this.#deploymentsOfJob.set(rowKey(namespace, jobId, id), id);
-    if (!latest || latest.createIndex <= createIndex) this.#latestDeployments.set(rowKey(namespace, jobId), id);
-    if (isDeploymentActive(deployment)) this.#activeDeployments.add(id);
-    else this.#activeDeployments.delete(id);
+    this.#deploymentIndexes.put(deployment);
     this.#note({ table: "deployments", id, namespace, kind: "upsert", jobId });
   }
 
-  deleteDeployment({ id, namespace, jobId }: Deployment): void {
+  deleteDeployment(deployment: Deployment): void {
+    const { id, namespace, jobId } = deployment;
     this.deployments.delete(id);
-    this.#deploymentsOfJob.delete(rowKey(namespace, jobId, id));
-    this.#activeDeployments.delete(id);
+    this.#deploymentIndexes.delete(deployment);
     this.#note({ table: "deployments", id, namespace, kind: "delete", jobId });
-    const key = rowKey(namespace, jobId);
-    if (this.#latestDeployments.get(key) !== id) return;
-    this.#latestDeployments.delete(key);
-    const left = this.deploymentsOf(namespace, jobId);
-    const latest = left.toSorted((one, other) => other.createIndex - one.createIndex)[0];
-    if (latest) this.#latestDeployments.set(key, latest.id);
   }
 
   /** Adds an allocation that should run, and counts its resources on its node. */
