@@ -9,7 +9,7 @@ export interface Home {
 const moduleFolders: readonly RegExp[] = [
   /^(core)\/([^/]+)\//,
   /^(services)\/(server|client)\/driver\/([^/.]+)\//,
-  /^(services)\/(server|client)\/([^/.]+)\//,
+  /^(services)\/(server|client|federation)\/([^/.]+)\//,
   /^(integrations)\/([^/.]+)\//,
   /^(cli)\/(commands)\/([^/.]+)\//,
   /^(cli)\/([^/.]+)\//,
@@ -30,6 +30,7 @@ const aliases: Readonly<Record<string, string>> = {
   "#core/": "core/",
   "#server/": "services/server/",
   "#client/": "services/client/",
+  "#federation/": "services/federation/",
   "#integrations/": "integrations/",
   "#cli/": "cli/",
   "#test/": "test/",
