@@ -8,6 +8,7 @@ import {
   type Node,
   parseDocument,
   type Scalar,
+  visit,
 } from "yaml";
 import { GoMap, intOf, List, type Value, yamlMap } from "../values/value.ts";
 
@@ -65,6 +66,7 @@ function wording(code: string, message: string): string {
 
 class YamlReader {
   readonly #document: Document;
+  #targets: ReadonlyMap<Alias, Node | undefined> | undefined;
   #nodes = 0;
 
   constructor(document: Document) {
@@ -89,7 +91,8 @@ class YamlReader {
   }
 
   #alias(node: Alias, depth: number): Value {
-    const target = node.resolve(this.#document);
+    this.#targets ??= aliasTargets(this.#document);
+    const target = this.#targets.get(node);
     if (target === undefined) throw new YamlFault(`yaml: unknown anchor '${node.source}' referenced`);
     return this.#value(target, depth + 1);
   }
@@ -107,6 +110,22 @@ class YamlReader {
       }
     }
   }
+}
+
+/**
+ * Finds the latest anchor before each alias in one pass. The library's `Alias.resolve` would search the whole document
+ * for each of them.
+ */
+function aliasTargets(document: Document): Map<Alias, Node | undefined> {
+  const anchors = new Map<string, Node>();
+  const targets = new Map<Alias, Node | undefined>();
+  visit(document, {
+    Node(_, node) {
+      if (isAlias(node)) targets.set(node, anchors.get(node.source));
+      else if (node.anchor !== undefined) anchors.set(node.anchor, node);
+    },
+  });
+  return targets;
 }
 
 function scalar(node: Scalar): Value {
