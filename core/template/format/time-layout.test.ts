@@ -10,3 +10,19 @@ test("parses a time whose fields have no separators", () => {
     parseTime("2006-1-2 3:4:5", "2026-3-4 5:6:7.25"),
   );
 });
+
+test.each([
+  ["2006 002", "2024 060", "2024-02-29"],
+  ["2006 __2", "2026  60", "2026-03-01"],
+  ["2006-01-02 002", "2024-12-31 366", "2024-12-31"],
+])("the layout %s reads the day of the year in %s", (layout, text, date) => {
+  expect(parseTime(layout, text)).toEqual(parseTime("2006-01-02", date));
+});
+
+test.each([
+  ["2006 002", "2026 000"],
+  ["2006 002", "2026 366"],
+  ["2006-01 002", "2026-01 060"],
+])("the layout %s refuses the day of the year in %s", (layout, text) => {
+  expect(parseTime(layout, text)).toContain("out of range");
+});

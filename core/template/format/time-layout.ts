@@ -93,8 +93,9 @@ export function formatTime(moment: Moment, layout: string): string {
 
 interface Parsed {
   year: number;
-  month: number;
-  day: number;
+  month?: number;
+  day?: number;
+  yearDay?: number;
   hour: number;
   minute: number;
   second: number;
@@ -123,6 +124,8 @@ const readers: ReadonlyMap<string, Reader> = new Map(
     "2": ["\\d\\d?", (into, text) => (into.day = Number(text))],
     _2: [" ?\\d\\d?", (into, text) => (into.day = Number(text))],
     "02": ["\\d\\d", (into, text) => (into.day = Number(text))],
+    __2: [" {0,2}\\d{1,3}", (into, text) => (into.yearDay = Number(text))],
+    "002": ["\\d{3}", (into, text) => (into.yearDay = Number(text))],
     "15": ["\\d\\d", (into, text) => (into.hour = Number(text))],
     "3": ["\\d\\d?", (into, text) => (into.hour = Number(text))],
     "03": ["\\d\\d", (into, text) => (into.hour = Number(text))],
@@ -154,15 +157,13 @@ function readerOf(form: string): Reader {
   if (form.startsWith("\\.")) return ["(?:\\.\\d+)?", () => undefined];
   if (form.startsWith("Z")) return ["Z|[-+]\\d\\d:?(?:\\d\\d)?", storeOffset];
   if (form.startsWith("-")) return ["[-+]\\d\\d:?(?:\\d\\d)?", storeOffset];
-  return readers.get(form) ?? [form === "002" ? "\\d{3}" : " {0,2}\\d{1,3}", () => undefined];
+  return readers.get(form) as Reader;
 }
 
 /** Parses a time by a Go layout. Returns an error message if the input does not match. */
 export function parseTime(layout: string, text: string): Moment | string {
   const into: Parsed = {
     year: 0,
-    month: 1,
-    day: 1,
     hour: 0,
     minute: 0,
     second: 0,
@@ -188,13 +189,26 @@ export function parseTime(layout: string, text: string): Moment | string {
 }
 
 function momentOf(parsed: Parsed): Moment | undefined {
-  const { year, month, day, minute, second, isAfternoon } = parsed;
+  const { minute, second, isAfternoon } = parsed;
   let { hour } = parsed;
   if (isAfternoon === true && hour < 12) hour += 12;
   if (isAfternoon === false && hour === 12) hour = 0;
-  if (month < 1 || month > 12 || day < 1 || day > daysInMonth(year, month)) return undefined;
-  if (hour > 23 || minute > 59 || second > 59) return undefined;
-  const days = daysFromCivil({ year, month, day });
+  const days = daysOf(parsed);
+  if (days === undefined || hour > 23 || minute > 59 || second > 59) return undefined;
   const seconds = days * 86_400 + hour * 3600 + minute * 60 + second - parsed.offsetSeconds;
   return { seconds, nanoseconds: parsed.nanoseconds, offsetSeconds: parsed.offsetSeconds, zone: parsed.zone };
+}
+
+/** Returns the days since 1970. As in Go, a day of the year must agree with the month and the day, if these are given. */
+function daysOf(parsed: Parsed): number | undefined {
+  const { year, month = 1, day = 1, yearDay } = parsed;
+  if (yearDay === undefined) {
+    const exists = month >= 1 && month <= 12 && day >= 1 && day <= daysInMonth(year, month);
+    return exists ? daysFromCivil({ year, month, day }) : undefined;
+  }
+  const days = daysFromCivil({ year, month: 1, day: 1 }) + yearDay - 1;
+  const date = civilFromDays(days);
+  return (["year", "month", "day"] as const).every((part) => (parsed[part] ?? date[part]) === date[part])
+    ? days
+    : undefined;
 }
