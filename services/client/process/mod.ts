@@ -7,5 +7,5 @@ export { closeInherited } from "./descriptors.ts";
 export { bootId, identify, isSame, type ProcessIdentity } from "./identity.ts";
 export { type ProcessSession, startSession } from "./session.ts";
 export { sendSignal, sendToGroup, signalNumber } from "./signals.ts";
-export { processStat } from "./stat.ts";
+export { processStat, residentBytes } from "./stat.ts";
 export { findUser, groupsOf, type User } from "./users.ts";

@@ -10,7 +10,6 @@ interface ProcessStat {
   readonly systemTicks: number;
   /** The time of the start, counted from the boot. */
   readonly startTicks: number;
-  readonly rssPages: number;
 }
 
 export function processStat(pid: number): ProcessStat | undefined {
@@ -31,6 +30,17 @@ export function processStat(pid: number): ProcessStat | undefined {
     userTicks: at(14),
     systemTicks: at(15),
     startTicks: at(22),
-    rssPages: at(24),
   };
+}
+
+/**
+ * Returns the resident memory of a process, or 0 if it has ended. The value in /proc/PID/stat is not used, because it
+ * counts pages, whose size differs between machines.
+ */
+export function residentBytes(pid: number): number {
+  try {
+    return Number(/^VmRSS:\s*(\d+) kB$/m.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1] ?? 0) * 1024;
+  } catch {
+    return 0;
+  }
 }

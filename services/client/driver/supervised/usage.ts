@@ -1,11 +1,10 @@
 import { readdirSync } from "node:fs";
 import { err, ok, type Result } from "#core/base";
 import type { TaskUsage } from "#client/driver/contract";
-import { processStat } from "#client/process";
+import { processStat, residentBytes } from "#client/process";
 
 /** The unit of processor time in proc(5). Linux always reports 100 ticks per second to programs. */
 const TICKS_PER_SECOND = 100;
-const PAGE_BYTES = 4096;
 
 /** Returns the resources that all processes of a process group use together. This works only on Linux. */
 export function groupUsage(member: number): Result<TaskUsage> {
@@ -16,7 +15,7 @@ export function groupUsage(member: number): Result<TaskUsage> {
     const stat = /^\d+$/.test(name) ? processStat(Number(name)) : undefined;
     if (stat?.group !== group) continue;
     usage = {
-      rssBytes: usage.rssBytes + stat.rssPages * PAGE_BYTES,
+      rssBytes: usage.rssBytes + residentBytes(stat.pid),
       userSeconds: usage.userSeconds + stat.userTicks / TICKS_PER_SECOND,
       systemSeconds: usage.systemSeconds + stat.systemTicks / TICKS_PER_SECOND,
     };
