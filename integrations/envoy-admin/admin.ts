@@ -53,7 +53,14 @@ export class EnvoyAdmin {
 
   async json<T>(path: string): Promise<Result<T>> {
     const text = await this.call(path);
-    return text.ok ? ok(JSON.parse(text.value) as T) : text;
+    if (!text.ok) return text;
+    try {
+      return ok(JSON.parse(text.value) as T);
+    } catch {
+      return err("unavailable", `Envoy's admin interface: the answer to ${path} is not JSON`, {
+        hint: "check that the admin address belongs to Envoy and not to another program",
+      });
+    }
   }
 
   /** Returns the counters and gauges whose names match. Envoy leaves out those that are still 0. */
