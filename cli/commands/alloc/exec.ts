@@ -21,6 +21,7 @@ async function run(context: Context): Promise<number> {
   const [wanted, ...words] = context.args;
   if (wanted === undefined) return failUsage(context, missingArgument(context));
   if (words[0] === "--") words.shift();
+  else if (words[0]?.startsWith("-")) return failUsage(context, `Expected a command, but found the option ${words[0]}`);
   if (words.length === 0) return failUsage(context, "A command is required");
   const alloc = await chooseAllocation(context, wanted);
   if (!alloc.ok) return fail(context, "", alloc.failure);
