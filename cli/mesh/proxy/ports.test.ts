@@ -1,6 +1,11 @@
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
-import { expect, test } from "vitest";
-import { checkFree, choosePort } from "./ports.ts";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { orThrow } from "#core/base";
+import { identify } from "#client/process";
+import { checkFree, choosePort, releasePort } from "./ports.ts";
 
 test("a port that is in use is refused, and the message names the process that uses it", async () => {
   const server = createServer();
@@ -12,4 +17,22 @@ test("a port that is in use is refused, and the message names the process that u
   expect(await checkFree(named)).toMatchObject({ ok: false, failure: { message, field: "-upstream" } });
   await new Promise((resolve) => server.close(resolve));
   expect(await choosePort("127.0.0.1", port)).toEqual({ ok: true, value: port });
+});
+
+test("a reservation counts as soon as its file exists, and is removed only by its process or after its death", async () => {
+  const temporary = mkdtempSync(join(tmpdir(), "drover-ports-"));
+  vi.stubEnv("TMPDIR", temporary);
+  onTestFinished(() => {
+    vi.unstubAllEnvs();
+    rmSync(temporary, { recursive: true });
+  });
+  const port = orThrow(await choosePort("127.0.0.1", undefined));
+  releasePort(port);
+  const folder = join(temporary, readdirSync(temporary)[0] as string);
+  const live = `${port}.${process.ppid}.${identify(process.ppid)?.start}`;
+  for (const name of [live, `${port}.${process.ppid}.earlier`]) writeFileSync(join(folder, name), "");
+  const next = orThrow(await choosePort("127.0.0.1", undefined));
+  expect(next).not.toBe(port);
+  for (const released of [port, next]) releasePort(released);
+  expect(readdirSync(folder)).toEqual([live]);
 });

@@ -1,9 +1,9 @@
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readdirSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { err, ok, type Result } from "#core/base";
-import { isSame, type ProcessIdentity } from "#client/process";
+import { isSame } from "#client/process";
 import { portHolder } from "./port-holder.ts";
 import { makePrivateFolder } from "./private-folder.ts";
 import { ownProcess } from "./run-folder.ts";
@@ -22,7 +22,11 @@ export async function choosePort(host: string, named: number | undefined): Promi
   }
   const claims = makePrivateFolder(claimFolder());
   if (!claims.ok) return claims;
-  for (let port = PORT_FIRST; port <= PORT_LAST; port++) if ((await isFree(host, port)) && claim(port)) return ok(port);
+  for (let port = PORT_FIRST; port <= PORT_LAST; port++) {
+    // The reservation comes first, because `isFree` binds the port briefly, which could keep another Envoy from binding it.
+    if (claim(port) && (await isFree(host, port))) return ok(port);
+    releasePort(port);
+  }
   return err("io", `no port from ${PORT_FIRST} to ${PORT_LAST} is free`, {
     field: "-port",
     hint: "choose a port with -port",
@@ -50,47 +54,40 @@ function by(holder: string | undefined): string {
 }
 
 export function releasePort(port: number): void {
-  rmSync(claimFile(port), { force: true });
-}
-
-function claim(port: number): boolean {
-  const file = claimFile(port);
-  if (create(file)) return true;
-  const holder = holderOf(file);
-  if (holder && isSame(holder)) return holder.pid === process.pid;
-  // The reservation is stale: its process has exited, and `choosePort` has found the port free.
-  rmSync(file, { force: true });
-  return create(file);
+  rmSync(join(claimFolder(), claimName(port)), { force: true });
 }
 
 /**
- * Creates a reservation file, and returns false if it already exists. After any other error, such as a full disk, it
- * returns true, and the port is used without a reservation.
+ * Reserves a port, and returns false if another live process has reserved it too. Each process creates a file of its
+ * own before it looks for those of others, so two processes cannot both overlook each other. After an error, such as a
+ * full disk, the port is used without a reservation.
  */
-function create(file: string): boolean {
+function claim(port: number): boolean {
+  const own = claimName(port);
   try {
-    writeFileSync(file, JSON.stringify(ownProcess()), { flag: "wx", mode: 0o600 });
+    writeFileSync(join(claimFolder(), own), "", { mode: 0o600 });
+    const others = readdirSync(claimFolder()).filter((name) => name.startsWith(`${port}.`) && name !== own);
+    const stale = others.filter(isStale);
+    for (const name of stale) rmSync(join(claimFolder(), name), { force: true });
+    return stale.length === others.length;
+  } catch {
     return true;
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code !== "EEXIST";
   }
 }
 
-function holderOf(file: string): ProcessIdentity | undefined {
-  try {
-    return JSON.parse(readFileSync(file, "utf8")) as ProcessIdentity;
-  } catch {
-    return undefined;
-  }
+function claimName(port: number): string {
+  const { pid, start } = ownProcess();
+  return `${port}.${pid}.${start}`;
+}
+
+function isStale(name: string): boolean {
+  const [, pid, start = ""] = name.split(".");
+  return !isSame({ pid: Number(pid), start });
 }
 
 /** The folder of reserved ports. All proxies of a user share it, whatever run folder they use. */
 function claimFolder(): string {
   return join(tmpdir(), `drover-mesh-ports-${process.getuid?.() ?? 0}`);
-}
-
-function claimFile(port: number): string {
-  return join(claimFolder(), `${port}.json`);
 }
 
 function isFree(host: string, port: number): Promise<boolean> {

@@ -160,10 +160,10 @@ function script(world: MeshWorld, name: string, lines: string): void {
  * proxy's process ID.
  */
 const holdChosenPort = `
-const { readdirSync, readFileSync } = require("node:fs");
+const { readdirSync } = require("node:fs");
 const { join } = require("node:path");
 const folder = join(require("node:os").tmpdir(), "drover-mesh-ports-" + process.getuid());
-const mine = readdirSync(folder).find((name) => String(JSON.parse(readFileSync(join(folder, name), "utf8")).pid) === process.argv[2]);
+const mine = readdirSync(folder).find((name) => name.split(".")[1] === process.argv[2]);
 require("node:net").createServer().listen({ host: "127.0.0.1", port: Number(mine.split(".")[0]) });
 setTimeout(() => process.exit(), 15_000);
 `;
