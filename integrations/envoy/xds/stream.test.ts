@@ -195,6 +195,36 @@ test("in the state-of-the-world protocol, an old cluster stays in the set until 
   expect(ask("cluster", [], "8", "no")).toEqual([]);
 });
 
+/** Returns a function that updates a state-of-the-world stream, and answers and returns all of its responses. */
+function answering(stream: WholeStream): (text: string, refused?: ResourceKind) => string[] {
+  const names = { cluster: [], endpoint: ["a"], secret: [], listener: [], route: ["r"] };
+  const ask = (kind: ResourceKind, nonce = "", refusal?: string): WholeResponse[] =>
+    stream.request({ kind, names: names[kind], version: "", nonce, refusal });
+  for (const kind of ["cluster", "endpoint", "listener", "route"] as const) ask(kind);
+  return (text, refused) => {
+    const responses = stream.update(setOf(text));
+    for (const { kind, nonce } of responses) responses.push(...ask(kind, nonce, kind === refused ? "no" : undefined));
+    return wholeLines(responses).map((line) => line.replace(/^\S+ /, ""));
+  };
+}
+
+test("in the state-of-the-world protocol, a revert ends a refusal", () => {
+  const stream = new WholeStream();
+  const update = answering(stream);
+  update("cluster a1");
+  expect(update("cluster a1 b1", "cluster")).toEqual(["cluster a1 b1"]);
+  expect(stream.status("cluster").refused.size).toBe(1);
+  expect(update("cluster a1")).toEqual(["cluster a1"]);
+  expect(stream.status("cluster")).toMatchObject({ isCurrent: true, refused: new Map() });
+});
+
+test("in the state-of-the-world protocol, endpoints follow a changed cluster, and routes a changed listener", () => {
+  const update = answering(new WholeStream());
+  update("cluster a1, endpoint a1, listener l1, route r1");
+  expect(update("cluster a2, endpoint a1, listener l1, route r1")).toEqual(["cluster a2", "endpoint a1"]);
+  expect(update("cluster a2, endpoint a1, listener l2, route r1")).toEqual(["listener l2", "route r1"]);
+});
+
 test("a reconnected Envoy that has all resources is sent nothing, and still counts as having them", () => {
   const stream = new DeltaStream();
   stream.update(setOf("cluster a1, listener l1"));

@@ -26,6 +26,10 @@ interface TypeState {
   isWildcard: boolean;
   isOpen: boolean;
   inFlight: { readonly nonce: string; readonly version: string } | undefined;
+  /** The version of each resource in the latest response. */
+  sent: ReadonlyMap<string, string>;
+  /** Whether the resources must be sent again although they have not changed. */
+  isOwed: boolean;
   acceptedVersion: string;
   refusedVersion: string;
   reason: string;
@@ -111,12 +115,23 @@ export class WholeStream {
     const state = this.#of(kind);
     if (!state.isOpen || state.inFlight || !this.#mayGo(kind, set)) return undefined;
     const resources = this.#visible(kind, set);
-    const version = versionOf(resources);
-    if (version === state.acceptedVersion || version === state.refusedVersion) return undefined;
-    if (resources.length === 0 && !state.isWildcard) return undefined;
-    const nonce = (++this.#nonce).toString(16);
-    state.inFlight = { nonce, version };
-    return { kind, version, nonce, resources };
+    // A refusal no longer matters once the client wants none of the resources.
+    if (resources.length === 0 && !state.isWildcard) state.refusedVersion = "";
+    if (!isDue(state, resources)) return undefined;
+    if (resources.some(({ name, version }) => state.sent.get(name) !== version)) this.#resendChildren(kind);
+    state.sent = new Map(resources.map(({ name, version }) => [name, version]));
+    state.isOwed = false;
+    state.inFlight = { nonce: (++this.#nonce).toString(16), version: versionOf(resources) };
+    return { kind, ...state.inFlight, resources };
+  }
+
+  /**
+   * Envoy uses a changed cluster only after it has got the endpoints again, and a changed listener only after it has
+   * got the routes: https://www.envoyproxy.io/docs/envoy/latest/api-docs/xds_protocol#resource-warming
+   */
+  #resendChildren(kind: ResourceKind): void {
+    if (kind === "cluster") this.#of("endpoint").isOwed = true;
+    if (kind === "listener") this.#of("route").isOwed = true;
   }
 
   #mayGo(kind: ResourceKind, set: ResourceSet): boolean {
@@ -127,8 +142,7 @@ export class WholeStream {
   #isSettled(kind: ResourceKind, set: ResourceSet): boolean {
     const state = this.#of(kind);
     if (!state.isOpen) return true;
-    const version = versionOf(this.#visible(kind, set));
-    return state.inFlight === undefined && (version === state.acceptedVersion || version === state.refusedVersion);
+    return state.inFlight === undefined && !isDue(state, this.#visible(kind, set));
   }
 
   #visible(kind: ResourceKind, set: ResourceSet): EncodedResource[] {
@@ -138,12 +152,23 @@ export class WholeStream {
   }
 }
 
+/**
+ * Whether resources must be sent. After a refusal, even the accepted version is sent again, because Envoy may have
+ * applied the valid part of the refused response.
+ */
+function isDue(state: TypeState, resources: readonly EncodedResource[]): boolean {
+  if (resources.length === 0 && !state.isWildcard) return false;
+  return state.isOwed || versionOf(resources) !== (state.refusedVersion || state.acceptedVersion);
+}
+
 function blank(): TypeState {
   return {
     names: new Set(),
     isWildcard: false,
     isOpen: false,
     inFlight: undefined,
+    sent: new Map(),
+    isOwed: false,
     acceptedVersion: "",
     refusedVersion: "",
     reason: "",
