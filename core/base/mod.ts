@@ -47,5 +47,6 @@ export { pick } from "./pick.ts";
 export { product } from "./product.ts";
 export { Prng } from "./prng.ts";
 export { Secret } from "./secret.ts";
+export { Semaphore } from "./semaphore.ts";
 export { slicesOf, slicesWithin } from "./slices.ts";
 export { shellWord } from "./shell-word.ts";

@@ -1,7 +1,6 @@
-import type { TimerHandle, Timers } from "#core/base";
+import { Semaphore, type TimerHandle, type Timers } from "#core/base";
 import type { BlockingQuery } from "./blocking-query.ts";
 import { SharedWatch, WAIT_MS, type WatchesOptions, type WatchObserver } from "./shared-watch.ts";
-import { Turns } from "./turns.ts";
 
 /**
  * The maximum number of queries that block at the same time. Each one holds a connection, and an agent closes
@@ -23,7 +22,7 @@ const OWNER_POLLS_MAX = 2;
 interface Share {
   readonly blocking: Set<SharedWatch>;
   readonly polled: Set<SharedWatch>;
-  readonly turns: Turns;
+  readonly polls: Semaphore;
   isPolling: boolean;
   nextRound?: TimerHandle;
 }
@@ -38,7 +37,7 @@ export class Watches {
   readonly #watches = new Map<string, SharedWatch>();
   readonly #blocking = new Set<SharedWatch>();
   readonly #shares = new Map<string, Share>();
-  readonly #turns = new Turns(POLLS_MAX);
+  readonly #polls = new Semaphore(POLLS_MAX);
   /** The times at which Consul frees the connections of cancelled queries. */
   #cancelledUntilMs: number[] = [];
 
@@ -172,8 +171,8 @@ export class Watches {
     // A query that joins during the round is asked in the same round.
     for (const watch of share.polled) {
       if (!watch.isPollDue) continue;
-      await share.turns.take();
-      await this.#turns.take();
+      await new Promise<void>((begin) => share.polls.acquire(begin));
+      await new Promise<void>((begin) => this.#polls.acquire(begin));
       void this.#pollInTurn(share, watch);
     }
     share.isPolling = share.polled.size > 0;
@@ -190,8 +189,8 @@ export class Watches {
     try {
       if (share.polled.has(watch) && watch.isPollDue) await watch.poll();
     } finally {
-      this.#turns.give();
-      share.turns.give();
+      this.#polls.release();
+      share.polls.release();
     }
   }
 }
@@ -206,7 +205,7 @@ function firstAtRest(watches: ReadonlySet<SharedWatch>): SharedWatch | undefined
 }
 
 function newShare(): Share {
-  return { blocking: new Set(), polled: new Set(), turns: new Turns(OWNER_POLLS_MAX), isPolling: false };
+  return { blocking: new Set(), polled: new Set(), polls: new Semaphore(OWNER_POLLS_MAX), isPolling: false };
 }
 
 function keyOf({ path, query = {}, by, token }: BlockingQuery): string {

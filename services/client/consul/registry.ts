@@ -14,7 +14,7 @@ import {
 import type { Access, ConsulApi, ConsulPorts } from "./contract.ts";
 import type { Workload } from "./files.ts";
 import type { Logins } from "./logins.ts";
-import { type Errand, Turns } from "./turns.ts";
+import { type Errand, ErrandScheduler } from "./errand-scheduler.ts";
 
 /** The minimum time before a script result with an unchanged status is sent. It only renews the check's TTL. */
 const SCRIPT_RENEWAL_MS = 3_000;
@@ -69,15 +69,15 @@ export class Registry {
   readonly #claims = new Map<string, Claim>();
   readonly #progress = new Map<string, Progress>();
   readonly #scriptResults = new Map<string, ListedCheck>();
-  readonly #turns: Readonly<Record<"removals" | "registrations" | "results", Turns>>;
+  readonly #schedulers: Readonly<Record<"removals" | "registrations" | "results", ErrandScheduler>>;
   #advertised: readonly Registration[] = [];
   #listed = new Map<string, ListedService>();
   #trouble: Failure | undefined;
 
   constructor(ports: RegistryPorts) {
     this.#ports = ports;
-    const turns = (): Turns => new Turns(ports.clock, ports.wake);
-    this.#turns = { removals: turns(), registrations: turns(), results: turns() };
+    const scheduler = (): ErrandScheduler => new ErrandScheduler(ports.clock, ports.wake);
+    this.#schedulers = { removals: scheduler(), registrations: scheduler(), results: scheduler() };
   }
 
   advertise(registrations: readonly Registration[]): void {
@@ -148,8 +148,8 @@ export class Registry {
         this.#ports.logins.doubt(wanted.get(id)?.workload);
     const removed = await this.#removeOthers(api, wanted);
     if (!removed.ok) return all.ok ? removed : all;
-    const registered = await this.#turns.registrations.take(this.#registrations(api, wanted));
-    const reported = await this.#turns.results.take(this.#results(api, wanted));
+    const registered = await this.#schedulers.registrations.run(this.#registrations(api, wanted));
+    const reported = await this.#schedulers.results.run(this.#results(api, wanted));
     // A single job can make these requests fail, so a failure does not prove that Consul is unavailable. Start another
     // round, whose request for the list of services decides that.
     if (!registered.ok || !reported.ok) this.#ports.wake();
@@ -206,7 +206,7 @@ export class Registry {
     const errands = [...this.#listed.values()]
       .filter(({ ID }) => !wanted.has(ID) && !this.#isHeld(ID))
       .map((service) => ({ id: service.ID, allocId: allocIdOf(service.ID), run: () => this.#remove(api, service) }));
-    const removed = await this.#turns.removals.take(errands);
+    const removed = await this.#schedulers.removals.run(errands);
     for (const id of this.#progress.keys()) if (!wanted.has(id) && !this.#listed.has(id)) this.#progress.delete(id);
     return removed;
   }

@@ -3,7 +3,7 @@ import { type VaultBody, vaultRetryMs } from "#core/leases";
 import { Alarm } from "./alarm.ts";
 import type { VaultCall, VaultClusterConfig, VaultPorts } from "./contract.ts";
 import type { GrantRecord } from "./records.ts";
-import { Turns, TurnsByKey } from "./turns.ts";
+import { ConcurrencyLimit, ConcurrencyLimitByKey } from "./concurrency-limit.ts";
 
 /**
  * The maximum numbers of concurrent requests of each kind. The limits are separate, so that no kind waits behind
@@ -34,12 +34,12 @@ export class VaultCluster {
   readonly ports: VaultPorts;
   /** These functions are called when an outage begins or ends, and when the attributes change. */
   readonly listeners = new Set<() => void>();
-  readonly #secretTurns = new Turns(SECRET_REQUESTS_MAX);
-  readonly #secretTurnsByPath = new TurnsByKey(SECRET_REQUESTS_PER_PATH_MAX);
-  readonly #tokenTurns = new Turns(TOKEN_REQUESTS_MAX);
-  readonly #leaseTurns = new Turns(LEASE_REQUESTS_MAX);
-  readonly #leaseTurnsByPath = new TurnsByKey(LEASE_REQUESTS_PER_PATH_MAX);
-  readonly #leaseTurnsByMount = new TurnsByKey(LEASE_REQUESTS_PER_MOUNT_MAX);
+  readonly #secretLimit = new ConcurrencyLimit(SECRET_REQUESTS_MAX);
+  readonly #secretLimitByPath = new ConcurrencyLimitByKey(SECRET_REQUESTS_PER_PATH_MAX);
+  readonly #tokenLimit = new ConcurrencyLimit(TOKEN_REQUESTS_MAX);
+  readonly #leaseLimit = new ConcurrencyLimit(LEASE_REQUESTS_MAX);
+  readonly #leaseLimitByPath = new ConcurrencyLimitByKey(LEASE_REQUESTS_PER_PATH_MAX);
+  readonly #leaseLimitByMount = new ConcurrencyLimitByKey(LEASE_REQUESTS_PER_MOUNT_MAX);
   readonly #alarm: Alarm;
   #attributes: Readonly<Record<string, string>>;
   #outage: string | undefined;
@@ -78,15 +78,15 @@ export class VaultCluster {
   /** Sends a request whose path a job has chosen. */
   request(allocId: string, call: VaultCall, signal: AbortSignal): Promise<Result<VaultBody>> {
     const send = async () => (signal.aborted ? ENDED : this.#send(call, SECRET_TIMEOUT_MS));
-    return this.#secretTurnsByPath.run(`${call.namespace}/${call.path}`, allocId, () =>
-      this.#secretTurns.run(allocId, send),
+    return this.#secretLimitByPath.run(`${call.namespace}/${call.path}`, allocId, () =>
+      this.#secretLimit.run(allocId, send),
     );
   }
 
   /** Sends a login, or the renewal or lookup of a token. Vault answers these without asking another system. */
   upkeep(allocId: string, call: Omit<VaultCall, "method">): Promise<Result<VaultBody>> {
     const method = call.json ? "POST" : "GET";
-    return this.#tokenTurns.run(allocId, () => this.#send({ ...call, method }, UPKEEP_TIMEOUT_MS));
+    return this.#tokenLimit.run(allocId, () => this.#send({ ...call, method }, UPKEEP_TIMEOUT_MS));
   }
 
   /** Sends the renewal of a lease or a revocation, unless it is no longer wanted when its turn comes. */
@@ -99,8 +99,8 @@ export class VaultCluster {
     const { allocId, namespace, source = { mount: "", path: allocId } } = record;
     const [mount, path] = [`${namespace}/${source.mount}`, `${namespace}/${source.path}`];
     const send = async () => (isWanted() ? this.#send({ ...call, method: "POST" }, UPKEEP_TIMEOUT_MS) : ENDED);
-    return this.#leaseTurnsByPath.run(path, allocId, () =>
-      this.#leaseTurnsByMount.run(mount, allocId, () => this.#leaseTurns.run(mount, send)),
+    return this.#leaseLimitByPath.run(path, allocId, () =>
+      this.#leaseLimitByMount.run(mount, allocId, () => this.#leaseLimit.run(mount, send)),
     );
   }
 

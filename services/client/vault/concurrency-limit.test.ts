@@ -1,12 +1,12 @@
 import { expect, test } from "vitest";
-import { Turns } from "./turns.ts";
+import { ConcurrencyLimit } from "./concurrency-limit.ts";
 
 test("an owner with many requests neither exceeds the limit nor delays another owner", async () => {
-  const turns = new Turns(2);
+  const limit = new ConcurrencyLimit(2);
   const order: string[] = [];
   let [running, runningMax] = [0, 0];
   const request = (owner: string) =>
-    turns.run(owner, async () => {
+    limit.run(owner, async () => {
       order.push(owner);
       runningMax = Math.max(runningMax, ++running);
       await Promise.resolve();

@@ -19,7 +19,7 @@ export interface Errand {
  * Shares the time for one kind of request among allocations, one request at a time. The allocation that has waited
  * longest goes first. Within an allocation, the errand that has waited longest goes first.
  */
-export class Turns {
+export class ErrandScheduler {
   readonly #clock: Clock;
   readonly #wake: () => void;
   /** The sequence number of the last request of each errand and of each allocation. */
@@ -32,7 +32,7 @@ export class Turns {
     this.#wake = wake;
   }
 
-  async take(errands: readonly Errand[]): Promise<Result<unknown>> {
+  async run(errands: readonly Errand[]): Promise<Result<unknown>> {
     const endMs = this.#clock.monotonicMs() + BUDGET_MS;
     const waiting = this.#queuesOf(errands);
     for (const queue of waiting) {
