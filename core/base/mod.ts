@@ -8,6 +8,7 @@ export { fromBase64, toBase64 } from "./base64.ts";
 export { utf8Decode, utf8Encode, compareBytes, concatBytes, toHex, fromHex } from "./bytes.ts";
 export { FixedWidthReader, FixedWidthWriter } from "./byte-fields.ts";
 export { BoundedQueue } from "./bounded-queue.ts";
+export { builtEntry } from "./built-entry.ts";
 export {
   type Buggify,
   type Clock,

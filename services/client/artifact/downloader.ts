@@ -1,5 +1,5 @@
 import { fork } from "node:child_process";
-import { err, ok, type Result, type Timers } from "#core/base";
+import { builtEntry, err, ok, type Result, type Timers } from "#core/base";
 import { formatDuration } from "#core/values";
 import type { ArtifactSettings, Download, Notice } from "./protocol.ts";
 import { Slots } from "./slots.ts";
@@ -7,11 +7,7 @@ import { Slots } from "./slots.ts";
 const HEAP_MIB_MAX = 256;
 const TIMER_MS_MAX = 2 ** 31 - 1;
 const STOPPED = err("cancelled", "the download was stopped");
-/** The entry point of the download process. It is always the compiled file, even if this module runs from source. */
-const ENTRY = new URL(
-  import.meta.url.endsWith(".ts") ? "../../../dist/services/client/artifact/main.js" : "main.js",
-  import.meta.url,
-);
+const ENTRY = new URL(builtEntry(import.meta.url, "services/client/artifact/main.js"));
 
 /** Runs the downloads of a node. */
 export class Downloader {

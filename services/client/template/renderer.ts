@@ -1,7 +1,5 @@
-import { existsSync } from "node:fs";
-import { fileURLToPath } from "node:url";
 import { Worker } from "node:worker_threads";
-import { assert, err, type Result } from "#core/base";
+import { builtEntry, err, type Result } from "#core/base";
 import { type Answer, encodeAnswer, type Pass, type TemplateText } from "#core/template";
 import { PLUGIN_LIMIT_MS, type RenderJob, type RenderReply, type RenderSettings } from "./protocol.ts";
 
@@ -99,7 +97,7 @@ export class TemplateRenderer {
 
   #start(): Worker {
     const { memoryMib } = this.#limits;
-    const worker = new Worker(workerEntry(), {
+    const worker = new Worker(new URL(builtEntry(import.meta.url, "services/client/template/worker.js")), {
       execArgv: [],
       env: {},
       resourceLimits: {
@@ -170,16 +168,4 @@ export class TemplateRenderer {
   async #stopWorker(): Promise<void> {
     await this.#forget()?.terminate();
   }
-}
-
-/**
- * Returns the compiled file of the worker, even if this file runs from source: worker threads cannot load TypeScript.
- */
-function workerEntry(): URL {
-  const parts = fileURLToPath(import.meta.url).split("/");
-  const home = parts.lastIndexOf("services");
-  const root = parts[home - 1] === "dist" ? parts.slice(0, home - 1) : parts.slice(0, home);
-  const url = new URL(`file://${root.join("/")}/dist/services/client/template/worker.js`);
-  assert(existsSync(url), () => `${url.pathname} is not built: run npm run build`);
-  return url;
 }

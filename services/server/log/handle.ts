@@ -1,7 +1,7 @@
 import type { Worker } from "node:worker_threads";
 import { assert, type Failure, failure } from "#core/base";
 import type { LogBatch, LogEntry } from "#core/log";
-import { startWorker } from "./built-entry.ts";
+import { startWorker } from "./start-worker.ts";
 import { commandBytes, encodeCommand, type LogCommand } from "./command.ts";
 import { Ring } from "./ring.ts";
 import type { WorkerReport, WorkerStart } from "./worker.ts";

@@ -24,7 +24,7 @@ import type { RecoveredState, SnapshotDescription } from "#core/raft";
 import { LogHandle, type LogListener, type PersistBatch } from "./handle.ts";
 import { RealDisk } from "./real-disk.ts";
 
-export { startWorker } from "./built-entry.ts";
+export { startWorker } from "./start-worker.ts";
 export { LogHandle, type PersistBatch } from "./handle.ts";
 export { RealDisk } from "./real-disk.ts";
 export { isOutOfSpace } from "./room.ts";
