@@ -1,5 +1,6 @@
 import { encodeMessage, MESSAGE_OVERHEAD } from "./codec.ts";
 import type { News } from "./message.ts";
+import { PACKET_BYTES_MAX } from "./options.ts";
 
 interface Rumour {
   readonly topic: string;
@@ -32,8 +33,11 @@ export class BroadcastQueue {
   }
 
   add(topic: string, news: News): void {
+    const bytes = encodeMessage(news);
+    // News that fits into no datagram would never be sent, and would therefore stay in the queue.
+    if (bytes.length > PACKET_BYTES_MAX) return;
     this.#order++;
-    this.#byTopic.set(topic, { topic, bytes: encodeMessage(news), order: this.#order, transmits: 0 });
+    this.#byTopic.set(topic, { topic, bytes, order: this.#order, transmits: 0 });
     if (this.#byTopic.size > RUMOURS_MAX) this.#drop();
   }
 

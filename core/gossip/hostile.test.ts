@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { Prng } from "#core/base";
 import { decodePacket, encodeMessage, encodePacket, Gossip, lanProfile } from "#core/gossip";
+import { BroadcastQueue } from "./broadcast-queue.ts";
 
 function memberThatHeard(message: Uint8Array): Gossip {
   const options = { name: "a", address: "a", tags: {}, label: "wan", profile: lanProfile, random: new Prng(1) };
@@ -25,4 +26,19 @@ test("a member whose incarnation was driven to the limit can still change its ta
   const incarnation = Number.MAX_SAFE_INTEGER - 2;
   const gossip = memberThatHeard(encodeMessage({ type: "suspect", name: "a", incarnation, from: "x" }));
   for (const round of ["1", "2", "3"]) expect(() => gossip.step({ type: "tags", tags: { round } }, 0)).not.toThrow();
+});
+
+test("a member whose record fits into no datagram is not admitted", () => {
+  const sizeAfter = (count: number): number => {
+    const tags = Object.fromEntries(Array.from({ length: count }, (_, at) => [at, "x".repeat(250)]));
+    return memberThatHeard(encodeMessage({ type: "alive", name: "z", incarnation: 1, address: "z", tags })).members
+      .size;
+  };
+  expect([sizeAfter(4), sizeAfter(64)]).toEqual([2, 1]);
+});
+
+test("news that fits into no datagram is not kept", () => {
+  const queue = new BroadcastQueue();
+  queue.add("event", { type: "user-event", time: 1, name: "large", payload: new Uint8Array(60_000) });
+  expect(queue.size).toBe(0);
 });

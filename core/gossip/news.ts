@@ -1,7 +1,7 @@
 import { encodeMessage } from "./codec.ts";
 import { equalTags, isReachable, type Member, type MemberState } from "./member.ts";
 import type { Alive, Dead, Suspect } from "./message.ts";
-import { MEMBERS_MAX, NAME_BYTES_MAX } from "./options.ts";
+import { MEMBERS_MAX, NAME_BYTES_MAX, PACKET_BYTES_MAX } from "./options.ts";
 import type { Pool } from "./pool.ts";
 import { Suspicion, suspicionBounds } from "./suspicion.ts";
 
@@ -30,6 +30,8 @@ function refute(pool: Pool, incarnation: number): void {
 }
 
 export function hearAlive(pool: Pool, news: Alive): void {
+  // A real member announces itself in a datagram. Larger records could only fill the memory.
+  if (encodeMessage(news).length > PACKET_BYTES_MAX) return;
   if (news.name === pool.name) return hearOfSelf(pool, news);
   const known = pool.members.get(news.name);
   if (known === undefined) return admit(pool, news);
