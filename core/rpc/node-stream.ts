@@ -146,6 +146,8 @@ const allocationPushFields = {
   regionId: text(7),
   /** The index of the latest restore of a snapshot, or 0 if there was none. It is set only if `isFull` is true. */
   restoreIndex: int(8, { nullable: true }),
+  /** The index at which the region last removed any node, or 0. It is set only if `isFull` is true. */
+  nodeRemovalIndex: int(160, { nullable: true }),
 };
 /** Carries a batch of allocation changes, or a part of it. */
 export interface AllocationPush extends InferFields<typeof allocationPushFields> {}

@@ -74,8 +74,8 @@ test("a job that is larger than a message is sent only once, not with each of it
 });
 
 test("an empty batch is still sent, because a node must learn that it has no allocations", () => {
-  const pushes = splitPush({ index: 3, isFull: true, regionId: "region", changed: [], removed: [] });
-  expect(together(sent(pushes))).toEqual([{ index: 3, isFull: true, regionId: "region", changed: [], removed: [] }]);
+  const batch = { index: 3, isFull: true, regionId: "region", nodeRemovalIndex: 0, changed: [], removed: [] };
+  expect(together(sent(splitPush(batch)))).toEqual([batch]);
 });
 
 test("a finished batch leaves nothing behind in the next one", () => {

@@ -10,6 +10,7 @@ export interface AllocationChanges {
   readonly isFull: boolean;
   readonly regionId: string;
   readonly restoreIndex?: number | undefined;
+  readonly nodeRemovalIndex?: number | undefined;
   readonly changed: readonly Allocation[];
   readonly removed: readonly string[];
 }
@@ -20,6 +21,7 @@ export interface PushedChanges {
   readonly isFull: boolean;
   readonly regionId: string;
   readonly restoreIndex?: number | undefined;
+  readonly nodeRemovalIndex?: number | undefined;
   readonly changed: readonly { readonly job: Job; readonly allocation: Omit<PushedAllocation, "job"> }[];
   readonly removed: readonly string[];
 }
@@ -103,6 +105,7 @@ export function splitPush(batch: PushedChanges, partBytes = PART_BYTES): Allocat
     isFull: batch.isFull,
     regionId: batch.regionId,
     restoreIndex: batch.restoreIndex ?? null,
+    nodeRemovalIndex: batch.nodeRemovalIndex ?? null,
     goesOn: at < parts.length - 1,
     jobs,
     changed,
@@ -133,6 +136,7 @@ export class PushReader {
     isFull,
     regionId,
     restoreIndex,
+    nodeRemovalIndex,
     goesOn,
     jobs,
     changed,
@@ -155,7 +159,7 @@ export class PushReader {
     const batch = { index, isFull, regionId, changed: this.#changed, removed: this.#removed };
     this.#changed = [];
     this.#removed = [];
-    return ok(restoreIndex === null ? batch : { ...batch, restoreIndex });
+    return ok({ ...batch, restoreIndex: restoreIndex ?? undefined, nodeRemovalIndex: nodeRemovalIndex ?? undefined });
   }
 }
 

@@ -428,6 +428,7 @@ export class Store {
 
   deleteNode(id: string): void {
     this.nodes.delete(id);
+    this.#indexes.set("node_removals", this.#index);
     this.#note({ table: "nodes", id, namespace: "", kind: "delete" });
   }
 

@@ -58,6 +58,8 @@ export interface AllocationBatch {
   readonly regionId: string;
   /** The index of the latest restore of a snapshot, or 0. Only a complete list has it, and older servers leave it out. */
   readonly restoreIndex?: number | undefined;
+  /** The index at which the region last removed any node, or 0. It is left out in the same cases as `restoreIndex`. */
+  readonly nodeRemovalIndex?: number | undefined;
   /** New or changed allocations, each with its job. */
   readonly changed: readonly Allocation[];
   /** The ids of allocations that the servers no longer have. */

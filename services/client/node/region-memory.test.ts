@@ -37,6 +37,7 @@ function endedAfter(before: Partial<AllocationBatch>, after: Partial<AllocationB
 
 test("the allocations of a node end if its region has removed it", () => {
   expect(endedAfter({}, {})).toEqual(["a"]);
+  expect(endedAfter({}, { nodeRemovalIndex: 25 })).toEqual(["a"]);
   expect(endedAfter({ restoreIndex: 5 }, { restoreIndex: 5 })).toEqual(["a"]);
 });
 
@@ -44,6 +45,7 @@ test.each([
   ["has another id", {}, { regionId: "second" }],
   ["was restored from a snapshot", {}, { restoreIndex: 25 }],
   ["runs on an old copy of its data", {}, { index: 20 }],
+  ["runs on an old copy that has overtaken the node", {}, { nodeRemovalIndex: 3 }],
   ["does not report a restore index", { restoreIndex: undefined }, { restoreIndex: undefined }],
 ])("an unknown node keeps its allocations if the region %s", (_, before, after) => {
   expect(endedAfter(before, after)).toEqual([]);

@@ -14,7 +14,7 @@ interface Stored {
 }
 
 /** Describes the state of the region at the time when it sent a complete list of allocations. */
-type ListedState = Pick<AllocationBatch, "regionId" | "index" | "restoreIndex">;
+type ListedState = Pick<AllocationBatch, "regionId" | "index" | "restoreIndex" | "nodeRemovalIndex">;
 
 /**
  * Remembers the region of this node. It is used to distinguish allocations that the region has ended from those that it
@@ -77,7 +77,7 @@ export class RegionMemory {
     const unlisted = here.filter((id) => !listed.has(id) && !this.#forgotten.has(id));
     const found = [...this.#forgotten].filter((id) => listed.has(id));
     const isOther = this.#regionId !== "" && regionId !== this.#regionId;
-    const lost = isOther || (this.#isNodeUnknown && !this.#hasOnlyAdvanced(state, seenIndex)) ? unlisted : [];
+    const lost = isOther || (this.#isNodeUnknown && !this.#mayHaveRemovedNode(state, seenIndex)) ? unlisted : [];
     this.#isNodeUnknown = false;
     for (const id of found) this.#forgotten.delete(id);
     for (const id of lost) this.#forgotten.add(id);
@@ -92,13 +92,14 @@ export class RegionMemory {
   }
 
   /**
-   * Whether the region's state is a continuation of the one that this node saw last, so that nothing was lost or
-   * restored. If such a region does not know the node, it has removed the node on purpose. Returns false for servers
-   * that do not report a restore index.
+   * Whether a region that does not know this node may have removed it on purpose. Its state must continue the one that
+   * this node saw last, and it must have removed a node since then. The current index says less, because an old copy of
+   * the data soon overtakes `seenIndex`, so it is used only for servers that do not report removals. Returns false for
+   * servers that do not report a restore index.
    */
-  #hasOnlyAdvanced({ regionId, index, restoreIndex }: ListedState, seenIndex: number): boolean {
+  #mayHaveRemovedNode({ regionId, index, restoreIndex, nodeRemovalIndex }: ListedState, seenIndex: number): boolean {
     const isSameHistory = regionId === this.#regionId && restoreIndex === this.#restoreIndex;
-    return isSameHistory && restoreIndex !== undefined && index > seenIndex;
+    return isSameHistory && restoreIndex !== undefined && (nodeRemovalIndex ?? index) > seenIndex;
   }
 
   /** Call this when the files of an allocation have been removed. */

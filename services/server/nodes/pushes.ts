@@ -140,7 +140,8 @@ export class Pushes {
     const jobs = new Map<Job, Job>();
     const changed = store.allocations.ofNode(store.nodes.slotOf(nodeId)).map((slot) => pushed(store, slot, jobs));
     const { lastIndex: index, regionId, restoration } = store;
-    return { index, isFull: true, regionId, restoreIndex: restoration.index, changed, removed: [] };
+    const nodeRemovalIndex = store.tableIndex("node_removals");
+    return { index, isFull: true, regionId, restoreIndex: restoration.index, nodeRemovalIndex, changed, removed: [] };
   }
 }
 
