@@ -16,6 +16,7 @@ import { systemTimers } from "#cli/platform";
 import type { Machine } from "./server-part.ts";
 import { vaultClusters } from "./vault-settings.ts";
 
+const DEFAULT_MAX_KILL_TIMEOUT_MS = 30_000;
 const DEV_KILL_TIMEOUT_MS = 3000;
 const LEAVE_DEADLINE_MS = 5000;
 
@@ -76,7 +77,8 @@ export async function stopTasksOf(
   const stateDirectory = settings.client?.state_dir ?? (root === undefined ? undefined : join(root, "client"));
   if (stateDirectory === undefined)
     return err("invalid", "no data directory is named", { hint: "add -data-dir DIR, or -config FILE" });
-  const stopped = await stopTasks({ stateDirectory, timers: systemTimers, logger });
+  const maxKillTimeoutMs = settings.client?.max_kill_timeout ?? DEFAULT_MAX_KILL_TIMEOUT_MS;
+  const stopped = await stopTasks({ stateDirectory, timers: systemTimers, logger }, maxKillTimeoutMs);
   return stopped.ok ? ok({ count: stopped.value, leftovers: leftoversIn(stateDirectory) }) : stopped;
 }
 
@@ -115,7 +117,7 @@ function clientConfig(options: AgentOptions, directory: DataDirectory): ClientCo
     template: templateSettings(client),
     chrootEnv: client.chroot_env,
     cgroupParent: client.cgroup_parent,
-    maxKillTimeoutMs: client.max_kill_timeout ?? 30_000,
+    maxKillTimeoutMs: client.max_kill_timeout ?? DEFAULT_MAX_KILL_TIMEOUT_MS,
     disableRemoteExec: client.disable_remote_exec,
     garbage: {
       intervalMs: client.gc_interval ?? defaultGarbage.intervalMs,

@@ -9,8 +9,8 @@ export const command: Command = {
   help: `Ends the tasks that an agent left running, and the process that watches them. Tasks outlive their agent so that you can restart or
 upgrade it. Stop the agent before you run this command.
 
-Each task gets SIGTERM, and SIGKILL five seconds later. Its kill_signal and kill_timeout do not apply, and poststop tasks do not run.
-If a task needs more time, as a database may, stop its job while the agent runs.
+Each task gets its kill_signal, and SIGKILL after its kill_timeout. The timeout is at most 30 seconds, unless you pass a configuration
+that sets another max_kill_timeout. All tasks are stopped at the same time, and poststop tasks do not run.
 
 Nothing is deleted. When the agent starts again, it starts the tasks that the servers still want. Stop the jobs to prevent that.`,
   usesApi: false,

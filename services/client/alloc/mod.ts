@@ -1,8 +1,9 @@
 /** Runs an allocation: passes events to the state machines of core/runner and carries out their decisions. */
 export type { AllocEnvironment, AllocReport } from "./contract.ts";
 export { undoAbandoned } from "./hooks/abandoned.ts";
+export { killRulesOf } from "./kill-rules.ts";
 export { AllocRunner } from "./runner.ts";
-export { AllocStore } from "./store.ts";
+export { AllocStore, type StoredAlloc } from "./store.ts";
 export { Ages } from "./ages.ts";
 export { knownHealth } from "./known-health.ts";
 export { NamedTimers } from "./named-timers.ts";

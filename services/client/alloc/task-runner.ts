@@ -81,13 +81,8 @@ export class TaskRunner implements TaskControl {
     return this.#released;
   }
 
-  /**
-   * Returns the id of a run. It contains a hash of the task's name, because that name may be long and may contain
-   * characters that are not allowed in an id.
-   */
   runId(run: number): string {
-    const digest = createHash("sha256").update(this.name).digest("hex").slice(0, 8);
-    return `${this.#allocId}-${digest}-${run}`;
+    return runIdOf(this.#allocId, this.name, run);
   }
 
   running(): Promise<string | undefined> {
@@ -334,4 +329,12 @@ export class TaskRunner implements TaskControl {
 
 function lostMessage(names: readonly string[]): string {
   return `env ${names.join(", ")}: the task does not see these, because their names are not identifiers`;
+}
+
+/**
+ * Returns the id of a run. It contains a hash of the task's name, because that name may be long and may contain
+ * characters that are not allowed in an id.
+ */
+export function runIdOf(allocId: string, task: string, run: number): string {
+  return `${allocId}-${createHash("sha256").update(task).digest("hex").slice(0, 8)}-${run}`;
 }

@@ -1,9 +1,10 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { err, type Logger, ok, type Result, type Timers } from "#core/base";
-import { AllocStore, undoAbandoned } from "#client/alloc";
+import { AllocStore, killRulesOf, type StoredAlloc, undoAbandoned } from "#client/alloc";
+import type { KillRuleOf } from "#client/driver/contract";
 import { endContainers } from "#client/driver/docker";
-import { isSame } from "#client/process";
+import { isSame, signalNumber } from "#client/process";
 import { type RunStatus, SupervisorLink } from "#client/supervisor";
 import { removeTree } from "#client/task";
 import { sleep } from "#client/waiting";
@@ -22,11 +23,9 @@ export interface LeftoverOptions extends StopOptions {
   readonly allocDirectory: string;
 }
 
-const SIGTERM = 15;
+const SIGINT = 2;
 const SIGKILL = 9;
 const END_STEP_MS = 20;
-/** The time that tasks have to exit after SIGTERM. */
-const TERMINATE_MS = 5_000;
 const KILL_MS = 5_000;
 
 /**
@@ -39,7 +38,7 @@ export async function reapLeftovers(options: LeftoverOptions): Promise<boolean> 
   if (holder === undefined || isSame(holder)) return false;
   const link = linkTo(options);
   if (link.hasRuns) {
-    await endRuns(link, options.timers, SIGKILL, KILL_MS);
+    await endRuns(link, options.timers, () => ({ signal: "SIGKILL", timeoutMs: 0 }));
     const ended = await link.list();
     for (const run of ended.ok ? ended.value : []) await link.release(run.runId);
     await link.leave();
@@ -55,7 +54,7 @@ export async function reapLeftovers(options: LeftoverOptions): Promise<boolean> 
  * Ends the tasks and the supervisor that an agent has left running, and returns the number of tasks. Nothing is
  * removed. The next agent learns how the tasks ended, and restarts those that the servers still want.
  */
-export async function stopTasks(options: StopOptions): Promise<Result<number>> {
+export async function stopTasks(options: StopOptions, maxKillTimeoutMs: number): Promise<Result<number>> {
   const { stateDirectory, timers } = options;
   if (!existsSync(stateDirectory))
     return err("not_found", `${stateDirectory} does not exist`, { hint: "name the data directory of the agent" });
@@ -66,15 +65,18 @@ export async function stopTasks(options: StopOptions): Promise<Result<number>> {
   const lock = lockDirectory(stateDirectory);
   if (!lock.ok) return lock;
   using _ = lock.value;
-  const ended = endForgotten(options);
-  if (!ended.ok) return ended;
-  const processes = await stopProcesses(options);
-  const containers = await endContainers(join(stateDirectory, "drivers"), "stop", timers);
+  const stored = prepareAllocations(options);
+  if (!stored.ok) return stored;
+  const ruleOf = killRulesOf(stored.value, maxKillTimeoutMs);
+  const [processes, containers] = await Promise.all([
+    stopProcesses(options, ruleOf),
+    endContainers(join(stateDirectory, "drivers"), ruleOf, timers),
+  ]);
   if (!processes.ok) return processes;
   return containers.ok ? ok(processes.value + containers.value) : containers;
 }
 
-async function stopProcesses(options: StopOptions): Promise<Result<number>> {
+async function stopProcesses(options: StopOptions, ruleOf: KillRuleOf): Promise<Result<number>> {
   const { timers } = options;
   const link = linkTo(options);
   if (!link.hasRuns) return ok(0);
@@ -83,8 +85,7 @@ async function stopProcesses(options: StopOptions): Promise<Result<number>> {
     link.close();
     return found;
   }
-  const stubborn = await endRuns(link, timers, SIGTERM, TERMINATE_MS);
-  const left = stubborn === 0 ? 0 : await endRuns(link, timers, SIGKILL, KILL_MS);
+  const left = await endRuns(link, timers, ruleOf);
   const supervisor = link.end();
   if (supervisor)
     for (let waitedMs = 0; isSame(supervisor) && waitedMs < KILL_MS; waitedMs += END_STEP_MS)
@@ -93,10 +94,10 @@ async function stopProcesses(options: StopOptions): Promise<Result<number>> {
 }
 
 /**
- * Finds the allocations that their region has forgotten, and marks them as stopped so that the next agent does not
- * start them again.
+ * Returns the stored allocations. Those that their region has forgotten are marked as stopped, so that the next agent
+ * does not start them again.
  */
-function endForgotten({ stateDirectory, timers, logger }: StopOptions): Result<void> {
+function prepareAllocations({ stateDirectory, timers, logger }: StopOptions): Result<readonly StoredAlloc[]> {
   const region = RegionMemory.open(stateDirectory, logger);
   if (!region.ok) return region;
   const store = new AllocStore({ stateDirectory, timers, logger });
@@ -106,7 +107,7 @@ function endForgotten({ stateDirectory, timers, logger }: StopOptions): Result<v
     if (progress && region.value.isForgotten(allocation.id))
       store.writeProgress(allocation.id, { ...progress, isStopping: true });
   store.close();
-  return ok(undefined);
+  return stored;
 }
 
 function linkTo({ stateDirectory, timers, logger, supervisorEntry }: StopOptions): SupervisorLink {
@@ -118,14 +119,20 @@ async function liveRuns(link: SupervisorLink): Promise<Result<readonly RunStatus
   return listed.ok ? ok(listed.value.filter((run) => !run.exit)) : listed;
 }
 
-/** Sends a signal to all runs and waits until they have ended. Returns the number of those that still run. */
-async function endRuns(link: SupervisorLink, timers: Timers, signal: number, withinMs: number): Promise<number> {
-  let live = await liveRuns(link);
-  for (const run of live.ok ? live.value : []) await link.signal(run.runId, signal);
-  for (let waitedMs = 0; waitedMs < withinMs; waitedMs += END_STEP_MS) {
-    live = await liveRuns(link);
-    if (!live.ok || live.value.length === 0) break;
+/** Ends all runs by their kill rules, and waits for that. Returns the number of those that still run. */
+async function endRuns(link: SupervisorLink, timers: Timers, ruleOf: KillRuleOf): Promise<number> {
+  const killed = new Set<string>();
+  for (let waitedMs = 0; ; waitedMs += END_STEP_MS) {
+    const live = await liveRuns(link);
+    if (!live.ok) return 0;
+    if (live.value.every(({ runId }) => waitedMs >= ruleOf(runId).timeoutMs + KILL_MS)) return live.value.length;
+    for (const { runId } of live.value) {
+      const { signal = "SIGINT", timeoutMs } = ruleOf(runId);
+      if (waitedMs === 0) await link.signal(runId, signalNumber(signal) ?? SIGINT);
+      if (waitedMs < timeoutMs || killed.has(runId)) continue;
+      killed.add(runId);
+      await link.signal(runId, SIGKILL);
+    }
     await sleep(timers, END_STEP_MS);
   }
-  return live.ok ? live.value.length : 0;
 }

@@ -92,7 +92,7 @@ test("a forgotten allocation that was stopped with stop-tasks does not start aga
   await meet(new RememberingServers("second"), { ...lease, known: false });
   await leaveRunning();
   const { stateDirectory } = config;
-  expect(await stopTasks({ stateDirectory, timers: realTimers, logger })).toEqual({ ok: true, value: 1 });
+  expect(await stopTasks({ stateDirectory, timers: realTimers, logger }, 30_000)).toEqual({ ok: true, value: 1 });
   await open();
   const runner = client.allocations.get(ID);
   await eventually("it is over", () => runner?.isDone);

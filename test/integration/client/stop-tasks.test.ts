@@ -45,10 +45,17 @@ function taskOf(name: string): Promise<ProcessIdentity> {
 
 test("an agent that stops names the tasks that keep running, and one command ends all of them", async () => {
   const names = ["one", "two"];
+  // The first task needs a moment to clean up. The second needs longer than its kill_timeout allows.
+  const onSignal = (name: string): string => `sleep ${name === "one" ? 0.2 : 4}; touch ${folder}/${name}.done; exit`;
   const tasks = names.map((name) => ({
     Name: name,
+    KillSignal: "SIGUSR1",
+    KillTimeout: name === "one" ? 20e9 : 1e8,
     Driver: "raw_exec",
-    Config: { command: "/bin/sh", args: ["-c", `echo $$ >${folder}/${name}; exec sleep 900`] },
+    Config: {
+      command: "/bin/sh",
+      args: ["-c", `trap "${onSignal(name)}" USR1; echo $$ >${folder}/${name}; sleep 900 & wait`],
+    },
     Resources: { CPU: 20, MemoryMB: 16 },
   }));
   const RestartPolicy = { Attempts: 5, Interval: 60e9, Delay: 1e8, Mode: "fail" };
@@ -71,6 +78,7 @@ test("an agent that stops names the tasks that keep running, and one command end
   const stopped = stopTasks("-data-dir", data);
   expect([stopped.status, stopped.output]).toEqual([0, expect.stringContaining("2 tasks were ended") as string]);
   expect([...running, supervisor].filter(isSame)).toEqual([]);
+  expect(names.filter((name) => existsSync(join(folder, `${name}.done`)))).toEqual(["one"]);
   expect(stopTasks("-config", join(folder, "agent.hcl"), "-data-dir", data).output).toContain("No task was running");
 
   for (const name of names) rmSync(join(folder, name));

@@ -215,7 +215,7 @@ test.runIf(isRoot)("the tasks of another user's agent are not touched", async ()
   const { stateDirectory } = clientConfig();
   mkdirSync(stateDirectory);
   chownSync(stateDirectory, 54_321, 54_321);
-  expect(await stopTasks({ stateDirectory, timers: realTimers, logger: new MemoryLogger() })).toMatchObject({
+  expect(await stopTasks({ stateDirectory, timers: realTimers, logger: new MemoryLogger() }, 30_000)).toMatchObject({
     ok: false,
     failure: { code: "denied", message: `${stateDirectory} belongs to another user (54321)` },
   });

@@ -11,6 +11,7 @@ export type {
   TaskAddress,
   TaskUsage,
 } from "./driver.ts";
+export type { KillRule, KillRuleOf } from "./kill-rule.ts";
 export {
   isolatedDirectories,
   type LaunchRequest,

@@ -1,12 +1,15 @@
 import type Docker from "dockerode";
-import { ok, type Result, type Timers } from "#core/base";
+import { err, ok, type Result, type Timers } from "#core/base";
+import type { KillRule, KillRuleOf } from "#client/driver/contract";
+import { sleep } from "#client/waiting";
 import { Daemon } from "./daemon.ts";
 import { Records } from "./records.ts";
 import type { Setup } from "./setup.ts";
 import { HOLDER_LABEL, OWNER_LABEL, ownerOf } from "./specification.ts";
 import { Staging } from "./staging.ts";
 
-const TERMINATE_SECONDS = 5;
+const EXIT_POLL_MS = 200;
+const KILL_MS = 5_000;
 
 function listOwn(daemon: Daemon, owner: string): Promise<Result<Docker.ContainerInfo[]>> {
   const filters = { label: [`${OWNER_LABEL}=${owner}`] };
@@ -40,7 +43,7 @@ export async function removeDangling(
  */
 export async function endLeftovers(
   stateDirectory: string,
-  how: "stop" | "remove",
+  how: KillRuleOf | "remove",
   timers: Timers,
 ): Promise<Result<number>> {
   for (const runId of await Staging.runIds(stateDirectory)) await new Staging(stateDirectory, runId).clear();
@@ -55,10 +58,26 @@ export async function endLeftovers(
   const tasks = listed.value.filter(
     ({ State, Labels }) => State === "running" && !networks.has(Labels[HOLDER_LABEL] ?? ""),
   );
-  const stop = (id: string) =>
-    daemon.call("stop the container", (api) => api.getContainer(id).stop({ t: TERMINATE_SECONDS }));
   const results = await Promise.all(
-    how === "stop" ? tasks.map(({ Id }) => stop(Id)) : listed.value.map(({ Id }) => daemon.remove(Id)),
+    how === "remove"
+      ? listed.value.map(({ Id }) => daemon.remove(Id))
+      : tasks.map(({ Id, Labels }) => stop(daemon, Id, how(Labels[HOLDER_LABEL] ?? ""), timers)),
   );
   return results.find((result) => !result.ok) ?? ok(tasks.length);
+}
+
+/**
+ * Stops a container. The daemon's own request for that is not used, because it cannot name a signal in all versions of
+ * the API, and a long `kill_timeout` would exceed the time that the daemon has for an answer.
+ */
+async function stop(daemon: Daemon, id: string, rule: KillRule, timers: Timers): Promise<Result<unknown>> {
+  for (const { signal = "SIGTERM", timeoutMs } of [rule, { signal: "SIGKILL", timeoutMs: KILL_MS }]) {
+    await daemon.kill(id, signal);
+    for (let waitedMs = 0; waitedMs < timeoutMs; waitedMs += EXIT_POLL_MS) {
+      const seen = await daemon.inspect(id);
+      if (!seen.ok || !seen.value.State.Running) return seen;
+      await sleep(timers, EXIT_POLL_MS);
+    }
+  }
+  return err("timeout", `the container ${id.slice(0, 12)} is still running`);
 }

@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { err, failureOf, ok, type Result, type Timers } from "#core/base";
 import { containerPlugin } from "#core/drivers";
-import { type Driver, driverPlugin, type NetworkOwner, startFailed } from "#client/driver/contract";
+import { type Driver, driverPlugin, type KillRuleOf, type NetworkOwner, startFailed } from "#client/driver/contract";
 import type { Containers } from "./containers.ts";
 import { Probe } from "./probe.ts";
 import type { Setup } from "./setup.ts";
@@ -65,10 +65,13 @@ function containerDriver(setup: Setup): Driver {
   };
 }
 
-/** Stops or removes the containers of an agent that is not running. Returns the number of tasks that were running. */
+/**
+ * Stops the containers of an agent that is not running by their kill rules, or removes them. Returns the number of tasks
+ * that were running.
+ */
 export async function endContainers(
   driversDirectory: string,
-  how: "stop" | "remove",
+  how: KillRuleOf | "remove",
   timers: Timers,
 ): Promise<Result<number>> {
   let count = 0;

@@ -1,0 +1,20 @@
+import type { KillRule, KillRuleOf } from "#client/driver/contract";
+import type { StoredAlloc } from "./store.ts";
+import { runIdOf } from "./task-runner.ts";
+
+/** The rule for a run whose allocation is not on disk. It has the defaults of a job. */
+const DEFAULT_RULE: KillRule = { signal: undefined, timeoutMs: 5_000 };
+
+/** Finds the `kill_signal` and `kill_timeout` of the runs that an agent has left behind. */
+export function killRulesOf(stored: readonly StoredAlloc[], maxKillTimeoutMs: number): KillRuleOf {
+  const rules = new Map<string, KillRule>();
+  for (const { allocation, progress } of stored) {
+    const group = allocation.job?.taskGroups?.find(({ name }) => name === allocation.taskGroup);
+    for (const { name, killSignal, killTimeoutNs } of group?.tasks ?? [])
+      rules.set(runIdOf(allocation.id, name, progress?.tasks[name]?.run ?? 1), {
+        signal: killSignal === "" ? undefined : killSignal,
+        timeoutMs: Math.min(killTimeoutNs / 1e6, maxKillTimeoutMs),
+      });
+  }
+  return (runId) => rules.get(runId) ?? DEFAULT_RULE;
+}
