@@ -377,10 +377,10 @@ export class Allocations {
 /**
  * Returns the status to store when the servers send an allocation again. After a snapshot is restored, the servers may
  * again want to run a batch allocation that they had already stopped. It then counts as lost, because `complete` would
- * tell them that the work is done.
+ * tell them that the work is done. It stays lost even if an earlier report of `complete` reaches them first.
  */
 function statusAfter({ allocation, isStopping, isWanted }: AllocRunner, sent: Allocation): ClientStatus {
-  const isWantedAgain = allocation.desiredStatus !== "run" && sent.desiredStatus === "run";
+  const isWantedAgain = !isWanted && sent.desiredStatus === "run";
   if (isWantedAgain && isStopping && allocation.job && isBatchJob(allocation.job)) return "lost";
   // If this node has given the allocation up, it keeps its own status until the servers also list it as ended.
   return isWanted || hasEnded(sent.clientStatus) ? sent.clientStatus : allocation.clientStatus;

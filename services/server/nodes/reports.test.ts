@@ -92,3 +92,20 @@ test("each failure is written together with the evaluation that replaces the all
   await Promise.all(answers);
   expect(evaluations.map((each) => each.map(({ triggeredBy }) => triggeredBy))).toEqual([["alloc-failure"], []]);
 });
+
+test("a batch task that turns out to be lost after it was reported as complete runs again", async () => {
+  const book = regionBook([sampleNode(1)], [{ ...sampleJob(), type: "batch" }]);
+  book.run();
+  book.report("complete", book.slots());
+  const [slot] = book.slots();
+  const { reports, evaluations, clock } = start(book.store);
+  const lost = { ...reportsOf(1, 10)[0]!, id: book.store.allocations.idAt(slot!), clientStatus: "lost" as const };
+  const answer = reports.add(sampleNode(1).id, [lost]);
+  await clock.pass(100);
+  await answer;
+  expect(evaluations.flat().map(({ triggeredBy }) => triggeredBy)).toEqual(["alloc-failure"]);
+  const before = book.slots().length;
+  book.report("lost", [slot!]);
+  book.run();
+  expect(book.slots()).toHaveLength(before + 1);
+});

@@ -140,7 +140,7 @@ export function evaluationsAfter(
   for (const { nodeId, reports } of nodes) {
     for (const report of reports ?? []) {
       const trigger = triggerOf(store, nodeId, report);
-      const job = trigger && jobOfReport(store, nodeId, report.id);
+      const job = trigger && jobOfReport(store, nodeId, report);
       if (job) jobs.set(job, trigger);
     }
   }
@@ -177,11 +177,15 @@ function isWantedByRestore({ allocations, restoration }: Store, slot: number): b
   return allocations.desiredAt(slot) === "run" && (type === "service" || type === "system");
 }
 
-/** Returns the job of an allocation of the node, unless the allocation had already ended or the job was stopped. */
-function jobOfReport(store: Store, nodeId: string, allocId: string): Job | undefined {
+/** Returns the job of an allocation of the node, unless its end was already known or the job was stopped. */
+function jobOfReport(store: Store, nodeId: string, { id: allocId, clientStatus }: AllocationReport): Job | undefined {
   const { allocations, nodes } = store;
   const slot = allocations.slotOf(allocId);
-  if (slot === undefined || hasEnded(allocations.clientAt(slot))) return undefined;
+  if (slot === undefined) return undefined;
+  const before = allocations.clientAt(slot);
+  // A node may report a stopped batch task as complete just before it learns of a restore, and then corrects itself.
+  const isCorrected = before === "complete" && clientStatus === "lost" && allocations.desiredAt(slot) === "run";
+  if (hasEnded(before) && !isCorrected) return undefined;
   // Ignore reports about the allocations of other nodes, as the state machine does. A node could otherwise use them to
   // cause any number of evaluations.
   if (nodes.idAt(allocations.columns.node.get(slot)) !== nodeId) return undefined;

@@ -145,6 +145,9 @@ test.each([
   servers.place(allocation);
   servers.list();
   expect((await eventually("it is reported again", () => servers.updates.get(newId(1)))).clientStatus).toBe(after);
+  const changed = [{ ...allocation, clientStatus: "complete" as const }];
+  await client.allocations.apply({ index: 100, isFull: false, regionId: servers.regionId, changed, removed: [] });
+  expect(client.allocations.get(newId(1))?.report.status.status).toBe(after);
 });
 
 test("a running allocation is never removed", async () => {
