@@ -12,7 +12,7 @@ import { callerOf, CallerQuota } from "#core/api";
 import { type Clock, type Logger, ok, product, type Result } from "#core/base";
 import type { LinkTls } from "#client/link";
 import type { AgentOptions } from "./options.ts";
-import { expiryWarning, hasRole, readTlsFiles, type TlsFiles } from "./tls-files.ts";
+import { expiryWarning, hasRole, readTlsFiles, serverRegionsIn, type TlsFiles } from "./tls-files.ts";
 
 /** The time that a caller has for its TLS handshake. */
 const HANDSHAKE_TIMEOUT_MS = 10_000;
@@ -67,18 +67,25 @@ export class AgentTls {
   }
 
   secureRpc(listener: Server): void {
-    const isAgent = (socket: Socket): boolean => this.callerIs("server", socket) || this.callerIs("client", socket);
+    const isAgent = (socket: Socket): boolean => this.isOwnAgent(socket) || this.serverRegionsOf(socket).length > 0;
     this.#secure(listener, { requestCert: true, ALPNProtocols: ["h2"] }, isAgent);
   }
 
-  callerIs(role: "server" | "client", socket: Socket): boolean {
-    const raw = socket instanceof TLSSocket && socket.authorized ? socket.getPeerCertificate()?.raw : undefined;
-    return raw !== undefined && hasRole(new X509Certificate(raw), role, this.#options.region);
+  /** Says whether the caller is a server or a client of this region. */
+  isOwnAgent(socket: Socket): boolean {
+    const [certificate, { region }] = [certificateOf(socket), this.#options];
+    return (
+      certificate !== undefined && (hasRole(certificate, "server", region) || hasRole(certificate, "client", region))
+    );
   }
 
-  /** Returns the TLS options for an outgoing connection. They require the peer to be a server of this region. */
-  toServer(): ReturnType<LinkTls["toServer"]> {
-    const { region } = this.#options;
+  serverRegionsOf(socket: Socket): string[] {
+    const certificate = certificateOf(socket);
+    return certificate ? serverRegionsIn(certificate) : [];
+  }
+
+  /** Returns the TLS options for an outgoing connection. They require the peer to be a server of the region. */
+  toServer(region = this.#options.region): ReturnType<LinkTls["toServer"]> {
     const servername = `server.${region}.${product.name}`;
     const checkServerIdentity = (_host: string, { raw }: PeerCertificate): Error | undefined =>
       hasRole(new X509Certificate(raw), "server", region)
@@ -87,8 +94,8 @@ export class AgentTls {
     return { secureContext: this.#files.context, servername, checkServerIdentity, rejectUnauthorized: true };
   }
 
-  connect(host: string, port: number): Socket {
-    return connect({ ...this.toServer(), host, port, ALPNProtocols: ["h2"] }).setNoDelay();
+  connect(host: string, port: number, region?: string): Socket {
+    return connect({ ...this.toServer(region), host, port, ALPNProtocols: ["h2"] }).setNoDelay();
   }
 
   /**
@@ -141,6 +148,11 @@ class Handshakes {
   finish(socket: Socket): void {
     this.#pending.get(endpointsOf(socket))?.();
   }
+}
+
+function certificateOf(socket: Socket): X509Certificate | undefined {
+  const raw = socket instanceof TLSSocket && socket.authorized ? socket.getPeerCertificate()?.raw : undefined;
+  return raw && new X509Certificate(raw);
 }
 
 function endpointsOf({ remoteAddress, remotePort, localAddress }: Socket): string {

@@ -31,6 +31,13 @@ export function hasRole(certificate: X509Certificate, role: "server" | "client",
   );
 }
 
+/** Returns the regions, in lower case, in which a certificate has the role of a server. */
+export function serverRegionsIn(certificate: X509Certificate): string[] {
+  const names = (certificate.subjectAltName ?? "").toLowerCase().split(", ");
+  const regions = names.flatMap((name) => /^dns:server\.(.+)\.[a-z]+$/.exec(name)?.[1] ?? []);
+  return regions.filter((region) => hasRole(certificate, "server", region));
+}
+
 /** Reads the files of the `tls` block, and refuses a certificate that other agents would reject. */
 export function readTlsFiles(
   { settings: { tls = {} }, serverEnabled, region }: AgentOptions,

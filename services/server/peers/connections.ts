@@ -8,13 +8,21 @@ import { OutgoingStream } from "./outgoing-stream.ts";
 /** A connection is closed if a ping is still unanswered when the next one is due. */
 const PING_INTERVAL_MS = 4000;
 const IDLE_PINGS = 8;
+/** An idle connection to another region stays open for an hour, because a new one takes four slow round trips. */
+const WAN_IDLE_PINGS = 900;
+/** The flow control window between regions. With HTTP/2's default, every 64 KiB would take a round trip. */
+export const WAN_WINDOW_BYTES = 1024 * 1024;
 /**
  * The maximum number of streams in one connection. The other side limits the streams and the memory of each connection,
  * so further streams get a new connection.
  */
 const STREAMS_PER_CONNECTION = 500;
 
+/** Opens a socket. `otherRegion` is undefined for a server of this region. */
+type Dial = (host: string, port: number, otherRegion: string | undefined) => Socket;
+
 interface Connection {
+  readonly idlePingsMax: number;
   readonly key: string;
   readonly session: ClientHttp2Session;
   streams: number;
@@ -27,38 +35,42 @@ interface Connection {
  */
 export class Connections {
   readonly #timers: Timers;
-  readonly #dial: (host: string, port: number) => Socket;
+  readonly #dial: Dial;
   readonly #open = new Set<Connection>();
 
-  constructor(timers: Timers, dial: (host: string, port: number) => Socket) {
+  constructor(timers: Timers, dial: Dial) {
     this.#timers = timers;
     this.#dial = dial;
   }
 
   /** Throws if the address is malformed. */
-  openStream(address: string, lane: string): OutgoingStream {
-    const key = `${lane} ${address}`;
-    const connection = [...this.#open].find((each) => each.key === key && hasRoom(each)) ?? this.#connect(key, address);
+  openStream(address: string, lane: string, otherRegion?: string): OutgoingStream {
+    const key = `${lane} ${address} ${otherRegion ?? ""}`;
+    const connection =
+      [...this.#open].find((each) => each.key === key && hasRoom(each)) ?? this.#connect(key, address, otherRegion);
     const headers = { ":method": "POST", ":path": methods.peer.path, "content-type": "application/grpc" };
     const call = connection.session.request(headers);
     connection.streams++;
     connection.idlePings = 0;
     call.once("close", () => connection.streams--);
-    return new OutgoingStream(call);
+    return new OutgoingStream(call, connection);
   }
 
   close(): void {
     for (const { session } of this.#open) session.destroy();
   }
 
-  #connect(key: string, address: string): Connection {
+  #connect(key: string, address: string, otherRegion: string | undefined): Connection {
     const { host, port } = splitAddress(address);
-    const socket = this.#dial(host, port);
+    const socket = this.#dial(host, port, otherRegion);
+    const isWan = otherRegion !== undefined;
     const session = connect("http://server", {
       createConnection: () => socket,
       maxSessionMemory: Number.MAX_SAFE_INTEGER,
+      ...(isWan && { settings: { initialWindowSize: WAN_WINDOW_BYTES } }),
     });
-    const connection = { key, session, streams: 0, idlePings: 0 };
+    if (isWan) session.once("connect", () => session.destroyed || session.setLocalWindowSize(WAN_WINDOW_BYTES));
+    const connection = { key, session, streams: 0, idlePings: 0, idlePingsMax: isWan ? WAN_IDLE_PINGS : IDLE_PINGS };
     this.#open.add(connection);
     session.on("error", () => undefined).once("close", () => this.#open.delete(connection));
     this.#keepAlive(connection, socket);
@@ -69,7 +81,7 @@ export class Connections {
     const { session } = connection;
     let isAnswered = true;
     const check = (): void => {
-      const isIdle = connection.streams === 0 && ++connection.idlePings > IDLE_PINGS;
+      const isIdle = connection.streams === 0 && ++connection.idlePings > connection.idlePingsMax;
       if (!isAnswered || isIdle || session.connecting || session.destroyed) return void socket.destroy();
       isAnswered = false;
       session.ping((error) => (isAnswered = !error));

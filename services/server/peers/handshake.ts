@@ -3,6 +3,8 @@ import type { Duplex } from "node:stream";
 import { err, ok, type Result } from "#core/base";
 
 const HELLO_BYTES_MAX = 2048;
+/** Replaces the handshake on a connection where an earlier stream has completed one for the same service. */
+export const RESUME = Buffer.from("resume");
 
 export interface PeerIdentity {
   readonly id: string;
@@ -15,13 +17,14 @@ export interface PeerIdentity {
 export interface Introduction extends PeerIdentity {
   /** The id is empty until the server belongs to a cluster. */
   readonly clusterId: string;
+  readonly hasAccessControl?: boolean | undefined;
 }
 
 /**
  * The first message of each side. Each side then proves that it has a gossip key by sending an HMAC of both hellos.
  * Such a proof is useless on any other stream, because the nonces differ.
  */
-interface Hello extends Introduction {
+export interface Hello extends Introduction {
   readonly service: string;
   readonly nonce: string;
 }
@@ -42,7 +45,7 @@ const wrongKey = err("denied", "the two servers do not share a gossip key; check
 export async function greet(
   stream: Duplex,
   own: Introduction,
-  { address, service }: Pick<Hello, "address" | "service">,
+  { address, service, region }: Pick<Hello, "address" | "service" | "region">,
   keys: Keys,
 ): Promise<Result<Hello>> {
   const sent = sendHello(stream, own, service);
@@ -51,6 +54,7 @@ export async function greet(
   if (!received || !hello) return noAnswer;
   // Without this check, an impostor at this address could pass the proof on to a real server.
   if (hello.address !== address) return err("denied", `it advertises the address ${hello.address}`);
+  if (hello.region !== region) return err("denied", `it belongs to the region ${hello.region}`);
   const hellos = { caller: sent, callee: received };
   stream.write(proof(keys[0], "caller", hellos));
   const answer = await nextMessage(stream);
@@ -58,12 +62,26 @@ export async function greet(
   return isProof(answer, keys, "callee", hellos) ? ok(hello) : wrongKey;
 }
 
+interface Admission {
+  /** The hello of an earlier stream on the same connection, if the caller may resume it. */
+  readonly earlier: Hello | undefined;
+  /** Returns the reason why the caller may not use the service that it asks for. */
+  readonly refusalOf: (hello: Hello) => string | undefined;
+}
+
 /** Runs the callee's side of the handshake. The callee sends its proof only after it has verified the caller's. */
-export async function answerGreeting(stream: Duplex, own: Introduction, keys: Keys): Promise<Result<Hello>> {
+export async function answerGreeting(
+  stream: Duplex,
+  own: Introduction,
+  keys: Keys,
+  { earlier, refusalOf }: Admission,
+): Promise<Result<Hello>> {
   const received = await nextMessage(stream);
+  if (earlier && received?.equals(RESUME)) return ok(earlier);
   const hello = parseHello(received);
   if (!received || !hello) return err("bad_request", "the stream does not begin with the greeting of a server");
-  if (hello.region !== own.region) return err("denied", "the two servers belong to different regions");
+  const refusal = refusalOf(hello);
+  if (refusal !== undefined) return err("denied", refusal);
   const hellos = { caller: received, callee: sendHello(stream, own, hello.service) };
   const answer = await nextMessage(stream);
   if (!answer) return noAnswer;
@@ -72,8 +90,8 @@ export async function answerGreeting(stream: Duplex, own: Introduction, keys: Ke
   return ok(hello);
 }
 
-function sendHello(stream: Duplex, { id, address, region, clusterId }: Introduction, service: string): Buffer {
-  const bytes = Buffer.from(JSON.stringify({ id, address, region, clusterId, service, nonce: randomUUID() }));
+function sendHello(stream: Duplex, own: Introduction, service: string): Buffer {
+  const bytes = Buffer.from(JSON.stringify({ ...own, service, nonce: randomUUID() }));
   stream.write(bytes);
   return bytes;
 }

@@ -1,4 +1,4 @@
-/** Authenticated streams between the servers of a region, and the transport of Raft's messages over them. */
+/** Authenticated streams between servers, and the transport of Raft's messages over them. */
 export { joinAddress, splitAddress } from "./address.ts";
 export type { CallAnswer, CallHandler, CallName, CallRequest } from "./calls.ts";
 export { Peers } from "./peers.ts";

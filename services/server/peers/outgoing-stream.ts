@@ -15,11 +15,14 @@ const unlimitedMemory = { take: () => true, release: () => undefined };
 export class OutgoingStream extends Duplex {
   /** The reason that the other side or the network gave for ending the call. */
   reason: string | undefined;
+  /** Identifies the connection that carries the call. */
+  readonly connection: object;
   readonly #call: ClientHttp2Stream;
   readonly #reader = new MessageReader(unlimitedMemory, MESSAGE_BYTES_MAX);
 
-  constructor(call: ClientHttp2Stream) {
+  constructor(call: ClientHttp2Stream, connection: object) {
     super({ objectMode: true, readableHighWaterMark: 1 });
+    this.connection = connection;
     this.#call = call;
     let isComplete = false;
     call

@@ -3,8 +3,17 @@ import type { Duplex } from "node:stream";
 import { err, failureOf, ok, type Result, type Timers } from "#core/base";
 import type { ByteStream } from "#server/rpc";
 import type { CallAnswer, CallHandler, CallName, CallRequest } from "./calls.ts";
-import { Connections } from "./connections.ts";
-import { answerGreeting, greet, type Introduction, nextMessage, parseMessage, type PeerIdentity } from "./handshake.ts";
+import { Connections, WAN_WINDOW_BYTES } from "./connections.ts";
+import {
+  answerGreeting,
+  greet,
+  type Hello,
+  type Introduction,
+  nextMessage,
+  parseMessage,
+  type PeerIdentity,
+  RESUME,
+} from "./handshake.ts";
 
 /** The time that another server has for a handshake, and for the answer to a call. */
 const PEER_TIMEOUT_MS = 3000;
@@ -12,16 +21,25 @@ const ADDRESSES_MAX = 1024;
 /** The only service that servers of different clusters may call. It lets them log why they do not join each other. */
 const REPORT_SERVICE: CallName = "report";
 const OTHER_CLUSTER = "the two servers belong to different clusters";
+/** The only services that the servers of other regions may use. */
+const CROSS_REGION_SERVICES: ReadonlySet<string> = new Set([
+  "region-messages",
+  "region-http",
+  "gossip-keys",
+  "force-leave",
+]);
 
 export interface PeersPorts {
   readonly identity: PeerIdentity;
   readonly clusterId: () => string;
   /** A server that is configured to be the only one neither accepts nor calls others. */
   readonly acceptsPeers: boolean;
+  /** Regions work together only if they agree on this. See docs/decisions/0120-regions-gossip-in-a-second-pool.md. */
+  readonly hasAccessControl?: boolean;
   /** The gossip keys, the primary one first. */
   readonly keys: () => readonly Uint8Array[];
   /** With TLS, servers are authenticated by their certificates instead of the gossip keys. */
-  readonly tls?: { connect(host: string, port: number): Socket } | undefined;
+  readonly tls?: { connect(host: string, port: number, region?: string): Socket } | undefined;
   readonly timers: Timers;
 }
 
@@ -36,6 +54,10 @@ export class Peers {
   readonly #connections: Connections;
   readonly #services = new Map<string, Service>();
   readonly #addresses = new Map<string, string>();
+  /** The connections to other regions on which a handshake has succeeded. */
+  readonly #greeted = new WeakSet<object>();
+  /** The connections from other regions on which a handshake has succeeded, each with the caller's hello. */
+  readonly #admitted = new WeakMap<object, Hello>();
   #isOpen: boolean;
 
   constructor(ports: PeersPorts) {
@@ -43,7 +65,7 @@ export class Peers {
     this.#isOpen = ports.acceptsPeers;
     this.#connections = new Connections(
       ports.timers,
-      (host, port) => ports.tls?.connect(host, port) ?? connect({ host, port, noDelay: true }),
+      (host, port, region) => ports.tls?.connect(host, port, region) ?? connect({ host, port, noDelay: true }),
     );
   }
 
@@ -60,9 +82,13 @@ export class Peers {
     this.#services.set(service, accept);
   }
 
-  /** Opens a stream of messages to a service of the server that advertises `address`. */
-  open(address: string, service: string): Promise<Result<Duplex>> {
-    return this.#open(address, service, service);
+  /**
+   * Opens a stream of messages to a service of the server that advertises `address`. If that server is in another
+   * region, only the first stream of a connection has a handshake. Later ones open at once, without proof that the
+   * server still answers.
+   */
+  open(address: string, service: string, region = this.#ports.identity.region): Promise<Result<Duplex>> {
+    return this.#open({ address, service, region }, service);
   }
 
   /** Registers the handler that answers when another server makes this call. */
@@ -81,8 +107,9 @@ export class Peers {
     address: string,
     service: Name,
     request: CallRequest<Name>,
+    region = this.#ports.identity.region,
   ): Promise<CallAnswer<Name>> {
-    const opened = await this.#open(address, service, "calls");
+    const opened = await this.#open({ address, service, region }, "calls");
     if (!opened.ok) return opened;
     const stream = opened.value;
     stream.end(Buffer.from(JSON.stringify(request)));
@@ -96,11 +123,17 @@ export class Peers {
     const { tls } = this.#ports;
     stream.on("error", () => undefined);
     if (!this.#isOpen) return stream.refuse("it does not accept other servers");
-    if (tls && !stream.hasServerCertificate) return stream.refuse("the caller's certificate is not that of a server");
-    const caller = await this.#inTime(stream, answerGreeting(stream, this.#introduction, this.#keys));
+    if (tls && stream.serverRegions.length === 0)
+      return stream.refuse("the caller's certificate is not that of a server");
+    const admission = {
+      earlier: this.#admitted.get(stream.connection),
+      refusalOf: (hello: Hello) => this.#refusalOf(hello, stream),
+    };
+    const caller = await this.#inTime(stream, answerGreeting(stream, this.#introduction, this.#keys, admission));
     if (!caller.ok) return stream.refuse(caller.failure.message);
     if (this.#isKeptApart(caller.value, caller.value.service)) return stream.refuse(OTHER_CLUSTER);
-    this.#remember(caller.value);
+    if (this.#isOfOtherRegion(caller.value)) this.#admit(stream, caller.value);
+    else this.#remember(caller.value);
     const service = this.#services.get(caller.value.service);
     if (!service) stream.refuse(`it does not offer the service "${caller.value.service}"`);
     else if (!stream.destroyed) service(stream, caller.value);
@@ -112,10 +145,32 @@ export class Peers {
   }
 
   get #introduction(): Introduction {
-    return { ...this.#ports.identity, clusterId: this.#ports.clusterId() };
+    const { identity, clusterId, hasAccessControl = false } = this.#ports;
+    return { ...identity, clusterId: clusterId(), hasAccessControl };
   }
 
-  #isKeptApart({ clusterId }: Introduction, service: string): boolean {
+  #isOfOtherRegion({ region }: Pick<Hello, "region">): boolean {
+    return region !== this.#ports.identity.region;
+  }
+
+  #refusalOf(hello: Hello, { serverRegions }: ByteStream): string | undefined {
+    if (this.#ports.tls && !serverRegions.includes(hello.region.toLowerCase()))
+      return "the caller's certificate is not that of a server of its region";
+    if (!this.#isOfOtherRegion(hello)) return undefined;
+    if (!CROSS_REGION_SERVICES.has(hello.service)) return "the two servers belong to different regions";
+    if (hello.hasAccessControl !== this.#introduction.hasAccessControl)
+      return "only one of the two regions checks tokens; set acl.enabled in both";
+    return undefined;
+  }
+
+  #admit(stream: ByteStream, hello: Hello): void {
+    if (stream.destroyed || this.#admitted.has(stream.connection)) return;
+    this.#admitted.set(stream.connection, hello);
+    stream.widenWindow(WAN_WINDOW_BYTES);
+  }
+
+  #isKeptApart({ clusterId, region }: Introduction, service: string): boolean {
+    if (this.#isOfOtherRegion({ region })) return false;
     const own = this.#ports.clusterId();
     return service !== REPORT_SERVICE && own !== "" && clusterId !== "" && clusterId !== own;
   }
@@ -124,14 +179,21 @@ export class Peers {
     return this.#ports.tls ? [] : this.#ports.keys();
   }
 
-  async #open(address: string, service: string, lane: string): Promise<Result<Duplex>> {
+  async #open(target: Pick<Hello, "address" | "service" | "region">, lane: string): Promise<Result<Duplex>> {
+    const { address, service } = target;
+    const otherRegion = this.#isOfOtherRegion(target) ? target.region : undefined;
     if (!this.#isOpen) return unreachable(address, "this server does not connect to others");
     try {
-      const stream = this.#connections.openStream(address, lane).on("error", () => undefined);
-      const other = await this.#inTime(stream, greet(stream, this.#introduction, { address, service }, this.#keys));
+      const stream = this.#connections.openStream(address, lane, otherRegion).on("error", () => undefined);
+      if (lane === service && this.#greeted.has(stream.connection)) {
+        stream.write(RESUME);
+        return ok(stream);
+      }
+      const other = await this.#inTime(stream, greet(stream, this.#introduction, target, this.#keys));
       if (other.ok && this.#isKeptApart(other.value, service)) stream.reason = OTHER_CLUSTER;
       else if (other.ok && !stream.destroyed) {
-        this.#remember(other.value);
+        if (otherRegion === undefined) this.#remember(other.value);
+        else this.#greeted.add(stream.connection);
         return ok(stream);
       }
       stream.destroy();

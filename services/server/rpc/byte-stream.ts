@@ -19,7 +19,7 @@ type Done = (error?: Error | null) => void;
 export interface ByteStreamOptions {
   /** The address of the caller. */
   readonly remoteAddress: string;
-  readonly hasServerCertificate?: boolean;
+  readonly serverRegions?: readonly string[];
   readonly memory: MemoryPort;
   readonly timers: Timers;
 }
@@ -32,7 +32,10 @@ export class ByteStream extends Duplex {
   /** The address of the caller. If another server relays the stream, this is the original caller's address. */
   remoteAddress: string;
   readonly memory: MemoryPort;
-  readonly hasServerCertificate: boolean;
+  /** The regions, in lower case, for which the caller has the certificate of a server. */
+  readonly serverRegions: readonly string[];
+  /** Identifies the connection that carries the call. */
+  readonly connection: object;
   readonly #call: ServerHttp2Stream;
   readonly #timers: Timers;
   readonly #reader: MessageReader;
@@ -49,11 +52,12 @@ export class ByteStream extends Duplex {
 
   private constructor(
     call: ServerHttp2Stream,
-    { remoteAddress, memory, timers, hasServerCertificate = false }: ByteStreamOptions,
+    { remoteAddress, memory, timers, serverRegions = [] }: ByteStreamOptions,
   ) {
     super({ objectMode: true, readableHighWaterMark: 1 });
     this.remoteAddress = remoteAddress;
-    this.hasServerCertificate = hasServerCertificate;
+    this.serverRegions = serverRegions;
+    this.connection = call.session ?? call;
     this.memory = memory;
     this.#call = call;
     this.#timers = timers;

@@ -23,7 +23,11 @@ export interface RpcServerOptions {
   readonly http: (stream: ByteStream) => void;
   readonly peer: (stream: ByteStream) => void;
   readonly tls?:
-    | { secureRpc(listener: NetServer): void; callerIs(role: "server", socket: Socket): boolean }
+    | {
+        secureRpc(listener: NetServer): void;
+        isOwnAgent(socket: Socket): boolean;
+        serverRegionsOf(socket: Socket): string[];
+      }
     | undefined;
   readonly timers: Timers;
   /** The setting `limits.rpc_max_conns_per_client`. With 0, only the limit on all connections applies. */
@@ -94,18 +98,20 @@ export class RpcServer {
     const remoteAddress = session.socket.remoteAddress ?? "";
     const nodeMemory = this.#memory.connection(remoteAddress);
     const { timers, tls } = this.#options;
-    const hasServerCertificate = tls?.callerIs("server", session.socket) ?? false;
-    const peerMemory = tls && !hasServerCertificate ? nodeMemory : this.#peerMemory.connection(remoteAddress);
+    const serverRegions = tls?.serverRegionsOf(session.socket) ?? [];
+    // The servers of other regions may use only the method `peer`, whose handshake limits them further.
+    const isOwnAgent = tls?.isOwnAgent(session.socket) ?? true;
+    const peerMemory = tls && serverRegions.length === 0 ? nodeMemory : this.#peerMemory.connection(remoteAddress);
     this.#sessions.add(session);
     session.once("close", () => this.#sessions.delete(session));
     keepAlive(session, timers);
     session.on("stream", (call, headers) => {
       const method = methodsByPath.get(headers[":path"] ?? "");
       call.on("error", () => undefined);
-      if (method === undefined)
+      if (method === undefined || (method !== "peer" && !isOwnAgent))
         return call.respond({ "content-type": "application/grpc", "grpc-status": UNIMPLEMENTED }, { endStream: true });
       const memory = method === "peer" ? peerMemory : nodeMemory;
-      const stream = ByteStream.accept(call, { remoteAddress, memory, timers, hasServerCertificate });
+      const stream = ByteStream.accept(call, { remoteAddress, memory, timers, serverRegions });
       if (stream === undefined) return call.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
       this.#options[method](stream);
     });

@@ -142,7 +142,8 @@ interface Segment {
 export class StreamEnd extends Duplex implements Omit<ByteStream, keyof Duplex> {
   readonly agent: Agent;
   readonly memory = { take: () => true, release: () => undefined };
-  readonly hasServerCertificate = false;
+  readonly serverRegions = [];
+  readonly connection = {};
   remoteAddress = "";
   readonly #network: Network;
   readonly #outgoing: Segment[] = [];
