@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { err, ok, product, type Result } from "#core/base";
 import type { Message } from "#core/raft";
 import { GossipKeys } from "#server/keyring";
-import { checkNoTwin, ClusterFile, GossipPool, Membership } from "#server/membership";
+import { checkNoTwin, ClusterFile, Membership, openPools } from "#server/membership";
 import { Peers, RaftTransport, splitAddress } from "#server/peers";
 import { advertised, clusterSettings } from "./cluster-settings.ts";
 import { type ConsensusPart, openConsensus } from "./consensus-part.ts";
@@ -39,7 +39,15 @@ export async function openCluster(
   const address = advertised(options.settings.advertise?.rpc, options.rpcAddress, options.ports.rpc, acceptsPeers);
   const own = { id: identity.serverId, address, region: options.region };
   const clusterId = (): string => membership.clusterId;
-  const peerPorts = { clusterId, acceptsPeers, keys: () => gossipKeys.keys, timers, tls: machine.rpcTls };
+  const { hasAccessControl } = clusterSettings(options.settings);
+  const peerPorts = {
+    clusterId,
+    acceptsPeers,
+    hasAccessControl,
+    keys: () => gossipKeys.keys,
+    timers,
+    tls: machine.rpcTls,
+  };
   const peers = new Peers({ ...peerPorts, identity: own });
   const send = (message: Message): void => transport.send(message);
   const opened = await openConsensus({ options, directory, identity, file, address, send }, machine);
@@ -103,10 +111,11 @@ function membershipOf(
   const bind = { host: settings.addresses?.serf ?? options.bindAddress, port: options.ports.serf };
   const address = advertised(settings.advertise?.serf, bind.host, bind.port, acceptsPeers);
   const tags = tagsOf(options, id, peers.address);
-  const pool = new GossipPool({ name, address, tags, label: region, keys: gossipKeys.keys }, ports);
   const own = { ...clusterSettings(settings), id, name, ownClusterId, acceptsPeers, bind };
+  const { hasAccessControl } = own;
+  const pools = openPools({ name, address, tags, region, hasAccessControl, keys: gossipKeys.keys }, { ...ports, file });
   const isDiskFull = (): boolean => disk.refusal !== undefined;
-  return new Membership({ ...ports, options: own, consensus, peers, pool, file, gossipKeys, isDiskFull });
+  return new Membership({ ...ports, ...pools, options: own, consensus, peers, file, gossipKeys, isDiskFull });
 }
 
 /** Returns this server's gossip tags. They have the same names as in Nomad, because external tools read them. */

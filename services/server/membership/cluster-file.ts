@@ -1,5 +1,6 @@
 import { existsSync, readFileSync } from "node:fs";
 import { crc32c, err, type Failure, failure, FailureError, failureOf, ok, type Result } from "#core/base";
+import type { Member } from "#core/gossip";
 import type { Pledge } from "#core/membership";
 import type { Configuration } from "#core/raft";
 import { replaceFile } from "#server/keyring";
@@ -16,6 +17,8 @@ interface ClusterRecord {
   readonly pledge?: Pledge | undefined;
   /** The gossip addresses of the other servers, which this one joins after a restart. */
   readonly gossipAddresses?: readonly string[];
+  /** The servers of other regions, which stay known even if they are unreachable after a restart. */
+  readonly wanMembers?: readonly Pick<Member, "name" | "address" | "tags">[];
   /** Maps the id of each server to the types of log entries that it knew when it last answered. */
   readonly entryTypes?: Readonly<Record<string, readonly number[]>>;
 }
@@ -65,7 +68,7 @@ export class ClusterFile {
   }
 
   /** Stores facts on a best-effort basis. While the disk is full, they stay in memory, and each call tries again. */
-  remember(changes: Pick<ClusterRecord, "gossipAddresses" | "entryTypes">): void {
+  remember(changes: Pick<ClusterRecord, "gossipAddresses" | "wanMembers" | "entryTypes">): void {
     this.#record = { ...this.#record, ...changes };
     if (JSON.stringify(this.#record) === JSON.stringify(this.#written)) return;
     try {

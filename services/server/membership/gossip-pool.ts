@@ -9,13 +9,30 @@ import {
   type Timers,
   unreachable,
 } from "#core/base";
-import { Gossip, type GossipEffect, type GossipEvent, type GossipOptions, lanProfile, type Member } from "#core/gossip";
+import {
+  Gossip,
+  type GossipEffect,
+  type GossipEvent,
+  type GossipOptions,
+  type GossipProfile,
+  lanProfile,
+  type Member,
+} from "#core/gossip";
 import { gossipCipher } from "./gossip-cipher.ts";
 import { GossipSockets } from "./gossip-sockets.ts";
 
 export type GossipPort = Pick<GossipSockets, "listen" | "send" | "exchange" | "close">;
 
-interface PoolPorts {
+export interface PoolOptions extends Pick<GossipOptions, "name" | "address" | "tags" | "label" | "keys"> {
+  /** The default is the profile for the servers of one region. */
+  readonly profile?: GossipProfile;
+  /** The members that an earlier run has known. */
+  readonly known?: readonly Member[];
+  /** Says whether the log reports that a member has joined, left or failed. By default it does for all. */
+  readonly isLogged?: (member: Member) => boolean;
+}
+
+export interface PoolPorts {
   /** Lets the simulator replace the real sockets. */
   readonly sockets?: GossipPort;
   readonly clock: Clock;
@@ -37,17 +54,19 @@ export class GossipPool {
   readonly #gossip: Gossip;
   readonly #ports: PoolPorts;
   readonly #sockets: GossipPort;
+  readonly #isLogged: (member: Member) => boolean;
   readonly #listeners: ((member: Member) => void)[] = [];
   #timer: TimerHandle | undefined;
   #isListening = false;
   #lastConflict = "";
 
-  constructor(own: Pick<GossipOptions, "name" | "address" | "tags" | "label" | "keys">, ports: PoolPorts) {
+  constructor({ profile = lanProfile, known, isLogged = () => true, ...own }: PoolOptions, ports: PoolPorts) {
     const { clock, random, timers } = ports;
     // The current time serves as the incarnation, because it exceeds those of earlier runs even if their data is gone.
     const incarnation = Math.floor(clock.nowMs());
-    const options = { ...own, profile: lanProfile, cipher: gossipCipher, random, incarnation };
-    this.#gossip = new Gossip(options, clock.monotonicMs());
+    const options = { ...own, profile, cipher: gossipCipher, random, incarnation };
+    this.#gossip = new Gossip(options, clock.monotonicMs(), known);
+    this.#isLogged = isLogged;
     this.#ports = ports;
     this.#sockets = ports.sockets ?? new GossipSockets(timers);
   }
@@ -119,7 +138,7 @@ export class GossipPool {
     const effects = this.#step({ type: "stream-answer", id, bytes: answer.ok ? answer.value : undefined });
     if (!answer.ok) return answer;
     if (effects.some((effect) => effect.type === "joined" && effect.isOk)) return ok(undefined);
-    return err("denied", "this is not the gossip port of a server with the same region and the same server.encrypt");
+    return err("denied", "this is not the gossip port of a server with the same server.encrypt and acl.enabled");
   }
 
   #step(event: GossipEvent): readonly GossipEffect[] {
@@ -165,7 +184,8 @@ export class GossipPool {
 
   #announce({ news, member }: MemberEffect): void {
     const text = newsTexts.get(news);
-    if (text) this.#ports.logger.log("info", text, { server: member.name, address: member.address });
+    if (text && this.#isLogged(member))
+      this.#ports.logger.log("info", text, { server: member.name, address: member.address });
     for (const listener of this.#listeners) listener(member);
   }
 

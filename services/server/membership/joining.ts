@@ -42,7 +42,7 @@ export class Joining {
 
   async join(addresses: readonly string[]): Promise<Joined> {
     const targets = (await Promise.all(addresses.map(resolve))).flat();
-    const results = await Promise.all(targets.map((target) => this.#ports.pool.join(target)));
+    const results = await Promise.all(targets.map((target) => this.#joinPools(target)));
     const errors = results.flatMap((result, position) =>
       result.ok ? [] : [`failed to join ${targets[position]}: ${result.failure.message}`],
     );
@@ -56,6 +56,14 @@ export class Joining {
     this.#ports.file.remember({ gossipAddresses: staying.map(({ address }) => address).sort() });
   }
 
+  /** A server of another region accepts only the join of the WAN pool, and an older server only the other one. */
+  async #joinPools(address: string): Promise<Result<void>> {
+    const { pool, wan } = this.#ports;
+    if (!wan) return pool.join(address);
+    const [inRegion, inWan] = await Promise.all([pool.join(address), wan.join(address)]);
+    return inWan.ok ? inWan : inRegion;
+  }
+
   get #others(): Member[] {
     return this.#ports.pool.members.filter(({ name }) => name !== this.#ports.options.name);
   }
@@ -65,10 +73,12 @@ export class Joining {
    * because the list may name this server itself, or another one that is also still looking for the cluster.
    */
   async #retry(addresses: readonly string[], retries: number): Promise<void> {
-    const { options, consensus, logger, timers, stop } = this.#ports;
+    const { options, consensus, logger, timers, stop, wan } = this.#ports;
     const reason = (await this.join(addresses)).errors.join("; ");
-    const isAlone = !this.#others.some(isReachable);
-    if (this.#isStopped || (!isAlone && consensus.leadership.leader !== undefined)) return;
+    const isAlone = !this.#others.some(isReachable) && !wan?.servers.some((server) => server.isReachable);
+    if (this.#isStopped) return;
+    if (!isAlone && consensus.leadership.leader !== undefined)
+      return wan && reason !== "" ? this.#retrySilent(options.retryJoin, 0) : undefined;
     if (isAlone && options.retriesMax > 0 && retries >= options.retriesMax)
       return stop(failure("unavailable", `no server was found in ${retries} retries: ${reason}`, { hint: HINT }));
     if (isAlone && reason !== "") logger.log("warn", "no other server was found yet", { reason });
@@ -76,6 +86,16 @@ export class Joining {
     const firstMs = options.retriesMax > 0 ? RETRY_LONGEST_MS : RETRY_FIRST_MS;
     const delayMs = options.retryIntervalMs ?? Math.min(RETRY_LONGEST_MS, firstMs * 2 ** retries);
     this.#timer = timers.after(delayMs, () => void this.#retry(addresses, retries + 1));
+  }
+
+  /** Keeps trying each address until it has answered once, because it may be the only link to another region. */
+  async #retrySilent(addresses: readonly string[], retries: number): Promise<void> {
+    const joined = await Promise.all(addresses.map((address) => this.join([address])));
+    const silent = addresses.filter((_, position) => joined[position]?.count === 0);
+    if (this.#isStopped || silent.length === 0) return;
+    const { options, timers } = this.#ports;
+    const delayMs = options.retryIntervalMs ?? Math.min(RETRY_LONGEST_MS, RETRY_FIRST_MS * 2 ** retries);
+    this.#timer = timers.after(delayMs, () => void this.#retrySilent(silent, retries + 1));
   }
 }
 

@@ -9,6 +9,7 @@ import { type Joined, Joining } from "./joining.ts";
 import type { MembershipPorts } from "./ports.ts";
 import { RegionKeys } from "./region-keys.ts";
 import { Reports } from "./reports.ts";
+import type { Wan } from "./wan.ts";
 
 const ROUND_MS = 1000;
 /** The shorter interval between rounds that applies while the cluster forms or changes. */
@@ -22,6 +23,7 @@ export class Membership {
   readonly autopilot: AutopilotRunner;
   readonly keys: RegionKeys;
   readonly pool: GossipPool;
+  readonly wan: Wan | undefined;
   readonly #ports: MembershipPorts;
   readonly #reports: Reports;
   readonly #founding: Founding;
@@ -33,17 +35,23 @@ export class Membership {
   constructor(ports: MembershipPorts) {
     this.#ports = ports;
     this.pool = ports.pool;
+    this.wan = ports.wan;
     this.#reports = new Reports(ports);
     this.#founding = new Founding(ports, this.#reports);
     this.#joining = new Joining(ports);
     this.autopilot = new AutopilotRunner(ports, this.#reports);
     this.keys = new RegionKeys(ports, this.#reports);
     ports.peers.answer("servers", () => ok(this.servers()));
-    ports.peers.answer("force-leave", ({ name, prunes }) => ok(ports.pool.forceLeave(name, prunes)));
+    ports.peers.answer("force-leave", ({ name, prunes }) => ok(this.#markAsLeft(name, prunes)));
   }
 
   get clusterId(): string {
     return this.#reports.clusterId;
+  }
+
+  /** The servers of all regions. Those of this region come from its own pool, which notices failures sooner. */
+  get allMembers(): Member[] {
+    return [...this.pool.members, ...(this.wan?.members ?? [])];
   }
 
   get leaderId(): string | undefined {
@@ -63,6 +71,7 @@ export class Membership {
     });
     this.#founding.beginLog();
     const bound = await this.pool.listen(options.bind.host, options.bind.port);
+    if (bound.ok) await this.wan?.start(options.bind);
     const joined = bound.ok ? await this.#joining.start() : bound;
     if (joined.ok) void this.#repeatRounds();
     return joined;
@@ -91,9 +100,11 @@ export class Membership {
 
   /** Declares that a server has left. If that server is still running, it refutes the claim through gossip. */
   async forceLeave(name: string, prunes: boolean): Promise<void> {
-    this.pool.forceLeave(name, prunes);
-    const { peers } = this.#ports;
-    await Promise.all(this.#reports.others.map(({ address }) => peers.call(address, "force-leave", { name, prunes })));
+    this.#markAsLeft(name, prunes);
+    const tell = ({ address, region }: { address: string; region?: string }): Promise<unknown> =>
+      this.#ports.peers.call(address, "force-leave", { name, prunes }, region);
+    const distant = this.wan?.servers.filter(({ isReachable }) => isReachable) ?? [];
+    await Promise.all([...this.#reports.others, ...distant].map(tell));
   }
 
   async removePeer(id: string): Promise<Result<unknown>> {
@@ -125,9 +136,10 @@ export class Membership {
     this.#reports.isLeaving = true;
     this.#joining.stop();
     this.pool.leave();
+    this.wan?.leave();
     if (!(await this.#waitFor(() => this.#isRemoved(), LEAVE_MS)))
       logger.log("warn", "the leader has not removed this server yet; check `drover operator raft list-peers`");
-    if (!options.rejoinsAfterLeave) file.remember({ gossipAddresses: [] });
+    if (!options.rejoinsAfterLeave) file.remember({ gossipAddresses: [], wanMembers: [] });
   }
 
   close(): void {
@@ -135,7 +147,13 @@ export class Membership {
     this.#timer?.cancel();
     this.#joining.stop();
     this.pool.close();
+    this.wan?.close();
     this.#ports.peers.close();
+  }
+
+  #markAsLeft(name: string, prunes: boolean): void {
+    this.pool.forceLeave(name, prunes);
+    this.wan?.pool.forceLeave(name, prunes);
   }
 
   /**
@@ -162,6 +180,7 @@ export class Membership {
     const isChanging = await this.#round();
     if (this.#isClosed) return;
     this.#joining.remember();
+    this.wan?.remember();
     this.#reports.rememberEntryTypes();
     // The jitter keeps servers that try to found a cluster at the same moment from colliding again and again.
     const delayMs = (isChanging ? QUICK_ROUND_MS : ROUND_MS) * (0.5 + this.#ports.random.fraction());

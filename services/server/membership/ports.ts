@@ -5,6 +5,7 @@ import type { GossipKeys } from "#server/keyring";
 import type { Peers } from "#server/peers";
 import type { ClusterFile } from "./cluster-file.ts";
 import type { GossipPool } from "./gossip-pool.ts";
+import type { Wan } from "./wan.ts";
 
 export interface MembershipOptions {
   readonly id: string;
@@ -34,7 +35,10 @@ export interface MembershipPorts {
   readonly options: MembershipOptions;
   readonly consensus: Consensus;
   readonly peers: Peers;
+  /** The pool of this region's servers. */
   readonly pool: GossipPool;
+  /** The simulation of a single region leaves this out. */
+  readonly wan?: Wan;
   readonly isDiskFull: () => boolean;
   readonly file: Pick<ClusterFile, "record" | "update" | "remember">;
   readonly gossipKeys: Pick<GossipKeys, "list" | "change">;

@@ -6,7 +6,7 @@ import type { Reports } from "./reports.ts";
 type KeyRequest = { readonly operation: "list" } | { readonly operation: GossipKeyChange; readonly key: string };
 
 /**
- * Lists and changes the gossip keys of all servers. Requests and answers are encrypted with the primary key, because
+ * Lists and changes the gossip keys of the servers of all regions. Requests and answers are encrypted with the primary key, because
  * the streams between servers are readable without TLS.
  */
 export class RegionKeys {
@@ -44,25 +44,33 @@ export class RegionKeys {
 
   async #onAllServers(request: KeyRequest): Promise<Result<string[][]>> {
     const sealed = this.#seal(request);
-    const ask = async (address: string): Promise<Result<string[]>> => {
-      const answer = await this.#ports.peers.call(address, "gossip-keys", sealed);
+    const ask = async (address: string, region?: string): Promise<Result<string[]>> => {
+      const answer = await this.#ports.peers.call(address, "gossip-keys", sealed, region);
       return answer.ok ? this.#open(answer.value) : answer;
     };
-    const known = this.#ports.pool.keyRing.isEncrypting ? this.#reports.addresses() : [];
+    const { isEncrypting } = this.#ports.pool.keyRing;
+    const known = isEncrypting ? this.#reports.addresses() : [];
     const addresses = known.filter((address) => !this.#reports.isOfOtherCluster(address));
-    const answers = [...(await Promise.all(addresses.map(ask))), this.#apply(request)];
+    // Failed servers are asked too. If the change succeeded without them, their region could never join again.
+    const distant = isEncrypting ? (this.#ports.wan?.servers ?? []) : [];
+    const asked = [
+      ...addresses.map((address) => ask(address)),
+      ...distant.map(({ address, region }) => ask(address, region)),
+    ];
+    const answers = [...(await Promise.all(asked)), this.#apply(request)];
     const reasons = answers.flatMap((answer) => (answer.ok ? [] : [answer.failure.message]));
     if (reasons.length > 0) return failures(reasons.length, answers.length, [...new Set(reasons)].join("; "));
     return ok(answers.map((answer) => (answer.ok ? answer.value : [])));
   }
 
   #apply(request: KeyRequest): Result<string[]> {
-    const { gossipKeys, pool } = this.#ports;
+    const { gossipKeys, pool, wan } = this.#ports;
     if (request.operation !== "list") {
       const key = Buffer.from(request.key, "base64");
       const stored = gossipKeys.change(request.operation, key);
       if (!stored.ok) return stored;
       pool.keyRing[request.operation](key);
+      wan?.pool.keyRing[request.operation](key);
     }
     return gossipKeys.list();
   }

@@ -132,6 +132,6 @@ function entryTypesFromOthers(id: string, reports: readonly ServerReport[]): rea
   return first?.filter((type) => rest.every((types) => types.includes(type)));
 }
 
-function rpcAddressOf({ tags }: Member): string {
+export function rpcAddressOf({ tags }: Member): string {
   return joinAddress(tags["rpc_addr"] ?? "", Number(tags["port"]));
 }
