@@ -51,7 +51,7 @@ export function httpPorts(
       members: () => self.members(),
       metrics: (format) => readMetrics(options, machine, format),
       health: () => healthOf(server, client()),
-      regions: () => [options.region],
+      regions: () => server.regions.names(),
       leaderAddress: () => server.membership.leaderAddress(),
       peerAddresses: () => server.membership.servers().map(({ address }) => address),
       datacenter: options.datacenter,

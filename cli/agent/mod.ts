@@ -11,5 +11,6 @@ export { openServer, type ServerPart } from "./server-part.ts";
 export { type AgentFlags, type AgentOptions, resolveOptions } from "./options.ts";
 export { loadConfig } from "./load-config.ts";
 export { clusterSettings } from "./cluster-settings.ts";
+export { type FederationPart, openFederation } from "./federation-part.ts";
 export { openScheduling, type SchedulingPart } from "./scheduling-part.ts";
 export { createUserServices, type UserServices } from "./user-services.ts";

@@ -40,7 +40,7 @@ export class SelfReport {
       ServerName: nodeName,
       ServerRegion: region,
       ServerDC: datacenter,
-      Members: this.#server?.membership.pool.members.map(memberBody) ?? [],
+      Members: this.#server?.membership.allMembers.map(memberBody) ?? [],
     });
   }
 
@@ -136,7 +136,7 @@ export class SelfReport {
     const { leadership } = this.#server.consensus;
     const region = {
       bootstrap: String(clusterSettings(this.#options.settings).bootstrapExpect === 1),
-      known_regions: "1",
+      known_regions: String(this.#server.regions.names().length),
       leader: String(leadership.isLeader),
       leader_addr: this.#server.membership.leaderAddress() ?? "",
       server: "true",

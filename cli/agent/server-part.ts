@@ -13,6 +13,7 @@ import type { Variables } from "#server/variables";
 import { openBackups } from "./backup-part.ts";
 import { type ClusterPart, openCluster } from "./cluster-part.ts";
 import type { DataDirectory, ServerIdentity } from "./data-directory.ts";
+import { type FederationPart, openFederation } from "./federation-part.ts";
 import { openIdentities, openKeyring, shareWrappingKeys } from "./keyring-part.ts";
 import { type Machine, slices } from "./machine.ts";
 import type { LeaderPart } from "./leader-part.ts";
@@ -26,7 +27,7 @@ import { openVariables } from "./variables-part.ts";
 export type { Machine };
 
 /** The parts of this agent's server. */
-export interface ServerPart extends UserServices {
+export interface ServerPart extends UserServices, FederationPart {
   readonly backups: Backups;
   readonly consensus: Consensus;
   readonly keyring: Keyring;
@@ -79,6 +80,7 @@ function assemble(
     cluster,
     ports,
   );
+  const federation = openFederation(options.region, { ...cluster, consensus, route }, machine);
   const userServices = createUserServices(options, machine, { consensus, disk, nodeEvaluations: evaluationsOfNode });
   const identities = openIdentities(options, { consensus, keyring, nodes }, machine);
   const variables = openVariables(consensus, keyring, disk, machine);
@@ -95,6 +97,7 @@ function assemble(
   };
   return {
     ...userServices,
+    ...federation,
     consensus,
     keyring,
     identities,

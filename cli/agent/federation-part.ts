@@ -1,0 +1,35 @@
+import { RegionDirectory } from "#federation/membership";
+import { RegionMessenger, type Regions, RegionStreams } from "#federation/region";
+import type { LeaderRoute } from "#server/forwarding";
+import type { ByteStream } from "#server/rpc";
+import type { ClusterPart } from "./cluster-part.ts";
+import type { Machine } from "./machine.ts";
+
+export interface FederationPart {
+  readonly regions: Regions;
+  /** The streams that carry HTTP requests between regions. */
+  readonly regionStreams: RegionStreams<ByteStream>;
+}
+
+type Parts = Pick<ClusterPart, "consensus" | "peers" | "membership"> & { readonly route: LeaderRoute };
+
+/** Connects this server with the other regions. The simulator runs this too, so it must do no input or output. */
+export function openFederation(
+  region: string,
+  { consensus, peers, membership, route }: Parts,
+  { clock, timers, logger }: Pick<Machine, "clock" | "timers" | "logger">,
+): FederationPart {
+  const directory = new RegionDirectory(region);
+  const { wan } = membership;
+  directory.update(wan?.servers ?? []);
+  wan?.pool.onChange(() => directory.update(wan.servers));
+  const leadership = {
+    address: () => membership.leaderAddress(),
+    isHere: () => consensus.leadership.isEstablished,
+    confirm: () => route.confirm(),
+    atEndOfTerm: (end: () => void) => route.atEndOfTerm(end),
+  };
+  const ports = { directory, leadership, clock, timers, logger: logger.child("regions") };
+  const regionStreams = new RegionStreams<ByteStream>({ ...ports, peers });
+  return { regions: new RegionMessenger({ ...ports, streams: regionStreams }), regionStreams };
+}
