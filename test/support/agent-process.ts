@@ -9,6 +9,9 @@ const READY_MS = Number(process.env["DROVER_TEST_READY_MS"] ?? 60_000);
 const LEAVE_MS = 15_000;
 const OUTPUT_MAX = 40_000;
 
+/** The entry point of an agent whose network `AgentProcess.block` can cut. */
+export const cuttableAgent = join(checkout, "dist/cli/cluster/agent-main.js");
+
 export interface AgentPorts {
   /** The address on which the agent listens, if that is not 127.0.0.1. */
   readonly host?: string;
@@ -59,7 +62,7 @@ export class AgentProcess {
     const [program, ...words] = [...wrapper, process.execPath, script, "agent", ...args, ...flags];
     const child = spawn(String(program), words.map(String), {
       cwd: folder,
-      stdio: ["ignore", "pipe", "pipe"],
+      stdio: script === cuttableAgent ? ["ignore", "pipe", "pipe", "ipc"] : ["ignore", "pipe", "pipe"],
     });
     const agent = new AgentProcess(child, own, folder);
     if (await agent.#isReady(until)) return agent;
@@ -82,6 +85,11 @@ export class AgentProcess {
   /** Sends a signal to the process. Tests use this to pause and resume it. */
   signal(signal: NodeJS.Signals): void {
     this.#child.kill(signal);
+  }
+
+  /** Blocks the traffic on these ports, and unblocks all others. The agent's script must be `cuttableAgent`. */
+  async block(ports: readonly number[]): Promise<void> {
+    if (this.isAlive) await new Promise((resolve) => this.#child.once("message", resolve).send(ports));
   }
 
   async kill(): Promise<void> {
