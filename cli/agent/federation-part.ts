@@ -1,6 +1,9 @@
+import type { Duplex } from "node:stream";
+import { ok } from "#core/base";
 import { RegionDirectory } from "#federation/membership";
 import { RegionMessenger, type Regions, RegionStreams } from "#federation/region";
 import type { LeaderRoute } from "#server/forwarding";
+import type { HttpPorts } from "#server/http";
 import type { ByteStream } from "#server/rpc";
 import type { ClusterPart } from "./cluster-part.ts";
 import type { Machine } from "./machine.ts";
@@ -32,4 +35,15 @@ export function openFederation(
   const ports = { directory, leadership, clock, timers, logger: logger.child("regions") };
   const regionStreams = new RegionStreams<ByteStream>({ ...ports, peers });
   return { regions: new RegionMessenger({ ...ports, streams: regionStreams }), regionStreams };
+}
+
+/** Returns the function with which the HTTP API reaches regions. `connectHere` connects to the API of this agent. */
+export function regionConnector(
+  { regions, regionStreams }: FederationPart,
+  connectHere: (callerAddress: string) => Duplex,
+): HttpPorts["connectToRegion"] {
+  return async (region, callerAddress, options) =>
+    region === regions.own
+      ? ok(connectHere(callerAddress))
+      : regionStreams.open(region, "region-http", Buffer.from(callerAddress), options);
 }

@@ -23,7 +23,7 @@ export function httpPorts(
   client: () => ClientNode | undefined,
   self: SelfReport,
   machine: Machine,
-): Omit<HttpPorts, "volumes"> {
+): Omit<HttpPorts, "volumes" | "connectToRegion"> {
   const { consensus, jobs, deployments, nodeChanges, nodePools } = server;
   return {
     state: statePort(server, machine),
@@ -62,6 +62,7 @@ export function httpPorts(
     },
     timers: machine.timers,
     region: options.region,
+    logger: machine.logger.child("http"),
     hostNames: options.hostNames,
     connectionsPerAddress: options.connectionsPerAddress,
     parked: new CallerQuota(parkedPerAddress(options.connectionsPerAddress)),

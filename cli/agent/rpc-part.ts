@@ -17,7 +17,7 @@ export interface RpcPart {
 /** Listens on the RPC port. `connected` is called for HTTP connections that arrive through it. */
 export async function openRpc(
   options: AgentOptions,
-  { nodes, identities, consensus, peers, membership, route }: ServerPart,
+  { nodes, identities, consensus, peers, membership, route, regionStreams }: ServerPart,
   client: () => ClientNode | undefined,
   { timers, random, logger, rpcTls }: Machine,
   connected: (socket: Duplex) => void,
@@ -46,6 +46,11 @@ export async function openRpc(
     () => consensus.leadership.isEstablished,
     (kind, stream) => (kind === "http" ? tunnel.accept(stream) : gate.serve(kind, stream)),
   );
+  regionStreams.serve("region-http", (stream, from, callerAddress) => {
+    // The name of the region is added because regions may use the same private addresses, and each has its own quotas.
+    stream.remoteAddress = `${callerAddress.toString()}@${from}`;
+    tunnel.accept(stream);
+  });
   const server = new RpcServer({
     nodeStream: (stream) => gate.accept("nodeStream", stream),
     nodeCall: (stream) => gate.accept("nodeCall", stream),

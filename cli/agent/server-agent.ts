@@ -12,6 +12,7 @@ import { openBackupSchedule } from "./backup-part.ts";
 import { leaveOptions, openClient } from "./client-part.ts";
 import { type DataDirectory, serverIdentity } from "./data-directory.ts";
 import { type DnsPart, type FindInstances, openDns } from "./dns-part.ts";
+import { regionConnector } from "./federation-part.ts";
 import { httpPorts } from "./http-part.ts";
 import { openKeyWrapper, type OpenWrapper } from "./key-wrapper.ts";
 import { answerIntroductions, type InnerLink, openInnerLink } from "./inner-link.ts";
@@ -92,7 +93,8 @@ async function startParts(
   answerIntroductions(server);
   const ports = httpPorts(options, server, rpc.value.streams, () => parts.client, self, machine);
   parts.volumes = openVolumes(server, ports.clients, machine);
-  const http = new HttpServer({ ...ports, volumes: parts.volumes, audit: parts.audit });
+  const connectToRegion = regionConnector(server, (address) => connectInProcess(http, address));
+  const http: HttpServer = new HttpServer({ ...ports, connectToRegion, volumes: parts.volumes, audit: parts.audit });
   parts.http = http;
   const bound = await http.listen(options.httpAddress, options.ports.http, machine.httpTls);
   if (!bound.ok) return bound;

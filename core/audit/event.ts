@@ -3,7 +3,7 @@ import { matchesGlob } from "#core/base";
 /** Describes a request in the audit log. It contains no token and no body. */
 export interface AuditEvent {
   /** `received` is written before an action, and one of the others after it. */
-  readonly event: "received" | "succeeded" | "failed" | "denied";
+  readonly event: "received" | "succeeded" | "failed" | "denied" | "forwarded";
   /** The sequence number of the `received` line that belongs to the same request. */
   readonly received?: number | undefined;
   readonly action: string;
@@ -18,6 +18,7 @@ export interface AuditEvent {
     readonly management: boolean;
   };
   readonly address: string;
+  readonly requestId?: string;
   readonly status?: number;
   readonly details: Readonly<Record<string, string>>;
 }

@@ -4,7 +4,7 @@ import { endpoints, forwardedHeaders } from "#core/api";
 import { err, noLeader, ok, type Result } from "#core/base";
 import { PART_BYTES } from "#core/rpc";
 import type { HttpPorts } from "./ports.ts";
-import type { ApiRequest } from "./request.ts";
+import { type ApiRequest, REQUEST_ID_HEADER } from "./request.ts";
 
 /**
  * The header with the node ID of the agent that first received the request. Some endpoints use that node by default.
@@ -12,7 +12,7 @@ import type { ApiRequest } from "./request.ts";
  */
 export const AGENT_NODE_HEADER = "x-drover-agent-node";
 /** The maximum number of times that a read is sent to a leader. */
-const READ_ATTEMPTS_MAX = 3;
+export const READ_ATTEMPTS_MAX = 3;
 
 const OUTCOME_UNKNOWN = err("no_leader", "the leader did not answer; the request may or may not take effect", {
   hint: "look at the current state before you repeat the request",
@@ -27,6 +27,12 @@ export interface Exchange {
   readonly incoming: IncomingMessage;
   readonly response: ServerResponse;
   readonly isWebSocket: boolean;
+}
+
+/** Whether a request may change something, so that it must not be sent twice. */
+export function hasEffect({ endpoint, method }: ApiRequest): boolean {
+  const { kind } = endpoints[endpoint];
+  return kind === "write" || kind === "websocket" || (kind === "local" && method !== "GET");
 }
 
 /** Whether only the leader can answer a request, because it needs the newest state or the stream of a node. */
@@ -46,50 +52,51 @@ export async function bringToLeader(
   exchange: Exchange,
   { route }: HttpPorts,
 ): Promise<Result<"here" | "forwarded">> {
-  const { kind } = endpoints[request.endpoint];
-  const hasEffect = kind === "write" || kind === "websocket";
-  const attempts = hasEffect ? 1 : READ_ATTEMPTS_MAX;
+  const attempts = hasEffect(request) ? 1 : READ_ATTEMPTS_MAX;
   for (let attempt = 0; attempt < attempts; attempt++) {
     const reached = await route.reach("http", request.address, () => !request.signal.aborted);
     if (!reached.ok) return reached;
     if (reached.value === "here") return ok("here");
-    if (await forward(request, exchange, socketOn(reached.value))) return ok("forwarded");
+    if ((await forward(request, exchange, socketOn(reached.value))) !== undefined) return ok("forwarded");
   }
-  return hasEffect ? OUTCOME_UNKNOWN : READ_UNANSWERED;
+  return hasEffect(request) ? OUTCOME_UNKNOWN : READ_UNANSWERED;
 }
 
 /**
- * Sends a request to the leader and copies the answer back. Resolves with false if the connection ends before the
- * answer begins.
+ * Sends a request to another server and copies the answer back. Resolves with the status of the answer, or with
+ * undefined if the connection ends before the answer begins.
  */
-function forward(request: ApiRequest, exchange: Exchange, leader: Duplex): Promise<boolean> {
+export function forward(request: ApiRequest, exchange: Exchange, server: Duplex): Promise<number | undefined> {
   const { url: path, incoming, response } = exchange;
   const { method, signal, bodyBytes } = request;
   return new Promise((resolve) => {
     const headers = headersOf(request, exchange);
-    const sent = httpRequest({ createConnection: () => leader, method, path, headers, signal });
-    const hangUp = (): void => void leader.destroy();
+    const sent = httpRequest({ createConnection: () => server, method, path, headers, signal });
+    const hangUp = (): void => void server.destroy();
     response.once("close", hangUp);
     sent.on("error", () => {
       response.off("close", hangUp);
-      leader.destroy();
-      resolve(false);
+      server.destroy();
+      resolve(undefined);
     });
     sent.once("response", (answer) => {
       copyAnswer(answer, response);
-      resolve(true);
+      resolve(answer.statusCode ?? 502);
     });
     sent.once("upgrade", (answer, _socket, head) => {
-      copyWebSocket(answer, head, leader, incoming.socket);
-      resolve(true);
+      copyWebSocket(answer, head, server, incoming.socket);
+      resolve(101);
     });
-    // If the leader refuses an upload early, the rest is discarded, so that the caller gets to read the answer.
+    // If the server refuses an upload early, the rest is discarded, so that the caller gets to read the answer.
     if (request.upload) request.upload.pipe(sent).once("close", () => incoming.unpipe().resume());
     else sent.end(bodyBytes);
   });
 }
 
-function headersOf({ bodyBytes, upload, agentNodeId = "" }: ApiRequest, exchange: Exchange): OutgoingHttpHeaders {
+function headersOf(
+  { bodyBytes, upload, requestId, agentNodeId = "" }: ApiRequest,
+  exchange: Exchange,
+): OutgoingHttpHeaders {
   const headers = forwardedHeaders(exchange.incoming.headers);
   // These headers concern only the connection from the caller to this server.
   delete headers["transfer-encoding"];
@@ -98,6 +105,7 @@ function headersOf({ bodyBytes, upload, agentNodeId = "" }: ApiRequest, exchange
     ...headers,
     ...(exchange.isWebSocket && { connection: "Upgrade", upgrade: "websocket" }),
     ...(!upload && { "content-length": bodyBytes.length }),
+    ...(requestId !== undefined && { [REQUEST_ID_HEADER]: requestId }),
     [AGENT_NODE_HEADER]: agentNodeId,
   };
 }
@@ -108,18 +116,18 @@ function copyAnswer(answer: IncomingMessage, response: ServerResponse): void {
   pipeline(answer, response, () => undefined);
 }
 
-function copyWebSocket({ headers }: IncomingMessage, head: Buffer, leader: Duplex, caller: Duplex): void {
+function copyWebSocket({ headers }: IncomingMessage, head: Buffer, server: Duplex, caller: Duplex): void {
   const lines = Object.entries(headers).map(([name, value]) => `${name}: ${String(value)}\r\n`);
   caller.write(`HTTP/1.1 101 Switching Protocols\r\n${lines.join("")}\r\n`, "latin1");
   caller.write(head);
   const hangUp = (): void => void caller.end(() => caller.destroy());
-  leader.once("end", hangUp).once("close", hangUp);
-  caller.once("close", () => leader.destroy());
-  caller.pipe(leader).pipe(caller, { end: false });
+  server.once("end", hangUp).once("close", hangUp);
+  caller.once("close", () => server.destroy());
+  caller.pipe(server).pipe(caller, { end: false });
 }
 
 /** Turns a stream of messages, whose size is limited, into a stream of bytes. */
-function socketOn(relay: Duplex): Duplex {
+export function socketOn(relay: Duplex): Duplex {
   const socket = new Duplex({
     read: () => void relay.resume(),
     write(bytes: Buffer, _encoding, done) {

@@ -1,6 +1,7 @@
+import type { Duplex } from "node:stream";
 import type { NamespaceIndexes } from "#core/acl";
 import type { CallerQuota, HostNames, MetricsAnswer } from "#core/api";
-import type { Clock, Failure, Result, Timers } from "#core/base";
+import type { Clock, Failure, Logger, Result, Timers } from "#core/base";
 import type { AgentSettings } from "#core/config";
 import type { EventBroker } from "#core/events";
 import type { NodeAnswer, OpenRequest } from "#core/rpc";
@@ -56,6 +57,16 @@ export interface StatePort {
   readonly contact: () => { readonly knownLeader: boolean; readonly lastContactMs: number };
 }
 
+/**
+ * Opens a stream of messages that carries one HTTP request to a region, which may be this one. After a failure, nothing
+ * has been sent. If `isRepeatable` is set, the stream closes early when its server is silent and there is another one.
+ */
+export type ConnectToRegion = (
+  region: string,
+  callerAddress: string,
+  options: { readonly signal: AbortSignal; readonly isRepeatable: boolean },
+) => Promise<Result<Duplex>>;
+
 export interface HttpPorts {
   readonly state: StatePort;
   readonly route: Pick<LeaderRoute, "isAlone" | "reach" | "atEndOfTerm">;
@@ -83,6 +94,8 @@ export interface HttpPorts {
   readonly collectGarbage: () => Promise<Result<unknown>>;
   readonly timers: Timers;
   readonly region: string;
+  readonly connectToRegion: ConnectToRegion;
+  readonly logger: Logger;
   readonly aclEnabled: boolean;
   readonly allowsDebugging: boolean;
   readonly clock: Clock;

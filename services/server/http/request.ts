@@ -1,3 +1,4 @@
+import type { IncomingHttpHeaders } from "node:http";
 import type { Readable } from "node:stream";
 import type { Caller } from "#core/acl";
 import { err, ok, type Result } from "#core/base";
@@ -5,7 +6,6 @@ import { type EndpointName, parseQueryOptions, type PathParams, type QueryOption
 import type { Struct } from "#core/schema";
 import { decodeJson, hasMoreJsonValues, parseJson } from "#core/wire";
 import type { AnswerMemory } from "./answer-memory.ts";
-import type { HttpPorts } from "./ports.ts";
 
 /** A request for a known endpoint. */
 export interface ApiRequest {
@@ -25,8 +25,10 @@ export interface ApiRequest {
   readonly bodyBytes: Uint8Array;
   /** The unread body, if the endpoint takes it as a stream. */
   readonly upload?: Readable | undefined;
-  /** The address that the request comes from. */
+  /** The address that the request comes from. Each region that has forwarded it appends `@` and its name. */
   readonly address: string;
+  /** The id that the caller or a forwarding region has given the request, so that it can be found in the logs. */
+  readonly requestId?: string | undefined;
   readonly caller: Caller;
   /** Whether the answer may reveal anything about a namespace. It is absent if nothing has to be hidden. */
   readonly sees?: (namespace: string) => boolean;
@@ -46,13 +48,15 @@ export interface ApiRequest {
 }
 
 export const ALL_NAMESPACES = "*";
+export const REQUEST_ID_HEADER = "x-drover-request-id";
 
-export function readRequest(
-  parts: Omit<ApiRequest, "options" | "namespace" | "namedNamespace">,
-  ports: HttpPorts,
-): Result<ApiRequest> {
-  const region = parts.query("region");
-  if (region !== undefined && region !== "" && region !== ports.region) return noPath(region, ports);
+/** Ignores a malformed id, because ids are written to logs. */
+export function requestIdOf(headers: IncomingHttpHeaders): string | undefined {
+  const id = headers[REQUEST_ID_HEADER]?.toString();
+  return id !== undefined && /^[\w-]{1,64}$/.test(id) ? id : undefined;
+}
+
+export function readRequest(parts: Omit<ApiRequest, "options" | "namespace" | "namedNamespace">): Result<ApiRequest> {
   const options = parseQueryOptions(parts.query);
   if (!options.ok && options.failure.field === "index" && parts.endpoint === "events.stream")
     return err(
@@ -62,14 +66,6 @@ export function readRequest(
   if (!options.ok) return options;
   const namedNamespace = parts.query("namespace") || undefined;
   return ok(Object.assign(parts, { options: options.value, namespace: namedNamespace ?? "default", namedNamespace }));
-}
-
-export function noPath(region: string, ports: HttpPorts): Result<never> {
-  const known = ports.agent.regions().join(", ");
-  return err("no_path", "No path to region", {
-    field: "region",
-    hint: `region ${JSON.stringify(region)} is not known here; known: ${known}`,
-  });
 }
 
 /**

@@ -26,8 +26,10 @@ import { Bodies } from "./body.ts";
 import { AGENT_NODE_HEADER, bringToLeader, needsLeader } from "./forward.ts";
 import { redirect } from "./handlers/agent.ts";
 import type { HttpPorts } from "./ports.ts";
+import { destinationOf } from "./regions/destination.ts";
+import { bringToRegion, noteArrival } from "./regions/forward.ts";
 import { failed, type Reply, text, type Upgrade } from "./reply.ts";
-import { type ApiRequest, readRequest } from "./request.ts";
+import { type ApiRequest, readRequest, requestIdOf } from "./request.ts";
 import { respond } from "./respond.ts";
 import { SlowUploads } from "./slow-uploads.ts";
 import { WebSockets } from "./websockets.ts";
@@ -211,29 +213,29 @@ export class HttpServer {
     const body = (request.body ?? Buffer.alloc(0)) as Buffer | Reply;
     if ("kind" in body) return body;
     const { endpoint, params, url } = target;
-    const parsed = readRequest(
-      {
-        endpoint,
-        method: request.method,
-        params,
-        query: (name) => url.query.get(name) ?? undefined,
-        queryAll: (name) => url.query.getAll(name),
-        body: body.toString("utf8"),
-        bodyBytes: body,
-        upload: "streamsBody" in endpoints[endpoint] ? request.raw : undefined,
-        nodeCredentials: request.headers["x-drover-node"]?.toString(),
-        agentNodeId: (request.headers[AGENT_NODE_HEADER]?.toString() ?? this.#ports.clients.ownNodeId()) || undefined,
-        address: callerOf(request.raw.socket),
-        caller: unknownCaller,
-        signal:
-          endpoint === "variable.put" ? this.#sharedSignalOf(request.raw) : this.#signalOf(request.raw, reply.raw),
-        memory: this.#memoryOf(request.raw, reply),
-      },
-      this.#ports,
-    );
+    const parsed = readRequest({
+      endpoint,
+      method: request.method,
+      params,
+      query: (name) => url.query.get(name) ?? undefined,
+      queryAll: (name) => url.query.getAll(name),
+      body: body.toString("utf8"),
+      bodyBytes: body,
+      upload: "streamsBody" in endpoints[endpoint] ? request.raw : undefined,
+      nodeCredentials: request.headers["x-drover-node"]?.toString(),
+      agentNodeId: (request.headers[AGENT_NODE_HEADER]?.toString() ?? this.#ports.clients.ownNodeId()) || undefined,
+      address: callerOf(request.raw.socket),
+      requestId: requestIdOf(request.headers),
+      caller: unknownCaller,
+      signal: endpoint === "variable.put" ? this.#sharedSignalOf(request.raw) : this.#signalOf(request.raw, reply.raw),
+      memory: this.#memoryOf(request.raw, reply),
+    });
     if (!parsed.ok) return failed(parsed.failure);
     if (parsed.value.upload) this.#slowUploads.allow(request.raw, reply.raw);
-    if (!this.#ports.route.isAlone && needsLeader(parsed.value)) {
+    noteArrival(parsed.value, reply.raw, this.#ports);
+    const region = destinationOf(parsed.value, this.#ports);
+    const isElsewhere = region !== this.#ports.region;
+    if (isElsewhere || (!this.#ports.route.isAlone && needsLeader(parsed.value))) {
       const [incoming, response] = [request.raw, reply.raw];
       const exchange = {
         url: request.originalUrl,
@@ -241,7 +243,9 @@ export class HttpServer {
         response,
         isWebSocket: this.#webSockets.isAskedBy(incoming),
       };
-      const place = await bringToLeader(parsed.value, exchange, this.#ports);
+      const place = isElsewhere
+        ? await bringToRegion(region, parsed.value, exchange, this.#ports)
+        : await bringToLeader(parsed.value, exchange, this.#ports);
       if (!place.ok) return failed(place.failure);
       if (place.value === "forwarded") return place.value;
     }

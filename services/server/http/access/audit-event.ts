@@ -29,7 +29,7 @@ export type Details = Record<string, string>;
 export type AuditOutcome = Pick<AuditEvent, "event" | "received" | "status" | "details">;
 
 export function auditEvent(request: ApiRequest, { details, ...outcome }: AuditOutcome, store: Store): AuditEvent {
-  const { endpoint, method, params, namespace, address } = request;
+  const { endpoint, method, params, namespace, address, requestId } = request;
   const { kind, accessorId, name, roleNames, permissions } = request.caller;
   const clean = (text: string): string => withoutSecrets(text, store);
   return {
@@ -48,6 +48,7 @@ export function auditEvent(request: ApiRequest, { details, ...outcome }: AuditOu
       management: permissions.isManagement,
     },
     address,
+    ...(requestId !== undefined && { requestId: clean(requestId) }),
     details: Object.fromEntries(Object.entries(details).map(([key, text]) => [key, clean(text)])),
   };
 }

@@ -2,6 +2,7 @@ import { type EndpointName, endpoints } from "#core/api";
 import { type Failure, httpStatus } from "#core/base";
 import type { AuditLog } from "#server/audit";
 import { handlers } from "../handlers/table.ts";
+import { hasEffect } from "../forward.ts";
 import type { HttpPorts } from "../ports.ts";
 import { failed, type Reply, type Upgrade } from "../reply.ts";
 import type { ApiRequest } from "../request.ts";
@@ -32,11 +33,17 @@ export function auditDenial(request: ApiRequest, { code, hint = "" }: Failure, {
   );
 }
 
-function isAction({ endpoint, method }: ApiRequest): boolean {
-  const { kind } = endpoints[endpoint];
-  return (
-    !READ_ONLY.has(endpoint) && (kind === "write" || kind === "websocket" || (kind === "local" && method !== "GET"))
-  );
+/**
+ * Records an action that was forwarded to another region. Only that region knows the caller, so anything but a success
+ * counts against the budget of the caller's address.
+ */
+export function auditForwarded(request: ApiRequest, region: string, status: number, { audit, state }: HttpPorts): void {
+  if (!audit || !isAction(request)) return;
+  audit.record(auditEvent(request, { event: "forwarded", status, details: { region } }, state.store()), status >= 400);
+}
+
+function isAction(request: ApiRequest): boolean {
+  return !READ_ONLY.has(request.endpoint) && hasEffect(request);
 }
 
 function runAction(request: ApiRequest, ports: HttpPorts, audit: AuditLog): Answer | Promise<Answer> {

@@ -51,9 +51,8 @@ const validate: Handler = async (request, ports) => {
   const { job } = body.value;
   if (typeof job !== "object" || job === null)
     return failed(err("bad_request", "Job must be specified", { field: "Job" }).failure);
-  const context = contextOf(body.value, job, request, ports);
-  if (!context.ok) return failed(context.failure);
-  const validated = await ports.jobs.validate(job, context.value, request.body, submitterOf(request));
+  const context = contextOf(body.value, request, ports);
+  const validated = await ports.jobs.validate(job, context, request.body, submitterOf(request));
   return validated.ok ? json(encodeJson(JobValidateResponse, validated.value)) : failed(validated.failure);
 };
 
