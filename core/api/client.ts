@@ -36,6 +36,16 @@ export class ApiClient {
     this.#common = common;
   }
 
+  /** The region that requests go to. It is empty for the region of the agent. */
+  get region(): string {
+    return String(this.#common["region"] ?? "");
+  }
+
+  /** Returns a client whose requests go to this region. */
+  inRegion(region: string): ApiClient {
+    return new ApiClient(this.#transport, { ...this.#common, region });
+  }
+
   /** Returns the path and the query of a request, for callers that stream its response. */
   pathOf(name: EndpointName, { params = {}, query }: { params?: Query; query?: Query }): string {
     return fillPath(endpoints[name].path, params) + queryString({ ...this.#common, ...given(query) });

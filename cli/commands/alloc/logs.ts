@@ -71,25 +71,21 @@ async function printStream(
 ): Promise<number> {
   const { flags, io } = context;
   const tail = tailOf(context);
-  const query = new URLSearchParams({
+  const query = {
     task,
     type,
     plain: "true",
     follow: String(flags.bool("f")),
     namespace: alloc.namespace,
-  });
-  if ("tasks" in alloc) query.set("kept_on", alloc.nodeId);
-  if (tail) {
-    query.set("origin", "end");
-    query.set("offset", String(tail.bytes));
-  }
+    ...("tasks" in alloc && { kept_on: alloc.nodeId }),
+    ...(tail && { origin: "end", offset: tail.bytes }),
+  };
+  const path = context.api.pathOf("client.logs", { params: { id: alloc.id }, query });
   const write = (bytes: Uint8Array): void => {
     io.out(bytes);
   };
   const keep = new Tail(tail?.lines, flags.bool("f"), write);
-  const answer = await context.stream(`/v1/client/fs/logs/${alloc.id}?${query.toString()}`, context.signal, (bytes) =>
-    keep.push(bytes),
-  );
+  const answer = await context.stream(path, context.signal, (bytes) => keep.push(bytes));
   keep.finish();
   if (!answer.ok) return fail(context, `Failed to read ${type} file: `, answer.failure);
   if (answer.value.status < 400) return 0;

@@ -111,3 +111,8 @@ function readVarFiles(paths: readonly string[]): Result<{ file: string; text: st
     }
   return ok(files);
 }
+
+/** Directs all further requests to the region that the job names. The name `global` leaves the choice to the caller. */
+export function inRegionOf(context: Context, { job: { region } }: ReadJob): Context {
+  return region && region !== "global" ? { ...context, api: context.api.inRegion(region) } : context;
+}

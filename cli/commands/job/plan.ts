@@ -6,7 +6,7 @@ import { encodeJson, encodeJsonDraft, encodeValue } from "#core/wire";
 import { answerText, failureLines, failureTitle, obstaclesText, quotaEffectsText, timestamp } from "#cli/render";
 import { type Command, type Context, fail, failUsage, wantsColour } from "#cli/shell";
 import { readJobWithTemplates } from "./inline-templates.ts";
-import { jobFileFlags, type ReadJob, vaultNamespaceFlag } from "./job-file.ts";
+import { inRegionOf, jobFileFlags, type ReadJob, vaultNamespaceFlag } from "./job-file.ts";
 import { preemptionsText } from "./preemptions.ts";
 import { explainUnsupported, warnOfIgnored } from "./unsupported.ts";
 import { located, locatedFailure, policyOverrideFlag } from "./policies.ts";
@@ -45,7 +45,11 @@ async function run(context: Context): Promise<number> {
   const unsupported = await explainUnsupported(context, read.value);
   if (unsupported !== "") return refuse(context, "", { code: "invalid", message: unsupported });
   warnOfIgnored(context, read.value);
-  const answer = await context.api.read("job.plan", JobPlanResponse, planRequest(context, read.value));
+  const answer = await inRegionOf(context, read.value).api.read(
+    "job.plan",
+    JobPlanResponse,
+    planRequest(context, read.value),
+  );
   if (!answer.ok) return refuse(context, "Error during plan: ", locatedFailure(answer.failure, read.value));
   if (flags.bool("json-output") || flags.has("t")) {
     const pretty = await answerText(encodeJson(JobPlanResponse, answer.value), flags.text("t"));
@@ -67,7 +71,7 @@ function planRequest(
   { job }: ReadJob,
 ): {
   readonly params: { readonly id: string };
-  readonly query: { readonly region: string | undefined; readonly namespace: string | undefined };
+  readonly query: { readonly namespace: string | undefined };
   readonly body: string;
 } {
   const rest = {
@@ -77,7 +81,7 @@ function planRequest(
   };
   return {
     params: { id: job.id ?? "" },
-    query: { region: job.region ?? undefined, namespace: job.namespace ?? undefined },
+    query: { namespace: job.namespace ?? undefined },
     body: `{"Job":${encodeJsonDraft(Job, job)},${encodeValue(rest).slice(1)}`,
   };
 }

@@ -13,7 +13,7 @@ import { timestamp } from "#cli/render";
 import { type Command, type Context, fail, failUsage, uiHint, untilAnswered } from "#cli/shell";
 import { parseCheckIndex } from "./check-index.ts";
 import { readJobWithTemplates } from "./inline-templates.ts";
-import { jobFileFlags, type ReadJob, vaultNamespaceFlag } from "./job-file.ts";
+import { inRegionOf, jobFileFlags, type ReadJob, vaultNamespaceFlag } from "./job-file.ts";
 import { latestDeployment } from "./latest-deployment.ts";
 import { EXIT_NOT_PLACED, monitorEvaluation } from "./monitor.ts";
 import { whyCommand } from "./why-hint.ts";
@@ -62,7 +62,7 @@ async function run(context: Context): Promise<number> {
   const unsupported = await explainUnsupported(context, read.value);
   if (unsupported !== "") return fail(context, "", err("invalid", `${unsupported}\nJob not registered`).failure);
   warnOfIgnored(context, read.value);
-  return register(context, read.value, checkIndex.value);
+  return register(inRegionOf(context, read.value), read.value, checkIndex.value);
 }
 
 async function register(context: Context, read: ReadJob, checkIndex: number | undefined): Promise<number> {
@@ -71,7 +71,7 @@ async function register(context: Context, read: ReadJob, checkIndex: number | un
   const completed = canonicalise({ ...job, namespace: job.namespace ?? (context.namespace || "default") });
   const answer = await api.read("jobs.register", JobRegisterResponse, {
     body: registerBody(context, read, checkIndex),
-    query: { region: job.region ?? undefined, namespace: job.namespace ?? undefined },
+    query: { namespace: job.namespace ?? undefined },
   });
   if (!answer.ok) {
     if (!answer.failure.message.includes("Enforcing job modify index"))

@@ -22,7 +22,7 @@ async function run(context: Context): Promise<number> {
   const path = args[0];
   if (path === undefined || args.length > 1) return failUsage(context, "A path or URL is required");
   const method = (flags.text("X") ?? "GET").toUpperCase();
-  const target = targetOf(path, flags.text("filter"));
+  const target = inRegion(targetOf(path, flags.text("filter")), context.api.region);
   const headers: Record<string, string> = {};
   for (const header of flags.list("H")) {
     const [, name, value = ""] = /^([\w-]+): *([ -~]*)$/.exec(header) ?? [];
@@ -82,4 +82,10 @@ function settingWord({ flags, env }: Context, flag: string, variable: string): s
 
 function quoted(word: string): string {
   return /^[\w:/.-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+}
+
+/** Adds the region of `-region`, unless the path names one itself. */
+function inRegion(target: string, region: string): string {
+  if (region === "" || /[?&]region=/.test(target)) return target;
+  return `${target}${target.includes("?") ? "&" : "?"}region=${encodeURIComponent(region)}`;
 }

@@ -5,7 +5,7 @@ export const command: Command = {
   aliases: [["server-join"]],
   summary: "Join server nodes together",
   usage: "[options] <address>...",
-  help: "Introduces this server to the servers at these gossip addresses. The default port is 4648.",
+  help: "Introduces this server to the servers at these gossip addresses, which may be in other regions. The default port is 4648.",
   usesApi: true,
   flags: [],
   run,

@@ -1,3 +1,4 @@
+import { ok, type Result } from "#core/base";
 import { columns } from "#cli/render";
 import {
   type Command,
@@ -15,7 +16,7 @@ export const command: Command = {
   aliases: [["server-members"]],
   summary: "Display a list of known servers and their status",
   usage: "[options]",
-  help: "Lists the servers that this server knows through gossip. It also works while the region has no leader.",
+  help: "Lists the servers of all regions that this server knows through gossip. It also works while the region has no leader.",
   usesApi: true,
   flags: [
     { name: "detailed", type: "bool", help: "The same as -verbose." },
@@ -30,13 +31,18 @@ async function run(context: Context): Promise<number> {
   const { api, flags, io } = context;
   const answer = await api.call("agent.members");
   if (!answer.ok) return fail(context, "Error querying servers: ", answer.failure);
-  const members = (JSON.parse(answer.value.body) as { Members: Member[] }).Members;
+  const { Members: members, ServerRegion: own } = JSON.parse(answer.value.body) as {
+    Members: Member[];
+    ServerRegion: string;
+  };
   members.sort((left, right) => left.Name.localeCompare(right.Name));
   if (wantsFormatted(context)) return showFormatted(context, JSON.stringify(members));
-  const leader = await api.call("status.leader");
-  const address = leader.ok ? (JSON.parse(leader.value.body) as string) : "";
-  io.out(`${table(members, address, flags.bool("verbose") || flags.bool("detailed"))}\n`);
-  if (!leader.ok) return fail(context, "Error determining leaders: ", leader.failure);
+  const leaders = await leadersOf(members, context);
+  io.out(`${table(members, leaders, flags.bool("verbose") || flags.bool("detailed"))}\n`);
+  for (const [region, leader] of leaders)
+    if (!leader.ok)
+      fail(context, `Error determining leaders: ${region === own ? "" : `Region "${region}": `}`, leader.failure);
+  if ([...leaders.values()].some((leader) => !leader.ok)) return 1;
   await uiHint(context, "View and manage Nomad servers", "servers");
   return 0;
 }
@@ -50,10 +56,24 @@ interface Member {
   readonly Tags: Readonly<Record<string, string>>;
 }
 
-function table(members: readonly Member[], leaderAddress: string, isVerbose: boolean): string {
+/** The RPC address of each region's leader. */
+type Leaders = ReadonlyMap<string, Result<string>>;
+
+/** Asks each region that has a live server for its leader. */
+async function leadersOf(members: readonly Member[], { api }: Context): Promise<Leaders> {
+  const regions = new Set(members.filter(({ Status }) => Status === "alive").map(({ Tags }) => Tags["region"] ?? ""));
+  const ask = async (region: string): Promise<[string, Result<string>]> => {
+    const answer = await api.call("status.leader", { query: { region } });
+    return [region, answer.ok ? ok((JSON.parse(answer.value.body) as string).replace(/[[\]]/g, "")) : answer];
+  };
+  return new Map(await Promise.all([...regions].map(ask)));
+}
+
+function table(members: readonly Member[], leaders: Leaders, isVerbose: boolean): string {
   const extra = (cell: string): string[] => (isVerbose ? [cell] : []);
   const rows = members.map(({ Name, Addr, Port, Status, ProtocolCur, Tags }) => {
-    const isLeader = leaderAddress.replace(/[[\]]/g, "") === `${Tags["rpc_addr"]}:${Tags["port"]}`;
+    const leader = leaders.get(Tags["region"] ?? "");
+    const isLeader = leader?.ok === true && leader.value === `${Tags["rpc_addr"]}:${Tags["port"]}`;
     const details = ["raft_vsn", "build", "dc", "region"].map((name) => Tags[name] ?? "");
     const tags = Object.entries(Tags).map((pair) => pair.join("="));
     return [Name, Addr, Port, Status, isLeader, ...extra(String(ProtocolCur)), ...details, ...extra(tags.join(","))];

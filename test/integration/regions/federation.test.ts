@@ -1,16 +1,136 @@
+import { randomBytes } from "node:crypto";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { Federation } from "#test/support";
+import { type AllocRow, type FederatedRegion, Federation, scriptJob, until } from "#test/support";
 
+// The tests build on each other, because starting a federation for each would take too long.
 let federation: Federation;
+let [eu, us, ap] = [] as unknown as [FederatedRegion, FederatedRegion, FederatedRegion];
+
+const JOB = `job "greeter" {
+  region = "us"
+  type   = "batch"
+  group "work" {
+    task "main" {
+      driver = "raw_exec"
+      config {
+        command = "/bin/sh"
+        args    = ["-c", "echo hello from $NOMAD_REGION; head -c 5000000 /dev/zero > local/large; exec sleep 600"]
+      }
+    }
+  }
+}`;
+
+const jobsOf = async (region: FederatedRegion, query = ""): Promise<string[]> =>
+  (await region.call<{ ID: string }[]>(`/v1/jobs${query}`)).map(({ ID }) => ID);
+const idleJob = (id: string): object => scriptJob(id, "true", { count: 0 });
+const auditOf = ({ folder }: FederatedRegion): string => readFileSync(join(folder, "data/audit/audit.log"), "utf8");
 
 beforeAll(async () => {
-  federation = await Federation.start({ regions: ["eu", "us", "ap"], hasAccessControl: true });
+  const config = (): string => "audit { enabled = true }";
+  federation = await Federation.start({ regions: ["eu", "us", "ap"], hasAccessControl: true, config });
+  [eu, us, ap] = [federation.region("eu"), federation.region("us"), federation.region("ap")];
 }, 120_000);
 afterAll(() => federation.stop());
 
-test("regions that have joined one server know each other", async () => {
-  for (const region of federation.regions) expect(await region.call("/v1/regions")).toEqual(["ap", "eu", "us"]);
-  await federation.cut("ap");
-  await federation.restart("ap");
-  expect(await federation.region("ap").call("/v1/regions")).toEqual(["ap", "eu", "us"]);
+test("regions that have joined one server know each other and their leaders", async () => {
+  expect(await ap.call("/v1/regions")).toEqual(["ap", "eu", "us"]);
+  const { out } = await ap.run("server members", "-region", "us");
+  expect(out.match(/^agent\.\w+(?= .* alive +true )/gm)).toEqual(["agent.ap", "agent.eu", "agent.us"]);
+});
+
+test("a job runs in the region that it names, and its logs, files and commands are forwarded", async () => {
+  writeFileSync(join(eu.folder, "greeter.hcl"), JOB);
+  expect(await eu.run("job run", "greeter.hcl")).toMatchObject({ code: 0, out: expect.stringContaining("complete") });
+  expect([await jobsOf(eu), await jobsOf(us), await jobsOf(ap, "?region=us")]).toEqual([[], ["greeter"], ["greeter"]]);
+  const { ID } = await until("the task runs", async () =>
+    (await us.call<AllocRow[]>("/v1/allocations")).find(({ ClientStatus }) => ClientStatus === "running"),
+  );
+  await until("the file is complete", async () => {
+    const file = await eu.send(`/v1/client/fs/cat/${ID}?path=main/local/large&region=us`);
+    return (await file.arrayBuffer()).byteLength === 5_000_000;
+  });
+  expect((await eu.run("alloc logs", "-region", "us", ID)).out).toBe("hello from us\n");
+  const executed = await eu.run("alloc exec", "-region", "us", "-i=false", ID, "/bin/sh", "-c", "echo inside; exit 3");
+  expect(executed).toEqual({ code: 3, out: "inside\n" });
+});
+
+test("the query takes precedence over the body, and the body over the job", async () => {
+  const inUs = (id: string) => ({ Job: { ...(idleJob(id) as { Job: object }).Job, Region: "us" } });
+  await eu.call("/v1/jobs", inUs("by-job"));
+  await eu.call("/v1/jobs", { ...inUs("by-body"), Region: "ap" });
+  await ap.call("/v1/jobs?region=eu", { ...inUs("by-query"), Region: "ap" });
+  const lists = await Promise.all([eu, us, ap].map((region) => jobsOf(region, "?prefix=by-")));
+  expect(lists).toEqual([["by-query"], ["by-job"], ["by-body"]]);
+});
+
+test("blocking queries and events are forwarded", async () => {
+  const index = (await us.send("/v1/jobs")).headers.get("x-nomad-index");
+  const waiting = jobsOf(eu, `?region=us&prefix=awaited&index=${index}`);
+  const streaming = eu.send("/v1/event/stream?region=us&topic=Job:awaited&index=1");
+  await us.call("/v1/jobs", idleJob("awaited"));
+  expect(await waiting).toEqual(["awaited"]);
+  let events = "";
+  for await (const chunk of (await streaming).body ?? []) {
+    events += Buffer.from(chunk as Uint8Array).toString();
+    if (events.includes("JobRegistered")) break;
+  }
+  expect(events).toContain('"Key":"awaited"');
+});
+
+test("a caller that hangs up frees its quota in the other region", async () => {
+  // Together, the streams exceed the number of connections that one address may have.
+  for (let round = 0; round < 10; round++) {
+    const answers = await Promise.all(Array.from({ length: 30 }, () => eu.send("/v1/event/stream?region=us&index=1")));
+    expect(new Set(answers.map(({ status }) => status))).toEqual(new Set([200]));
+    await Promise.all(answers.map(async ({ body }) => body?.cancel()));
+  }
+});
+
+test("the target region checks the token, and both regions log the same request id", async () => {
+  for (const token of ["", crypto.randomUUID()])
+    expect((await eu.send("/v1/jobs?region=us", undefined, { token })).status).toBe(403);
+  const id = (await eu.send("/v1/jobs?region=us", idleJob("traced"))).headers.get("x-drover-request-id") ?? "missing";
+  await until("all logs have the id", () =>
+    [eu, us].every((each) => each.agent.output.includes(id) && auditOf(each).includes(id)),
+  );
+  expect(auditOf(us)).toContain(`"address":"127.0.0.1@eu","requestId":"${id}"`);
+});
+
+test("a snapshot is saved and restored through another region", async () => {
+  expect((await eu.run("operator snapshot save", "-region", "ap", "ap.snap")).code).toBe(0);
+  await ap.call("/v1/jobs", idleJob("later"));
+  expect(await eu.run("operator snapshot restore", "-region", "ap", "ap.snap")).toMatchObject({ code: 0 });
+  expect(await jobsOf(ap)).toEqual(["by-body"]);
+});
+
+test("the gossip key changes in all regions", async () => {
+  const Key = randomBytes(32).toString("base64");
+  await us.call("/v1/agent/keyring/install", { Key });
+  await us.call("/v1/agent/keyring/use", { Key });
+  await us.call("/v1/agent/keyring/remove", { Key: federation.gossipKey });
+  expect(await eu.call("/v1/agent/keyring/list")).toEqual({ Messages: {}, Keys: { [Key]: 3 }, NumNodes: 3 });
+});
+
+test("a region that is cut off works alone, remembers the others after a restart, and returns", async () => {
+  await federation.cut("eu");
+  await federation.restart("eu");
+  expect(await eu.call("/v1/regions")).toEqual(["ap", "eu", "us"]);
+  await eu.call("/v1/jobs", idleJob("alone"));
+  for (const answer of [await us.send("/v1/jobs?region=eu"), await eu.send("/v1/jobs?region=us", idleJob("lost"))])
+    expect([answer.status, await answer.text()]).toEqual([500, "No path to region"]);
+  expect(await jobsOf(us, "?region=ap")).toEqual(["by-body"]);
+  await federation.heal("eu");
+  expect(await jobsOf(us, "?region=eu")).toContain("alone");
+  await until("all servers are alive", async () => {
+    const { Members } = await eu.call<{ Members: { Status: string }[] }>("/v1/agent/members");
+    return Members.every(({ Status }) => Status === "alive");
+  });
+});
+
+test("all regions forget a region whose last server is forced to leave", async () => {
+  await ap.agent.kill();
+  await eu.call("/v1/agent/force-leave?node=agent.ap&prune=1", {});
+  for (const region of [eu, us]) expect(await region.call("/v1/regions")).toEqual(["eu", "us"]);
 });
