@@ -13,10 +13,12 @@ const TASK_PORTS = 1000;
 const quote = JSON.stringify;
 
 /** Returns the configuration file of an agent. People may copy it as a starting point for real machines. */
-export function configOf({ name, role, ports }: AgentPlan, { folder, agents, gossipKey }: ClusterPlan): string {
+export function configOf({ name, region, role, ports }: AgentPlan, { folder, agents, gossipKey }: ClusterPlan): string {
   const servers = agents.filter((agent) => agent.role === "server");
-  const position = agents.findIndex((agent) => agent.name === name) - servers.length;
+  const own = servers.filter((agent) => agent.region === region);
+  const position = agents.filter((agent) => agent.role === "client").findIndex((agent) => agent.name === name);
   return `name      = "${name}"
+region    = "${region}"
 data_dir  = ${quote(join(folder, name))}
 bind_addr = "${HOST}"
 
@@ -30,26 +32,28 @@ tls {
   http      = true
   rpc       = true
   ca_file   = ${quote(privatePath(folder, "ca.pem"))}
-  cert_file = ${quote(privatePath(folder, `${role}.pem`))}
-  key_file  = ${quote(privatePath(folder, `${role}-key.pem`))}
+  cert_file = ${quote(privatePath(folder, `${region}-${role}.pem`))}
+  key_file  = ${quote(privatePath(folder, `${region}-${role}-key.pem`))}
 }
 
 acl {
   enabled = true
 }
 
-${role === "server" ? serverBlock(servers, gossipKey) : clientBlocks(servers, position)}
+${role === "server" ? serverBlock(servers, own.length, gossipKey) : clientBlocks(own, position)}
 `;
 }
 
-function serverBlock(servers: readonly AgentPlan[], gossipKey: string): string {
+/** `servers` are those of all regions, and `expected` is the number of servers in this one. */
+function serverBlock(servers: readonly AgentPlan[], expected: number, gossipKey: string): string {
+  const authority = servers.length > expected ? `\n  authoritative_region = "${servers[0]?.region}"\n` : "";
   return `server {
   enabled          = true
-  bootstrap_expect = ${servers.length}
+  bootstrap_expect = ${expected}
   encrypt          = "${gossipKey}"
   # All agents share the processors of one machine, so a leader gets more time than usual.
   raft_multiplier  = 2
-
+${authority}
   client_introduction {
     enforcement = "strict"
   }

@@ -6,22 +6,25 @@ import { systemClock, systemRandom } from "#cli/platform";
 import { HOST, privatePath } from "./layout.ts";
 
 /**
- * Writes a CA certificate, and one certificate for each role. The CA's key is not stored, so nobody can sign further
+ * Writes a CA certificate, and one certificate for each role in each region. The CA's key is not stored, so nobody can sign further
  * certificates with it.
  */
-export function writeCertificates(folder: string): void {
+export function writeCertificates(folder: string, regions: readonly string[]): void {
   const authority = issue({ commonName: `Drover Cluster CA ${crypto.randomUUID()}`, isAuthority: true });
   writeFileSync(privatePath(folder, "ca.pem"), authority.certPem);
-  for (const role of ["server", "client"]) {
-    const commonName = `${role}.global.drover`;
+  for (const [region, role] of regions.flatMap((each) => [
+    [each, "server"],
+    [each, "client"],
+  ])) {
+    const commonName = `${role}.${region}.drover`;
     const { certPem, keyPem } = issue({
       commonName,
       dnsNames: [commonName, "localhost"],
       addresses: [HOST],
       authority,
     });
-    writeFileSync(privatePath(folder, `${role}.pem`), certPem);
-    writeFileSync(privatePath(folder, `${role}-key.pem`), keyPem, { mode: 0o600 });
+    writeFileSync(privatePath(folder, `${region}-${role}.pem`), certPem);
+    writeFileSync(privatePath(folder, `${region}-${role}-key.pem`), keyPem, { mode: 0o600 });
   }
 }
 

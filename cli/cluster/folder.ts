@@ -27,7 +27,7 @@ export async function createFolder(folder: string): Promise<Result<void>> {
 export async function removeFolder(folder: string): Promise<void> {
   const { reapLeftovers } = await import("#client/node");
   const logger = createLogger({ level: "error", json: false, descriptor: 2, nowMs: () => systemClock.nowMs() });
-  for (const name of readdirSync(folder).filter((each) => each.startsWith("client-"))) {
+  for (const name of readdirSync(folder).filter((each) => /client-\d+$/.test(each))) {
     const [stateDirectory, allocDirectory] = [join(folder, name, "client"), join(folder, name, "alloc")];
     await reapLeftovers({ stateDirectory, allocDirectory, timers: systemTimers, logger });
   }

@@ -9,12 +9,16 @@ const PORT_STEP = 10;
 const PORT_LAST = 65_535;
 
 export interface ClusterSize {
+  /** The first region is the authoritative one. */
+  readonly regions: readonly string[];
+  /** The numbers of servers and clients in each region. */
   readonly servers: number;
   readonly clients: number;
 }
 
 export interface AgentPlan {
   readonly name: string;
+  readonly region: string;
   readonly role: "server" | "client";
   readonly ports: { readonly http: number; readonly rpc: number; readonly serf: number };
 }
@@ -36,18 +40,25 @@ export function privatePath(folder: string, name = ""): string {
 }
 
 /** Gives each agent three free ports, from `firstPort` upwards. */
-export async function planAgents({ servers, clients }: ClusterSize, firstPort: number): Promise<AgentPlan[]> {
+export async function planAgents(size: ClusterSize, firstPort: number): Promise<AgentPlan[]> {
+  const agents = size.regions.flatMap((region) => agentsOf(region, size));
   const plans: AgentPlan[] = [];
-  for (let http = firstPort; plans.length < servers + clients; http += PORT_STEP) {
+  for (let http = firstPort; plans.length < agents.length; http += PORT_STEP) {
     const ports = { http, rpc: http + 1, serf: http + 2 };
     if (ports.serf > PORT_LAST)
       throw new FailureError(failure("io", `too few ports above ${firstPort} are free`, { hint: "lower -http-port" }));
     if ((await Promise.all(Object.values(ports).map(isFree))).includes(false)) continue;
-    const number = plans.length + 1;
-    if (number <= servers) plans.push({ name: `server-${number}`, role: "server", ports });
-    else plans.push({ name: `client-${number - servers}`, role: "client", ports });
+    plans.push({ ...(agents[plans.length] as Omit<AgentPlan, "ports">), ports });
   }
   return plans;
+}
+
+/** The names of agents begin with their region if there are several. */
+function agentsOf(region: string, { regions, servers, clients }: ClusterSize): Omit<AgentPlan, "ports">[] {
+  const prefix = regions.length > 1 ? `${region}-` : "";
+  const named = (role: AgentPlan["role"], length: number): Omit<AgentPlan, "ports">[] =>
+    Array.from({ length }, (_, position) => ({ name: `${prefix}${role}-${position + 1}`, region, role }));
+  return [...named("server", servers), ...named("client", clients)];
 }
 
 function isFree(port: number): Promise<boolean> {

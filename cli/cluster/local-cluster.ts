@@ -10,7 +10,7 @@ import { HttpTransport } from "#cli/shell";
 import { ClusterAgent } from "./cluster-agent.ts";
 import { type Action, listenForActions } from "./control.ts";
 import { createFolder, removeFolder } from "./folder.ts";
-import { clusterFolder, type ClusterSize, planAgents, privatePath } from "./layout.ts";
+import { type AgentPlan, clusterFolder, type ClusterSize, planAgents, privatePath } from "./layout.ts";
 
 /** The time limit for each step of the start, such as the first election. */
 const STEP_TIMEOUT_MS = 120_000;
@@ -25,13 +25,15 @@ export interface ClusterOptions extends ClusterSize {
   readonly tell: (sentence: string) => void;
 }
 
-/** A region whose agents are child processes of this one. */
+/** One or more regions whose agents are child processes of this one. */
 export class LocalCluster {
   /** The secret of the first management token. */
   readonly token = randomUUID();
   readonly #folder: string;
   readonly #options: ClusterOptions;
   #agents: readonly ClusterAgent[] = [];
+  /** The names of the agents and regions that are cut off. */
+  readonly #cut = new Set<string>();
   #control: Server | undefined;
   #failed: ClusterAgent | undefined;
 
@@ -40,14 +42,15 @@ export class LocalCluster {
     this.#folder = clusterFolder(options.httpPort);
   }
 
-  /** Resolves when there is a leader and all nodes are ready. A failure leaves nothing behind. */
+  /** Resolves when every region has a leader and all nodes are ready. A failure leaves nothing behind. */
   static async start(options: ClusterOptions): Promise<Result<LocalCluster>> {
     const cluster = new LocalCluster(options);
     const created = await createFolder(cluster.#folder);
     if (!created.ok) return created;
     try {
       await cluster.#prepare();
-      await cluster.#startClients(await cluster.#startServers());
+      for (const agent of cluster.#agents) if (agent.plan.role === "server") agent.start();
+      for (const region of options.regions) await cluster.#startClients(region, await cluster.#awaitServers(region));
       return ok(cluster);
     } catch (error) {
       await cluster.remove();
@@ -84,7 +87,7 @@ export class LocalCluster {
       return done;
     });
     // The module is imported on demand, because the commands that only send an action to a cluster do not need it.
-    (await import("./certificates.ts")).writeCertificates(this.#folder);
+    (await import("./certificates.ts")).writeCertificates(this.#folder, this.#options.regions);
     const agents = await planAgents(this.#options, httpPort);
     const plan = { folder: this.#folder, agents, gossipKey: randomBytes(32).toString("base64") };
     const failed = (agent: ClusterAgent): void => {
@@ -94,9 +97,8 @@ export class LocalCluster {
     this.#agents = agents.map((agent) => new ClusterAgent(agent, plan, failed));
   }
 
-  async #startServers(): Promise<ApiClient> {
-    const servers = this.#agents.filter(({ plan }) => plan.role === "server");
-    for (const server of servers) server.start();
+  async #awaitServers(region: string): Promise<ApiClient> {
+    const servers = this.#agents.filter(({ plan }) => plan.region === region && plan.role === "server");
     const tls = { ca: this.authorityPath };
     const api = new ApiClient(new HttpTransport({ address: servers[0]?.address ?? "", token: this.token, tls }));
     await this.#repeat("the servers have elected no leader", async () => {
@@ -104,11 +106,17 @@ export class LocalCluster {
       // An earlier attempt may have succeeded although its response was lost. In that case, the token already works.
       return created.ok ? created : api.call("acl.token.self");
     });
+    await this.#repeat("the regions have not found each other", async () => {
+      const listed = await api.call("regions.list");
+      if (!listed.ok) return listed;
+      const missing = this.#options.regions.length - (JSON.parse(listed.value.body) as unknown[]).length;
+      return missing === 0 ? listed : err("unavailable", `${region} lacks ${missing}`);
+    });
     return api;
   }
 
-  async #startClients(api: ApiClient): Promise<void> {
-    for (const client of this.#agents.filter(({ plan }) => plan.role === "client")) {
+  async #startClients(region: string, api: ApiClient): Promise<void> {
+    for (const client of this.#agents.filter(({ plan }) => plan.region === region && plan.role === "client")) {
       const { name } = client.plan;
       const body = JSON.stringify({ NodeName: name });
       const answer = await this.#repeat(`${name} got no introduction`, () => api.call("node.introduce", { body }));
@@ -141,6 +149,7 @@ export class LocalCluster {
   }
 
   async #act(action: Action, name: string): Promise<Result<string>> {
+    if (this.#options.regions.includes(name)) return this.#actOnRegion(action, name);
     const agent = this.#agents.find(({ plan }) => plan.name === name);
     if (!agent) {
       const names = this.#agents.map(({ plan }) => plan.name).join(", ");
@@ -152,17 +161,42 @@ export class LocalCluster {
     switch (action) {
       case "start":
         agent.start();
+        await this.#setCut(name, false);
         return ok(`${name} is starting`);
       case "kill":
         await agent.kill();
         return ok(`${name} was killed`);
       case "cut":
-        await agent.block(this.#agents.flatMap(({ plan }) => [plan.ports.rpc, plan.ports.serf]));
+        await this.#setCut(name, true);
         return ok(`${name} is cut off from the other agents, but still answers at ${agent.address}`);
       case "heal":
-        await agent.block([]);
+        await this.#setCut(name, false);
         return ok(`${name} can reach the other agents`);
     }
+  }
+
+  async #actOnRegion(action: Action, region: string): Promise<Result<string>> {
+    const agents = this.#agents.filter(({ plan }) => plan.region === region);
+    if (action === "kill" || action === "start") {
+      await Promise.all(agents.map(({ plan }) => this.#act(action, plan.name)));
+      return ok(`the agents of ${region} ${action === "kill" ? "were killed" : "are starting"}`);
+    }
+    await this.#setCut(region, action === "cut");
+    if (action === "heal") return ok(`${region} can reach the other regions`);
+    return ok(`${region} is cut off from the other regions, but still answers at ${agents[0]?.address}`);
+  }
+
+  async #setCut(name: string, isCut: boolean): Promise<void> {
+    if (isCut) this.#cut.add(name);
+    else this.#cut.delete(name);
+    await Promise.all(this.#agents.map((agent) => agent.block(this.#portsHiddenFrom(agent.plan))));
+  }
+
+  /** An agent that is cut off also blocks its own ports. The two sides of a cut between regions block each other's. */
+  #portsHiddenFrom(own: AgentPlan): number[] {
+    const isHidden = ({ region }: AgentPlan): boolean =>
+      this.#cut.has(own.name) || (region !== own.region && (this.#cut.has(region) || this.#cut.has(own.region)));
+    return this.#agents.flatMap(({ plan }) => (isHidden(plan) ? [plan.ports.rpc, plan.ports.serf] : []));
   }
 }
 

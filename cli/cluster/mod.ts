@@ -1,4 +1,4 @@
-/** Runs a region of several agents on this machine, and makes them fail on request. */
+/** Runs one or more regions of several agents on this machine, and makes them fail on request. */
 export { type Action, sendAction } from "./control.ts";
 export { clusterFolder } from "./layout.ts";
 export { LocalCluster } from "./local-cluster.ts";

@@ -3,12 +3,12 @@ import { type Command, fail, failUsage } from "#cli/shell";
 
 export const DEFAULT_PORT = 4646;
 
-/** Declares a command that does something to one agent of the cluster that runs in another terminal. */
+/** Declares a command that does something to one agent or region of the cluster that runs in another terminal. */
 export function actionCommand(action: Action, summary: string, help: string): Command {
   return {
     path: ["cluster", action],
     summary,
-    usage: "[options] <agent>",
+    usage: "[options] <agent or region>",
     help,
     usesApi: false,
     flags: [
@@ -22,7 +22,10 @@ export function actionCommand(action: Action, summary: string, help: string): Co
     async run(context) {
       const [name, ...others] = context.args;
       if (name === undefined || others.length > 0)
-        return failUsage(context, "This command takes one argument: the name of an agent, such as server-2");
+        return failUsage(
+          context,
+          "This command takes one argument: the name of an agent or a region, such as server-2",
+        );
       const done = await sendAction(clusterFolder(context.flags.int("http-port") ?? DEFAULT_PORT), action, name);
       if (!done.ok) return fail(context, "", done.failure);
       context.io.out(`${done.value}\n`);

@@ -3,6 +3,6 @@ import { actionCommand } from "./action.ts";
 
 export const command: Command = actionCommand(
   "heal",
-  "Reconnects an agent of the local cluster",
-  "Lets an agent reach the others again after `cluster cut`.",
+  "Reconnects an agent or a region of the local cluster",
+  "Lets an agent or a region reach the others again after `cluster cut`.",
 );
