@@ -1,5 +1,5 @@
 /** A server of another region. */
-export interface RegionServer {
+interface RegionServer {
   readonly region: string;
   /** The address of the RPC port. */
   readonly address: string;

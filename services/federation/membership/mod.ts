@@ -1,2 +1,2 @@
 /** Groups the servers that gossip knows into regions, and reports when a region appears, fails or returns. */
-export { RegionDirectory, type RegionServer } from "./directory.ts";
+export { RegionDirectory } from "./directory.ts";

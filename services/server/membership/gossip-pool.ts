@@ -18,6 +18,7 @@ import {
   lanProfile,
   type Member,
 } from "#core/gossip";
+import { joinAddress } from "#server/peers";
 import { gossipCipher } from "./gossip-cipher.ts";
 import { GossipSockets } from "./gossip-sockets.ts";
 
@@ -195,4 +196,8 @@ export class GossipPool {
     const message = "two servers have the same name; give each its own with `name` or -node";
     this.#ports.logger.log("warn", message, { server: name, address, otherAddress });
   }
+}
+
+export function rpcAddressOf({ tags }: Member): string {
+  return joinAddress(tags["rpc_addr"] ?? "", Number(tags["port"]));
 }

@@ -4,4 +4,4 @@ export { GossipPool, type GossipPort } from "./gossip-pool.ts";
 export { Membership } from "./membership.ts";
 export type { MembershipOptions } from "./ports.ts";
 export { checkNoTwin } from "./twin.ts";
-export { openPools, type Wan } from "./wan.ts";
+export { openPools } from "./wan.ts";

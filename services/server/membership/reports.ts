@@ -1,9 +1,9 @@
 import { ok, ownMember } from "#core/base";
 import { knownEntryTypes } from "#core/fsm";
-import { isReachable, type Member } from "#core/gossip";
+import { isReachable } from "#core/gossip";
 import type { ServerReport } from "#core/membership";
 import type { Configuration } from "#core/raft";
-import { joinAddress } from "#server/peers";
+import { rpcAddressOf } from "./gossip-pool.ts";
 import type { MembershipPorts } from "./ports.ts";
 
 /** The maximum number of servers that one server asks for their reports. */
@@ -130,8 +130,4 @@ function entryTypesFromOthers(id: string, reports: readonly ServerReport[]): rea
     return types ? [types] : [];
   });
   return first?.filter((type) => rest.every((types) => types.includes(type)));
-}
-
-export function rpcAddressOf({ tags }: Member): string {
-  return joinAddress(tags["rpc_addr"] ?? "", Number(tags["port"]));
 }

@@ -1,9 +1,8 @@
 import type { Result, TimerHandle } from "#core/base";
 import { isReachable, type Member, wanProfile } from "#core/gossip";
-import { GossipPool, type GossipPort, type PoolOptions, type PoolPorts } from "./gossip-pool.ts";
+import type { ClusterFile } from "./cluster-file.ts";
+import { GossipPool, type GossipPort, type PoolOptions, type PoolPorts, rpcAddressOf } from "./gossip-pool.ts";
 import { GossipSockets } from "./gossip-sockets.ts";
-import type { MembershipOptions, MembershipPorts } from "./ports.ts";
-import { rpcAddressOf } from "./reports.ts";
 
 /** The maximum number of servers of other regions that are remembered across a restart. */
 const REMEMBERED_MAX = 128;
@@ -15,7 +14,7 @@ interface Own extends Pick<PoolOptions, "name" | "address" | "tags" | "keys"> {
   readonly hasAccessControl: boolean;
 }
 
-type WanPorts = PoolPorts & Pick<MembershipPorts, "file">;
+type WanPorts = PoolPorts & { readonly file: Pick<ClusterFile, "record" | "remember"> };
 
 /** Creates the pool of the region and the pool of all regions, which share the gossip port. */
 export function openPools(own: Own, ports: WanPorts): { readonly pool: GossipPool; readonly wan: Wan } {
@@ -61,7 +60,7 @@ export class Wan {
   }
 
   /** Call this once the pool of the region listens. */
-  async start({ host, port }: MembershipOptions["bind"]): Promise<void> {
+  async start({ host, port }: { readonly host: string; readonly port: number }): Promise<void> {
     await this.pool.listen(host, port);
     this.#isRunning = true;
     for (const { address } of this.members) void this.join(address);
