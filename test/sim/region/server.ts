@@ -2,6 +2,8 @@ import type { Duplex } from "node:stream";
 import {
   clusterSettings,
   createUserServices,
+  type FederationPart,
+  openFederation,
   openScheduling,
   type SchedulingPart,
   type UserServices,
@@ -101,6 +103,7 @@ export class ServerProcess {
   readonly consensus: Consensus;
   readonly membership: Membership;
   readonly scheduling: SchedulingPart;
+  readonly federation: FederationPart;
   readonly services: UserServices;
   readonly gate: NodeGate;
   readonly #server: Server;
@@ -133,6 +136,8 @@ export class ServerProcess {
     const leases = new LeaseWatch(region, agent, consensus);
     this.scheduling = openScheduling(settings, consensus, { peers, membership, identity }, this.#ports);
     leases.follow(this.scheduling);
+    const { route } = this.scheduling;
+    this.federation = openFederation(region.name, { consensus, peers, membership, route }, agent.ports);
     const parts = { consensus, disk: { refusal: undefined }, nodeEvaluations: this.scheduling.evaluationsOfNode };
     this.services = createUserServices({ settings, region: region.name, maxSourceBytes: 0 }, agent.ports, parts);
     this.gate = this.#openGate();
