@@ -4,6 +4,7 @@ import { failureOf, type Logger, ok, type Result } from "#core/base";
 import { ClientHttp } from "#client/http";
 import { RpcLink } from "#client/link";
 import { answerRequest, type ClientNode } from "#client/node";
+import { findServersInCloud } from "./auto-join.ts";
 import { leaveOptions, openClient } from "./client-part.ts";
 import type { DataDirectory } from "./data-directory.ts";
 import { openDns } from "./dns-part.ts";
@@ -76,8 +77,10 @@ export async function startClientAgent(
   }
   parts.client = client.value;
   client.value.start();
-  useConsul(options, machine, link, bound.value);
+  startConsul(options, machine, bound.value);
+  const search = findServers(options, machine, link);
   const leave = async (hurry: AbortSignal): Promise<Result<void>> => {
+    search.abort();
     const left = await client.value.leave(leaveOptions(options, hurry));
     await close();
     return left;
@@ -85,13 +88,16 @@ export async function startClientAgent(
   return ok({ httpPort: bound.value, directory, leave });
 }
 
-function useConsul(options: AgentOptions, machine: Machine, link: RpcLink, httpPort: number): void {
-  startConsul(options, machine, httpPort);
-  void discoverServers(options, machine, {
-    role: "client",
+/** Looks for servers in Consul and at cloud providers. Aborting the result ends the search at the providers. */
+function findServers(options: AgentOptions, machine: Machine, link: RpcLink): AbortController {
+  const search = new AbortController();
+  const node = {
     isCutOff: () => link.trouble !== undefined || link.servers.length === 0,
-    found: (addresses) => link.learn(addresses),
-  });
+    found: (addresses: readonly string[]) => link.learn(addresses.map(withRpcPort)),
+  };
+  void discoverServers(options, machine, { role: "client", ...node });
+  void findServersInCloud(options.serverSearches, node, machine, search.signal);
+  return search;
 }
 
 /**

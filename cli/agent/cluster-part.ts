@@ -4,6 +4,7 @@ import type { Message } from "#core/raft";
 import { GossipKeys } from "#server/keyring";
 import { checkNoTwin, ClusterFile, Membership, openPools } from "#server/membership";
 import { Peers, RaftTransport, splitAddress } from "#server/peers";
+import { expandAddress } from "./auto-join.ts";
 import { advertised, clusterSettings } from "./cluster-settings.ts";
 import { type ConsensusPart, openConsensus } from "./consensus-part.ts";
 import type { DataDirectory, ServerIdentity } from "./data-directory.ts";
@@ -106,7 +107,7 @@ function membershipOf(
   machine: Machine,
 ): Membership {
   const { settings, nodeName, region } = options;
-  const ports = { ...machine, logger: machine.logger.child("cluster") };
+  const ports = { ...machine, logger: machine.logger.child("cluster"), expandAddress };
   const name = `${nodeName}.${region}`;
   const bind = { host: settings.addresses?.serf ?? options.bindAddress, port: options.ports.serf };
   const address = advertised(settings.advertise?.serf, bind.host, bind.port, acceptsPeers);

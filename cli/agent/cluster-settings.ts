@@ -47,16 +47,11 @@ function autopilotDefaults({ autopilot = {} }: AgentSettings): AutopilotConfigur
 }
 
 export function refuseClusterSettings(settings: AgentSettings): Result<never> | undefined {
-  const { bootstrapExpect, startJoin, retryJoin } = clusterSettings(settings);
+  const { bootstrapExpect } = clusterSettings(settings);
   if (bootstrapExpect < 0 || bootstrapExpect > EXPECTED_SERVERS_MAX)
     return err("invalid", `server.bootstrap_expect is ${bootstrapExpect}, but must be 0 to ${EXPECTED_SERVERS_MAX}`, {
       field: "server.bootstrap_expect",
       hint: "three servers survive one failure, and five survive two",
-    });
-  if ([...startJoin, ...retryJoin].some((address) => /(provider|exec)=/.test(address)))
-    return err("not_built", "this version cannot ask a cloud provider or a program for the addresses of servers", {
-      field: "server.server_join",
-      hint: "list their addresses, or a DNS name that resolves to all of them",
     });
   return undefined;
 }

@@ -3,6 +3,8 @@ import type { AgentSettings } from "#core/config";
 import { parseBytes } from "#core/values";
 import type { HostNames } from "#core/api";
 import { err, ok, type Result } from "#core/base";
+import { isAutoJoin } from "#integrations/auto-join";
+import { refuseAutoJoin } from "./auto-join.ts";
 import { refuseClusterSettings } from "./cluster-settings.ts";
 import { joiningBlock, refuseConsulSettings } from "./consul-settings.ts";
 import { refuseJobLimits } from "./job-limits.ts";
@@ -60,6 +62,8 @@ export interface AgentOptions {
   readonly clientEnabled: boolean;
   /** The RPC addresses (`host:port`) of the servers, for an agent that does not run a server. */
   readonly serverAddresses: readonly string[];
+  /** The auto-join strings with which such an agent finds more servers. They may contain credentials. */
+  readonly serverSearches: readonly string[];
   readonly introductionToken: string | undefined;
   readonly logLevel: string;
   readonly logJson: boolean;
@@ -103,7 +107,7 @@ export function resolveOptions(files: AgentSettings, flags: AgentFlags, hostname
     dnsPort: dnsPortOf(settings, isDev ? ports.http : 0),
     serverEnabled: flags.server ?? settings.server?.enabled ?? isDev,
     clientEnabled: flags.client ?? settings.client?.enabled ?? isDev,
-    serverAddresses: serverAddresses(settings),
+    ...serversOf(settings),
     introductionToken: flags.introductionToken,
     logLevel: flags.logLevel ?? settings.log_level ?? "info",
     logJson: flags.logJson ?? settings.log_json ?? false,
@@ -115,8 +119,10 @@ export function resolveOptions(files: AgentSettings, flags: AgentFlags, hostname
 }
 
 function withFlags(files: AgentSettings, flags: AgentFlags): AgentSettings {
+  const retryJoin = (flags.server ?? files.server?.enabled ?? flags.dev) ? undefined : flags.joining?.retry_join;
   const client = {
     ...files.client,
+    ...(retryJoin && { server_join: { ...files.client?.server_join, retry_join: retryJoin } }),
     ...(flags.nodeClass !== undefined && { node_class: flags.nodeClass }),
     ...(flags.servers !== undefined && { servers: flags.servers }),
     ...(flags.nodePool !== undefined && { node_pool: flags.nodePool }),
@@ -138,10 +144,11 @@ function withFlags(files: AgentSettings, flags: AgentFlags): AgentSettings {
   };
 }
 
-/** Returns the configured server addresses, with the default port added to those that have none. */
-function serverAddresses({ client }: AgentSettings): string[] {
+/** Returns the configured servers of a client. Addresses without a port get the default one. */
+function serversOf({ client }: AgentSettings): Pick<AgentOptions, "serverAddresses" | "serverSearches"> {
   const named = [...(client?.servers ?? []), ...(client?.server_join?.retry_join ?? [])];
-  return named.map(withRpcPort);
+  const serverAddresses = named.filter((address) => !isAutoJoin(address)).map(withRpcPort);
+  return { serverAddresses, serverSearches: named.filter(isAutoJoin) };
 }
 
 export function withRpcPort(address: string): string {
@@ -193,12 +200,17 @@ function check(options: AgentOptions): Result<AgentOptions> {
   }
   const refusal = serverEnabled ? (refuseClusterSettings(settings) ?? refuseJobLimits(settings)) : undefined;
   if (refusal) return refusal;
-  if (!serverEnabled && options.serverAddresses.length === 0 && !joiningBlock(settings, "client"))
+  if (
+    !serverEnabled &&
+    options.serverAddresses.length + options.serverSearches.length === 0 &&
+    !joiningBlock(settings, "client")
+  )
     return err("invalid", "an agent without a server must know a server of its region", {
       field: "client.servers",
       hint: 'set client { servers = ["ADDRESS:4647"] } or -servers, add a consul block, or enable the server in the same agent',
     });
   return (
+    refuseAutoJoin(settings) ??
     refuseTlsSettings(settings, serverEnabled) ??
     refuseConsulSettings(settings) ??
     refuseKeyringSettings(settings) ??

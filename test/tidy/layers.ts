@@ -90,6 +90,7 @@ export const allowedPackages: Readonly<Record<string, readonly string[]>> = {
   "integrations/envoy": ["@grpc/grpc-js", "@bufbuild/protobuf"],
   "services/client/process": ["koffi"],
   "services/client/supervisor": ["koffi"],
+  "integrations/auto-join": ["aws4fetch", "jose", "yaml"],
   "integrations/consul": ["consul"],
   "integrations/vault": ["node-vault"],
   "integrations/dns": ["dns-packet"],

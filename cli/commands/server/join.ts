@@ -1,3 +1,4 @@
+import type { Failure } from "#core/base";
 import { type Command, type Context, fail, failUsage } from "#cli/shell";
 
 export const command: Command = {
@@ -5,7 +6,7 @@ export const command: Command = {
   aliases: [["server-join"]],
   summary: "Join server nodes together",
   usage: "[options] <address>...",
-  help: "Introduces this server to the servers at these gossip addresses, which may be in other regions. The default port is 4648.",
+  help: "Introduces this server to the servers at these gossip addresses, which may be in other regions. The default port is 4648. An address may also be a cloud auto-join string in quotes.",
   usesApi: true,
   flags: [],
   run,
@@ -17,7 +18,7 @@ async function run(context: Context): Promise<number> {
   let joined = 0;
   for (const address of args) {
     const answer = await api.call("agent.join", { query: { address } });
-    if (!answer.ok) return fail(context, "Error joining: ", answer.failure);
+    if (!answer.ok) return fail(context, "Error joining: ", withoutCredentials(answer.failure));
     const { num_joined: count, error } = JSON.parse(answer.value.body) as { num_joined: number; error: string };
     if (error !== "") io.err(`Error joining: failed joining: ${error}\n`);
     joined += count;
@@ -25,4 +26,9 @@ async function run(context: Context): Promise<number> {
   if (joined === 0) return 1;
   io.out(`Joined ${joined} servers successfully\n`);
   return 0;
+}
+
+/** A failed connection is reported with the URL of the request, in which an auto-join string may have credentials. */
+function withoutCredentials(reason: Failure): Failure {
+  return { ...reason, message: reason.message.replace(/address=[^&"]*%3D[^&"]*/g, "address=<redacted>") };
 }

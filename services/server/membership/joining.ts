@@ -27,7 +27,7 @@ export class Joining {
 
   async start(): Promise<Result<void>> {
     const { options, file } = this.#ports;
-    const { count, errors } = await this.join(options.startJoin);
+    const { count, errors } = await this.join(options.startJoin, true);
     if (count === 0 && errors.length > 0)
       return err("unavailable", errors.join("; "), { hint: `${HINT}, or use retry_join, which keeps trying` });
     const addresses = new Set([...options.retryJoin, ...(file.record.gossipAddresses ?? [])]);
@@ -40,7 +40,15 @@ export class Joining {
     this.#timer?.cancel();
   }
 
-  async join(addresses: readonly string[]): Promise<Joined> {
+  async join(entries: readonly string[], isConfigured = false): Promise<Joined> {
+    const { expandAddress = (address: string) => Promise.resolve(ok([address])) } = this.#ports;
+    const expanded = await Promise.all(entries.map((entry) => expandAddress(entry, isConfigured)));
+    const { count, errors } = await this.#joinAll(expanded.flatMap((each) => (each.ok ? each.value : [])));
+    const failures = expanded.flatMap((each) => (each.ok ? [] : [each.failure]));
+    return { count, errors: [...failures.map(({ message, hint }) => `${message} (${hint})`), ...errors] };
+  }
+
+  async #joinAll(addresses: readonly string[]): Promise<Joined> {
     const targets = (await Promise.all(addresses.map(resolve))).flat();
     const results = await Promise.all(targets.map((target) => this.#joinPools(target)));
     const errors = results.flatMap((result, position) =>
@@ -74,7 +82,7 @@ export class Joining {
    */
   async #retry(addresses: readonly string[], retries: number): Promise<void> {
     const { options, consensus, logger, timers, stop, wan } = this.#ports;
-    const reason = (await this.join(addresses)).errors.join("; ");
+    const reason = (await this.join(addresses, true)).errors.join("; ");
     const isAlone = !this.#others.some(isReachable) && !wan?.servers.some((server) => server.isReachable);
     if (this.#isStopped) return;
     if (!isAlone && consensus.leadership.leader !== undefined)
@@ -90,7 +98,7 @@ export class Joining {
 
   /** Keeps trying each address until it has answered once, because it may be the only link to another region. */
   async #retrySilent(addresses: readonly string[], retries: number): Promise<void> {
-    const joined = await Promise.all(addresses.map((address) => this.join([address])));
+    const joined = await Promise.all(addresses.map((address) => this.join([address], true)));
     const silent = addresses.filter((_, position) => joined[position]?.count === 0);
     if (this.#isStopped || silent.length === 0) return;
     const { options, timers } = this.#ports;

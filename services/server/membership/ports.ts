@@ -1,4 +1,4 @@
-import type { Clock, Failure, Logger, Random, Timers } from "#core/base";
+import type { Clock, Failure, Logger, Random, Result, Timers } from "#core/base";
 import type { AutopilotConfiguration } from "#core/model";
 import type { Consensus } from "#server/consensus";
 import type { GossipKeys } from "#server/keyring";
@@ -39,6 +39,8 @@ export interface MembershipPorts {
   readonly pool: GossipPool;
   /** The simulation of a single region leaves this out. */
   readonly wan?: Wan;
+  /** Turns a cloud auto-join string into addresses. Strings from the configuration may do more than those of callers. */
+  readonly expandAddress?: (address: string, isConfigured: boolean) => Promise<Result<readonly string[]>>;
   readonly isDiskFull: () => boolean;
   readonly file: Pick<ClusterFile, "record" | "update" | "remember">;
   readonly gossipKeys: Pick<GossipKeys, "list" | "change">;
