@@ -75,6 +75,13 @@ export function applyNamespaceDelete({ store }: Applying, { name, region }: Name
   return ok({});
 }
 
+/** Says what still uses a namespace, or returns undefined if nothing does. */
+export function namespaceUse(store: Store, name: string): string | undefined {
+  const [work] = usesOf(store, name);
+  if (work !== undefined) return `non-terminal ${work}`;
+  return (["volumes", "variables"] as const).find((table) => !store[table].rows.values(rowKey(name, "")).next().done);
+}
+
 function usesOf(store: Store, namespace: string): string[] {
   const jobs = [...store.jobs.values(rowKey(namespace, ""))];
   const isLive = jobs.some(({ id }) => (store.allocations.countsOf(namespace, id)?.liveAllocations ?? 0) > 0);

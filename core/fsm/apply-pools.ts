@@ -1,6 +1,7 @@
 import { err, ok, type Result } from "#core/base";
 import { NodePool } from "#core/model";
 import { empty } from "#core/schema";
+import { sharedKey } from "#core/sharing";
 import type { Store } from "#core/store";
 import type { NodePoolDelete, NodePoolPut } from "./node-commands.ts";
 import type { Applying, Outcome } from "./outcome.ts";
@@ -24,6 +25,10 @@ export function ensurePools({ store, index }: Applying, ...names: readonly strin
     const description = builtInPools.get(name) ?? "";
     const known = { name, description, nodeIdentityTtlNs: DAY_NS, createIndex: index, modifyIndex: index };
     store.putNodePool(empty(NodePool, known));
+    // Outside the authority, nobody could delete such a pool, so it lasts only while it is used.
+    const { role = "holder", leftovers } = store.sharing.row ?? {};
+    if (role !== "holder" && !isBuiltInPool(name))
+      store.sharing.update({ leftovers: [...(leftovers ?? []), sharedKey("node pool", name)] });
   }
 }
 
@@ -37,7 +42,7 @@ export function applyNodePoolPut({ store, index }: Applying, { pool }: NodePoolP
 
 export function applyNodePoolDelete({ store }: Applying, { name, region }: NodePoolDelete): Result<Outcome> {
   if (!store.nodePools.get(name)) return err("invalid", `node pool ${name} not found`);
-  const use = useOf(store, name);
+  const use = poolUse(store, name);
   if (use !== undefined)
     return err(
       "invalid",
@@ -49,7 +54,7 @@ export function applyNodePoolDelete({ store }: Applying, { name, region }: NodeP
 }
 
 /** Says what still uses a pool, or returns undefined if nothing does. */
-function useOf({ nodes, jobs }: Store, name: string): string | undefined {
+export function poolUse({ nodes, jobs }: Store, name: string): string | undefined {
   for (const node of nodes.values()) if (node.nodePool === name) return "nodes";
   for (const job of jobs.values()) if (job.nodePool === name && job.status !== "dead") return "non-terminal jobs";
   return undefined;

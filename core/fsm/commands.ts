@@ -50,6 +50,7 @@ import { AllocationReplace, EvaluationsDelete, SummariesRepair } from "./mainten
 import { NamespaceDelete, NamespacePut } from "./namespace-commands.ts";
 import { restoreCommandTypes } from "./restore.ts";
 import { ServiceDelete } from "./service-commands.ts";
+import { sharingCommandTypes } from "./sharing-commands.ts";
 import { signInCommandTypes } from "./sign-in-commands.ts";
 import { tokenCommandTypes } from "./token-commands.ts";
 import { quotaCommandTypes } from "./quota-commands.ts";
@@ -414,6 +415,7 @@ export const commandTypes = {
   summariesRepair: { number: 73, payload: SummariesRepair },
   allocationReplace: { number: 78, payload: AllocationReplace },
   ...keyringCommandTypes,
+  ...sharingCommandTypes,
   ...signInCommandTypes,
   ...tokenCommandTypes,
   ...admissionCommandTypes,

@@ -10,6 +10,7 @@ export type { SummarizedJob } from "./maintenance-commands.ts";
 export { checkNamespace } from "./apply-namespaces.ts";
 export { withPreserved } from "./apply-jobs.ts";
 export { checkScale, withCount } from "./apply-scale.ts";
+export { useOfShared } from "./apply-sharing.ts";
 export { hasVolumeNamed, NODE_VOLUMES_MAX, unknownVolume } from "./apply-volumes.ts";
 export {
   type Command,

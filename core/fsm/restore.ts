@@ -1,6 +1,7 @@
 import { err, FailureError, ok, type Result } from "#core/base";
+import type { SharingState } from "#core/model";
 import { bytes, type InferFields, int, struct, text } from "#core/schema";
-import { noRestoration, type Restoration, type Store } from "#core/store";
+import { noRestoration, type Restoration, RowTable, type Store } from "#core/store";
 import type { Applying, Outcome } from "./outcome.ts";
 import { SnapshotReader } from "./snapshot.ts";
 
@@ -70,10 +71,20 @@ function continuing(restored: Store, replaced: Applying): Store {
   const indexOffset = replaced.store.restoration.indexOffset + index - replaced.index;
   restored.restoration = { ...noRestoration, index, indexOffset };
   restored.begin(index);
+  continueSharing(restored, replaced.store.sharing.row);
   // The index of the bootstrap says whether access control has been set up, so it must keep its value.
   for (const [table] of restored.tableIndexes())
     if (table !== "acl_token_bootstrap") restored.restoreTableIndex(table, index);
   return restored;
+}
+
+/**
+ * Carries the region's role over into a restored state, because a snapshot must not bring back an authority that has
+ * ended. The rules no longer continue the earlier ones, so all of them are compared afterwards.
+ */
+function continueSharing({ sharing }: Store, replaced: SharingState | undefined): void {
+  sharing.staged = new RowTable();
+  sharing.put(replaced && { ...replaced, cursor: null, histories: null, leftovers: null });
 }
 
 function cancel({ store }: Applying, { uploadId }: Upload): Result<Outcome> {

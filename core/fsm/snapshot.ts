@@ -19,6 +19,8 @@ import {
   PeriodicLaunch,
   RootKey,
   SchedulerConfiguration,
+  SharedRow,
+  SharingState,
   StoredAclToken,
   StoredQuota,
   StoredAuthMethod,
@@ -189,6 +191,18 @@ const sections: readonly Section[] = [
     BindingRule,
     (store) => store.bindingRules.values(),
     (store, row) => store.signIn.putRule(row),
+  ),
+  section(
+    125,
+    SharingState,
+    ({ sharing }) => (sharing.state ? [sharing.state] : []),
+    (store, row) => store.sharing.put(row),
+  ),
+  section(
+    126,
+    SharedRow,
+    (store) => store.sharing.staged.values(),
+    (store, row) => store.sharing.staged.set(row.key, row),
   ),
 ];
 

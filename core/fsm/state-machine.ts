@@ -26,6 +26,7 @@ import { applyForcedRetry } from "./apply-retry.ts";
 import { applyJobScale } from "./apply-scale.ts";
 import { applySchedulerConfigure } from "./apply-scheduler.ts";
 import { applyServiceDelete } from "./apply-services.ts";
+import { refuseSharedWrite, sharingRules } from "./apply-sharing.ts";
 import { signInRules } from "./apply-sign-in.ts";
 import { tokenRules } from "./apply-tokens.ts";
 import { variableRules } from "./apply-variables.ts";
@@ -113,7 +114,7 @@ export class StateMachine {
     const payload = readBinary(commandTypes[name].payload as never, entry.content);
     if (!payload.ok) return { changes: this.store.finish(), outcome: payload };
     const applying = new AppliedEntry(this.store, this.store.lastIndex, entry.timeMs);
-    const outcome = rules[name](applying, payload.value as never);
+    const outcome = refuseSharedWrite(applying, name, payload.value) ?? rules[name](applying, payload.value as never);
     applying.settle();
     if (outcome.ok && outcome.value.restored) this.#store = outcome.value.restored;
     // `command` comes first, because V8 would create a hidden class for every change set if it followed the spread.
@@ -211,6 +212,7 @@ const rules: { readonly [N in CommandName]: Rule<N> } = {
   evaluationsDelete: applyEvaluationsDelete,
   summariesRepair: applySummariesRepair,
   ...keyringRules,
+  ...sharingRules,
   ...signInRules,
   ...tokenRules,
   ...admissionRules,

@@ -369,6 +369,8 @@ export {
   QuotaUsage,
   StoredQuota,
 } from "./quota.ts";
+export { Authority, RulesCursor, SharedRow, sharingRoles, SharingState } from "./sharing.ts";
+export { AuthorityView, RegionReplication, ReplicationStatus } from "./replication-status.ts";
 export {
   defaultSchedulerConfiguration,
   PreemptionConfig,

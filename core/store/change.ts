@@ -32,6 +32,7 @@ export const tableNames = [
   "host_volume_claims",
   "variables",
   "admission_policies",
+  "shared_rules",
 ] as const;
 
 export type TableName = (typeof tableNames)[number];

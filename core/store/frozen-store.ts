@@ -16,6 +16,8 @@ import type {
   PeriodicLaunch,
   RootKey,
   SchedulerConfiguration,
+  SharedRow,
+  SharingState,
   StoredAclToken,
   StoredQuota,
   StoredAuthMethod,
@@ -68,6 +70,7 @@ export interface FrozenStore extends Disposable {
   readonly roles: RowTable<AclRole>;
   readonly authMethods: RowTable<StoredAuthMethod>;
   readonly bindingRules: RowTable<BindingRule>;
+  readonly sharing: { readonly state: SharingState | undefined; readonly staged: RowTable<SharedRow> };
   readonly periodicLaunches: RowTable<PeriodicLaunch>;
   readonly scalingEvents: RowTable<JobScalingEvents>;
   readonly variables: RowTable<StoredVariable>;

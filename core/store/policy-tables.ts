@@ -72,6 +72,7 @@ export class RoleTable {
 
   #freeName(id: string): void {
     const known = this.get(id);
-    if (known) this.#byName.delete(known.name);
+    // When replicated roles swap their names, another role may already have taken this one.
+    if (known && this.named(known.name) === known) this.#byName.delete(known.name);
   }
 }

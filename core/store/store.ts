@@ -36,6 +36,7 @@ import { RowTable, rowKey, versionKey } from "./row-table.ts";
 import { SingleRow } from "./single-row.ts";
 import { SequencedTable } from "./sequenced-table.ts";
 import { ServiceTable } from "./service-table.ts";
+import { SharingTable } from "./sharing-table.ts";
 import { SignInTables } from "./sign-in-tables.ts";
 import { TokenTable } from "./token-table.ts";
 import { VariableTable } from "./variable-table.ts";
@@ -71,6 +72,7 @@ export class Store {
   readonly policies = new PolicyTable((change) => this.#note(change));
   readonly roles = new RoleTable((change) => this.#note(change));
   readonly signIn = new SignInTables((change) => this.#note(change));
+  readonly sharing = new SharingTable((change) => this.#note(change));
   readonly services = new ServiceTable(this.allocations, (change) => this.#note(change));
   readonly variables = new VariableTable((change) => this.#note(change));
   readonly volumes = new VolumeTable((change) => this.#note(change));
@@ -154,6 +156,7 @@ export class Store {
       roles: this.roles.rows.clone(),
       authMethods: this.signIn.methods.clone(),
       bindingRules: this.signIn.rules.clone(),
+      sharing: { state: this.sharing.row, staged: this.sharing.staged.clone() },
       periodicLaunches: this.periodicLaunches.clone(),
       scalingEvents: this.scalingEvents.clone(),
       variables: this.variables.rows.clone(),
