@@ -13,4 +13,5 @@ export { loadConfig } from "./load-config.ts";
 export { clusterSettings } from "./cluster-settings.ts";
 export { type FederationPart, openFederation } from "./federation-part.ts";
 export { openScheduling, type SchedulingPart } from "./scheduling-part.ts";
+export { openSharedRules } from "./sharing-part.ts";
 export { createUserServices, type UserServices } from "./user-services.ts";

@@ -31,7 +31,7 @@ function mapSecrets(
 export async function sealMethod(cipher: Cipher, method: OpenMethod): Promise<Result<StoredAuthMethod>> {
   const secrets = secretsOf(method.config);
   if (!Object.values(secrets).some(Boolean)) return ok({ ...method, encrypted: null });
-  const encrypted = await cipher.encrypt(utf8Encode(JSON.stringify(secrets)), contextOf(method));
+  const encrypted = await cipher.encrypt(utf8Encode(JSON.stringify(secrets)), methodContext(method.name));
   const config = mapSecrets(method.config, (value) => value && PLACEHOLDER);
   return encrypted.ok ? ok({ ...method, config, encrypted: encrypted.value }) : encrypted;
 }
@@ -51,12 +51,12 @@ export async function restoreSecrets(
       `"${PLACEHOLDER}" stands for a stored secret, and there is none for this OIDCDiscoveryURL`,
       { hint: "send the secret itself" },
     );
-  const clear = await cipher.decrypt(stored.encrypted, contextOf(stored));
+  const clear = await cipher.decrypt(stored.encrypted, methodContext(stored.name));
   if (!clear.ok) return clear;
   const secrets = JSON.parse(utf8Decode(clear.value)) as Secrets;
   return ok(mapSecrets(config, (value, name) => (value === PLACEHOLDER ? secrets[name] : value)));
 }
 
-function contextOf({ name }: AuthMethod): string {
+export function methodContext(name: string): string {
   return `auth method ${name}`;
 }

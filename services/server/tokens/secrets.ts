@@ -15,21 +15,21 @@ export function hashSecret(secret: string): string {
 }
 
 export function encryptSecret(cipher: Cipher, accessorId: string, secret: string): ReturnType<Cipher["encrypt"]> {
-  return cipher.encrypt(utf8Encode(secret), contextOf(accessorId));
+  return cipher.encrypt(utf8Encode(secret), tokenContext(accessorId));
 }
 
 export async function decryptSecret(
   cipher: Cipher,
   { accessorId, encrypted }: StoredAclToken,
 ): Promise<Result<string>> {
-  const clear = await cipher.decrypt(encrypted, contextOf(accessorId));
+  const clear = await cipher.decrypt(encrypted, tokenContext(accessorId));
   if (clear.ok) return ok(utf8Decode(clear.value));
-  return err("corrupt", `the secret of ${contextOf(accessorId)} cannot be decrypted: ${clear.failure.message}`, {
+  return err("corrupt", `the secret of ${tokenContext(accessorId)} cannot be decrypted: ${clear.failure.message}`, {
     hint: "the token still works; restore the wrapping key, or replace the token",
   });
 }
 
-function contextOf(accessorId: string): string {
+export function tokenContext(accessorId: string): string {
   return `token ${accessorId}`;
 }
 
