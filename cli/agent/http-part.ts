@@ -34,6 +34,7 @@ export function httpPorts(
     isTemporary: options.isDev && options.dataDir === "",
     keyring: server.keyring,
     membership: server.membership,
+    sharedRules: server.sharedRules,
     signIn: server.signIn,
     identities: server.identities,
     deployments,

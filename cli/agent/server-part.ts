@@ -1,4 +1,5 @@
 import { ok, type Result } from "#core/base";
+import type { SharedRules } from "#federation/replication";
 import type { Backups } from "#server/backup";
 import type { Watches } from "#core/store";
 import type { Consensus } from "#server/consensus";
@@ -19,6 +20,7 @@ import { type Machine, slices } from "./machine.ts";
 import type { LeaderPart } from "./leader-part.ts";
 import type { AgentOptions } from "./options.ts";
 import { openScheduling } from "./scheduling-part.ts";
+import { openSharedRules } from "./sharing-part.ts";
 import { openSignIn } from "./sign-in-part.ts";
 import { openTokens } from "./tokens-part.ts";
 import { createUserServices, type UserServices } from "./user-services.ts";
@@ -37,6 +39,7 @@ export interface ServerPart extends UserServices, FederationPart {
   readonly membership: Membership;
   readonly nodes: Nodes;
   readonly peers: Peers;
+  readonly sharedRules: SharedRules;
   readonly signIn: SignIn;
   readonly tokens: Tokens;
   readonly variables: Variables;
@@ -81,11 +84,13 @@ function assemble(
     ports,
   );
   const federation = openFederation(options.region, { ...cluster, consensus, route }, machine);
+  const sharedRules = openSharedRules(options.settings, { consensus, ...federation, cipher: keyring }, machine);
   const userServices = createUserServices(options, machine, { consensus, disk, nodeEvaluations: evaluationsOfNode });
   const identities = openIdentities(options, { consensus, keyring, nodes }, machine);
   const variables = openVariables(consensus, keyring, disk, machine);
   const close = async (): Promise<void> => {
     leader.lead(false);
+    sharedRules.lead(false);
     keyring.lead(false);
     sharedWrapper.close();
     tokens.collector.lead(false);
@@ -104,6 +109,7 @@ function assemble(
     leader,
     route,
     nodes,
+    sharedRules,
     signIn: openSignIn(options, { consensus, keyring, tokens }, machine),
     tokens,
     variables,

@@ -22,6 +22,7 @@ import { quotaEndpoints } from "./quota-endpoints.ts";
 import { regionEndpoints } from "./region-endpoints.ts";
 import { operatorEndpoints } from "./operator-endpoints.ts";
 import { serviceEndpoints } from "./service-endpoints.ts";
+import { sharingEndpoints } from "./sharing-endpoints.ts";
 import { signInEndpoints } from "./sign-in-endpoints.ts";
 import { tokenEndpoints } from "./token-endpoints.ts";
 import { variableEndpoints } from "./variable-endpoints.ts";
@@ -433,6 +434,7 @@ export const endpoints = {
   ...quotaEndpoints,
   ...operatorEndpoints,
   ...clientEndpoints,
+  ...sharingEndpoints,
   ...signInEndpoints,
   ...tokenEndpoints,
   "acl.token.self": {

@@ -27,6 +27,8 @@ export interface Exchange {
   readonly incoming: IncomingMessage;
   readonly response: ServerResponse;
   readonly isWebSocket: boolean;
+  /** A successful answer from another server is held back until this resolves. */
+  readonly beforeSuccess?: () => Promise<void>;
 }
 
 /** Whether a request may change something, so that it must not be sent twice. */
@@ -80,7 +82,9 @@ export function forward(request: ApiRequest, exchange: Exchange, server: Duplex)
       resolve(undefined);
     });
     sent.once("response", (answer) => {
-      copyAnswer(answer, response);
+      const held = answer.statusCode === 200 ? exchange.beforeSuccess?.() : undefined;
+      if (held) void held.then(() => copyAnswer(answer, response));
+      else copyAnswer(answer, response);
       resolve(answer.statusCode ?? 502);
     });
     sent.once("upgrade", (answer, _socket, head) => {

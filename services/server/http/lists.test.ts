@@ -59,6 +59,7 @@ const server = new HttpServer({
   route: { isAlone: true, atEndOfTerm: () => () => undefined },
   clients: { ownNodeId: () => undefined },
   region: "global",
+  sharedRules: { authority: { authoritativeRegion: "global" } },
   hostNames: { own: [], allowed: [] },
   connectionsPerAddress: 0,
   parked: new CallerQuota(10),

@@ -4,6 +4,7 @@ import type { CallerQuota, HostNames, MetricsAnswer } from "#core/api";
 import type { Clock, Failure, Logger, Result, Timers } from "#core/base";
 import type { AgentSettings } from "#core/config";
 import type { EventBroker } from "#core/events";
+import type { AuthorityView, ReplicationStatus } from "#core/model";
 import type { NodeAnswer, OpenRequest } from "#core/rpc";
 import type { Store, Watches } from "#core/store";
 import type { AuditLog } from "#server/audit";
@@ -67,6 +68,15 @@ export type ConnectToRegion = (
   options: { readonly signal: AbortSignal; readonly isRepeatable: boolean },
 ) => Promise<Result<Duplex>>;
 
+/** The rules that this region shares with others. */
+export interface SharedRulesPort {
+  readonly authority: AuthorityView;
+  catchUp(hasAnswered?: boolean): Promise<void>;
+  status(): Promise<ReplicationStatus>;
+  setAuthority(region: string, isForced: boolean): Promise<Result<AuthorityView>>;
+  refuseDeletion(kind: "namespace" | "node pool", name: string): Promise<Result<never> | undefined>;
+}
+
 export interface HttpPorts {
   readonly state: StatePort;
   readonly route: Pick<LeaderRoute, "isAlone" | "reach" | "atEndOfTerm">;
@@ -82,6 +92,7 @@ export interface HttpPorts {
   readonly nodes: NodeChanges;
   readonly nodePools: NodePools;
   readonly volumes: HostVolumes;
+  readonly sharedRules: SharedRulesPort;
   readonly signIn: SignIn;
   readonly tokens: Tokens;
   readonly variables: Variables;

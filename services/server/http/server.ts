@@ -23,11 +23,12 @@ import { credentialsOf } from "./access/authenticator.ts";
 import { Guard } from "./access/guard.ts";
 import { AnswerMemory } from "./answer-memory.ts";
 import { Bodies } from "./body.ts";
-import { AGENT_NODE_HEADER, bringToLeader, needsLeader } from "./forward.ts";
+import { AGENT_NODE_HEADER, bringToLeader, type Exchange, needsLeader } from "./forward.ts";
 import { redirect } from "./handlers/agent.ts";
 import type { HttpPorts } from "./ports.ts";
 import { destinationOf } from "./regions/destination.ts";
 import { bringToRegion, noteArrival } from "./regions/forward.ts";
+import { consultAuthority } from "./regions/shared-rules.ts";
 import { failed, type Reply, text, type Upgrade } from "./reply.ts";
 import { type ApiRequest, readRequest, requestIdOf } from "./request.ts";
 import { respond } from "./respond.ts";
@@ -233,25 +234,37 @@ export class HttpServer {
     if (!parsed.ok) return failed(parsed.failure);
     if (parsed.value.upload) this.#slowUploads.allow(request.raw, reply.raw);
     noteArrival(parsed.value, reply.raw, this.#ports);
-    const region = destinationOf(parsed.value, this.#ports);
-    const isElsewhere = region !== this.#ports.region;
-    if (isElsewhere || (!this.#ports.route.isAlone && needsLeader(parsed.value))) {
-      const [incoming, response] = [request.raw, reply.raw];
-      const exchange = {
-        url: request.originalUrl,
-        incoming,
-        response,
-        isWebSocket: this.#webSockets.isAskedBy(incoming),
-      };
-      const place = isElsewhere
-        ? await bringToRegion(region, parsed.value, exchange, this.#ports)
-        : await bringToLeader(parsed.value, exchange, this.#ports);
+    const isWebSocket = this.#webSockets.isAskedBy(request.raw);
+    return this.#answer(parsed.value, {
+      url: request.originalUrl,
+      incoming: request.raw,
+      response: reply.raw,
+      isWebSocket,
+    });
+  }
+
+  /** Answers a request here, or forwards it to another region, to the leader, or to the authority for the shared rules. */
+  async #answer(request: ApiRequest, exchange: Exchange): Promise<Reply | Upgrade | "forwarded"> {
+    const ports = this.#ports;
+    const region = destinationOf(request, ports);
+    const isElsewhere = region !== ports.region;
+    if (isElsewhere || (!ports.route.isAlone && needsLeader(request))) {
+      const place = await (isElsewhere
+        ? bringToRegion(region, request, exchange, ports)
+        : bringToLeader(request, exchange, ports));
       if (!place.ok) return failed(place.failure);
       if (place.value === "forwarded") return place.value;
     }
-    const credentials = credentialsOf(request.headers);
-    const current = await this.#awaitCurrent(parsed.value, this.#guard.authenticates(parsed.value, credentials));
-    return current.ok ? this.#guard.answer(parsed.value, credentials, reply.raw) : failed(current.failure);
+    const credentials = credentialsOf(exchange.incoming.headers);
+    const readsTokens = this.#guard.authenticates(request, credentials);
+    const current = await this.#awaitCurrent(request, readsTokens);
+    if (!current.ok) return failed(current.failure);
+    if (ports.sharedRules.authority.authoritativeRegion !== ports.region) {
+      const place = await consultAuthority(request, readsTokens ? credentials.token : "", exchange, ports);
+      if (!place.ok) return failed(place.failure);
+      if (place.value === "forwarded") return place.value;
+    }
+    return this.#guard.answer(request, credentials, exchange.response);
   }
 
   /** Delays a request that reads the state until the server has applied its log after a start. */

@@ -53,8 +53,11 @@ const put: Handler = async (request, ports) => {
   return acknowledged(await ports.namespaces.put(body.value));
 };
 
-const remove: Handler = async (request, ports) =>
-  nameOf(request) === "" ? missingName() : acknowledged(await ports.namespaces.delete(nameOf(request)));
+const remove: Handler = async (request, { namespaces, sharedRules }) => {
+  const name = nameOf(request);
+  if (name === "") return missingName();
+  return acknowledged((await sharedRules.refuseDeletion("namespace", name)) ?? (await namespaces.delete(name)));
+};
 
 export const namespaceHandlers = {
   "namespaces.list": list,

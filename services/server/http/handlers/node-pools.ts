@@ -56,7 +56,12 @@ const update: Handler = async (request, ports) => {
   return put(pool.value, ports);
 };
 
-const remove: Handler = async (request, ports) => acknowledged(await ports.nodePools.delete(nameOf(request)));
+const remove: Handler = async (request, ports) => {
+  const name = nameOf(request);
+  return acknowledged(
+    (await ports.sharedRules.refuseDeletion("node pool", name)) ?? (await ports.nodePools.delete(name)),
+  );
+};
 
 /** Returns the rows of a list about a pool. The list of an unknown pool is empty. */
 function rowsIn<T>(store: Store, request: ApiRequest, rows: () => Result<Iterable<T>>): Result<Iterable<T>> {

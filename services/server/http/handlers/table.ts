@@ -33,6 +33,7 @@ import { quotaHandlers } from "./quotas.ts";
 import { scalingHandlers } from "./scaling.ts";
 import { searchHandlers } from "./search.ts";
 import { serviceHandlers } from "./services.ts";
+import { sharingHandlers } from "./sharing.ts";
 import { signInHandlers } from "./sign-in.ts";
 import { snapshotHandlers } from "./snapshots.ts";
 import { tokenHandlers } from "./tokens.ts";
@@ -76,6 +77,7 @@ export const handlers: Handlers = {
   ...gossipKeyHandlers,
   ...operatorHandlers,
   ...serviceHandlers,
+  ...sharingHandlers,
   ...signInHandlers,
   ...snapshotHandlers,
   ...tokenHandlers,
