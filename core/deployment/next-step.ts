@@ -1,5 +1,5 @@
 import { healthyCanaries } from "#core/fsm";
-import { type Deployment, type DeploymentState, isCanarying, isDeploymentActive } from "#core/model";
+import { type Deployment, type DeploymentState, isCanarying, isReserved } from "#core/model";
 import { hasSameSpec, isBroken, nextAttemptAt, type Store } from "#core/store";
 
 /** The next thing that should happen to a deployment. */
@@ -21,7 +21,7 @@ const WAIT: Step = { kind: "wait", untilMs: undefined };
 
 /** Decides the next step. A deadline before `deadlinesFromMs` is postponed to that time. */
 export function nextStep(store: Store, deployment: Deployment, nowMs: number, deadlinesFromMs = 0): Step {
-  if (!isDeploymentActive(deployment) || deployment.status === "paused") return WAIT;
+  if (deployment.status !== "running" || isReserved(deployment)) return WAIT;
   const groups = Object.entries(deployment.taskGroups ?? {}).map(([name, state]) => ({
     state,
     progress: progressOf(store, deployment, name, state),

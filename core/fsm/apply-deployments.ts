@@ -1,11 +1,13 @@
 import { err, ok, type Result } from "#core/base";
 import {
+  BLOCKED_DESCRIPTION,
   type Deployment,
   type DeploymentState,
   type DeploymentStatus,
   isCanarying,
   isDeploymentActive,
   isDeploymentOf,
+  isReserved,
   type Job,
 } from "#core/model";
 import type { Store } from "#core/store";
@@ -20,18 +22,24 @@ import type {
   DeploymentStatusChange,
   DeploymentTarget,
 } from "./deployment-commands.ts";
-import { putDeployment, SUPERSEDED } from "./put-deployment.ts";
+import { PENDING, putDeployment, SUPERSEDED } from "./put-deployment.ts";
 import type { Applying, Outcome } from "./outcome.ts";
 
-/** Stores a deployment that the scheduler has created. If the job has changed since, it is stored as cancelled. */
+/**
+ * Stores a deployment that the scheduler has created. If the job has changed since, it is stored as cancelled. If it
+ * fills a reserved deployment that no longer runs, it keeps the status of that one.
+ */
 export function addDeployment(applying: Applying, deployment: Deployment): void {
   const { store, index, timeMs } = applying;
-  if (store.deployments.get(deployment.id)) return;
+  const known = store.deployments.get(deployment.id);
+  if (known && !isReserved(known)) return;
   const job = store.job(deployment.namespace, deployment.jobId);
   const isCurrent = job !== undefined && isDeploymentOf(deployment, job) && !job.stop;
   putDeployment(applying, {
     ...deployment,
     ...(!isCurrent && { status: "cancelled", statusDescription: SUPERSEDED }),
+    ...(known && known.status !== "running" && { status: known.status, statusDescription: known.statusDescription }),
+    isMultiregion: known !== undefined,
     taskGroups: withNewDeadlines(deployment, timeMs),
     createIndex: index,
     createTimeMs: timeMs,
@@ -53,6 +61,7 @@ export function setTargets(applying: Applying, id: string, targets: readonly Dep
 }
 
 function withNewDeadlines(deployment: Deployment, timeMs: number): Deployment["taskGroups"] {
+  if (isReserved(deployment)) return null;
   const states = Object.entries(deployment.taskGroups ?? {});
   return withStates(
     deployment,
@@ -62,7 +71,12 @@ function withNewDeadlines(deployment: Deployment, timeMs: number): Deployment["t
   );
 }
 
-const verbs: Partial<Record<DeploymentStatus, string>> = { failed: "fail", paused: "pause", running: "pause" };
+const verbs: Partial<Record<DeploymentStatus, string>> = {
+  failed: "fail",
+  paused: "pause",
+  running: "pause",
+  unblocking: "unblock",
+};
 
 /** Finds a deployment that is still active. `what` names the refused action in the error for a terminal deployment. */
 function activeDeployment(store: Store, id: string, what: string): Result<Deployment> {
@@ -77,11 +91,39 @@ function activeDeployment(store: Store, id: string, what: string): Result<Deploy
  * of the job counts as stable from now on.
  */
 export function applyDeploymentStatus(applying: Applying, command: DeploymentStatusChange): Result<Outcome> {
+  const found = activeDeployment(applying.store, command.deploymentId, verbs[command.status] ?? "end");
+  if (!found.ok) return found;
+  const change = found.value.isMultiregion ? amongRegions(applying.store, found.value, command) : ok(command);
+  return change.ok ? changeStatus(applying, found.value, change.value) : change;
+}
+
+type StatusChange = Omit<DeploymentStatusChange, "deploymentId">;
+
+/**
+ * Adapts a change to a multi-region deployment. Only its rollout may let it begin or succeed, and once it is complete,
+ * it never runs again, because the next region may have begun.
+ */
+function amongRegions(store: Store, deployment: Deployment, change: StatusChange): Result<StatusChange> {
+  const { status, namespace, jobId } = deployment;
+  const isComplete = status === "blocked" || status === "unblocking";
+  if (change.status === "failed") return ok(change);
+  if (change.status === "unblocking") {
+    const hint = "only a deployment that is complete and waits for other regions can be unblocked";
+    return isComplete ? ok(change) : err("bad_request", `can't unblock ${status} deployment`, { hint });
+  }
+  if (isComplete) {
+    const hint = "it is complete in this region; pause the deployment of a region that is pending or running";
+    return err("bad_request", `can't pause or resume ${status} deployment`, { hint });
+  }
+  if (change.status === "successful")
+    return ok({ ...change, status: "blocked", statusDescription: BLOCKED_DESCRIPTION });
+  const isWaiting = change.status === "running" && store.rollouts.get(namespace, jobId)?.staged;
+  return ok(isWaiting ? { ...change, ...PENDING } : change);
+}
+
+export function changeStatus(applying: Applying, deployment: Deployment, command: StatusChange): Result<Outcome> {
   const { store, timeMs } = applying;
   const { status, statusDescription, revertTo } = command;
-  const found = activeDeployment(store, command.deploymentId, verbs[status] ?? "end");
-  if (!found.ok) return found;
-  const deployment = found.value;
   const taskGroups = status === "running" ? withNewDeadlines(deployment, timeMs) : deployment.taskGroups;
   putDeployment(applying, { ...deployment, status, statusDescription, taskGroups });
   const job = store.jobVersion(deployment.namespace, deployment.jobId, deployment.jobVersion);
@@ -99,7 +141,7 @@ export function applyDeploymentStatus(applying: Applying, command: DeploymentSta
  */
 function revert(
   applying: Applying,
-  { evaluation, trackedVersions }: DeploymentStatusChange,
+  { evaluation, trackedVersions }: StatusChange,
   { namespace, jobId }: Deployment,
   version: number,
 ): Result<Outcome> {
@@ -128,6 +170,10 @@ export function applyDeploymentPromotion(applying: Applying, command: Deployment
   const found = activeDeployment(store, command.deploymentId, "promote");
   if (!found.ok) return found;
   const deployment = found.value;
+  if (isReserved(deployment))
+    return err("bad_request", "the deployment has no canaries in this region", {
+      hint: "`drover deployment status` shows which region is deploying; select it with -region",
+    });
   const wanted = Object.entries(deployment.taskGroups ?? {}).filter(
     ([name, state]) => !state.promoted && (command.all || command.groups?.includes(name)),
   );

@@ -1,26 +1,26 @@
 import { err, ok, type Result } from "#core/base";
 import { DesiredTransition, isParent, type Job, type JobSummary, type TaskGroup } from "#core/model";
 import { empty } from "#core/schema";
-import { hasSameSpec, rowKey, type Store } from "#core/store";
+import { hasSameSpec, type Store } from "#core/store";
 import { putEvaluation } from "./apply-evaluations.ts";
 import { isBuiltInPool } from "./apply-pools.ts";
 import { countChild, countOrphans, followSchedule } from "./children.ts";
 import type { JobDeregister, JobRegister } from "./commands.ts";
+import { nextLocalVersion, withdraw } from "./local-changes.ts";
 import type { Applying, Outcome } from "./outcome.ts";
 import { cancelDeployment, STOPPED, SUPERSEDED } from "./put-deployment.ts";
 import { emptySummary, withGroups } from "./summary.ts";
 
 /** Stores a job and the evaluation that will schedule it. An unchanged job gets no new version. */
 export function applyJobRegister(applying: Applying, command: JobRegister): Result<Outcome> {
-  const { store, index } = applying;
+  const { store } = applying;
   const existing = store.job(command.job.namespace, command.job.id);
   const refusal = refuseByIndex(command, existing) ?? refuseByPlace(store, command.job);
   if (refusal !== undefined) return err("invalid", refusal);
   const sent = existing ? keepPolicyIds(command.job, existing) : command.job;
   const wanted = existing ? withPreserved({ ...command, job: sent }, existing) : sent;
   const isUnchanged = existing !== undefined && hasSameSpec(existing, sent) && !existing.stop;
-  const job = isUnchanged ? existing : nextVersion(wanted, existing, index, applying.timeMs);
-  if (!isUnchanged) storeVersion(applying, command, job, existing);
+  const job = isUnchanged ? existing : storeLocalVersion(applying, wanted, command);
   // The evaluation records the index of the job write that caused it. An unchanged job was not written, so the index is
   // 0.
   putEvaluation(applying, command.evaluation, isUnchanged ? 0 : job.modifyIndex);
@@ -41,7 +41,7 @@ function refuseByIndex({ enforceIndex, jobModifyIndex }: JobRegister, existing: 
  * Refuses a job whose namespace or node pool does not exist. Both existed when the request was checked, but an earlier
  * log entry may have deleted them since.
  */
-function refuseByPlace({ namespaces, nodePools }: Store, { namespace, nodePool }: Job): string | undefined {
+export function refuseByPlace({ namespaces, nodePools }: Store, { namespace, nodePool }: Job): string | undefined {
   if (namespace !== "default" && !namespaces.get(namespace))
     return `job is in nonexistent namespace ${JSON.stringify(namespace)}`;
   if (nodePool === "" || isBuiltInPool(nodePool) || nodePools.get(nodePool)) return undefined;
@@ -82,10 +82,9 @@ function keepResources(group: TaskGroup, before: TaskGroup): TaskGroup {
   };
 }
 
-function nextVersion(job: Job, existing: Job | undefined, index: number, timeMs: number): Job {
+function asStored(job: Job, existing: Job | undefined, { index, timeMs }: Applying): Job {
   return {
     ...job,
-    version: existing ? existing.version + 1 : 0,
     createIndex: existing?.createIndex ?? index,
     modifyIndex: index,
     jobModifyIndex: index,
@@ -97,20 +96,29 @@ function nextVersion(job: Job, existing: Job | undefined, index: number, timeMs:
   };
 }
 
+type Keeping = Pick<JobRegister, "submission" | "trackedVersions">;
+
 /** Stores a changed job as its next version. */
 export function storeChange(applying: Applying, changed: Job, trackedVersions: number): void {
-  const existing = applying.store.job(changed.namespace, changed.id);
-  const job = nextVersion(changed, existing, applying.index, applying.timeMs);
-  storeVersion(applying, { submission: null, trackedVersions }, job, existing);
+  storeLocalVersion(applying, changed, { submission: null, trackedVersions });
 }
 
-function storeVersion(
-  applying: Applying,
-  command: Pick<JobRegister, "submission" | "trackedVersions">,
-  job: Job,
-  existing: Job | undefined,
-): void {
+function storeLocalVersion(applying: Applying, job: Job, keeping: Keeping): Job {
+  const version = nextLocalVersion(applying.store, job.namespace, job.id);
+  withdraw(applying, job.namespace, job.id, SUPERSEDED);
+  return storeVersion(applying, { ...job, version }, keeping);
+}
+
+/** Stores a job under the version number on which its regions have agreed. */
+export function storeAgreedVersion(applying: Applying, job: Job, keeping: Keeping): Job {
+  const existing = applying.store.job(job.namespace, job.id);
+  return storeVersion(applying, existing ? keepPolicyIds(job, existing) : job, keeping);
+}
+
+function storeVersion(applying: Applying, wanted: Job, command: Keeping): Job {
   const { store, index } = applying;
+  const existing = store.job(wanted.namespace, wanted.id);
+  const job = asStored(wanted, existing, applying);
   store.putJob(job);
   cancelDeployment(applying, job.namespace, job.id, SUPERSEDED);
   const summary = store.summary(job.namespace, job.id);
@@ -123,6 +131,7 @@ function storeVersion(
     store.putSubmission({ ...command.submission, namespace, jobId, version, jobModifyIndex: index });
   }
   pruneVersions(store, job, command.trackedVersions);
+  return job;
 }
 
 function newSummary(store: Store, job: Job, index: number): JobSummary {
@@ -140,14 +149,21 @@ export function pruneVersions(store: Store, { namespace, id }: Job, tracked: num
 }
 
 export function applyJobDeregister(applying: Applying, command: JobDeregister): Result<Outcome> {
-  const { store, index } = applying;
-  const job = store.jobs.get(rowKey(command.namespace, command.jobId));
+  const job = applying.store.job(command.namespace, command.jobId);
   if (!job) return ok({ jobModifyIndex: 0 });
+  stopJob(applying, job, command);
+  withdraw(applying, job.namespace, job.id, STOPPED);
+  return ok({ jobModifyIndex: applying.index });
+}
+
+export function stopJob(applying: Applying, job: Job, command: Omit<JobDeregister, "namespace" | "jobId">): void {
+  const { store, index } = applying;
   if (command.noShutdownDelay) skipShutdownDelay(store, job);
   if (command.purge) deleteJob(applying, job);
   else {
     store.deletePeriodicLaunch(job.namespace, job.id);
-    const next = { version: job.version + 1, modifyIndex: index, jobModifyIndex: index, versionTag: null };
+    const version = nextLocalVersion(store, job.namespace, job.id);
+    const next = { version, modifyIndex: index, jobModifyIndex: index, versionTag: null };
     store.putJob({ ...job, stop: true, ...next });
     const submission = store.submission(job.namespace, job.id, job.version);
     if (submission) store.putSubmission({ ...submission, version: next.version, jobModifyIndex: index });
@@ -156,7 +172,6 @@ export function applyJobDeregister(applying: Applying, command: JobDeregister): 
   cancelDeployment(applying, job.namespace, job.id, STOPPED);
   putEvaluation(applying, command.evaluation, index);
   if (!command.purge) applying.touchJob(job.namespace, job.id);
-  return ok({ jobModifyIndex: index });
 }
 
 /** Marks the live allocations of a job to skip their shutdown delay. Nodes get the mark together with the stop. */

@@ -134,6 +134,6 @@ function limitFault({ type }: Job, { scaling }: TaskGroup, count: number): strin
 }
 
 function hasActiveDeployment(store: Store, { namespace, id }: Job): boolean {
-  const latest = store.latestDeployment(namespace, id);
-  return latest !== undefined && isDeploymentActive(latest);
+  const known = [store.latestDeployment(namespace, id), store.rollouts.deploymentOf(namespace, id)];
+  return known.some((deployment) => deployment !== undefined && isDeploymentActive(deployment));
 }

@@ -70,6 +70,8 @@ export function createChild(applying: Applying, parent: Job, { job: own, trigger
     stable: false,
     version: 0,
     versionTag: null,
+    multiregion: null,
+    sharedValues: null,
     submitTimeMs: timeMs,
     createIndex: index,
     modifyIndex: index,

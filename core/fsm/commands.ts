@@ -49,6 +49,7 @@ import { keyringCommandTypes } from "./keyring-commands.ts";
 import { AllocationReplace, EvaluationsDelete, SummariesRepair } from "./maintenance-commands.ts";
 import { NamespaceDelete, NamespacePut } from "./namespace-commands.ts";
 import { restoreCommandTypes } from "./restore.ts";
+import { rolloutCommandTypes } from "./rollout-commands.ts";
 import { ServiceDelete } from "./service-commands.ts";
 import { sharingCommandTypes } from "./sharing-commands.ts";
 import { signInCommandTypes } from "./sign-in-commands.ts";
@@ -424,6 +425,7 @@ export const commandTypes = {
   ...volumeCommandTypes,
   ...autopilotCommandTypes,
   ...restoreCommandTypes,
+  ...rolloutCommandTypes,
 } as const;
 
 export type CommandName = keyof typeof commandTypes;

@@ -7,6 +7,7 @@ import type { Store } from "#core/store";
  * periodic or parameterized one.
  */
 export function statusOf(store: Store, job: Job): JobStatus {
+  if (store.rollouts.isHeld(job)) return "pending";
   if (job.type === "system") return job.stop ? "dead" : "running";
   const counts = store.allocations.countsOf(job.namespace, job.id);
   if (counts && counts.liveAllocations > 0) return "running";

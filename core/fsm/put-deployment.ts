@@ -3,6 +3,10 @@ import type { Applying } from "./outcome.ts";
 
 export const SUPERSEDED = "Cancelled due to newer version of job";
 export const STOPPED = "Cancelled because job is stopped";
+export const PENDING = {
+  status: "pending",
+  statusDescription: "Deployment is pending, waiting for peer region",
+} as const;
 
 /** Writes a deployment with the index and the time of the current log entry. */
 export function putDeployment({ store, index, timeMs }: Applying, deployment: Deployment): void {

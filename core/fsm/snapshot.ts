@@ -17,6 +17,7 @@ import {
   Node,
   NodePool,
   PeriodicLaunch,
+  RolloutRecord,
   RootKey,
   SchedulerConfiguration,
   SharedRow,
@@ -149,6 +150,12 @@ const sections: readonly Section[] = [
     AdmissionPolicy,
     (store) => store.admissionPolicies.values(),
     (store, row) => store.admissionPolicies.put(row),
+  ),
+  section(
+    130,
+    RolloutRecord,
+    (store) => store.rollouts.values(),
+    (store, row) => store.rollouts.put(row),
   ),
   section(
     45,

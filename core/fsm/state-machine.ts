@@ -23,6 +23,7 @@ import { applyNamespaceDelete, applyNamespacePut } from "./apply-namespaces.ts";
 import { quotaRules } from "./apply-quotas.ts";
 import { applyReap } from "./apply-reap.ts";
 import { applyForcedRetry } from "./apply-retry.ts";
+import { rolloutRules } from "./apply-rollouts.ts";
 import { applyJobScale } from "./apply-scale.ts";
 import { applySchedulerConfigure } from "./apply-scheduler.ts";
 import { applyServiceDelete } from "./apply-services.ts";
@@ -221,6 +222,7 @@ const rules: { readonly [N in CommandName]: Rule<N> } = {
   ...volumeRules,
   ...autopilotRules,
   ...restoreRules,
+  ...rolloutRules,
 };
 
 function updateStatus(applying: Applying, namespace: string, jobId: string): void {

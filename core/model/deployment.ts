@@ -67,6 +67,21 @@ export function isCanarying({ desiredCanaries, promoted }: DeploymentState): boo
   return desiredCanaries > 0 && !promoted;
 }
 
+/** Whether all canaries are healthy, and somebody has to promote at least one group by hand. */
+export function awaitsPromotion({ taskGroups, status }: Deployment): boolean {
+  const waiting = Object.values(taskGroups ?? {}).filter(isCanarying);
+  const isReady = waiting.every((state) => state.healthyAllocs >= state.desiredCanaries);
+  return status === "running" && waiting.some((state) => !state.autoPromote) && isReady;
+}
+
+export const BLOCKED_DESCRIPTION = "Deployment is complete but waiting for peer region";
+export const UNBLOCKING_DESCRIPTION = "Deployment is unblocking remaining regions";
+
+/** Whether a multi-region deployment has no groups yet. The scheduler adds them when the region's turn has begun. */
+export function isReserved({ isMultiregion, taskGroups }: Deployment): boolean {
+  return isMultiregion && taskGroups === null;
+}
+
 /** Returns the progress of a group. The lookup is safe for group names such as `constructor`. */
 export function deploymentStateOf({ taskGroups }: Deployment, group: string): DeploymentState | undefined {
   return taskGroups && Object.hasOwn(taskGroups, group) ? taskGroups[group] : undefined;

@@ -79,6 +79,8 @@ const jobRegisterResponseFields = {
   lastContactNs: durationNs(6),
   knownLeader: bool(7),
   nextToken: text(8),
+  /** Names the rollout if the change concerns several regions. */
+  rolloutId: text(120, { omitEmpty: true }),
 };
 export interface JobRegisterResponse extends InferFields<typeof jobRegisterResponseFields> {}
 export interface JobRegisterResponseDraft extends DraftFields<typeof jobRegisterResponseFields> {}
@@ -97,6 +99,8 @@ const jobDeregisterResponseFields = {
   lastContactNs: durationNs(7),
   knownLeader: bool(8),
   nextToken: text(9),
+  /** Names the rollout if the change concerns several regions. */
+  rolloutId: text(120, { omitEmpty: true }),
 };
 export interface JobDeregisterResponse extends InferFields<typeof jobDeregisterResponseFields> {}
 export interface JobDeregisterResponseDraft extends DraftFields<typeof jobDeregisterResponseFields> {}

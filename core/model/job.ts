@@ -64,6 +64,16 @@ export interface Multiregion extends InferFields<typeof multiregionFields> {}
 export interface MultiregionDraft extends DraftFields<typeof multiregionFields> {}
 export const Multiregion: Struct<Multiregion, MultiregionDraft> = struct("Multiregion", multiregionFields);
 
+const sharedValuesFields = {
+  counts: map(1, int),
+  datacenters: list(2, text),
+  nodePool: text(3),
+  meta: map(4, text),
+};
+/** The values that the author of a multi-region job wrote, before those of a region replaced them. */
+export interface SharedValues extends InferFields<typeof sharedValuesFields> {}
+const SharedValues: Struct<SharedValues> = struct("SharedValues", sharedValuesFields);
+
 const jobUiLinkFields = {
   label: text(1, { draftZero: true }),
   url: text(2, { draftZero: true, draftName: "URL" }),
@@ -162,6 +172,7 @@ const jobFields = {
   reschedule: ref(101, () => ReschedulePolicy, { draftOnly: true }),
   migrate: ref(102, () => MigrateStrategy, { draftOnly: true }),
   versionTag: ref(36, () => JobVersionTag, { nullable: true }),
+  sharedValues: ref(120, () => SharedValues, { nullable: true, storedOnly: true, omitEmpty: true }),
 };
 export interface Job extends InferFields<typeof jobFields> {}
 export interface JobDraft extends DraftFields<typeof jobFields> {}

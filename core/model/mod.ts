@@ -176,6 +176,7 @@ export {
   type JobUILinkDraft,
   type JobVersionTagDraft,
   type MultiregionDraft,
+  type SharedValues,
   type MultiregionRegionDraft,
   type MultiregionStrategyDraft,
   type ParameterizedJobConfigDraft,
@@ -272,15 +273,8 @@ export {
 } from "./allocation.ts";
 export { type EvaluationOrigin, newEvaluation } from "./new-evaluation.ts";
 export { Evaluation, EvaluationStub, type EvaluationDraft, type EvaluationStubDraft } from "./evaluation.ts";
-export {
-  Deployment,
-  DeploymentState,
-  deploymentStateOf,
-  DeploymentUpdateResponse,
-  isCanarying,
-  type DeploymentDraft,
-  type DeploymentStateDraft,
-} from "./deployment.ts";
+export * from "./deployment.ts";
+export * from "./rollout.ts";
 export { isDeploymentOf, isSameVersion } from "./versions.ts";
 export {
   ClientHostNetworkConfig,

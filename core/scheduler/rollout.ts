@@ -16,6 +16,8 @@ import type { Store } from "#core/store";
 export interface Rollout {
   /** The deployment of this version, which may be over, or undefined if there is none. */
   readonly deployment: Deployment | undefined;
+  /** The id that a new deployment must have, because a rollout across regions has reserved it. */
+  readonly reservedId: string | undefined;
   /** The number by which the allocation table refers to the deployment. */
   readonly number: number | undefined;
   /** The slots of all canaries that nobody has promoted, including those of earlier versions. */
@@ -31,18 +33,27 @@ export interface Rollout {
 export function rolloutOf(store: Store, job: Job, slots: readonly number[]): Rollout {
   const { allocations } = store;
   const latest = store.latestDeployment(job.namespace, job.id);
-  const deployment = latest && isDeploymentOf(latest, job) ? latest : undefined;
+  const reserved = store.rollouts.reservedFor(job);
+  // A reserved deployment that is paused or has ended holds the version back as any other does.
+  const halted = reserved?.status === "running" ? undefined : reserved;
+  const deployment = latest && isDeploymentOf(latest, job) ? latest : halted;
   const numbers = new Set(slots.map((slot) => allocations.columns.deployment.get(slot)));
   const known = [...numbers].map((number) => store.deployments.get(allocations.deployments.at(number)));
   const states = known.flatMap((each) => Object.values(each?.taskGroups ?? {})).filter((state) => !state.promoted);
   const canaries = states.flatMap((state) => (state.placedCanaries ?? []).map((id) => allocations.slotOf(id)));
   return {
     deployment,
-    beginsRevert:
-      latest?.jobVersion === job.version - 1 && latest.jobCreateIndex === job.createIndex && hasReverted(latest),
+    reservedId: reserved?.id,
+    beginsRevert: latest !== undefined && hasReverted(latest) && followsDirectly(store, job, latest),
     number: deployment && allocations.deployments.find(deployment.id),
     canaries: new Set(canaries.filter((slot) => slot !== undefined)),
   };
+}
+
+/** Whether a version is the next one after that of a deployment. The versions of a multi-region job have gaps. */
+function followsDirectly(store: Store, job: Job, { jobVersion, jobCreateIndex }: Deployment): boolean {
+  if (jobCreateIndex !== job.createIndex || jobVersion >= job.version) return false;
+  return !store.versionsOf(job.namespace, job.id).some(({ version }) => version > jobVersion && version < job.version);
 }
 
 /** The changes that a rollout allows in a group now. */

@@ -118,7 +118,7 @@ export function* scheduleInSteps(
   const { store } = input;
   const job = input.plannedJob ?? store.job(namespace, jobId) ?? null;
   const slots = store.allocations.ofJob(namespace, jobId);
-  return job === null || job.stop
+  return job === null || job.stop || (!input.plannedJob && store.rollouts.isHeld(job))
     ? stopDecision(evaluation, input, job, slots)
     : yield* new Scheduling(evaluation, job, slots, input).decide();
 }
@@ -277,7 +277,8 @@ class Scheduling {
     const isChange = plans.some((plan) => plan.inPlace.length + plan.destructive.length + plan.desiredCanaries > 0);
     const runsAlready = (slot: number): boolean => isSameVersion(allocations.jobAt(slot), job);
     if (!isChange && [...this.#slotsOfGroup.values()].some((slots) => slots.some(runsAlready))) return null;
-    return newDeployment(job, uuidFrom(this.#input.random), this.#evaluation.priority, controlled);
+    const id = this.#rollout.reservedId ?? uuidFrom(this.#input.random);
+    return newDeployment(job, id, this.#evaluation.priority, controlled);
   }
 
   *#planGroups(nodes: readonly number[]): Steps<(GroupPlan | SystemGroupPlan)[]> {

@@ -33,6 +33,8 @@ export const tableNames = [
   "variables",
   "admission_policies",
   "shared_rules",
+  "rollouts",
+  "rollout_removals",
 ] as const;
 
 export type TableName = (typeof tableNames)[number];

@@ -1,4 +1,4 @@
-import { type Deployment, isDeploymentActive } from "#core/model";
+import { type Deployment, isDeploymentActive, isReserved } from "#core/model";
 import { RowTable, rowKey } from "./row-table.ts";
 
 /** Finds the deployments of a job, its newest one, and the active ones, without visiting all deployments. */
@@ -27,7 +27,8 @@ export class DeploymentIndexes {
     const { id, namespace, jobId, createIndex } = deployment;
     const latest = this.latest(namespace, jobId);
     this.#idsOfJob.set(rowKey(namespace, jobId, id), id);
-    if (!latest || latest.createIndex <= createIndex) this.#latestIds.set(rowKey(namespace, jobId), id);
+    const isLatest = !isReserved(deployment) && (!latest || latest.createIndex <= createIndex);
+    if (isLatest) this.#latestIds.set(rowKey(namespace, jobId), id);
     if (isDeploymentActive(deployment)) this.active.add(id);
     else this.active.delete(id);
   }
@@ -38,7 +39,8 @@ export class DeploymentIndexes {
     const key = rowKey(namespace, jobId);
     if (this.#latestIds.get(key) !== id) return;
     this.#latestIds.delete(key);
-    const latest = this.of(namespace, jobId).toSorted((one, other) => other.createIndex - one.createIndex)[0];
+    const begun = this.of(namespace, jobId).filter((deployment) => !isReserved(deployment));
+    const latest = begun.toSorted((one, other) => other.createIndex - one.createIndex)[0];
     if (latest) this.#latestIds.set(key, latest.id);
   }
 }

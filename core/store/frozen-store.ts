@@ -14,6 +14,7 @@ import type {
   Node,
   NodePool,
   PeriodicLaunch,
+  RolloutRecord,
   RootKey,
   SchedulerConfiguration,
   SharedRow,
@@ -64,6 +65,7 @@ export interface FrozenStore extends Disposable {
   readonly nodePools: RowTable<NodePool>;
   readonly namespaces: RowTable<Namespace>;
   readonly quotas: RowTable<StoredQuota>;
+  readonly rollouts: RowTable<RolloutRecord>;
   readonly rootKeys: readonly RootKey[];
   readonly tokens: RowTable<StoredAclToken>;
   readonly policies: RowTable<AclPolicy>;

@@ -31,6 +31,7 @@ import { Readers } from "./readers.ts";
 import { QuotaTable } from "./quota-table.ts";
 import { noRestoration } from "./restoration.ts";
 import type { RestoredColumns } from "./restored-columns.ts";
+import { RolloutTable } from "./rollout-table.ts";
 import { RootKeyTable } from "./root-key-table.ts";
 import { RowTable, rowKey, versionKey } from "./row-table.ts";
 import { SingleRow } from "./single-row.ts";
@@ -67,6 +68,7 @@ export class Store {
   readonly quotas: QuotaTable = new QuotaTable(this, (change) => this.#note(change));
   readonly periodicLaunches = new RowTable<PeriodicLaunch>();
   readonly scalingEvents = new RowTable<JobScalingEvents>();
+  readonly rollouts: RolloutTable = new RolloutTable(this, (change) => this.#note(change));
   readonly rootKeys = new RootKeyTable((change) => this.#note(change));
   readonly tokens = new TokenTable((change) => this.#note(change));
   readonly policies = new PolicyTable((change) => this.#note(change));
@@ -150,6 +152,7 @@ export class Store {
       nodePools: this.nodePools.clone(),
       namespaces: this.namespaces.clone(),
       quotas: this.quotas.rows.clone(),
+      rollouts: this.rollouts.rows.clone(),
       rootKeys: this.rootKeys.all,
       tokens: this.tokens.rows.clone(),
       policies: this.policies.rows.clone(),
@@ -207,7 +210,7 @@ export class Store {
     return this.#deploymentIndexes.of(namespace, jobId);
   }
 
-  /** Returns the newest deployment of a job, or undefined if it has none. */
+  /** Returns the newest deployment of a job that is not merely reserved, or undefined if it has none. */
   latestDeployment(namespace: string, jobId: string): Deployment | undefined {
     return this.#deploymentIndexes.latest(namespace, jobId);
   }
