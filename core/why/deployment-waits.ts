@@ -25,6 +25,8 @@ export function deploymentWaits(situation: Situation): JobWait[] {
   switch (latest.status) {
     case "successful":
     case "cancelled":
+    case "blocked":
+    case "unblocking":
       return [];
     case "failed":
       if (!isIncomplete(situation)) return [];
@@ -34,8 +36,6 @@ export function deploymentWaits(situation: Situation): JobWait[] {
       );
     case "paused":
       return wait("is paused.", `Continue it with \`drover deployment resume ${id}\`.`);
-    case "blocked":
-      return wait("is blocked.", `Continue it with \`drover deployment unblock ${id}\`.`);
     default:
       return situation.groups.flatMap((group) => groupWait(situation, latest, group) ?? []);
   }

@@ -4,14 +4,17 @@ import { empty } from "#core/schema";
 import { isBroken, nextAttemptAt, type Store, wouldOverlap } from "#core/store";
 import { deploymentWaits } from "./deployment-waits.ts";
 import { pausedTaskWaits } from "./paused-tasks.ts";
+import { rolloutWaitOf } from "./rollout-waits.ts";
 import { allocationsText, jobCommand, placeableIn, type Situation, unplacedIn } from "./situation.ts";
 import { checkWaits, restartWaits, startObstacleAt } from "./task-reports.ts";
 
 /** The maximum number of waits in one answer. A job may have thousands of groups. */
 const WAITS_MAX = 50;
 
-/** Explains a stopped, parameterized or periodic job, which needs no node itself. Returns undefined for other jobs. */
+/** Explains a stopped, held, parameterized or periodic job, which needs no node. Returns undefined for other jobs. */
 export function idleWaitOf(store: Store, job: Job, nowMs: number): JobWait | undefined {
+  const awaitedTurn = job.stop || store.rollouts.isHeld(job) ? rolloutWaitOf(store, job) : undefined;
+  if (awaitedTurn) return awaitedTurn;
   if (job.stop) {
     const remedy = `Start it again with ${jobCommand("job start", job)}.`;
     return empty(JobWait, { kind: "stopped", message: "The job is stopped.", remedy });
@@ -41,6 +44,11 @@ export function idleWaitOf(store: Store, job: Job, nowMs: number): JobWait | und
   return empty(JobWait, { kind: "periodic", message, remedy, untilMs });
 }
 
+function regionWaits({ store, job }: Situation): JobWait[] {
+  const wait = rolloutWaitOf(store, job);
+  return wait ? [wait] : [];
+}
+
 /**
  * Lists everything that the job waits for, apart from room on nodes. It yields before each kind of wait, because
  * finding one may scan all allocations of the job.
@@ -53,6 +61,7 @@ export function* waitsOf(situation: Situation): Generator<undefined, JobWait[], 
     schedulerWaits,
     brokenWaits,
     deploymentWaits,
+    regionWaits,
     checkWaits,
     startingWaits,
     pausedTaskWaits,

@@ -1,0 +1,114 @@
+/** Decides what regions tell each other about a rollout, and what they conclude from the answers. */
+import { uuidFrom } from "#core/base";
+import { type Command, reactionTo, type RolloutName } from "#core/fsm";
+import {
+  awaitsPromotion,
+  isDeploymentActive,
+  isNewerReport,
+  ownPartOf,
+  partOf,
+  RegionProgress,
+  type Rollout,
+  type RolloutRecord,
+  type RolloutRegion,
+} from "#core/model";
+import { empty } from "#core/schema";
+import type { Store } from "#core/store";
+import type { SyncAnswer, SyncRequest } from "./messages.ts";
+import type { RolloutWriting } from "./turns.ts";
+
+export interface Exchange {
+  readonly region: string;
+  readonly request: SyncRequest;
+  /** It changes whenever this region has something new to say. */
+  readonly news: number;
+}
+
+/** Returns the exchanges that keep a record up to date: one with each peer, and one with the coordinator of each claim. */
+export function exchangesOf(record: RolloutRecord): Exchange[] {
+  const { rollout, claims } = record;
+  const news = ownPartOf(record)?.sequence ?? 0;
+  const reports = rollout
+    ? (rollout.regions ?? []).map(({ name }) => ({ region: name, request: { rollout, isCommitted: true }, news }))
+    : [];
+  const questions = (claims ?? []).map((claim) => {
+    return { region: claim.rollout.coordinator, request: { rollout: claim.rollout, isCommitted: false }, news: 0 };
+  });
+  return [...reports, ...questions].filter(({ region }) => region !== record.region);
+}
+
+/**
+ * Returns the command that records a committed rollout, or undefined if it holds nothing new. A region that was away
+ * could not check the caller's permissions. If it `hasAccessControl`, it relies only on a coordinator that has checked.
+ */
+export function lessonOf(
+  store: Store,
+  rollout: Rollout,
+  { random, trackedVersions, hasAccessControl }: RolloutWriting & { readonly hasAccessControl: boolean },
+): Command | undefined {
+  const record = store.rollouts.get(rollout.namespace, rollout.jobId);
+  const reaction = reactionTo(store, rollout);
+  const isNews = (known: RolloutRegion): boolean =>
+    known.name !== record?.region && isNewerReport(partOf(rollout, known.name) ?? known, known);
+  const isTrusted = hasClaim(record, rollout.id) || rollout.isAuthorized || !hasAccessControl;
+  const isNeeded = reaction === "merge" ? record?.rollout?.regions?.some(isNews) : reaction === "commit" && isTrusted;
+  if (!isNeeded) return undefined;
+  const ids = { deploymentId: uuidFrom(random), evaluationId: uuidFrom(random) };
+  return { name: "rolloutLearn", payload: { rollout, ...ids, trackedVersions } };
+}
+
+function hasClaim(record: RolloutRecord | undefined, id: string): boolean {
+  return record?.claims?.some(({ rollout }) => rollout.id === id) === true;
+}
+
+/** Answers a request after its lesson has been written. */
+export function answerTo(store: Store, { rollout }: SyncRequest): SyncAnswer {
+  const record = store.rollouts.get(rollout.namespace, rollout.jobId);
+  const isUndecided = hasClaim(record, rollout.id) || reactionTo(store, rollout) === "wait";
+  return { rollout: record?.rollout ?? null, isUndecided };
+}
+
+/**
+ * Returns the commands that follow from the answer to an exchange. If a region neither has the rollout nor may still
+ * take part, that is final: a coordinator stores its own claim first, and commits only after all others are stored.
+ */
+export function lessonsOf(
+  store: Store,
+  { region, request: { rollout, isCommitted } }: Exchange,
+  answer: SyncAnswer,
+  writing: Parameters<typeof lessonOf>[2],
+): Command[] {
+  const learned = [(answer.rollout && lessonOf(store, answer.rollout, writing)) ?? []].flat();
+  if (answer.isUndecided || answer.rollout?.id === rollout.id) return learned;
+  const { namespace, jobId, id } = rollout;
+  if (!isCommitted) return [...learned, { name: "rolloutRelease", payload: { namespace, jobId, id } }];
+  const gone = {
+    status: "cancelled",
+    statusDescription: "Cancelled because the job has changed in this region",
+  } as const;
+  const regions = (rollout.regions ?? []).map((part) =>
+    part.name === region && isDeploymentActive(part) ? { ...part, ...gone } : part,
+  );
+  return learned.length > 0 ? learned : [lessonOf(store, { ...rollout, regions }, writing) ?? []].flat();
+}
+
+/** Describes a region with what is known here. Only this region's own part is current, and has counts. */
+export function progressOf(store: Store, { namespace, jobId, id }: RolloutName, region: string): RegionProgress | null {
+  const record = store.rollouts.get(namespace, jobId);
+  const part = record?.rollout?.id === id ? partOf(record.rollout, region) : undefined;
+  if (!part) return null;
+  const { isLeaving, deploymentId, status, statusDescription, modifyTimeMs } = part;
+  const isAnswering = region === record?.region;
+  const known = { region, isLeaving, deploymentId, status, statusDescription, modifyTimeMs, isAnswering };
+  const deployment = isAnswering ? store.deployments.get(deploymentId) : undefined;
+  if (!deployment) return empty(RegionProgress, known);
+  const groups = Object.values(deployment.taskGroups ?? {});
+  return {
+    ...known,
+    status: deployment.status,
+    statusDescription: deployment.statusDescription,
+    desiredTotal: groups.reduce((sum, state) => sum + state.desiredTotal, 0),
+    healthyAllocs: groups.reduce((sum, state) => sum + state.healthyAllocs, 0),
+    awaitsPromotion: awaitsPromotion(deployment),
+  };
+}

@@ -1,0 +1,98 @@
+/**
+ * Decides what a region does next in a rollout. Each region decides for itself, from what it has heard of the others.
+ * That is safe with outdated knowledge, because a region that has finished never deploys again.
+ */
+import { type Random, uuidFrom } from "#core/base";
+import { failing } from "#core/deployment";
+import type { Command } from "#core/fsm";
+import {
+  BLOCKED_DESCRIPTION,
+  type Deployment,
+  isDeploymentActive,
+  isReserved,
+  ownPartOf,
+  type Rollout,
+  type RolloutRecord,
+  type RolloutRegion,
+  targetsOf,
+  UNBLOCKING_DESCRIPTION,
+} from "#core/model";
+import type { Store } from "#core/store";
+
+export interface RolloutWriting {
+  readonly random: Random;
+  /** The setting `server.job_tracked_versions`. */
+  readonly trackedVersions: number;
+}
+
+type Change = Pick<Deployment, "status" | "statusDescription"> & { readonly revertTo?: number | null };
+
+const REMOVED: Change = { status: "cancelled", statusDescription: "Cancelled because the deployment was removed" };
+
+/** Returns the command that moves this region's part on, or undefined if there is nothing to do now. */
+export function nextTurnStep(store: Store, record: RolloutRecord, writing: RolloutWriting): Command | undefined {
+  const { namespace, jobId, modifyIndex, rollout } = record;
+  const own = ownPartOf(record);
+  if (!rollout || !own || !isDeploymentActive(own)) return undefined;
+  const deployment = store.rollouts.deploymentOf(namespace, jobId);
+  const now = deployment ?? REMOVED;
+  const isReported = now.status === own.status && now.statusDescription === own.statusDescription;
+  const change: Change | undefined = isReported && deployment ? changeOf(store, record, rollout, deployment) : now;
+  if (!change) return undefined;
+  const { status, statusDescription, revertTo = null } = change;
+  const step = { from: now.status, status, statusDescription, revertTo };
+  const written = { evaluationId: uuidFrom(writing.random), trackedVersions: writing.trackedVersions };
+  return { name: "rolloutAdvance", payload: { namespace, jobId, modifyIndex, ...step, ...written } };
+}
+
+function changeOf(store: Store, record: RolloutRecord, rollout: Rollout, deployment: Deployment): Change | undefined {
+  const { status } = deployment;
+  if (status === "unblocking") return { status: "successful", statusDescription: "Deployment completed successfully" };
+  // Only the scheduler finds out whether there is anything to deploy, and whether a failure must be reverted.
+  const isUnscheduled = status === "running" && isReserved(deployment);
+  if (isUnscheduled && awaitsScheduler(store, deployment)) return undefined;
+  if (isFailedByPeer(rollout, record.region))
+    return { status: "failed", ...failing(store, deployment, "Failed because of an error in peer region") };
+  if (isUnscheduled) return { status: "blocked", statusDescription: BLOCKED_DESCRIPTION };
+  const targets = targetsOf(rollout);
+  const left = targets.find((part) => part.status === "cancelled");
+  if (record.staged && left)
+    return { status: "cancelled", statusDescription: `Cancelled because the job has changed in region ${left.name}` };
+  if (status === "pending" && awaitedRegions(rollout, record.region).length === 0)
+    return { status: "running", statusDescription: "Deployment is running" };
+  if (status === "blocked" && targets.every((part) => hasFinished(part) && part.status !== "failed"))
+    return { status: "unblocking", statusDescription: UNBLOCKING_DESCRIPTION };
+  return undefined;
+}
+
+function awaitsScheduler(store: Store, { namespace, jobId }: Deployment): boolean {
+  return store.openEvaluationsOf(namespace, jobId).some((each) => each.status === "pending" && each.waitUntilMs === 0);
+}
+
+function isFailedByPeer(rollout: Rollout, region: string): boolean {
+  if (rollout.onFailure === "fail_local") return false;
+  const peers = rollout.onFailure === "fail_all" ? targetsOf(rollout) : targetsBefore(rollout, region);
+  return peers.some(({ status }) => status === "failed");
+}
+
+/**
+ * Returns the regions that keep a region from beginning its turn. First, all regions must confirm the rollout, because
+ * they may be deploying an earlier version until then. After that, fewer than `max_parallel` of the regions before
+ * this one may be unfinished.
+ */
+export function awaitedRegions(rollout: Rollout, region: string): RolloutRegion[] {
+  const unconfirmed = (rollout.regions ?? []).filter(({ status }) => status === "initializing");
+  if (unconfirmed.length > 0) return unconfirmed;
+  const unfinished = targetsBefore(rollout, region).filter((part) => !hasFinished(part));
+  return rollout.maxParallel > 0 && unfinished.length >= rollout.maxParallel ? unfinished : [];
+}
+
+function targetsBefore(rollout: Rollout, region: string): RolloutRegion[] {
+  const targets = targetsOf(rollout);
+  const position = targets.findIndex(({ name }) => name === region);
+  return targets.slice(0, position);
+}
+
+function hasFinished(part: RolloutRegion): boolean {
+  return part.status === "blocked" || part.status === "unblocking" || !isDeploymentActive(part);
+}
