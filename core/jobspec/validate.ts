@@ -1,4 +1,5 @@
 import { type Job, type JobDraft, JOB_COUNT_MAX, PRIORITY_MAX } from "#core/model";
+import { multiregionProblems } from "./multiregion.ts";
 import { serverForm } from "./mutate.ts";
 import { nameFaults } from "./names.ts";
 import { listed, type Problems, quoted, when } from "./problems.ts";
@@ -17,8 +18,6 @@ export interface ValidateOptions extends StoreOptions {
   /** Lists the Vault and Consul clusters that the agents know, apart from "default". */
   readonly vaultClusters?: readonly string[];
   readonly consulClusters?: readonly string[];
-  /** Allows multi-region jobs, which Nomad's API refuses. The default is false. */
-  readonly allowsMultiregion?: boolean;
   readonly allowsOversubscription?: (nodePool: string) => boolean;
   /** The highest priority that a job may have. The default is 100. */
   readonly jobMaxPriority?: number;
@@ -52,7 +51,8 @@ export function validateJob(draft: JobDraft, options: ValidateOptions): JobValid
     ...nameProblems(job),
     ...jobProblems(job),
     ...limitProblems(job, options),
-    ...featureProblems(job, options),
+    ...multiregionProblems(draft),
+    ...featureProblems(job),
   ];
   const warnings = [...jobWarnings(job), ...oversubscriptionWarnings(job, options)];
   const errorText = errors.length === 0 ? "" : listed(errors);
@@ -118,13 +118,10 @@ function limitProblems(job: Job, options: ValidateOptions): Problems {
   );
 }
 
-function featureProblems(job: Job, options: ValidateOptions): Problems {
+function featureProblems(job: Job): Problems {
   const tasks = tasksOf(job);
   const asksNuma = tasks.some(({ task }) => !["none", undefined].includes(task.resources?.numa?.affinity));
-  return when(
-    [job.multiregion !== null && options.allowsMultiregion !== true, "Multiregion jobs are unlicensed."],
-    [asksNuma, "numa scheduling requires Nomad Enterprise"],
-  );
+  return when([asksNuma, "numa scheduling requires Nomad Enterprise"]);
 }
 
 function oversubscriptionWarnings(job: Job, options: ValidateOptions): Problems {

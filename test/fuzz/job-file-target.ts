@@ -10,7 +10,7 @@ import { hasSameSpec } from "#core/store";
 import { type RegionBook, regionBook, sampleNode } from "#test/support";
 import { files } from "./job-calls.ts";
 
-const options = { newId: randomUUID, allowsMultiregion: true };
+const options = { newId: randomUUID };
 /** The number of jobs that share one region. Creating a region costs more than checking a job. */
 const JOBS_PER_REGION = 100;
 const resources = {

@@ -1,6 +1,6 @@
 import { err, ok, type Result } from "#core/base";
 import { explainMissing, missingFeatures } from "#core/features";
-import { type JobValidation, validateJob, type ValidateOptions } from "#core/jobspec";
+import { type JobValidation, regionalDraft, sharedValuesOf, validateJob, type ValidateOptions } from "#core/jobspec";
 import { Job, type JobDraft, type Namespace, usedClusters } from "#core/model";
 import { jsonReader } from "#core/wire";
 import { forbiddenUses } from "./namespace-rules.ts";
@@ -53,11 +53,12 @@ export function check(
   if (!draft.ok) return draft;
   const namespace = context.namespace ?? (draft.value.namespace || "default");
   const rules = known.namespace(namespace);
-  const nodePool = draft.value.nodePool || (rules?.nodePoolConfiguration?.default ?? "");
+  const regional = regionalDraft(draft.value, context.region);
+  const nodePool = regional.nodePool || (rules?.nodePoolConfiguration?.default ?? "");
   const { limits } = context;
   const priority = draft.value.priority || (limits?.priorityDefault ?? null);
   const checked = validateJob(
-    { ...draft.value, region: context.region, namespace, nodePool, priority },
+    { ...regional, namespace, nodePool, priority },
     {
       ...(limits && { jobMaxCount: limits.countMax, jobMaxPriority: limits.priorityMax }),
       newId: known.newId,
@@ -67,12 +68,12 @@ export function check(
       allowsOversubscription: known.allowsOversubscription,
       consulClusters: context.consulClusters ?? [],
       vaultClusters: context.vaultClusters ?? [],
-      allowsMultiregion: false,
     },
   );
   if (checked.fatal !== undefined) return err("invalid", checked.fatal);
   return ok({
     ...checked,
+    job: { ...checked.job, sharedValues: sharedValuesOf(draft.value) },
     hint: checked.errorText === "" ? undefined : clusterHint(checked.job, context),
     warnings: [...checked.warnings, ...unsupported(draft.value, known), ...vaultWarnings(checked.job, context)],
   });

@@ -1,7 +1,7 @@
 import { type Clock, err, ok, type Random, type Result, uuidFrom } from "#core/base";
 import { deploymentEvaluation, failing } from "#core/deployment";
 import type { Command } from "#core/fsm";
-import { type Deployment, type Evaluation, isDeploymentActive } from "#core/model";
+import { type Deployment, type Evaluation, isDeploymentActive, UNBLOCKING_DESCRIPTION } from "#core/model";
 import { runningDescription } from "#core/scheduler";
 import type { Store } from "#core/store";
 
@@ -75,10 +75,13 @@ export class Deployments {
     });
   }
 
-  /** Does nothing. Only a multi-region deployment can be blocked, and Drover does not have those. */
-  unblock(id: string): Result<DeploymentUpdated> {
+  /** Lets a blocked deployment succeed without waiting for other regions. It does nothing for a job of one region. */
+  async unblock(id: string): Promise<Result<DeploymentUpdated>> {
     const found = this.#ports.store().deployments.get(id);
-    return found ? ok({ index: 0, evalId: "", revertedJobVersion: null }) : notFound();
+    if (!found) return notFound();
+    if (!found.isMultiregion) return ok({ index: 0, evalId: "", revertedJobVersion: null });
+    const statusDescription = UNBLOCKING_DESCRIPTION;
+    return this.#setStatus(found, { status: "unblocking", statusDescription, revertTo: null, evaluation: null });
   }
 
   #find(id: string, what: string): Result<Deployment> {

@@ -36,6 +36,7 @@ import type { ParseOutcome } from "./parse-text.ts";
 import type { JobParser } from "./parser.ts";
 import { planJob } from "./plan.ts";
 import { type AdmissionPolicies, refusalOf, type Submitter } from "./policies.ts";
+import { humanBytes, refuseKindChange, refuseOverQuota, refuseSystemScaling } from "./refusals.ts";
 import { type Registered, scale, type Scaling } from "./scale.ts";
 
 /**
@@ -74,6 +75,9 @@ export interface Registration extends Submitted {
   readonly preserveResources: boolean;
   readonly evalPriority: number;
 }
+
+type Operation = "register" | "revert";
+type Rehearsed = Pick<Registration, "job" | "submission" | "warnings">;
 
 export interface Reversion extends Submitted {
   readonly namespace: string;
@@ -258,8 +262,8 @@ export class Jobs {
     return this.#ports.comparer.compare(pairs);
   }
 
-  /** Registers an earlier version of a job again, as a new version. */
-  async revert({ namespace, jobId, version, priorVersion, submitter }: Reversion): Promise<Result<Registered>> {
+  /** Returns the registration that makes an earlier version of a job its next version. */
+  reversion({ namespace, jobId, version, priorVersion, submitter }: Reversion): Result<Registration> {
     const store = this.#ports.store();
     const current = store.job(namespace, jobId);
     const place = `job ${JSON.stringify(jobId)} in namespace ${JSON.stringify(namespace)}`;
@@ -269,7 +273,7 @@ export class Jobs {
     const wanted = store.jobVersion(namespace, jobId, version);
     if (!wanted) return err("invalid", `${place} at version ${version} not found`);
     if (version === current.version) return err("invalid", "can't revert to current version");
-    const registration = {
+    return ok({
       submitter,
       job: { ...wanted, stop: false, stable: false, submitTimeMs: 0, versionTag: null },
       warnings: [],
@@ -279,8 +283,7 @@ export class Jobs {
       preserveCounts: false,
       preserveResources: false,
       evalPriority: 0,
-    };
-    return this.register(registration, "revert");
+    });
   }
 
   /** Marks a version as stable or not. Returns the index of the write. */
@@ -324,24 +327,46 @@ export class Jobs {
     return this.#ports.propose({ name: "schedulerConfigure", payload: change });
   }
 
-  register(registration: Registration, operation: "register" | "revert" = "register"): Promise<Result<Registered>> {
+  register(registration: Registration, operation: Operation = "register"): Promise<Result<Registered>> {
+    return this.#whenAllowed(registration, operation, (allowed) => this.#register(allowed));
+  }
+
+  /**
+   * Makes all checks of a registration, and returns what it would store. It also refuses a job that exceeds its quota,
+   * because a rollout across regions should not begin if it cannot end.
+   */
+  async rehearse(registration: Registration, operation: Operation): Promise<Result<Rehearsed>> {
+    const allowed = await this.#whenAllowed(registration, operation, (each) => Promise.resolve(ok(each)));
+    if (!allowed.ok) return allowed;
+    const store = this.#ports.store();
+    const { namespace, id } = allowed.value.job;
+    const { job } = registrationChange(store.job(namespace, id), allowed.value, operation);
+    const needsPlan = store.quotas.of(namespace) !== undefined && !isParent(job);
+    const plan = needsPlan ? await planJob(job, { ...this.#ports, store, warnings: [], explain: false }) : undefined;
+    return (plan && refuseOverQuota(plan)) ?? ok({ job, ...this.#keepSource(allowed.value) });
+  }
+
+  #whenAllowed<T>(
+    registration: Registration,
+    operation: Operation,
+    act: (allowed: Registration) => Promise<Result<T>>,
+  ): Promise<Result<T>> {
     const { job: sent, submitter } = registration;
     const change = () => registrationChange(this.#ports.store().job(sent.namespace, sent.id), registration, operation);
     // Write the job that the policies checked. If the stored job is purged in the meantime, the preserved counts and
     // resources would otherwise be replaced with unchecked ones.
-    return this.#ports.policies.enforce(sent.namespace, submitter, change, ({ job = sent, warnings }) =>
-      this.#register({ ...registration, job, warnings: [...registration.warnings, ...warnings] }),
-    );
+    return this.#ports.policies.enforce(sent.namespace, submitter, change, async ({ job = sent, warnings }) => {
+      const refusal =
+        this.refusePriority(registration.evalPriority) ??
+        // A reverted version must be checked again, because the rules of the namespace may have changed since.
+        refuseForbidden(this.#ports.store().namespaces.get(job.namespace), job) ??
+        refuseKindChange(this.#ports.store().job(job.namespace, job.id), job);
+      return refusal ?? act({ ...registration, job, warnings: [...registration.warnings, ...warnings] });
+    });
   }
 
   async #register(registration: Registration): Promise<Result<Registered>> {
     const { job } = registration;
-    const refusal =
-      this.#refusePriority(registration.evalPriority) ??
-      // A reverted version must be checked again, because the rules of the namespace may have changed since.
-      refuseForbidden(this.#ports.store().namespaces.get(job.namespace), job) ??
-      refuseKindChange(this.#ports.store().job(job.namespace, job.id), job);
-    if (refusal) return refusal;
     const { submission, warnings } = this.#keepSource(registration);
     const evaluation = isParent(job) ? null : this.#evaluation(job, "job-register", registration.evalPriority);
     const { enforceIndex, jobModifyIndex, preserveCounts, preserveResources } = registration;
@@ -371,7 +396,7 @@ export class Jobs {
   }
 
   async deregister(request: Deregistration): Promise<Result<Registered>> {
-    const refusal = this.#refusePriority(request.evalPriority);
+    const refusal = this.refusePriority(request.evalPriority);
     if (refusal) return refusal;
     const { namespace, jobId, purge, noShutdownDelay } = request;
     const job = this.#ports.store().job(namespace, jobId);
@@ -438,7 +463,7 @@ export class Jobs {
     return { submission: null, warnings: [...warnings, warning] };
   }
 
-  #refusePriority(priority: number): Result<never> | undefined {
+  refusePriority(priority: number): Result<never> | undefined {
     const { priorityMax } = this.#ports.limits;
     if (priority >= 0 && priority <= priorityMax) return undefined;
     return err("bad_request", `Eval priority must be between 1 and ${priorityMax} inclusively`, {
@@ -457,42 +482,4 @@ function driversOf(store: Store): ReadonlySet<string> {
   for (const { drivers } of store.nodes.values())
     for (const [name, { detected }] of Object.entries(drivers ?? {})) if (detected) names.add(name);
   return names;
-}
-
-/**
- * Refuses `scaling` in a system job. This is not part of `validateJob`, because Nomad's validation accepts such a job
- * and only its registration fails.
- */
-function refuseSystemScaling({ type, taskGroups }: Job): Result<never> | undefined {
-  if (type !== "system" || !taskGroups?.some((group) => group.scaling !== null)) return undefined;
-  return err("bad_request", "Task groups with job type system do not support scaling blocks");
-}
-
-function refuseKindChange(existing: Job | undefined, job: Job): Result<never> | undefined {
-  if (!existing) return undefined;
-  if (existing.type !== job.type)
-    return err(
-      "invalid",
-      `cannot update job from type ${JSON.stringify(existing.type)} to ${JSON.stringify(job.type)}`,
-      { field: "Job.Type" },
-    );
-  const kinds = [
-    ["periodic", existing.periodic !== null, job.periodic !== null],
-    ["parameterized", existing.parameterizedJob !== null, job.parameterizedJob !== null],
-  ] as const;
-  for (const [word, was, is] of kinds) {
-    if (was && !is) return err("invalid", `cannot update ${word} job to being non-${word}`);
-    if (!was && is) return err("invalid", `cannot update non-${word} job to being ${word}`);
-  }
-  return undefined;
-}
-
-/** Formats a size as Nomad does, in powers of a thousand: `1.5 kB`. */
-function humanBytes(bytes: number): string {
-  const units = ["B", "kB", "MB", "GB"];
-  const power = bytes < 1000 ? 0 : Math.min(units.length - 1, Math.floor(Math.log10(bytes) / 3));
-  const amount = bytes / 1000 ** power;
-  return power === 0
-    ? `${bytes} B`
-    : `${amount < 10 ? (Math.floor(amount * 10 + 0.5) / 10).toFixed(1) : Math.round(amount)} ${units[power]}`;
 }

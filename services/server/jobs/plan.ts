@@ -34,7 +34,7 @@ function* planning(wanted: Job, input: PlanInput): Generator<undefined, JobPlanR
   return {
     annotations: decision.annotations,
     failedTgAllocs: blocked?.failedTgAllocs ?? null,
-    jobModifyIndex: existing?.jobModifyIndex ?? 0,
+    jobModifyIndex: store.rollouts.newestJob(job.namespace, job.id)?.jobModifyIndex ?? 0,
     createdEvals: blocked ? [blocked] : null,
     quotaEffects: input.explain ? quotaEffects(store, decision) : null,
     explanations: input.explain ? yield* explainPlan(store, job, decision) : null,

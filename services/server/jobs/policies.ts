@@ -1,3 +1,4 @@
+import type { Caller } from "#core/acl";
 import {
   type AdmissionVerdict,
   admissionVerdict,
@@ -23,6 +24,10 @@ export interface Submitter {
   /** Returns whether the caller overrides soft-mandatory policies. Fails if the caller asks to but lacks permission. */
   readonly overridesIn: (namespace: string) => Result<boolean>;
   readonly onVerdict: (verdict: AdmissionVerdict) => void;
+}
+
+export function requesterOf({ kind, name, roleNames, policyNames, permissions }: Caller): Requester {
+  return { kind, name, roles: roleNames, policies: policyNames, isManagement: permissions.isManagement };
 }
 
 /** Computes the change against the current state. Returns undefined if the request will not change any job. */

@@ -12,6 +12,8 @@ export interface Registered {
   readonly evalCreateIndex: number;
   readonly jobModifyIndex: number;
   readonly warnings: readonly string[];
+  /** Names the rollout if the write concerns several regions. */
+  readonly rolloutId?: string;
 }
 
 /** Changes the count of a group and lets the scheduler act on it. Without a count, it only records an event. */

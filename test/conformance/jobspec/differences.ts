@@ -54,5 +54,9 @@ export const apiTexts: Readonly<Record<string, { readonly why: string; readonly 
   },
 };
 
-/** The recorded server refused these jobs because Vault namespaces need a licence there. Drover must accept them. */
-export const acceptedWithoutLicence: readonly string[] = ["vault-full", "vault-namespace-enterprise"];
+/** The recorded server refused these jobs because they need a licence there. Drover must accept them. */
+export const acceptedWithoutLicence: readonly string[] = [
+  "vault-full",
+  "vault-namespace-enterprise",
+  "job-multiregion-unlicensed",
+];

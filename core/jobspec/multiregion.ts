@@ -1,0 +1,81 @@
+/** Derives the job of each region from a job with a `multiregion` block, and checks that block. */
+import { ownMember } from "#core/base";
+import { type Job, JOB_REGIONS_MAX, type JobDraft, type SharedValues } from "#core/model";
+import { failed, type Problems, quoted, repeated, when } from "./problems.ts";
+
+const FAILURE_MODES = ["", "fail_all", "fail_local"];
+
+/** Applies the values of a region's block to a job. Regions that are not listed get the job as it is. */
+export function regionalDraft(draft: JobDraft, region: string): JobDraft {
+  if (draft.multiregion === null) return { ...draft, region };
+  const own = draft.multiregion.regions?.find(({ name }) => name === region);
+  if (!own) return { ...draft, region: "global" };
+  const groups = draft.taskGroups?.map((group) => (group.count === 0 ? { ...group, count: own.count ?? 1 } : group));
+  return {
+    ...draft,
+    region: "global",
+    datacenters: own.datacenters?.length ? own.datacenters : draft.datacenters,
+    nodePool: own.nodePool || draft.nodePool,
+    meta: { ...draft.meta, ...own.meta },
+    taskGroups: groups ?? null,
+  };
+}
+
+/** Returns the values of a job that `regionalDraft` may replace. */
+export function sharedValuesOf({
+  multiregion,
+  taskGroups,
+  datacenters,
+  nodePool,
+  meta,
+}: JobDraft): SharedValues | null {
+  if (multiregion === null) return null;
+  const counts = (taskGroups ?? []).map(
+    ({ name, count, scaling }) => [name ?? "", count ?? scaling?.min ?? 1] as const,
+  );
+  return { counts: Object.fromEntries(counts), datacenters, nodePool: nodePool ?? "", meta };
+}
+
+/**
+ * Reverses `regionalDraft` for a copy of a stored job, such as `job start` and `job revert` submit. Otherwise, all
+ * regions would get the values of the region from which the copy was read. Values that were edited stay as they are.
+ */
+export function sharedDraft(copy: JobDraft, stored: Job): JobDraft {
+  const shared = stored.sharedValues;
+  if (!shared) return copy;
+  const storedCounts = new Map((stored.taskGroups ?? []).map(({ name, count }) => [name, count]));
+  const groups = copy.taskGroups?.map((group) => {
+    const name = group.name ?? "";
+    const count = group.count === storedCounts.get(name) ? ownMember(shared.counts ?? {}, name) : undefined;
+    return { ...group, count: count ?? group.count };
+  });
+  const meta = Object.entries(copy.meta ?? {}).flatMap(([key, value]) => {
+    const original = value === ownMember(stored.meta ?? {}, key) ? ownMember(shared.meta ?? {}, key) : value;
+    return original === undefined ? [] : [[key, original] as const];
+  });
+  return {
+    ...copy,
+    datacenters: String(copy.datacenters) === String(stored.datacenters) ? shared.datacenters : copy.datacenters,
+    nodePool: copy.nodePool === stored.nodePool ? shared.nodePool : copy.nodePool,
+    meta: meta.length === 0 ? null : Object.fromEntries(meta),
+    taskGroups: groups ?? null,
+  };
+}
+
+export function multiregionProblems({ multiregion }: Pick<JobDraft, "multiregion">): Problems {
+  if (multiregion === null) return [];
+  const regions = multiregion.regions ?? [];
+  const names = regions.map(({ name }) => name);
+  const onFailure = multiregion.strategy?.onFailure ?? "";
+  return failed("Multiregion", [
+    ...when(
+      [regions.length === 0, "At least one region block is required"],
+      [regions.length > JOB_REGIONS_MAX, `A job may have at most ${JOB_REGIONS_MAX} regions, not ${regions.length}`],
+      [names.includes(""), "Every region needs a name"],
+      [regions.some(({ count }) => (count ?? 0) < 0), "The count of a region cannot be negative"],
+      [(multiregion.strategy?.maxParallel ?? 0) < 0, "max_parallel cannot be negative"],
+      [!FAILURE_MODES.includes(onFailure), `on_failure must be "fail_all" or "fail_local", not ${quoted(onFailure)}`],
+    ),
+    ...repeated(names).map((name) => `Region ${quoted(name)} is listed more than once`),
+  ]);
+}
