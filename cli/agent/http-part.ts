@@ -29,6 +29,8 @@ export function httpPorts(
     state: statePort(server, machine),
     route: server.route,
     jobs,
+    regionalJobs: server.regionalJobs,
+    rollouts: server.rollouts,
     admissionPolicies: server.admissionPolicies,
     backups: server.backups,
     isTemporary: options.isDev && options.dataDir === "",
@@ -57,10 +59,7 @@ export function httpPorts(
       peerAddresses: () => server.membership.servers().map(({ address }) => address),
       datacenter: options.datacenter,
     },
-    async collectGarbage() {
-      const collected = await server.tokens.collector.collect(0);
-      return collected.ok ? server.leader.collectGarbage() : collected;
-    },
+    collectGarbage: () => collectGarbage(server),
     timers: machine.timers,
     region: options.region,
     logger: machine.logger.child("http"),
@@ -200,4 +199,11 @@ function notConnected({ consensus }: ServerPart, nodeId: string): Result<never> 
   return err("unavailable", `node ${JSON.stringify(name)} is not connected`, {
     hint: `see \`drover node status ${nodeId.slice(0, 8)}\`, and whether its agent runs and reaches this server`,
   });
+}
+
+/** Removes everything that is no longer needed, however young it is. Records of rollouts go after their jobs. */
+async function collectGarbage({ tokens, leader, rollouts }: ServerPart): ReturnType<HttpPorts["collectGarbage"]> {
+  const collected = await tokens.collector.collect(0);
+  const reaped = collected.ok ? await leader.collectGarbage() : collected;
+  return reaped.ok ? rollouts.collect(0) : reaped;
 }

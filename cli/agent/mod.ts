@@ -15,3 +15,4 @@ export { type FederationPart, openFederation } from "./federation-part.ts";
 export { openScheduling, type SchedulingPart } from "./scheduling-part.ts";
 export { openSharedRules } from "./sharing-part.ts";
 export { createUserServices, type UserServices } from "./user-services.ts";
+export { openRollouts, type RolloutsPart } from "./rollouts-part.ts";

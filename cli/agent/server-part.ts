@@ -19,6 +19,7 @@ import { openIdentities, openKeyring, shareWrappingKeys } from "./keyring-part.t
 import { type Machine, slices } from "./machine.ts";
 import type { LeaderPart } from "./leader-part.ts";
 import type { AgentOptions } from "./options.ts";
+import { openRollouts, type RolloutsPart } from "./rollouts-part.ts";
 import { openScheduling } from "./scheduling-part.ts";
 import { openSharedRules } from "./sharing-part.ts";
 import { openSignIn } from "./sign-in-part.ts";
@@ -29,7 +30,7 @@ import { openVariables } from "./variables-part.ts";
 export type { Machine };
 
 /** The parts of this agent's server. */
-export interface ServerPart extends UserServices, FederationPart {
+export interface ServerPart extends UserServices, FederationPart, RolloutsPart {
   readonly backups: Backups;
   readonly consensus: Consensus;
   readonly keyring: Keyring;
@@ -86,11 +87,13 @@ function assemble(
   const federation = openFederation(options.region, { ...cluster, consensus, route }, machine);
   const sharedRules = openSharedRules(options.settings, { consensus, ...federation, cipher: keyring }, machine);
   const userServices = createUserServices(options, machine, { consensus, disk, nodeEvaluations: evaluationsOfNode });
+  const multiregion = openRollouts(options.settings, { ...federation, ...userServices, consensus, disk }, machine);
   const identities = openIdentities(options, { consensus, keyring, nodes }, machine);
   const variables = openVariables(consensus, keyring, disk, machine);
   const close = async (): Promise<void> => {
     leader.lead(false);
     sharedRules.lead(false);
+    multiregion.rollouts.lead(false);
     keyring.lead(false);
     sharedWrapper.close();
     tokens.collector.lead(false);
@@ -103,6 +106,7 @@ function assemble(
   return {
     ...userServices,
     ...federation,
+    ...multiregion,
     consensus,
     keyring,
     identities,

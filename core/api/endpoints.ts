@@ -21,6 +21,7 @@ import { parseBool, type QueryText } from "./query.ts";
 import { quotaEndpoints } from "./quota-endpoints.ts";
 import { regionEndpoints } from "./region-endpoints.ts";
 import { operatorEndpoints } from "./operator-endpoints.ts";
+import { rolloutEndpoints } from "./rollout-endpoints.ts";
 import { serviceEndpoints } from "./service-endpoints.ts";
 import { sharingEndpoints } from "./sharing-endpoints.ts";
 import { signInEndpoints } from "./sign-in-endpoints.ts";
@@ -144,6 +145,7 @@ export const endpoints = {
     access: readJob,
     help: "reads a job's latest deployment",
   },
+  ...rolloutEndpoints,
   "job.why": {
     methods: READ,
     path: "/v1/job/:id+/why",

@@ -4,13 +4,23 @@ import type { CallerQuota, HostNames, MetricsAnswer } from "#core/api";
 import type { Clock, Failure, Logger, Result, Timers } from "#core/base";
 import type { AgentSettings } from "#core/config";
 import type { EventBroker } from "#core/events";
-import type { AuthorityView, ReplicationStatus } from "#core/model";
+import type { AuthorityView, ReplicationStatus, RolloutProgress } from "#core/model";
+import type { JobWish, RolloutAccepted, RolloutRequest, VettedJob } from "#core/rollout";
 import type { NodeAnswer, OpenRequest } from "#core/rpc";
 import type { Store, Watches } from "#core/store";
 import type { AuditLog } from "#server/audit";
 import type { Backups } from "#server/backup";
 import type { LeaderRoute } from "#server/forwarding";
-import type { AdmissionPolicies, Deployments, Jobs, Maintenance, Namespaces, Quotas, Services } from "#server/jobs";
+import type {
+  AdmissionPolicies,
+  Deployments,
+  Jobs,
+  Maintenance,
+  Namespaces,
+  Quotas,
+  RegionalJobs,
+  Services,
+} from "#server/jobs";
 import type { Identities, Keyring } from "#server/keyring";
 import type { Membership } from "#server/membership";
 import type { NodeChanges, NodePools } from "#server/nodes";
@@ -30,6 +40,15 @@ export interface ClientsPort {
    * when `signal` aborts.
    */
   ask(nodeId: string, nodeRequest: Partial<OpenRequest>, signal: AbortSignal): Promise<Result<NodeAnswer>>;
+}
+
+/** Changes jobs in several regions. */
+export interface RolloutsPort {
+  submit(
+    request: RolloutRequest,
+    vetHere: (wish: JobWish) => Promise<Result<VettedJob>>,
+  ): Promise<Result<RolloutAccepted>>;
+  progress(namespace: string, jobId: string): Promise<RolloutProgress | undefined>;
 }
 
 export interface HealthPart {
@@ -81,6 +100,8 @@ export interface HttpPorts {
   readonly state: StatePort;
   readonly route: Pick<LeaderRoute, "isAlone" | "reach" | "atEndOfTerm">;
   readonly jobs: Jobs;
+  readonly regionalJobs: RegionalJobs;
+  readonly rollouts: RolloutsPort;
   readonly admissionPolicies: AdmissionPolicies;
   readonly backups: Backups;
   /** Whether the state is removed when the agent exits. */

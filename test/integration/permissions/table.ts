@@ -76,6 +76,7 @@ const jobs = [
   ...["allocations", "evaluations", "deployments", "deployment", "services", "actions", "why"].map((part) =>
     row(`GET /v1/job/web/${part}`, "read-job"),
   ),
+  row("GET /v1/job/web/rollout", "read-job", { answers: /^404 rollout not found/ }),
   ...["summary", "versions", "submission?version=0"].map((part) => row(`GET,WRITE /v1/job/source/${part}`, "read-job")),
   row("WRITE /v1/job/<newVersion>/revert", "submit-job revert-job", { body: { JobID: "<newVersion>", JobVersion: 0 } }),
   row("WRITE /v1/job/source/stable", "submit-job stable-job", {

@@ -7,6 +7,7 @@ import { redactedPlan } from "../access/redaction.ts";
 import { failed, json, writeHeaders } from "../reply.ts";
 import { decodeBody, decodeSharedBody } from "../request.ts";
 import { type Handler, type Handlers, withFlags } from "./handler.ts";
+import { removalWarnings } from "./multiregion.ts";
 import { admitSent, contextOf } from "./sent-job.ts";
 import { submitterOf } from "./submitter.ts";
 
@@ -61,7 +62,9 @@ const plan: Handler = async (request, ports) => {
   if (!body.ok) return failed(body.failure);
   const admitted = await admitSent(body.value, request, ports, request.params["id"], "Job ID does not match");
   if (!admitted.ok) return failed(admitted.failure);
-  const planned = await ports.jobs.plan(admitted.value, body.value, submitterOf(request, body.value.policyOverride));
+  const { job, warnings } = admitted.value;
+  const admission = { job, warnings: [...warnings, ...removalWarnings(ports.state.store(), job)] };
+  const planned = await ports.jobs.plan(admission, body.value, submitterOf(request, body.value.policyOverride));
   if (!planned.ok) return failed(planned.failure);
   const { plan: found, diff } = planned.value;
   // The diff is already JSON. `"Diff":null` cannot match inside a string, because quotes are escaped there.

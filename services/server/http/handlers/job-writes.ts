@@ -9,7 +9,8 @@ import type { HttpPorts } from "../ports.ts";
 import { failed, type Headers, json, type Reply, writeHeaders } from "../reply.ts";
 import { type ApiRequest, decodeBody, decodeSharedBody } from "../request.ts";
 import type { Handler, Handlers } from "./handler.ts";
-import { admitSent } from "./sent-job.ts";
+import { endsMultiregion, hasRegions, registerInRegions, stopInRegions } from "./multiregion.ts";
+import { admitSent, nameSent } from "./sent-job.ts";
 import { submitterOf } from "./submitter.ts";
 
 /** The body of a registration. The job stays undecoded here: `admitSent` decodes and checks it. */
@@ -24,6 +25,7 @@ const RegisterBody = struct("JobRegisterRequest", {
   region: textField(8),
   namespace: textField(9),
   policyOverride: bool(10),
+  checkToken: textField(120),
 });
 
 const register: Handler = (request, ports) => registerAs(request, ports, undefined);
@@ -37,6 +39,11 @@ async function registerAs(request: ApiRequest, ports: HttpPorts, id: string | un
 async function runRegister(request: ApiRequest, ports: HttpPorts, id: string | undefined): Promise<Result<Registered>> {
   const body = decodeSharedBody(RegisterBody, request);
   if (!body.ok) return body;
+  const named = nameSent(body.value, request, ports, id);
+  if (!named.ok) return named;
+  const { namespace, isMultiregion } = named.value;
+  if (isMultiregion || body.value.checkToken !== "" || endsMultiregion(ports.state.store(), namespace, named.value.id))
+    return registerInRegions({ ...body.value, namespace }, "register", request, ports);
   const admitted = await admitSent(body.value, request, ports, id);
   if (!admitted.ok) return admitted;
   const { enforceIndex, jobModifyIndex, preserveCounts, preserveResources, evalPriority, submission } = body.value;
@@ -53,7 +60,7 @@ async function runRegister(request: ApiRequest, ports: HttpPorts, id: string | u
 }
 
 export function registerReply(registered: Registered, headers: Headers = {}, knownLeader = false): Reply {
-  const { evalId, index, evalCreateIndex, jobModifyIndex } = registered;
+  const { evalId, index, evalCreateIndex, jobModifyIndex, rolloutId = "" } = registered;
   const warnings = warningText(registered.warnings);
   const body = {
     evalId,
@@ -63,6 +70,7 @@ export function registerReply(registered: Registered, headers: Headers = {}, kno
     index,
     lastContactNs: 0,
     knownLeader,
+    rolloutId,
     nextToken: "",
   };
   return json(encodeJson(JobRegisterResponse, body), { ...writeHeaders(index), ...headers });
@@ -71,19 +79,21 @@ export function registerReply(registered: Registered, headers: Headers = {}, kno
 const deregister: Handler = async (request, ports) => {
   const flags = deregisterFlags(request);
   if (!flags.ok) return failed(flags.failure);
-  const done = await ports.jobs.deregister({
-    namespace: request.namespace,
-    jobId: request.params["id"] ?? "",
-    ...flags.value,
-  });
+  const isGlobal = queryBool(request.query, "global");
+  if (!isGlobal.ok) return failed(isGlobal.failure);
+  const stop = { namespace: request.namespace, jobId: request.params["id"] ?? "", ...flags.value };
+  const done = await (isGlobal.value && hasRegions(ports.state.store(), stop.namespace, stop.jobId)
+    ? stopInRegions(stop, request, ports)
+    : ports.jobs.deregister(stop));
   if (!done.ok) return failed(done.failure);
-  const { evalId, evalCreateIndex, jobModifyIndex, index } = done.value;
+  const { evalId, evalCreateIndex, jobModifyIndex, index, rolloutId = "" } = done.value;
   const volumes = { volumeEvalId: "", volumeEvalIndex: 0 };
   const body = {
     evalId,
     evalCreateIndex,
     jobModifyIndex,
     ...volumes,
+    rolloutId,
     index,
     lastContactNs: 0,
     knownLeader: false,

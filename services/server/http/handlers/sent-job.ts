@@ -1,5 +1,5 @@
 import { refuseJobContent } from "#core/acl";
-import { err, type Result } from "#core/base";
+import { err, ok, type Result } from "#core/base";
 import type { Admission, AdmissionContext } from "#server/jobs";
 import type { HttpPorts } from "../ports.ts";
 import type { ApiRequest } from "../request.ts";
@@ -19,17 +19,38 @@ export async function admitSent(
   request: ApiRequest,
   ports: HttpPorts,
   id: string | undefined,
-  mismatch = "Job ID does not match name",
+  mismatch?: string,
 ): Promise<Result<Admission>> {
+  const named = nameSent(sent, request, ports, id, mismatch);
+  const admitted = named.ok ? await ports.jobs.admit(sent.job, named.value.context, request.body) : named;
+  const denial = admitted.ok && refuseJobContent(request.caller, admitted.value.job);
+  return denial ? { ok: false, failure: denial } : admitted;
+}
+
+interface NamedJob {
+  readonly id: string;
+  readonly namespace: string;
+  readonly isMultiregion: boolean;
+  readonly context: AdmissionContext;
+}
+
+/** Finds out which job a request body is about, without decoding it. The arguments are those of `admitSent`. */
+export function nameSent(
+  sent: SentJob,
+  request: ApiRequest,
+  ports: HttpPorts,
+  id: string | undefined,
+  mismatch = "Job ID does not match name",
+): Result<NamedJob> {
   const { job } = sent;
   if (typeof job !== "object" || job === null) return err("bad_request", "Job must be specified", { field: "Job" });
-  const ownId = idOf(job);
+  const ownId = textOf(job, "id");
   if (request.auditDetails) request.auditDetails["job"] = ownId;
   if (ownId === "") return err("bad_request", "Job ID hasn't been provided", { field: "Job.ID" });
   if (id !== undefined && ownId !== id) return err("bad_request", mismatch, { field: "Job.ID" });
-  const admitted = await ports.jobs.admit(job, contextOf(sent, request, ports), request.body);
-  const denial = admitted.ok && refuseJobContent(request.caller, admitted.value.job);
-  return denial ? { ok: false, failure: denial } : admitted;
+  const context = contextOf(sent, request, ports);
+  const namespace = context.namespace ?? (textOf(job, "namespace") || "default");
+  return ok({ id: ownId, namespace, isMultiregion: Boolean(memberOf(job, "multiregion")), context });
 }
 
 /** Returns the region and namespace of the job in a body. A job for another region has been forwarded before this. */
@@ -37,8 +58,12 @@ export function contextOf({ namespace }: SentJob, request: ApiRequest, ports: Ht
   return { region: ports.region, namespace: request.namedNamespace ?? (namespace || undefined) };
 }
 
-/** Returns the id of a job that is not decoded yet. Field names are matched regardless of case. */
-function idOf(job: object): string {
-  const value = Object.entries(job).find(([key]) => key.toLowerCase() === "id")?.[1] as unknown;
+function textOf(job: object, name: string): string {
+  const value = memberOf(job, name);
   return typeof value === "string" ? value : "";
+}
+
+/** Returns a field of a job that is not decoded yet. Field names are matched regardless of case. */
+function memberOf(job: object, name: string): unknown {
+  return Object.entries(job).find(([key]) => key.toLowerCase() === name)?.[1];
 }

@@ -2,7 +2,7 @@ import { lacking } from "#core/acl";
 import type { AdmissionVerdict } from "#core/admission";
 import { queryBool } from "#core/api";
 import { ok, type Result } from "#core/base";
-import type { Submitter } from "#server/jobs";
+import { requesterOf, type Submitter } from "#server/jobs";
 import type { ApiRequest } from "../request.ts";
 
 /**
@@ -10,9 +10,8 @@ import type { ApiRequest } from "../request.ts";
  * request bodies have the field `PolicyOverride`.
  */
 export function submitterOf(request: ApiRequest, isOverrideInBody = false): Submitter {
-  const { kind, name, roleNames, policyNames, permissions } = request.caller;
   return {
-    requester: { kind, name, roles: roleNames, policies: policyNames, isManagement: permissions.isManagement },
+    requester: requesterOf(request.caller),
     overridesIn: (namespace) => overrides(request, namespace, isOverrideInBody),
     onVerdict: (verdict) => noteVerdict(request, verdict),
   };

@@ -25,6 +25,7 @@ import { keyringHandlers } from "./keyring.ts";
 import { nodePools } from "./node-pools.ts";
 import { nodeWrites } from "./node-writes.ts";
 import { maintenanceHandlers } from "./maintenance.ts";
+import { multiregionHandlers } from "./multiregion.ts";
 import { namespaceHandlers } from "./namespaces.ts";
 import { nodeReads } from "./nodes.ts";
 import { notBuiltHandlers } from "./not-built.ts";
@@ -52,6 +53,7 @@ export const handlers: Handlers = {
   ...jobWrites,
   ...jobLaunches,
   ...jobPlans,
+  ...multiregionHandlers,
   ...admissionHandlers,
   ...autopilotHandlers,
   ...serverHandlers,

@@ -1,13 +1,15 @@
 import { refuseJobContent } from "#core/acl";
-import { err, type Result } from "#core/base";
-import { JobVersionTag } from "#core/model";
+import { err, orThrow, type Result } from "#core/base";
+import { Job, JobVersionTag } from "#core/model";
 import { bool, empty, int, struct, text as textField } from "#core/schema";
-import { encodeJson, encodeValue } from "#core/wire";
-import type { Tagged } from "#server/jobs";
+import { encodeJson, encodeValue, parseJson } from "#core/wire";
+import type { Registered, Registration, Tagged } from "#server/jobs";
+import type { HttpPorts } from "../ports.ts";
 import { failed, json, type Reply, writeHeaders } from "../reply.ts";
 import { type ApiRequest, decodeBody } from "../request.ts";
 import type { Handler, Handlers } from "./handler.ts";
 import { registerReply } from "./job-writes.ts";
+import { endsMultiregion, registerInRegions } from "./multiregion.ts";
 import { submitterOf } from "./submitter.ts";
 
 const RevertBody = struct("JobRevertRequest", {
@@ -40,17 +42,32 @@ const revert: Handler = async (request, ports) => {
   const earlier = ports.state.store().jobVersion(request.namespace, jobId, jobVersion);
   const denial = earlier && refuseJobContent(request.caller, earlier);
   if (denial) return failed(denial);
-  const reverted = await ports.jobs.revert({
+  const reversion = ports.jobs.reversion({
     namespace: request.namespace,
     jobId,
     version: jobVersion,
     priorVersion: enforcePriorVersion ?? undefined,
     submitter: submitterOf(request),
   });
+  const reverted = reversion.ok ? await registerEarlier(reversion.value, request, ports) : reversion;
   if (!reverted.ok) return failed(reverted.failure);
   // Nomad sends these headers with fixed values, and only for this write.
   return registerReply(reverted.value, { "X-Nomad-KnownLeader": "false", "X-Nomad-LastContact": "0" });
 };
+
+function registerEarlier(
+  registration: Registration,
+  request: ApiRequest,
+  ports: HttpPorts,
+): Promise<Result<Registered>> {
+  const { job } = registration;
+  const { namespace } = job;
+  if (job.multiregion === null && !endsMultiregion(ports.state.store(), namespace, job.id))
+    return ports.jobs.register(registration, "revert");
+  const copy = orThrow(parseJson(encodeJson(Job, job)));
+  const options = { namespace, enforceIndex: false, checkToken: "", policyOverride: false };
+  return registerInRegions({ ...registration, ...options, job: copy }, "revert", request, ports);
+}
 
 const stable: Handler = async (request, ports) => {
   const body = decodeBody(StableBody, request.body);

@@ -1,6 +1,6 @@
 /** Chooses the region that answers a request. */
 import { type EndpointName, endpoints } from "#core/api";
-import { ref, struct, text } from "#core/schema";
+import { any, ref, struct, text } from "#core/schema";
 import type { HttpPorts } from "../ports.ts";
 import { type ApiRequest, decodeSharedBody } from "../request.ts";
 
@@ -13,7 +13,7 @@ type RegionRule = (request: ApiRequest, ports: HttpPorts) => string | undefined;
 /** These paths concern the agent that is asked, so they ignore the parameter `region`. */
 const ABOUT_AGENT = /^\/(?:$|ui\/|v1\/(?:metrics|regions|agent\/(?!monitor|host|pprof)))/;
 
-const JobRegion = struct("Job", { region: text(1) });
+const JobRegion = struct("Job", { region: text(1), multiregion: any(2) });
 const BodyRegions = struct("RequestRegions", { region: text(1), job: ref(2, () => JobRegion, { nullable: true }) });
 
 /** The query takes precedence over the body, and the body over its job. The handler reports an unreadable body. */
@@ -31,8 +31,16 @@ const rules: ReadonlyMap<EndpointName, RegionRule> = new Map([
   ["job.validate", regionOfJob],
 ]);
 
+/** Clients copy the region `global` of a stored multi-region job into the query, where it means any region. */
+function isMultiregionJob(request: ApiRequest, ports: HttpPorts): boolean {
+  if (rules.get(request.endpoint) !== regionOfJob || ports.agent.regions().includes("global")) return false;
+  const body = decodeSharedBody(BodyRegions, request);
+  return body.ok && Boolean(body.value.job?.multiregion);
+}
+
 export function destinationOf(request: ApiRequest, ports: HttpPorts): string {
   const named = request.query("region");
+  if (named === "global" && isMultiregionJob(request, ports)) return ports.region;
   if (named && named !== ports.region && !ABOUT_AGENT.test(endpoints[request.endpoint].path)) return named;
   return rules.get(request.endpoint)?.(request, ports) || ports.region;
 }

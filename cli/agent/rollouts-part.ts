@@ -1,0 +1,50 @@
+import type { Regions } from "#federation/region";
+import { Rollouts } from "#federation/rollout";
+import type { Consensus } from "#server/consensus";
+import { type Jobs, RegionalJobs } from "#server/jobs";
+import { defaultGarbageRules } from "#server/leader";
+import type { DiskRoom } from "./disk-room.ts";
+import type { Machine } from "./machine.ts";
+import type { AgentOptions } from "./options.ts";
+
+export interface RolloutsPart {
+  readonly rollouts: Rollouts;
+  readonly regionalJobs: RegionalJobs;
+}
+
+interface Parts {
+  readonly consensus: Pick<Consensus, "store" | "propose" | "onApplied" | "onLeadership">;
+  readonly regions: Regions;
+  readonly jobs: Jobs;
+  readonly disk: Pick<DiskRoom, "refusal">;
+}
+
+/**
+ * Connects the rollouts across regions with consensus. The simulator can run this too, so it must do no input or
+ * output. Call `rollouts.lead(false)` when the server stops.
+ */
+export function openRollouts(
+  { acl, server }: AgentOptions["settings"],
+  { consensus, regions, jobs, disk }: Parts,
+  { clock, timers, random, logger }: Pick<Machine, "clock" | "timers" | "random" | "logger">,
+): RolloutsPart {
+  const common = { store: () => consensus.store, clock, hasAccessControl: acl?.enabled ?? false };
+  const regionalJobs = new RegionalJobs({ ...common, region: regions.own, jobs });
+  const rollouts = new Rollouts({
+    ...common,
+    regions,
+    // A full disk refuses new jobs. It must not hold up a stop, or a rollout that other regions have accepted.
+    propose: async (command) =>
+      (command.name === "rolloutPrepare" && command.payload.claim.job ? disk.refusal : undefined) ??
+      consensus.propose(command),
+    vet: (wish) => regionalJobs.vetForeign(wish),
+    trackedVersions: server?.job_tracked_versions ?? 6,
+    garbageAgeMs: server?.deployment_gc_threshold ?? defaultGarbageRules.deploymentAgeMs,
+    timers,
+    random,
+    logger: logger.child("rollouts"),
+  });
+  consensus.onApplied((changes) => rollouts.changed(changes));
+  consensus.onLeadership(({ isEstablished }) => rollouts.lead(isEstablished));
+  return { rollouts, regionalJobs };
+}

@@ -1,0 +1,146 @@
+/** Turns requests about a job that runs in several regions into rollouts. */
+import { err, ok, type Result } from "#core/base";
+import { listed, multiregionProblems, sharedDraft } from "#core/jobspec";
+import { Job, type JobDraft, ownPartOf, RolloutProgress, targetsOf } from "#core/model";
+import type { JobWish, RolloutRequest } from "#core/rollout";
+import type { Store } from "#core/store";
+import { encodeJson, encodeJsonDraft, jsonReader } from "#core/wire";
+import { credentialOf, type Deregistration, type Registered } from "#server/jobs";
+import type { HttpPorts } from "../ports.ts";
+import { indexHeaders } from "../read.ts";
+import { failed, json } from "../reply.ts";
+import type { ApiRequest } from "../request.ts";
+import type { Handler, Handlers } from "./handler.ts";
+import { submitterOf } from "./submitter.ts";
+
+const readDraft = jsonReader(Job, "draft");
+
+type Options = Pick<JobWish, "submission" | "preserveCounts" | "preserveResources" | "policyOverride" | "evalPriority">;
+
+interface RegionalRegistration extends Options {
+  readonly job: unknown;
+  readonly namespace: string;
+  readonly enforceIndex: boolean;
+  readonly jobModifyIndex: number;
+  /** The token that `job plan` prints for a multi-region job, or an empty string. */
+  readonly checkToken: string;
+}
+
+/** Returns the other regions that run a job together with this one. */
+function peerRegionsOf({ rollouts }: Store, namespace: string, jobId: string): string[] {
+  const record = rollouts.get(namespace, jobId);
+  if (!record?.rollout || ownPartOf(record)?.isLeaving || !rollouts.newestJob(namespace, jobId)?.multiregion) return [];
+  return targetsOf(record.rollout).flatMap(({ name }) => (name === record.region ? [] : name));
+}
+
+/** Whether a job that is submitted without a `multiregion` block ends a rollout, or replaces a job of several regions. */
+export function endsMultiregion(store: Store, namespace: string, jobId: string): boolean {
+  return Boolean(store.rollouts.get(namespace, jobId)?.staged) || peerRegionsOf(store, namespace, jobId).length > 0;
+}
+
+/** Warns of the regions in which registering the job would stop it. */
+export function removalWarnings(store: Store, { namespace, id, multiregion }: Job): string[] {
+  return peerRegionsOf(store, namespace, id)
+    .filter((peer) => !multiregion?.regions?.some(({ name }) => name === peer))
+    .map((peer) => `The job no longer lists region ${JSON.stringify(peer)}, and will be stopped there`);
+}
+
+export async function registerInRegions(
+  sent: RegionalRegistration,
+  operation: "register" | "revert",
+  request: ApiRequest,
+  ports: HttpPorts,
+): Promise<Result<Registered>> {
+  const read = readDraft(sent.job);
+  if (!read.ok) return read;
+  const problems = multiregionProblems(read.value);
+  if (problems.length > 0) return err("invalid", listed(problems));
+  const { namespace, submission, preserveResources, evalPriority } = sent;
+  const original = originalOf(ports.state.store(), namespace, read.value);
+  const draft = original ? sharedDraft(read.value, original) : read.value;
+  const targets = draft.multiregion?.regions?.map(({ name }) => name) ?? [ports.region];
+  const checkIndexes = checkIndexesOf(sent, targets, ports.region);
+  if (!checkIndexes.ok) return checkIndexes;
+  const policyOverride = submitterOf(request, sent.policyOverride).overridesIn(namespace);
+  if (!policyOverride.ok) return policyOverride;
+  // `job start` submits a copy of the stopped job. Each region then keeps the counts to which it was scaled.
+  const preserveCounts = sent.preserveCounts || (operation === "register" && original?.stop === true);
+  const options = { submission, preserveCounts, preserveResources, evalPriority, policyOverride: policyOverride.value };
+  const wish = { namespace, jobId: draft.id ?? "", operation, job: encodeJsonDraft(Job, draft), ...options };
+  const { maxParallel, onFailure } = draft.multiregion?.strategy ?? {};
+  const strategy = { maxParallel: maxParallel ?? 0, onFailure: onFailure ?? "" };
+  const rollout = { targets, ...strategy, noShutdownDelay: false, checkIndexes: checkIndexes.value };
+  return submit(wish, rollout, request, ports);
+}
+
+/** Returns the stored version of which a submitted job is a copy, if it is one. */
+function originalOf(store: Store, namespace: string, { id, version, createIndex }: JobDraft): Job | undefined {
+  const stored = store.jobVersion(namespace, id ?? "", version ?? 0);
+  return stored?.createIndex === createIndex ? stored : undefined;
+}
+
+/** A plain index describes only this region, except that 0 asks for a job that is new everywhere. */
+function checkIndexesOf(
+  { checkToken, enforceIndex, jobModifyIndex }: RegionalRegistration,
+  targets: readonly string[],
+  own: string,
+): Result<ReadonlyMap<string, number>> {
+  if (checkToken === "") {
+    const regions = jobModifyIndex === 0 ? targets : [own];
+    return ok(new Map(enforceIndex ? regions.map((region) => [region, jobModifyIndex]) : []));
+  }
+  const pairs = checkToken.split(",").map((pair) => pair.split("="));
+  const indexes = new Map(pairs.map(([region = "", index]) => [region, Number(index)]));
+  if (indexes.size === targets.length && targets.every((region) => Number.isSafeInteger(indexes.get(region))))
+    return ok(indexes);
+  return err("bad_request", `The check token does not name exactly the regions of the job: ${targets.join(", ")}`, {
+    field: "CheckToken",
+    hint: "plan the job again, and use the token that the plan prints",
+  });
+}
+
+/** Whether a global stop concerns other regions. That is also so if the job has been purged only from this one. */
+export function hasRegions({ rollouts }: Store, namespace: string, jobId: string): boolean {
+  const record = rollouts.get(namespace, jobId);
+  if (!record?.rollout) return false;
+  const isShared = targetsOf(record.rollout).length > 1 && !ownPartOf(record)?.isLeaving;
+  return isShared || rollouts.newestJob(namespace, jobId)?.multiregion !== null;
+}
+
+export function stopInRegions(
+  { purge, noShutdownDelay, ...stop }: Deregistration,
+  request: ApiRequest,
+  ports: HttpPorts,
+): Promise<Result<Registered>> {
+  const unused = { job: "", submission: null, preserveCounts: false, preserveResources: false, policyOverride: false };
+  const rollout = { targets: [], maxParallel: 0, onFailure: "", noShutdownDelay, checkIndexes: new Map() };
+  return submit({ ...stop, ...unused, operation: purge ? "purge" : "stop" }, rollout, request, ports);
+}
+
+async function submit(
+  wish: Omit<JobWish, "credential">,
+  rollout: Omit<RolloutRequest, "wish">,
+  request: ApiRequest,
+  { jobs, regionalJobs, rollouts, state }: HttpPorts,
+): Promise<Result<Registered>> {
+  const refusal = jobs.refusePriority(wish.evalPriority);
+  if (refusal) return refusal;
+  const credential = credentialOf(state.store(), request.caller);
+  const accepted = await rollouts.submit({ ...rollout, wish: { ...wish, credential } }, (own) =>
+    regionalJobs.vet(own, request.caller, submitterOf(request).onVerdict),
+  );
+  if (!accepted.ok) return accepted;
+  return ok({ ...accepted.value, evalCreateIndex: accepted.value.evalId === "" ? 0 : accepted.value.index });
+}
+
+/** The answer depends on other regions, so blocking queries are not supported. */
+const progress: Handler = async ({ namespace, params }, ports) => {
+  const jobId = params["id"] ?? "";
+  const index = ports.state.store().rollouts.get(namespace, jobId)?.modifyIndex ?? 0;
+  const found = await ports.rollouts.progress(namespace, jobId);
+  if (found) return json(encodeJson(RolloutProgress, found), indexHeaders(index, ports));
+  const hint = "only a job with a multiregion block has a rollout; `drover job deployments` lists its deployments";
+  return failed(err("not_found", "rollout not found", { hint }).failure);
+};
+
+export const multiregionHandlers = { "job.rollout": progress } satisfies Partial<Handlers>;
