@@ -1,4 +1,4 @@
-import type { Deployment, DeploymentState } from "#core/model";
+import { type Deployment, type DeploymentState, isReserved } from "#core/model";
 import { columns, keyValues } from "./columns.ts";
 import { idShower } from "./ids.ts";
 import { timestamp } from "./times.ts";
@@ -12,7 +12,7 @@ export function deploymentTable(deployments: readonly Deployment[], verbose: boo
 }
 
 /** Shows a deployment with the progress of its groups. */
-export function deploymentText(deployment: Deployment, verbose: boolean): string {
+export function deploymentText(deployment: Deployment, verbose: boolean, regions?: string): string {
   const basics = keyValues([
     ["ID", idShower(verbose)(deployment.id)],
     ["Job ID", deployment.jobId],
@@ -20,7 +20,7 @@ export function deploymentText(deployment: Deployment, verbose: boolean): string
     ["Status", deployment.status],
     ["Description", deployment.statusDescription],
   ]);
-  return `${basics}\n\nDeployed\n${groupTable(deployment)}`;
+  return withSections(basics, deployment, regions);
 }
 
 /** Shows a deployment as a part of the status of its job. */
@@ -30,7 +30,12 @@ export function latestDeploymentText(deployment: Deployment, verbose: boolean): 
     ["Status", deployment.status],
     ["Description", deployment.statusDescription],
   ]);
-  return `${basics}\n\nDeployed\n${groupTable(deployment)}`;
+  return withSections(basics, deployment);
+}
+
+function withSections(basics: string, deployment: Deployment, regions?: string): string {
+  const multiregion = regions === undefined ? "" : `\n\nMultiregion Deployment\n${regions}`;
+  return `${basics}${multiregion}${isReserved(deployment) ? "" : `\n\nDeployed\n${groupTable(deployment)}`}`;
 }
 
 interface Column {

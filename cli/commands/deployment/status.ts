@@ -1,6 +1,6 @@
 import { parseDuration } from "#core/values";
 import { deploymentText } from "#cli/render";
-import { explainWaiting, followDeployment } from "#cli/commands/job";
+import { explainWaiting, followDeployment, regionsText } from "#cli/commands/job";
 import {
   jsonAndTemplateFlags,
   type Command,
@@ -19,7 +19,7 @@ export const command: Command = {
   path: ["deployment", "status"],
   summary: "Display the status of a deployment",
   usage: "[options] <deployment id>",
-  help: "Shows the progress of a deployment.",
+  help: "Shows the progress of a deployment. For a multi-region job, it shows all regions.",
   usesApi: true,
   flags: [
     ...jsonAndTemplateFlags,
@@ -53,7 +53,10 @@ async function run(context: Context): Promise<number> {
     return answer.ok ? showFormatted(context, answer.value.body, prefix) : fail(context, prefix, answer.failure);
   }
   if (flags.bool("monitor")) return followDeployment(context, id, flags.bool("verbose"), pollMs);
-  io.out(`${deploymentText(found.value, flags.bool("verbose"))}\n`);
+  const regions = found.value.isMultiregion
+    ? await regionsText(context, found.value, flags.bool("verbose"))
+    : undefined;
+  io.out(`${deploymentText(found.value, flags.bool("verbose"), regions)}\n`);
   if (found.value.status === "running") await explainWaiting(context, found.value);
   const page = `jobs/${encodeURIComponent(jobId)}${namespace === "default" ? "" : `@${namespace}`}/deployments`;
   await uiHint(context, "View all deployments for this job", page);

@@ -3,6 +3,7 @@ import { isParameterized, isScheduled, type Job, JobListStub, JobSummary, nextPe
 import { columns, keyValues, timestamp } from "#cli/render";
 import { type Context, fail } from "#cli/shell";
 import { statusText } from "./find.ts";
+import { regionsText } from "./follow-rollout.ts";
 
 /** Returns the formatted time of a periodic job's next launch, or undefined if none is scheduled. */
 export function nextLaunch(job: Job, nowMs: number): string | undefined {
@@ -20,6 +21,8 @@ export async function showChildren(context: Context, job: Job): Promise<number> 
   if (!children.ok) return fail(context, "Error querying child jobs: ", children.failure);
   const isDispatched = isParameterized(job);
   if (isDispatched) io.out(`\nParameterized Job\n${parameters(job)}\n`);
+  const regions = job.multiregion && (await regionsText(context, { ...job, jobId: job.id }, false));
+  if (regions) io.out(`\nMultiregion Deployment\n${regions}\n`);
   const { pending = 0, running = 0, dead = 0 } = summary.value.children ?? {};
   const counts = columns([
     ["Pending", "Running", "Dead"],

@@ -1,8 +1,9 @@
 import { product } from "#core/base";
-import { AllocListStub, Deployment, hasReverted, isCanarying, isDeploymentActive } from "#core/model";
+import { AllocListStub, awaitsPromotion, Deployment, hasReverted, isDeploymentActive } from "#core/model";
 import { deploymentText, idShower, timestamp } from "#cli/render";
 import { type Context, fail, untilAnswered } from "#cli/shell";
 import { explainFailure } from "./failed-allocation.ts";
+import { followRollout, isInNewestRollout } from "./follow-rollout.ts";
 import { explainWaiting } from "./placement-failure.ts";
 
 const POLL_MS = 1000;
@@ -31,6 +32,8 @@ export async function followDeployment(
     if (context.signal.aborted) return interrupted(context);
     const read = await untilAnswered(context, () => api.read("deployment.read", Deployment, { params: { id } }));
     if (!read.ok) return fail(context, "Error reading deployment: ", read.failure);
+    if (shown === "" && (await isInNewestRollout(context, read.value)))
+      return followRollout(context, read.value, verbose, pollMs);
     const text = deploymentText(read.value, verbose);
     if (text !== shown) {
       io.out(`\n${timestamp(context.nowMs())}\n${text}\n`);
@@ -61,13 +64,6 @@ function interrupted(context: Context): number {
   return 1;
 }
 
-/** Whether all canaries are healthy, and somebody has to promote at least one group by hand. */
-function awaitsPromotion({ taskGroups, status }: Deployment): boolean {
-  const waiting = Object.values(taskGroups ?? {}).filter(isCanarying);
-  const isReady = waiting.every((state) => state.healthyAllocs >= state.desiredCanaries);
-  return status === "running" && waiting.some((state) => !state.autoPromote) && isReady;
-}
-
 async function finish(context: Context, deployment: Deployment, verbose: boolean): Promise<number> {
   if (deployment.status === "successful") return 0;
   const reason = `The rollout of version ${deployment.jobVersion} has failed: ${deployment.statusDescription}`;
@@ -92,9 +88,9 @@ async function revertOf(context: Context, failed: Deployment): Promise<Deploymen
   for (let waitedMs = 0; waitedMs < REVERT_MS && !context.signal.aborted; waitedMs += POLL_MS) {
     const all = await untilAnswered(context, () => context.api.list("job.deployments", Deployment, options));
     if (!all.ok) return undefined;
-    const next = all.value.find(
-      (each) => each.jobCreateIndex === failed.jobCreateIndex && each.jobVersion === failed.jobVersion + 1,
-    );
+    const [next] = all.value
+      .filter((each) => each.jobCreateIndex === failed.jobCreateIndex && each.jobVersion > failed.jobVersion)
+      .toSorted((one, other) => one.jobVersion - other.jobVersion);
     if (next) return next;
     await context.sleep(POLL_MS);
   }

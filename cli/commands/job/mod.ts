@@ -8,6 +8,7 @@ export {
 } from "./act-on-deployment.ts";
 export { findJob, jobTable } from "./find.ts";
 export { followDeployment } from "./follow-deployment.ts";
+export { regionsText } from "./follow-rollout.ts";
 export { monitorEvaluation } from "./monitor.ts";
 export { command as runJobPlan } from "./plan.ts";
 export { command as runJob } from "./run.ts";

@@ -5,6 +5,7 @@ import { formatDuration } from "#core/values";
 import { encodeJson, encodeJsonDraft, encodeValue } from "#core/wire";
 import { answerText, failureLines, failureTitle, obstaclesText, quotaEffectsText, timestamp } from "#cli/render";
 import { type Command, type Context, fail, failUsage, wantsColour } from "#cli/shell";
+import { type CheckIndex, checkTokenOf } from "./check-index.ts";
 import { readJobWithTemplates } from "./inline-templates.ts";
 import { inRegionOf, jobFileFlags, type ReadJob, vaultNamespaceFlag } from "./job-file.ts";
 import { preemptionsText } from "./preemptions.ts";
@@ -34,7 +35,7 @@ export const command: Command = {
 };
 
 async function run(context: Context): Promise<number> {
-  const { args, flags, io } = context;
+  const { args, io } = context;
   const path = args[0];
   if (path === undefined || args.length > 1) {
     failUsage(context, "This command takes one argument: <path>");
@@ -45,18 +46,55 @@ async function run(context: Context): Promise<number> {
   const unsupported = await explainUnsupported(context, read.value);
   if (unsupported !== "") return refuse(context, "", { code: "invalid", message: unsupported });
   warnOfIgnored(context, read.value);
-  const answer = await inRegionOf(context, read.value).api.read(
-    "job.plan",
-    JobPlanResponse,
-    planRequest(context, read.value),
-  );
+  const regions = read.value.job.multiregion?.regions?.map(({ name }) => name) ?? [];
+  if (regions.length > 0) return planRegions(context, path, read.value, regions);
+  const { api } = inRegionOf(context, read.value);
+  const answer = await api.read("job.plan", JobPlanResponse, planRequest(context, read.value));
   if (!answer.ok) return refuse(context, "Error during plan: ", locatedFailure(answer.failure, read.value));
-  if (flags.bool("json-output") || flags.has("t")) {
-    const pretty = await answerText(encodeJson(JobPlanResponse, answer.value), flags.text("t"));
-    if (!pretty.ok) return refuse(context, "Error during plan: ", pretty.failure);
-    io.out(`${pretty.value}\n`);
-  } else show(context, path, answer.value, read.value);
+  if (wantsJson(context)) return showJson(context, encodeJson(JobPlanResponse, answer.value), exitCode(answer.value));
+  show(context, answer.value, read.value);
+  io.out(advice(context, path, answer.value.jobModifyIndex));
   return exitCode(answer.value);
+}
+
+/** Plans a multi-region job in each of its regions, and prints one token for all of them. */
+async function planRegions(context: Context, path: string, read: ReadJob, regions: readonly string[]): Promise<number> {
+  const asked = regions.map((region) => ({
+    region,
+    answer: context.api.inRegion(region).read("job.plan", JobPlanResponse, planRequest(context, read)),
+  }));
+  const plans: (readonly [region: string, plan: JobPlanResponse])[] = [];
+  for (const { region, answer } of asked) {
+    const plan = await answer;
+    if (!plan.ok)
+      return refuse(
+        context,
+        `Error during plan in region ${JSON.stringify(region)}: `,
+        locatedFailure(plan.failure, read),
+      );
+    plans.push([region, plan.value]);
+  }
+  const token = checkTokenOf(plans.map(([region, plan]) => [region, plan.jobModifyIndex]));
+  const code = Math.max(...plans.map(([, plan]) => exitCode(plan)));
+  if (wantsJson(context)) {
+    const members = plans.map(([region, plan]) => `${JSON.stringify(region)}:${encodeJson(JobPlanResponse, plan)}`);
+    return showJson(context, `{"CheckToken":${JSON.stringify(token)},"Regions":{${members.join(",")}}}`, code);
+  }
+  for (const [region, plan] of plans) {
+    context.io.out(`Region: ${JSON.stringify(region)}\n`);
+    show(context, plan, read);
+  }
+  context.io.out(advice(context, path, token));
+  return code;
+}
+
+const wantsJson = ({ flags }: Context): boolean => flags.bool("json-output") || flags.has("t");
+
+async function showJson(context: Context, json: string, code: number): Promise<number> {
+  const pretty = await answerText(json, context.flags.text("t"));
+  if (!pretty.ok) return refuse(context, "Error during plan: ", pretty.failure);
+  context.io.out(`${pretty.value}\n`);
+  return code;
 }
 
 function refuse(context: Context, prefix: string, reason: Failure): number {
@@ -86,7 +124,7 @@ function planRequest(
   };
 }
 
-function show(context: Context, path: string, plan: JobPlanResponse, read: ReadJob): void {
+function show(context: Context, plan: JobPlanResponse, read: ReadJob): void {
   const { io, flags } = context;
   if (wantsDiff(context) && plan.diff !== null)
     io.out(`${renderJobDiff(plan.diff, { verbose: flags.bool("verbose"), paint: painter(context) }).trimEnd()}\n\n`);
@@ -94,7 +132,6 @@ function show(context: Context, path: string, plan: JobPlanResponse, read: ReadJ
   for (const group of plan.explanations ?? []) io.out(`${obstaclesText(group)}\n\n`);
   if (plan.quotaEffects?.length) io.out(`${quotaEffectsText(plan.quotaEffects)}\n\n`);
   if (plan.warnings !== "") io.out(`Job Warnings:\n${located(plan.warnings, read)}\n\n`);
-  io.out(advice(context, path, plan.jobModifyIndex));
 }
 
 const colours: Readonly<Record<Paint, number>> = { added: 32, deleted: 31, edited: 33, annotation: 36 };
@@ -127,7 +164,7 @@ function outcome(
   return `${placed}- If submitted now, next periodic launch would be at ${timestamp(nextPeriodicLaunchMs)} (${fromNow} from now).\n`;
 }
 
-function advice({ program, flags }: Context, path: string, jobModifyIndex: number): string {
+function advice({ program, flags }: Context, path: string, jobModifyIndex: CheckIndex): string {
   const values = flags.list("var").map((value) => `-var=${JSON.stringify(value)} `);
   const files = flags.list("var-file").map((value) => `-var-file=${JSON.stringify(value)} `);
   return `Job Modify Index: ${jobModifyIndex}

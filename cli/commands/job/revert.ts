@@ -2,7 +2,7 @@ import { JobRegisterResponse } from "#core/model";
 import { encodeValue } from "#core/wire";
 import { type Command, type Context, fail, failUsage } from "#cli/shell";
 import { findJob } from "./find.ts";
-import { monitorEvaluation } from "./monitor.ts";
+import { followChange } from "./follow-change.ts";
 import { versionNumber } from "./versions.ts";
 import { overrideQuery, policyOverrideFlag } from "./policies.ts";
 
@@ -36,10 +36,10 @@ async function run(context: Context): Promise<number> {
     body: encodeValue({ JobID: id, JobVersion: number.value }),
   });
   if (!answer.ok) return fail(context, "Error retrieving job versions: ", answer.failure);
-  const { evalId, warnings } = answer.value;
+  const { evalId, rolloutId, warnings } = answer.value;
   if (warnings !== "") io.out(`Job Warnings:\n${warnings}\n\n`);
-  if (evalId === "") return 0;
-  if (!flags.bool("detach")) return monitorEvaluation(context, evalId, flags.bool("verbose"));
-  io.out(`Evaluation ID: ${evalId}\n`);
+  if (evalId === "" && rolloutId === "") return 0;
+  if (!flags.bool("detach")) return followChange(context, found.value, answer.value);
+  if (evalId !== "") io.out(`Evaluation ID: ${evalId}\n`);
   return 0;
 }

@@ -11,11 +11,12 @@ import {
 import { encodeJsonDraft, encodeValue, indentJson } from "#core/wire";
 import { timestamp } from "#cli/render";
 import { type Command, type Context, fail, failUsage, uiHint, untilAnswered } from "#cli/shell";
-import { parseCheckIndex } from "./check-index.ts";
+import { type CheckIndex, parseCheckToken } from "./check-index.ts";
+import { followChange } from "./follow-change.ts";
 import { readJobWithTemplates } from "./inline-templates.ts";
 import { inRegionOf, jobFileFlags, type ReadJob, vaultNamespaceFlag } from "./job-file.ts";
 import { latestDeployment } from "./latest-deployment.ts";
-import { EXIT_NOT_PLACED, monitorEvaluation } from "./monitor.ts";
+import { EXIT_NOT_PLACED } from "./monitor.ts";
 import { whyCommand } from "./why-hint.ts";
 import { explainUnsupported, warnOfIgnored } from "./unsupported.ts";
 import { located, locatedFailure, policyOverrideFlag } from "./policies.ts";
@@ -32,7 +33,7 @@ export const command: Command = {
       name: "check-index",
       type: "text",
       value: "index",
-      help: "Registers the job only if it still has this modify index. Use 0 for a new job.",
+      help: "Registers the job only if it still has this modify index. Use 0 for a new job. For a multi-region job, use the token from its plan.",
     },
     { name: "detach", type: "bool", help: "Returns at once instead of following the evaluation." },
     { name: "eval-priority", type: "int", value: "priority", help: "The priority of the evaluation, from 1 to 100." },
@@ -51,7 +52,7 @@ export const command: Command = {
 async function run(context: Context): Promise<number> {
   const { flags, args, io } = context;
   if (args.length !== 1) return failUsage(context, "This command takes one argument: <path>");
-  const checkIndex = parseCheckIndex(flags.text("check-index"));
+  const checkIndex = parseCheckToken(flags.text("check-index"));
   if (!checkIndex.ok) return fail(context, "", checkIndex.failure);
   const read = await readJobWithTemplates(context, args[0] as string);
   if (!read.ok) return fail(context, "Error getting job struct: ", read.failure);
@@ -65,7 +66,7 @@ async function run(context: Context): Promise<number> {
   return register(inRegionOf(context, read.value), read.value, checkIndex.value);
 }
 
-async function register(context: Context, read: ReadJob, checkIndex: number | undefined): Promise<number> {
+async function register(context: Context, read: ReadJob, checkIndex: CheckIndex | undefined): Promise<number> {
   const { flags, io, api } = context;
   const { job } = read;
   const completed = canonicalise({ ...job, namespace: job.namespace ?? (context.namespace || "default") });
@@ -82,18 +83,22 @@ async function register(context: Context, read: ReadJob, checkIndex: number | un
   }
   if (answer.value.warnings !== "") io.out(`Job Warnings:\n${located(answer.value.warnings, read)}\n\n`);
   const page = `jobs/${encodeURIComponent(completed.id ?? "")}@${completed.namespace ?? "default"}`;
-  if (flags.bool("detach") || answer.value.evalId === "") {
+  const { evalId, rolloutId } = answer.value;
+  if (flags.bool("detach") || (evalId === "" && rolloutId === "")) {
     io.out("Job registration successful\n");
-    if (answer.value.evalId !== "") io.out(`Evaluation ID: ${answer.value.evalId}\n`);
+    if (evalId !== "") io.out(`Evaluation ID: ${evalId}\n`);
     const nextMs = nextPeriodicLaunchMs(completed.periodic as PeriodicConfig | null, context.nowMs());
-    if (answer.value.evalId === "" && nextMs !== undefined)
-      io.out(`Approximate next launch time: ${timestamp(nextMs)}\n`);
+    if (evalId === "" && nextMs !== undefined) io.out(`Approximate next launch time: ${timestamp(nextMs)}\n`);
     await uiHint(context, "View this job", page);
     return 0;
   }
-  const code = await monitorEvaluation(context, answer.value.evalId, flags.bool("verbose"));
+  const code = await followChange(
+    context,
+    { id: completed.id ?? "", namespace: completed.namespace ?? "default" },
+    answer.value,
+  );
   await uiHint(context, "View this job", page, "\n");
-  return code === 0 ? confirmRunning(context, completed) : code;
+  return code === 0 && rolloutId === "" ? confirmRunning(context, completed) : code;
 }
 
 /**
@@ -141,7 +146,7 @@ async function explainFailedDeployment(context: Context, id: string, namespace: 
   return fail(context, "", err("invalid", message, { hint }).failure);
 }
 
-function registerBody({ flags }: Context, read: ReadJob, checkIndex: number | undefined): string {
+function registerBody({ flags }: Context, read: ReadJob, checkIndex: CheckIndex | undefined): string {
   const submission = {
     Source: read.source,
     Format: read.format,
@@ -153,7 +158,7 @@ function registerBody({ flags }: Context, read: ReadJob, checkIndex: number | un
   const rest = {
     Submission: submission,
     EnforceIndex: checkIndex !== undefined,
-    JobModifyIndex: checkIndex ?? 0,
+    ...(typeof checkIndex === "string" ? { CheckToken: checkIndex } : { JobModifyIndex: checkIndex ?? 0 }),
     PreserveCounts: flags.bool("preserve-counts"),
     PreserveResources: flags.bool("preserve-resources"),
     PolicyOverride: flags.bool("policy-override"),

@@ -4,7 +4,7 @@ import { encodeJson, encodeValue } from "#core/wire";
 import { type Command, type Context, fail, failUsage } from "#cli/shell";
 import { nextLaunch } from "./children.ts";
 import { findJob } from "./find.ts";
-import { monitorEvaluation } from "./monitor.ts";
+import { followChange } from "./follow-change.ts";
 import { overrideQuery, policyOverrideFlag } from "./policies.ts";
 
 export const command: Command = {
@@ -42,16 +42,16 @@ async function run(context: Context): Promise<number> {
     body: await registration(context, job),
   });
   if (!answer.ok) return fail(context, "Error starting job: ", answer.failure);
-  const { evalId, warnings } = answer.value;
+  const { evalId, rolloutId, warnings } = answer.value;
   if (warnings !== "") io.out(`Job Warnings:\n${warnings}\n\n`);
-  if (evalId === "" || flags.bool("detach")) {
+  if ((evalId === "" && rolloutId === "") || flags.bool("detach")) {
     io.out("Job start successful\n");
     const next = nextLaunch({ ...job, stop: false }, context.nowMs());
     if (evalId !== "") io.out(`Evaluation ID: ${evalId}\n`);
     else if (next !== undefined) io.out(`Approximate next launch time: ${next}\n`);
     return 0;
   }
-  return monitorEvaluation(context, evalId, flags.bool("verbose"));
+  return followChange(context, job, answer.value);
 }
 
 /**

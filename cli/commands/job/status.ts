@@ -15,6 +15,7 @@ import {
 import { type Command, type Context, fail, failUsage, showFormatted, uiHint } from "#cli/shell";
 import { nextLaunch, showChildren } from "./children.ts";
 import { findJob, jobPage, jobTable, statusText } from "./find.ts";
+import { regionsText } from "./follow-rollout.ts";
 import { latestDeployment } from "./latest-deployment.ts";
 import { placementFailure } from "./placement-failure.ts";
 import { hintAtWhy } from "./why-hint.ts";
@@ -150,11 +151,14 @@ async function showDetails(context: Context, job: Job): Promise<number> {
   if (!allocs.ok) return fail(context, "Error querying job allocations: ", allocs.failure);
   const verbose = flags.bool("verbose");
   const blocked = placementFailure(evaluations.value);
+  const isMultiregion = job.multiregion !== null || deployment.value?.isMultiregion === true;
+  const regions = isMultiregion ? await regionsText(context, { ...job, jobId: job.id }, verbose) : undefined;
   const sections = Object.entries({
     Summary: summaryTable(summary.value),
     Evaluations: verbose || flags.bool("evals") ? evaluationTable(evaluations.value, verbose) : undefined,
     "Placement Failure": blocked,
     "Latest Deployment": deployment.value && latestDeploymentText(deployment.value, verbose),
+    "Multiregion Deployment": regions,
     "Future Rescheduling Attempts": futureReschedules(allocs.value, evaluations.value, verbose, context.nowMs()),
     "Latest Failure": latestFailure(allocs.value, job.version),
     Actions: actionTable(job),

@@ -1,8 +1,8 @@
 import { product } from "#core/base";
 import { JobDeregisterResponse } from "#core/model";
-import { type Command, type Context, fail, failUsage } from "#cli/shell";
+import { type Command, type Context, fail, failUsage, hint } from "#cli/shell";
 import { findJob } from "./find.ts";
-import { monitorEvaluation } from "./monitor.ts";
+import { followChange } from "./follow-change.ts";
 
 export const command: Command = {
   path: ["job", "stop"],
@@ -49,8 +49,10 @@ async function stop(context: Context, wanted: string): Promise<number> {
     },
   });
   if (!answer.ok) return fail(context, "Error deregistering job: ", answer.failure);
-  const { evalId } = answer.value;
-  if (evalId === "") {
+  const { evalId, rolloutId } = answer.value;
+  if (rolloutId === "" && (found.value.multiregion?.regions?.length ?? 0) > 1)
+    hint(context, "the job continues in its other regions; -global stops it in all of them");
+  if (evalId === "" && (rolloutId === "" || flags.bool("detach"))) {
     // A periodic or parameterized job has no allocations, so there is nothing to follow.
     if (context.program !== product.compatibleName)
       io.out(`Job ${JSON.stringify(id)} is ${flags.bool("purge") ? "removed" : "stopped"}\n`);
@@ -60,5 +62,5 @@ async function stop(context: Context, wanted: string): Promise<number> {
     io.out(`${evalId}\n`);
     return 0;
   }
-  return monitorEvaluation(context, evalId, flags.bool("verbose"));
+  return followChange(context, found.value, answer.value);
 }

@@ -1,0 +1,106 @@
+import { product } from "#core/base";
+import { type Deployment, isDeploymentActive, type RegionProgress, RolloutProgress } from "#core/model";
+import { rolloutTable, timestamp } from "#cli/render";
+import { type Context, fail, hint, untilAnswered } from "#cli/shell";
+
+const POLL_MS = 1000;
+
+interface JobName {
+  readonly namespace: string;
+  readonly jobId: string;
+}
+
+function readRollout({ api }: Context, { namespace, jobId }: JobName) {
+  return api.read("job.rollout", RolloutProgress, { params: { id: jobId }, query: { namespace } });
+}
+
+function tableOf({ program }: Context, progress: RolloutProgress, verbose: boolean): string {
+  return rolloutTable(progress, verbose, program !== product.compatibleName);
+}
+
+/** Returns the table of the regions of a job. With `jobVersion`, there is none unless that version is the newest. */
+export async function regionsText(
+  context: Context,
+  job: JobName & { readonly jobVersion?: number },
+  verbose: boolean,
+): Promise<string | undefined> {
+  const read = await readRollout(context, job);
+  if (!read.ok)
+    return read.failure.code === "not_found" ? undefined : `Error querying regions: ${read.failure.message}`;
+  return (job.jobVersion ?? read.value.jobVersion) === read.value.jobVersion
+    ? tableOf(context, read.value, verbose)
+    : undefined;
+}
+
+/** Whether a deployment belongs to the newest rollout of its job, so that its regions can be followed. */
+export async function isInNewestRollout(context: Context, deployment: Deployment): Promise<boolean> {
+  if (!deployment.isMultiregion) return false;
+  const read = await readRollout(context, deployment);
+  return read.ok && read.value.jobVersion === deployment.jobVersion;
+}
+
+/**
+ * Follows the newest rollout of a job until no region can go on by itself, and prints every change. If `rolloutId` is
+ * given, it must be that of the newest rollout. The exit code is 0 unless a region has failed or was cancelled.
+ */
+export async function followRollout(
+  context: Context,
+  job: JobName & { readonly rolloutId?: string },
+  verbose: boolean,
+  pollMs = POLL_MS,
+): Promise<number> {
+  const { io } = context;
+  io.out(`==> ${timestamp(context.nowMs())}: Monitoring job ${JSON.stringify(job.jobId)} in all its regions\n`);
+  let { rolloutId } = job;
+  for (let shown = ""; !context.signal.aborted; await context.sleep(pollMs)) {
+    const read = await untilAnswered(context, () => readRollout(context, job));
+    if (!read.ok) return fail(context, "Error reading rollout: ", read.failure);
+    rolloutId ??= read.value.id;
+    if (read.value.id !== rolloutId) {
+      io.err("\nA newer change of the job has replaced this one.\n");
+      return 1;
+    }
+    const text = tableOf(context, read.value, verbose);
+    if (text !== shown) io.out(`\n${timestamp(context.nowMs())}\n${text}\n`);
+    shown = text;
+    const code = exitCodeOf(context, read.value);
+    if (code !== undefined) return code;
+  }
+  hint(context, "the servers continue with this change; `drover job status` shows how it goes");
+  return 1;
+}
+
+/** Explains the outcome of a rollout and returns the exit code, or returns undefined if the rollout goes on. */
+function exitCodeOf(context: Context, progress: RolloutProgress): number | undefined {
+  const regions = progress.regions ?? [];
+  const command = (verb: string, { region }: RegionProgress, argument: string): string => {
+    const namespace = progress.namespace === "default" ? "" : ` -namespace ${progress.namespace}`;
+    return `\`${context.program} ${verb} -region ${region}${namespace} ${argument}\``;
+  };
+  const waiting = regions.find(({ awaitsPromotion }) => awaitsPromotion);
+  const broken = regions.filter(({ isLeaving, status }) => !isLeaving && ["failed", "cancelled"].includes(status));
+  if (waiting && broken.length === 0 && context.program !== product.compatibleName) {
+    const promote = command("job promote", waiting, progress.jobId);
+    context.io.out(`\nThe canaries in region ${waiting.region} are healthy. ${promote} continues the rollout.\n`);
+    return 0;
+  }
+  const hasFailed = broken.some(({ status }) => status === "failed");
+  if (!regions.every((each) => isAtRest(each, hasFailed))) return undefined;
+  const cause = broken.find((each) => !each.statusDescription.includes("peer region")) ?? broken[0];
+  if (!cause) return 0;
+  context.io.err(`\nThe rollout has ended in region ${cause.region}: ${cause.statusDescription}\n`);
+  hint(context, `${command("job status", cause, progress.jobId)} shows what has happened there`);
+  for (const each of hasFailed ? regions.filter(({ status }) => status === "blocked") : [])
+    hint(
+      context,
+      `${command("deployment unblock", each, each.deploymentId)} accepts the new version in ${each.region}`,
+    );
+  return 1;
+}
+
+/** Whether there is no reason to wait for a region. One that does not answer counts only while its turn may matter. */
+function isAtRest(region: RegionProgress, hasFailed: boolean): boolean {
+  if (!isDeploymentActive(region)) return true;
+  if (!region.isAnswering) return region.isLeaving || hasFailed || ["blocked", "unblocking"].includes(region.status);
+  return hasFailed && (region.status === "blocked" || region.awaitsPromotion);
+}
