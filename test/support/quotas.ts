@@ -3,9 +3,9 @@ import { type Job, Namespace, QuotaLimit, QuotaResources, QuotaSpec, Resources, 
 import { empty } from "#core/schema";
 import { sampleGroup, sampleJob, sampleTask } from "./samples.ts";
 
-export function putQuota(amounts: Partial<QuotaResources>, name = "team"): Command {
-  const limits = [empty(QuotaLimit, { region: "global", regionLimit: empty(QuotaResources, amounts) })];
-  return { name: "quotaPut", payload: { spec: empty(QuotaSpec, { name, limits }), region: "global" } };
+export function putQuota(amounts: Partial<QuotaResources>, name = "team", region = "global"): Command {
+  const limits = [empty(QuotaLimit, { region, regionLimit: empty(QuotaResources, amounts) })];
+  return { name: "quotaPut", payload: { spec: empty(QuotaSpec, { name, limits }), region } };
 }
 
 export function attachQuota(name = "default", quota = "team"): Command {

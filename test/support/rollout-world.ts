@@ -5,7 +5,7 @@ import { type Evaluation, type Job, newEvaluation, type NodeReport } from "#core
 import { checkPlan, planEntries } from "#core/pipeline";
 import { packReport } from "#core/rpc";
 import { schedule } from "#core/scheduler";
-import { Store } from "#core/store";
+import { type ChangeSet, Store } from "#core/store";
 import { nodeEvaluations } from "#server/leader";
 import { evaluationsAfter } from "#server/nodes";
 import { soundPlan } from "./plan-checker.ts";
@@ -49,6 +49,7 @@ export class RolloutWorld {
   #index = 0;
   #hasChanged = false;
   #nowMs = START_MS;
+  onApplied: (changes: ChangeSet) => void = () => {};
   fate: (version: number, nameIndex: number) => Fate = () => ({ healthyAfter: 10 });
 
   constructor(nodes: number, seed = 1) {
@@ -88,6 +89,7 @@ export class RolloutWorld {
     for (const { slot, event } of applied.changes.allocations)
       if (event === "placed" && createIndex.get(slot) === this.#index) this.#begin(slot);
     this.#watcher.changed(this.store, applied.changes);
+    this.onApplied(applied.changes);
     return applied;
   }
 
