@@ -32,3 +32,9 @@ it("listens for RPC on addresses.rpc, or on bind_addr if that is not set", () =>
   expect(resolved(settings)).toMatchObject({ value: { rpcAddress: "127.0.0.1", httpAddress: "0.0.0.0" } });
   expect(resolved({ bind_addr: "0.0.0.0" })).toMatchObject({ value: { rpcAddress: "0.0.0.0" } });
 });
+
+it("runs a server and a client with -dev whatever the files say, unless a flag turns one off", () => {
+  const off = { client: { enabled: false }, server: { enabled: false } };
+  expect(resolved(off)).toMatchObject({ value: { serverEnabled: true, clientEnabled: true } });
+  expect(resolved(off, { client: false })).toMatchObject({ value: { serverEnabled: true, clientEnabled: false } });
+});

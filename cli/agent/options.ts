@@ -86,7 +86,7 @@ const DNS_AFTER_HTTP = 7;
 const DNS_OFF = -1;
 
 export function resolveOptions(files: AgentSettings, flags: AgentFlags, hostname: string): Result<AgentOptions> {
-  const settings = withFlags(files, flags);
+  const settings = withFlags(flags.dev ? forDev(files) : files, flags);
   const isDev = flags.dev;
   const bindAddress = flags.bind ?? settings.bind_addr ?? (isDev ? LOOPBACK : "0.0.0.0");
   const ports = portsOf(settings, flags);
@@ -116,6 +116,19 @@ export function resolveOptions(files: AgentSettings, flags: AgentFlags, hostname
     leaveOnTerminate: settings.leave_on_terminate ?? false,
   };
   return check(options);
+}
+
+/**
+ * `-dev` always runs a server and a client. Tools generate files in which unused keys are `false` or 0, and Nomad treats
+ * these values as unset.
+ */
+function forDev(files: AgentSettings): AgentSettings {
+  const { bootstrap_expect: expected, ...server } = files.server ?? {};
+  return {
+    ...files,
+    client: { ...files.client, enabled: true },
+    server: { ...server, enabled: true, ...(expected ? { bootstrap_expect: expected } : {}) },
+  };
 }
 
 function withFlags(files: AgentSettings, flags: AgentFlags): AgentSettings {
