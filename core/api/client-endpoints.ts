@@ -120,6 +120,13 @@ export const clientEndpoints = {
     access: inNamespaceOf("allocation", "submit-job", "gc-allocation"),
     help: "removes the files of a finished allocation",
   },
+  "allocation.snapshot": {
+    methods: READ,
+    path: "/v1/client/allocation/:id/snapshot",
+    kind: "local",
+    access: readFiles,
+    help: "refuses the request with which the nodes of Nomad fetch ephemeral disks from each other",
+  },
   "allocation.exec": {
     methods: READ,
     path: "/v1/client/allocation/:id/exec",

@@ -19,7 +19,7 @@ export const nodeEndpoints = {
     },
     help: "lists nodes",
   },
-  "node.read": { methods: READ, path: "/v1/node/:id", kind: "read", access: nodeRead, help: "reads a node" },
+  "node.read": { methods: READ, path: "/v1/node/:id+", kind: "read", access: nodeRead, help: "reads a node" },
   "node.allocations": {
     methods: READ,
     path: "/v1/node/:id/allocations",

@@ -9,7 +9,7 @@ function notBuilt(methods: readonly Method[], path: string, access: Access): End
 
 /** These endpoints of Nomad's API are not built yet, and say so to callers who may use them. */
 export const notBuiltEndpoints = {
-  "plugins.list": notBuilt(READ, "/v1/plugins", inRegion("plugin:list")),
+  "csi.volumes.write": notBuilt(WRITE, "/v1/volumes", inNamespace("csi-write-volume")),
   "csi.volume.write": notBuilt(CHANGE, "/v1/volume/csi/:id+", inNamespace("csi-write-volume")),
   "csi.volume": notBuilt(READ, "/v1/volume/csi/:id+", inNamespace("csi-read-volume")),
   "csi.external": notBuilt(READ, "/v1/volumes/external", inNamespace("csi-list-volume")),

@@ -20,6 +20,16 @@ test("an escaped slash in an id is never treated as a path separator", () => {
   expect(named("GET", "/v1%2Fjobs")).toBe("jobs.list {}");
 });
 
+test("a job id may contain a line break, even if the whole path is escaped", () => {
+  expect(named("GET", "/v1%2Fjob%2Fa%0Ab%2Fsummary")).toBe('job.summary {"id":"a\\nb"}');
+});
+
+test("node pools are not taken for nodes", () => {
+  expect(named("GET", "/v1/node/pools")).toBe("pools.list {}");
+  expect(named("GET", "/v1/node/pool/allocations")).toBe('pool.read {"name":"allocations"}');
+  expect(named("PUT", "/v1/node/pool/eligibility")).toBe('pool.put {"name":"eligibility"}');
+});
+
 test("a wrong method is told apart from an unknown path", () => {
   expect(named("PATCH", "/v1/job/a")).toBe("wrong-method");
   expect(named("DELETE", "/v1/jobs")).toBe("wrong-method");

@@ -13,7 +13,12 @@ interface Pattern {
   readonly expression: RegExp;
   readonly names: readonly string[];
   /**
-   * Patterns with more fixed characters are tried first. That is why `/v1/job/a/allocations` means the allocations of
+   * The length of the fixed beginning. Patterns with a longer one are tried first, so `/v1/node/pool/drain` means the
+   * pool `drain`, and not the drain of a node with the id `pool`.
+   */
+  readonly prefixLength: number;
+  /**
+   * Among the others, patterns with more fixed characters are tried first. That is why `/v1/job/a/allocations` means the allocations of
    * job `a`, and not a job with the id `a/allocations`.
    */
   readonly weight: number;
@@ -86,7 +91,9 @@ function compile(): readonly Pattern[] {
     // Nomad's API answers unknown routes of the keyring as if the method was wrong.
     patternOf("/v1/operator/keyring/:rest+", none, "endpoint"),
   ];
-  return [...built, ...others].toSorted((left, right) => right.weight - left.weight);
+  return [...built, ...others].toSorted(
+    (left, right) => right.prefixLength - left.prefixLength || right.weight - left.weight,
+  );
 }
 
 function patternOf(path: string, byMethod: ReadonlyMap<string, EndpointName>, kind: Pattern["kind"]): Pattern {
@@ -99,8 +106,9 @@ function patternOf(path: string, byMethod: ReadonlyMap<string, EndpointName>, ki
   const weight = path.replace(/:[a-z]+\+?/g, "").length + (names.length === 0 ? 1000 : 0);
   return {
     section: sectionOf(path),
-    expression: new RegExp(`^${source.replaceAll(".", "\\.").replaceAll("(\\.*)", "(.*)")}$`),
+    expression: new RegExp(`^${source.replaceAll(".", "\\.").replaceAll("(\\.*)", "(.*)")}$`, "s"),
     names,
+    prefixLength: path.replace(/:.*/, "").length,
     weight,
     byMethod,
     kind,

@@ -1,11 +1,11 @@
-import { byQuery, type Endpoint, inNamespace, inNamespaceOf, READ, WRITE } from "./endpoint.ts";
+import { byQuery, type Endpoint, inNamespace, inNamespaceOf, inRegion, READ, WRITE } from "./endpoint.ts";
 
 const reading = { methods: READ, kind: "read", access: inNamespace("host-volume-read") } as const;
 const creating = { methods: WRITE, kind: "write", access: inNamespaceOf("volume", "host-volume-create") } as const;
 const deleting = { methods: ["DELETE"], kind: "write", access: inNamespace("host-volume-delete") } as const;
 const force = { type: "bool", help: "forgets the volume even if its node does not delete it" } as const;
 
-/** The endpoints of dynamic host volumes, and of the claims on sticky ones. */
+/** The endpoints of dynamic host volumes, of the claims on sticky ones, and of storage plugins. */
 export const volumeEndpoints = {
   "volumes.list": {
     ...reading,
@@ -27,6 +27,7 @@ export const volumeEndpoints = {
     path: "/v1/volume/host/create",
     help: "lets a plugin create or change a host volume",
   },
+  "volume.create.short": { ...creating, path: "/v1/volume/host/", help: "is another path for creating a host volume" },
   "volume.register": {
     ...creating,
     path: "/v1/volume/host/register",
@@ -53,4 +54,17 @@ export const volumeEndpoints = {
     help: "lists the claims on sticky volumes",
   },
   "claim.delete": { ...deleting, path: "/v1/volumes/claim/:id", help: "deletes a claim on a sticky volume" },
+  "plugins.list": {
+    ...reading,
+    path: "/v1/plugins",
+    access: inRegion("plugin:list"),
+    query: { type: { type: "text", help: "`csi`" } },
+    help: "lists CSI plugins",
+  },
+  "plugin.read": {
+    ...reading,
+    path: "/v1/plugin/csi/:id",
+    access: inRegion("plugin:read"),
+    help: "shows a CSI plugin",
+  },
 } as const satisfies Readonly<Record<string, Endpoint>>;

@@ -118,6 +118,7 @@ const allocations = [
     "alloc-exec + alloc-node-exec",
   ),
   byId("WS,HANDSHAKE /v1/job/web/action?task=main&action=note&allocID=<alloc>", "alloc-exec + alloc-node-exec"),
+  byId("GET /v1/client/allocation/<alloc>/snapshot", "read-fs", { answers: /^501 / }),
   byId("GET /v1/client/fs/ls/<alloc>", "read-fs"),
   byId(`GET /v1/client/fs/stat/${FILE}`, "read-fs"),
   byId(`GET /v1/client/fs/cat/${FILE}`, "read-fs", { shows: "output" }),
@@ -196,7 +197,9 @@ const servicesAndVariables = [
 
 const volumes = [
   ...list("GET /v1/volumes?type=host", "host-volume-read", "<volume>"),
-  row("WRITE /v1/volume/host/create", "host-volume-create", { body: hostVolume("<newName>", "<node>") }),
+  ...["create", ""].map((verb) =>
+    row(`WRITE /v1/volume/host/${verb}`, "host-volume-create", { body: hostVolume("<newName>", "<node>") }),
+  ),
   row("PUT /v1/volume/host/create?namespace=", "host-volume-create", { body: hostVolume("<newName>", "<node>") }),
   row("WRITE /v1/volume/host/register", "host-volume-register", {
     body: hostVolume("<newName>", "<node>", { PluginID: "", HostPath: "<folder>" }),
@@ -215,7 +218,9 @@ const volumes = [
   notBuilt("GET /v1/volumes/external", "csi-list-volume"),
   notBuilt("GET /v1/volumes/snapshot", "csi-list-volume"),
   notBuilt("WRITE,DELETE /v1/volumes/snapshot", "csi-write-volume"),
-  notBuilt("GET /v1/plugins?type=csi", "plugin:list"),
+  notBuilt("WRITE /v1/volumes", "csi-write-volume"),
+  row("GET /v1/plugins?type=csi", "plugin:list"),
+  row("GET /v1/plugin/csi/disk", "plugin:read", { answers: /^404 plugin not found/ }),
 ];
 
 const teams = [

@@ -1,5 +1,5 @@
 import { parseBool } from "#core/api";
-import { err, type Failure, ok, type Result } from "#core/base";
+import { err, type Failure, failure, ok, type Result } from "#core/base";
 import { FileRequest, type LogsRequest, type NodeAnswer } from "#core/rpc";
 import { empty } from "#core/schema";
 import { jsonText } from "#core/wire";
@@ -142,7 +142,18 @@ function flagOf({ query }: ApiRequest, field: string, byDefault: boolean): Resul
   return err("bad_request", `failed to parse ${field} field to boolean: ${cause}`, { field });
 }
 
+/** Only nodes of Nomad have the migration token that this endpoint asks for. Those of Drover use RPC instead. */
+const snapshot: Handler = (request, { state }) =>
+  state.store().allocations.slotOf(allocIdOf(request)) === undefined
+    ? text("allocation not found", 500)
+    : failed(
+        failure("not_built", "nodes do not exchange ephemeral disks over HTTP", {
+          hint: "`drover alloc fs` reads the files of an allocation",
+        }),
+      );
+
 export const allocationFiles = {
+  "allocation.snapshot": snapshot,
   "files.list": list,
   "files.stat": stat,
   "files.cat": cat,

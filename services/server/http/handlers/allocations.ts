@@ -1,5 +1,5 @@
 import { queryBool } from "#core/api";
-import { ok, type Result } from "#core/base";
+import { err, ok, type Result } from "#core/base";
 import { Allocation, AllocListStub, Deployment } from "#core/model";
 import { readAllocationStub, type Store, type WatchKey, watchKey } from "#core/store";
 import {
@@ -143,6 +143,7 @@ const deployment = readOne(
   "deployment not found",
   () => [watchKey.table("deployments")],
   (store, request) => {
+    if (request.params["id"] === "") return err("invalid", "missing deployment ID");
     const id = checkId(request.params["id"] ?? "", "deployment");
     return id.ok ? ok(store.deployments.get(id.value)) : id;
   },

@@ -1,5 +1,5 @@
 import { queryBool } from "#core/api";
-import { ok, type Result } from "#core/base";
+import { err, ok, type Result } from "#core/base";
 import { Allocation, Node, NodeListStub } from "#core/model";
 import { type Store, watchKey } from "#core/store";
 import { encodeJson } from "#core/wire";
@@ -51,6 +51,7 @@ const list = withFlags(flagsOf, (request, ports, flags) =>
 );
 
 function findNode(store: Store, request: ApiRequest): Result<Node | undefined> {
+  if (idOf(request) === "") return err("invalid", "missing node ID");
   const id = checkId(idOf(request), "node");
   return id.ok ? ok(store.nodes.get(id.value)) : id;
 }

@@ -151,7 +151,7 @@ const policy = readOne(
   () => [watchKey.table("jobs")],
   (store, request) =>
     ok(policiesIn(store, request.sees ? request.namespace : ALL_NAMESPACES).find(({ id }) => id === idOf(request))),
-  (store) => store.tableIndex("jobs"),
+  (store) => store.tableIndex("jobs") || 1,
 );
 
 export const scalingHandlers = {

@@ -84,6 +84,7 @@ function listInstances(of: Instances, request: ApiRequest, ports: HttpPorts): Pr
 
 const readService: Handler = (request, ports) => {
   const [name, namespace] = [nameOf(request), wantedNamespace(request)];
+  if (name === "") return text("missing service name", 400);
   const choose = request.query("choose") ?? "";
   const choice = choose === "" ? ok(undefined) : parseChoice(choose);
   if (!choice.ok) return failed(choice.failure);

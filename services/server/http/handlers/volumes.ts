@@ -108,9 +108,17 @@ const deleteClaim: Handler = async (request, ports) => {
     : failed(deleted.failure);
 };
 
+/** This version cannot run CSI plugins, so there are none. */
+const listPlugins: Handler = (request, ports) => {
+  const type = request.query("type") ?? "";
+  if (type === "csi") return json("[]", indexHeaders(1, ports));
+  return type === "" ? json("[]") : { kind: "empty", status: 200 };
+};
+
 export const volumeHandlers = {
   "volumes.list": list,
   "volume.create": put("create"),
+  "volume.create.short": put("create"),
   "volume.register": put("register"),
   "volume.read": readOne(
     HostVolume,
@@ -123,4 +131,6 @@ export const volumeHandlers = {
   "volume.delete.long": remove,
   "claims.list": listClaims,
   "claim.delete": deleteClaim,
+  "plugins.list": listPlugins,
+  "plugin.read": (_, ports) => text("plugin not found", 404, indexHeaders(0, ports)),
 } satisfies Partial<Handlers>;
