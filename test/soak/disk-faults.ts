@@ -63,9 +63,8 @@ export const fullDisk: Fault = {
     afterwards(() => disk.unmount());
     const data = join(disk.path, "data");
     mkdirSync(data);
-    writeFileSync(join(folder, "agent.hcl"), "client { enabled = false }\n");
     const start = (): Promise<AgentProcess> =>
-      AgentProcess.start(["-dev", "-config", "agent.hcl", "-data-dir", data], folder, undefined, "health");
+      AgentProcess.start(["-dev", "-client=false", "-data-dir", data], folder, undefined, "health");
     const agent = await start();
     afterwards(() => agent.kill());
     const accepted: string[] = [];

@@ -8,7 +8,7 @@ import { AgentProcess, killStrays, registerLargeJob, SmallDisk, until } from "#t
 const folder = mkdtempSync(join(tmpdir(), "drover-full-disk-"));
 const data = join(folder, "disk", "data");
 const isRoot = process.getuid?.() === 0;
-const args = ["-dev", "-config", join(folder, "agent.hcl"), "-data-dir", data];
+const args = ["-dev", "-client=false", "-data-dir", data];
 
 describe.skipIf(!isRoot && !process.env["CI"])("a server whose disk fills up", () => {
   let agent: AgentProcess;
@@ -19,7 +19,6 @@ describe.skipIf(!isRoot && !process.env["CI"])("a server whose disk fills up", (
     const mounted = SmallDisk.mount(join(folder, "disk"), 12);
     if (typeof mounted === "string") throw new Error(mounted);
     disk = mounted;
-    writeFileSync(join(folder, "agent.hcl"), "client { enabled = false }\n");
     mkdirSync(join(data, "server/snapshots"), { recursive: true });
     writeFileSync(join(data, "server/snapshots/0000000000000007-0000000000000001.snap.tmp"), "interrupted");
     agent = await AgentProcess.start(args, folder, undefined, "health");

@@ -19,12 +19,11 @@ let port: number;
 
 beforeAll(async () => {
   const settings = `
-    client { enabled = false }
     http_api_allowed_hosts = ["drover.example.com"]
     limits { http_max_conns_per_client = ${CONNECTIONS} }
   `;
   writeFileSync(join(folder, "agent.hcl"), settings);
-  agent = await AgentProcess.start(["-dev", "-config", "agent.hcl"], folder, undefined, "health");
+  agent = await AgentProcess.start(["-dev", "-client=false", "-config", "agent.hcl"], folder, undefined, "health");
   const url = new URL(agent.address);
   hostname = url.hostname;
   port = Number(url.port);
