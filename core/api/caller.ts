@@ -68,7 +68,7 @@ export function refuseCaller(caller: CallerHeaders, names: HostNames): Failure |
   if (!isKnownHost(called, names))
     return refused(`this agent is not known as ${JSON.stringify(called)}`, nameOf(called));
   if (site === "same-origin") return undefined;
-  const from = /^https?:\/\/([^/]+)$/.exec(origin?.toLowerCase() ?? "")?.[1];
+  const from = hostOfOrigin(origin ?? "");
   if (READING.has(method) && !caller.isHiddenWrite) return refuseReader(caller, from, names);
   if (origin === undefined)
     return isForeign(site) ? refused("a page of another site may not change anything here", SITE) : undefined;
@@ -89,6 +89,14 @@ function refuseReader(
   if (!isForeign(site) || destination === "document") return undefined;
   if (from !== undefined && allowed.some((known) => nameOf(known) === nameOf(from))) return undefined;
   return refused("a page of another site may not read anything here", from ?? SITE);
+}
+
+export function isAllowedOrigin(origin: string, { allowed }: HostNames): boolean {
+  return allowed.includes(hostOfOrigin(origin) ?? origin);
+}
+
+function hostOfOrigin(origin: string): string | undefined {
+  return /^https?:\/\/([^/]+)$/.exec(origin.toLowerCase())?.[1];
 }
 
 function isForeign(site: string | undefined): boolean {

@@ -2,6 +2,7 @@
 export type { Access, NamespaceAccess, OwnedKind } from "./access.ts";
 export { type CallerHeaders, callerHeaders, type HostNames, refuseCaller } from "./caller.ts";
 export { CallerQuota } from "./caller-quota.ts";
+export { corsHeaders, offersCors, preflightHeaders } from "./cross-origin.ts";
 export { callerOf, Connections } from "./connections.ts";
 export { bodyBytesMax, type EndpointName, endpoints } from "./endpoints.ts";
 export { notBuiltEndpoints } from "./not-built-endpoints.ts";

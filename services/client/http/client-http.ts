@@ -3,6 +3,7 @@ import type { Duplex } from "node:stream";
 import {
   callerHeaders,
   Connections,
+  corsHeaders,
   type EndpointName,
   type HostNames,
   type MetricsAnswer,
@@ -90,14 +91,16 @@ export class ClientHttp {
       response.setHeader("Connection", "close");
       return refuse(response, httpStatus(unwelcome.code), unwelcome.message, unwelcome.hint ?? "");
     }
-    const path = (request.url ?? "/").split("?", 1)[0];
+    const path = (request.url ?? "/").split("?", 1)[0] ?? "";
+    for (const [name, value] of Object.entries(corsHeaders(path, request.headers, this.#ports.hostNames)))
+      response.setHeader(name, value);
     if (request.method === "GET" && path === "/v1/agent/self")
       return void this.#ifAllowed(request, response, () => this.#json(response, 200, this.#ports.self()));
     if (request.method === "GET" && path === "/v1/agent/health") return this.#health(request, response);
     if (request.method === "GET" && path === "/v1/metrics") return this.#metrics(request, response);
     if (path === "/v1/agent/servers")
       return void this.#ifAllowed(request, response, () => this.#servers(request, response));
-    if (!path?.startsWith("/v1/client/")) return this.#forward(request, response, request.url ?? "/");
+    if (!path.startsWith("/v1/client/")) return this.#forward(request, response, request.url ?? "/");
     // Add `node_id` to the query. Without it, the server would answer for its own node.
     const query = queryOf(request);
     const nodeId = query.get("node_id") || this.#ports.nodeId();

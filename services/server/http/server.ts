@@ -8,10 +8,13 @@ import {
   callerHeaders,
   callerOf,
   Connections,
+  corsHeaders,
   type EndpointName,
   endpoints,
+  offersCors,
   type PathParams,
   Pipelining,
+  preflightHeaders,
   refuseCaller,
   type Route,
   routeOf,
@@ -143,7 +146,7 @@ export class HttpServer {
       pipelining.inTurn(socket, reply.raw, () => turns.add(() => socket.destroyed || next())),
     );
     app.addHook("onRequest", (request, reply, next) => {
-      const answer = this.#answerAtOnce(request);
+      const answer = this.#answerAtOnce(request, reply);
       if (answer === undefined) next();
       else this.#send(request, reply, answer).catch(next);
     });
@@ -182,7 +185,7 @@ export class HttpServer {
    * Returns the reply to a request that is refused or redirected before its body is read. For any other request, it
    * records the endpoint and returns undefined.
    */
-  #answerAtOnce(request: FastifyRequest): Reply | undefined {
+  #answerAtOnce(request: FastifyRequest, reply: FastifyReply): Reply | undefined {
     const { method, headers } = request;
     const crowded = this.#connections.refusalOf(request.raw.socket);
     if (crowded !== undefined) return unwelcome(crowded);
@@ -190,6 +193,11 @@ export class HttpServer {
     if (foreign !== undefined) return unwelcome(foreign);
     const url = splitUrl(request.originalUrl);
     if (url.rawPath.includes("//")) return redirect(url.rawPath.replace(/\/{2,}/g, "/") + url.search);
+    // These headers are set on the raw response, so that an answer that comes from the leader has them too.
+    for (const [name, value] of Object.entries(corsHeaders(url.path, headers, this.#ports.hostNames)))
+      reply.raw.setHeader(name, value);
+    const preflight = preflightHeaders(method, url.path, headers);
+    if (preflight) return { kind: "empty", status: 204, headers: preflight };
     const route = routeOf(method, url.rawPath);
     if (route.kind === "unknown" && /^\/v1\/(?:(?:client\/)?allocation|agent\/keyring)\//.test(url.path))
       return text("resource not found", 404);
@@ -320,7 +328,10 @@ export class HttpServer {
     const outgoing = await respond(answer, {
       pretty: pretty !== null && pretty !== "0",
       gzip,
-      extraHeaders: this.#ports.responseHeaders,
+      extraHeaders: {
+        ...(offersCors(url.path) && { Vary: "Accept-Encoding, Origin" }),
+        ...this.#ports.responseHeaders,
+      },
     });
     reply.code(outgoing.status).headers(outgoing.headers);
     if (outgoing.body instanceof Buffer) return reply.send(outgoing.body);
