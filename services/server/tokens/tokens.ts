@@ -53,14 +53,30 @@ export class Tokens implements KeyUser {
     }));
   }
 
-  async create(sent: AclToken, bounds = this.#bounds): Promise<Result<AclToken>> {
-    const { store, clock, random, diskRefusal } = this.#ports;
+  create(sent: AclToken, bounds = this.#bounds): Promise<Result<AclToken>> {
+    return this.#create(sent, bounds, uuidFrom(this.#ports.random), "");
+  }
+
+  /** Creates a token with the accessor and the secret that the caller has chosen, such as those of another region. */
+  async upload(sent: AclToken): Promise<Result<AclToken>> {
+    const [{ accessorId }, secret] = [sent, sent.secretId.reveal("authenticate")];
+    if (!isUuid(accessorId) || !isUuid(secret) || accessorId === secret)
+      return err("bad_request", "the accessor and the secret must be two different UUIDs", {
+        hint: "`uuidgen` prints a random one",
+      });
+    if (this.#ports.store().tokens.withSecretHash(hashSecret(secret)))
+      return err("bad_request", "another token has this secret", { hint: "delete that token, or choose a new secret" });
+    return this.#create(sent, this.#bounds, secret, accessorId);
+  }
+
+  async #create(sent: AclToken, bounds: TtlBounds, secret: string, accessorId: string): Promise<Result<AclToken>> {
+    const { store, clock, diskRefusal } = this.#ports;
     const grants = diskRefusal() ?? grantsOf(store(), sent);
     if (!grants.ok) return grants;
     const lifetime = lifetimeOf(sent, bounds, clock.nowMs());
     if (!lifetime.ok) return lifetime;
-    const fields = { ...grants.value, ...lifetime.value, global: sent.global };
-    return this.#add(fields, uuidFrom(random), (payload) => ({ name: "tokenCreate", payload }));
+    const fields = { ...grants.value, ...lifetime.value, global: sent.global, accessorId };
+    return this.#add(fields, secret, (payload) => ({ name: "tokenCreate", payload }));
   }
 
   /** Creates a token for a user who has signed in. Its auth method decides the TTL. */
@@ -137,7 +153,7 @@ export class Tokens implements KeyUser {
     commandOf: (token: StoredAclToken) => Command,
   ): Promise<Result<AclToken>> {
     const { store, propose, cipher, random } = this.#ports;
-    const accessorId = uuidFrom(random);
+    const accessorId = fields.accessorId || uuidFrom(random);
     const encrypted = await encryptSecret(cipher, accessorId, secret);
     if (!encrypted.ok) return encrypted;
     const token = empty(StoredAclToken, {

@@ -69,13 +69,17 @@ function readToken(accessorId: string, request: ApiRequest, ports: HttpPorts): P
   return answer({ watch: [watchKey.row("acl_token", accessorId)], find }, request, ports);
 }
 
-const put: Handler = async (request, { tokens }) => {
+const put: Handler = async (request, { tokens, state }) => {
   const sent = decodeBody(AclToken, request.body);
   if (!sent.ok) return failed(sent.failure);
   const { accessorId } = sent.value;
   if (!["", accessorId].includes(accessorOf(request)))
     return failed(failure("bad_request", "ACL token accessor does not match request path", { field: "AccessorID" }));
-  return written(await (accessorId === "" ? tokens.create(sent.value) : tokens.update(sent.value)));
+  if (accessorId === "") return written(await tokens.create(sent.value));
+  // An update names the token in its path, and may repeat the secret. It must never bring back a deleted token.
+  const isNew = request.endpoint === "acl.token.create" && !state.store().tokens.get(accessorId);
+  const isUpload = isNew && sent.value.secretId.reveal("authenticate") !== "";
+  return written(await (isUpload ? tokens.upload(sent.value) : tokens.update(sent.value)));
 };
 
 function written(token: Result<AclToken>): Reply {
