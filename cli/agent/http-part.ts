@@ -47,6 +47,7 @@ export function httpPorts(
     tokens: server.tokens,
     variables: server.variables,
     maintenance: server.maintenance,
+    schedulers: server.leader.schedulers,
     services: server.services,
     clients: clientsPort(server, streams, client, machine.timers),
     agent: {
@@ -58,6 +59,7 @@ export function httpPorts(
       leaderAddress: () => server.membership.leaderAddress(),
       peerAddresses: () => server.membership.servers().map(({ address }) => address),
       datacenter: options.datacenter,
+      serverName: `${options.nodeName}.${options.region}`,
     },
     collectGarbage: () => collectGarbage(server),
     timers: machine.timers,

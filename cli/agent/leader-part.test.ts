@@ -30,3 +30,25 @@ test("a plan that was begun in one term is not written in the next", async () =>
   await clock.pass(100);
   expect(log.commands.filter(({ name }) => name === "planResult")).toHaveLength(1);
 });
+
+test.each([
+  { count: 0, types: ["service"] },
+  { count: 2, types: ["batch", "_core"] },
+])("with the schedulers %j, a service waits until they are set otherwise", async (settings) => {
+  const log = new ManualLeader();
+  const { clock, random } = log;
+  const job = sampleJob({ taskGroups: [sampleGroup({ count: 1 })] });
+  await log.propose({ name: "jobRegister", payload: { ...registration, job, evaluation: sampleEvaluation() } });
+  const afterInput = (run: () => void): void => void clock.after(1, run);
+  const part = new LeaderPart({}, log, { clock, timers: clock, random, logger, afterInput });
+  const status = () => log.store.evaluations.get(sampleEvaluation().id)?.status;
+  part.schedulers.configure(settings);
+  part.lead(true);
+  await clock.pass(100);
+  expect(status()).toBe("pending");
+  part.schedulers.configure({ count: 1, types: ["service"] });
+  await clock.pass(100);
+  expect(status()).toBe("complete");
+  part.lead(false);
+  expect(part.schedulers.statuses()).toMatchObject([{ activity: "paused" }]);
+});

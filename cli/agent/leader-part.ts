@@ -2,16 +2,10 @@ import { noLeader, type Result } from "#core/base";
 import type { ChangeSet, Store } from "#core/store";
 import type { Consensus } from "#server/consensus";
 import { defaultGarbageRules, Leader, type LeaderOptions } from "#server/leader";
-import { PlanApplier, SchedulingLock, Worker, type WorkerPorts } from "#server/worker";
+import { PlanApplier, Schedulers, SchedulingLock, type WorkerPorts } from "#server/worker";
 import type { AgentOptions } from "./options.ts";
 import { schedulerDefaults } from "./scheduler-defaults.ts";
 import type { Machine } from "./machine.ts";
-
-/**
- * The number of scheduling workers. Each waits for the disk most of the time, so it takes several to keep the disk
- * busy.
- */
-const WORKERS = 4;
 
 const notLeading = Promise.resolve(noLeader);
 
@@ -31,6 +25,7 @@ type Ports = Pick<Machine, "clock" | "timers" | "random" | "logger"> & {
  * server leads again by then.
  */
 export class LeaderPart {
+  readonly schedulers: Schedulers;
   readonly #options: LeaderOptions;
   readonly #log: Log;
   readonly #ports: Ports;
@@ -40,6 +35,7 @@ export class LeaderPart {
     this.#options = leaderOptions(settings);
     this.#log = log;
     this.#ports = ports;
+    this.schedulers = new Schedulers(ports);
   }
 
   get backlog(): number {
@@ -50,6 +46,7 @@ export class LeaderPart {
     if (isLeading === (this.#term !== undefined)) return;
     this.#term?.leader.lead(false);
     this.#term = isLeading ? this.#newTerm(this.#log.store) : undefined;
+    if (!isLeading) this.schedulers.start(undefined);
     this.#term?.leader.lead(true);
   }
 
@@ -72,14 +69,13 @@ export class LeaderPart {
     const { clock, timers, random, logger } = this.#ports;
     const store = (): Store => state;
     const propose: Log["propose"] = (command) => (this.#term === term ? this.#log.propose(command) : notLeading);
-    const workReady = (): void => workers.forEach((worker) => worker.wake());
+    const workReady = (): void => this.schedulers.wake();
     const leaderPorts = { store, propose, workReady, clock, timers, random, logger: logger.child("leader") };
     const term: Term = {
       leader: new Leader(leaderPorts, this.#options),
       applier: new PlanApplier({ store, propose, random, logger: logger.child("plans") }),
     };
-    const ports = workerPorts(term, store, this.#ports);
-    const workers = Array.from({ length: WORKERS }, () => new Worker(ports));
+    this.schedulers.start(workerPorts(term, store, this.#ports));
     return term;
   }
 }

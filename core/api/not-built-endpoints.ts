@@ -15,7 +15,6 @@ export const notBuiltEndpoints = {
   "csi.external": notBuilt(READ, "/v1/volumes/external", inNamespace("csi-list-volume")),
   "csi.snapshots.write": notBuilt(CHANGE, "/v1/volumes/snapshot", inNamespace("csi-write-volume")),
   "csi.snapshots": notBuilt(READ, "/v1/volumes/snapshot", inNamespace("csi-list-volume")),
-  "agent.schedulers": notBuilt(READ, "/v1/agent/schedulers", inRegion("agent:read")),
   "agent.host": notBuilt(READ, "/v1/agent/host", inRegion("agent:read")),
   "agent.profile": notBuilt(READ, "/v1/agent/pprof/:id+", inRegion("agent:write")),
   "agent.monitor": notBuilt(READ, "/v1/agent/monitor", inRegion("agent:read")),

@@ -17,6 +17,27 @@ export const operatorEndpoints = {
     query: { cas: { type: "text", help: "change the settings only if they have this modify index" } },
     help: "changes the settings of the schedulers",
   },
+  "agent.schedulers": {
+    methods: READ,
+    path: "/v1/agent/schedulers",
+    kind: "local",
+    access: inRegion("agent:read"),
+    help: "lists the scheduling workers of this server",
+  },
+  "agent.schedulers.read": {
+    methods: READ,
+    path: "/v1/agent/schedulers/config",
+    kind: "local",
+    access: inRegion("agent:read"),
+    help: "the number of this server's scheduling workers, and the types of jobs that they schedule",
+  },
+  "agent.schedulers.write": {
+    methods: WRITE,
+    path: "/v1/agent/schedulers/config",
+    kind: "local",
+    access: inRegion("agent:write"),
+    help: "changes this server's scheduling workers until it restarts",
+  },
   "operator.license.read": {
     methods: READ,
     path: "/v1/operator/license",

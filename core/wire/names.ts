@@ -24,6 +24,8 @@ const exceptions: ReadonlyMap<string, string> = new Map(
     "NodeReservedResources.cpu": "Cpu",
     "NodeResources.cpu": "Cpu",
     "ResourceUsage.cpuStats": "CpuStats",
+    "SchedulerWorkers.count": "num_schedulers",
+    "SchedulerWorkers.types": "enabled_schedulers",
     "SelectorInput.list": "list",
     "SelectorInput.value": "value",
     "Template.uid": "Uid",

@@ -28,6 +28,7 @@ import type { SignIn } from "#server/sign-in";
 import type { Tokens } from "#server/tokens";
 import type { Variables } from "#server/variables";
 import type { HostVolumes } from "#server/volumes";
+import type { Schedulers } from "#server/worker";
 import type { YieldQueue } from "./json-list.ts";
 
 /** Sends requests to the clients on the nodes. */
@@ -66,6 +67,8 @@ export interface AgentPort {
   leaderAddress(): string | undefined;
   peerAddresses(): readonly string[];
   readonly datacenter: string;
+  /** The name of this server in gossip, which ends with its region. */
+  readonly serverName: string;
 }
 
 export interface StatePort {
@@ -120,6 +123,7 @@ export interface HttpPorts {
   readonly namespaces: Namespaces;
   readonly quotas: Quotas;
   readonly maintenance: Maintenance;
+  readonly schedulers: Schedulers;
   readonly services: Services;
   readonly clients: ClientsPort;
   readonly agent: AgentPort;

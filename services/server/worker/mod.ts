@@ -4,6 +4,7 @@
  */
 export { inTurns } from "./in-turns.ts";
 export { PlanApplier } from "./plan-applier.ts";
+export { Schedulers } from "./schedulers.ts";
 export { SliceQueue } from "./slice-queue.ts";
 export { SchedulingLock } from "./scheduling-lock.ts";
 export { Worker, type WorkerPorts } from "./worker.ts";

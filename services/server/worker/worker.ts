@@ -14,7 +14,7 @@ const ATTEMPTS_MAX: ReadonlyMap<string, number> = new Map([
   ["system", 5],
   ["sysbatch", 2],
 ]);
-const TYPES = [...ATTEMPTS_MAX.keys()];
+export const JOB_TYPES = [...ATTEMPTS_MAX.keys()];
 
 /** The functions of the leader and the plan applier that a worker uses. */
 export interface WorkerPorts {
@@ -43,6 +43,10 @@ export class Worker {
     this.#ports = ports;
   }
 
+  get isRunning(): boolean {
+    return this.#isRunning;
+  }
+
   wake(): void {
     if (this.#isRunning) return;
     this.#isRunning = true;
@@ -59,7 +63,7 @@ export class Worker {
   }
 
   #next(): Delivery | undefined {
-    return this.#ports.dequeue(TYPES);
+    return this.#ports.dequeue(JOB_TYPES);
   }
 
   /** Schedules an evaluation until nothing more can be done. Returns false if it must be handed out again. */

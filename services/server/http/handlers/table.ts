@@ -32,6 +32,7 @@ import { notBuiltHandlers } from "./not-built.ts";
 import { operatorHandlers } from "./operator.ts";
 import { quotaHandlers } from "./quotas.ts";
 import { scalingHandlers } from "./scaling.ts";
+import { schedulerHandlers } from "./schedulers.ts";
 import { searchHandlers } from "./search.ts";
 import { serviceHandlers } from "./services.ts";
 import { sharingHandlers } from "./sharing.ts";
@@ -61,6 +62,7 @@ export const handlers: Handlers = {
   ...searchHandlers,
   ...eventHandlers,
   ...scalingHandlers,
+  ...schedulerHandlers,
   ...versionWrites,
   ...allocationReads,
   ...allocationActions,
