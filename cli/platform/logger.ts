@@ -1,5 +1,5 @@
 import { writeSync } from "node:fs";
-import { pino } from "pino";
+import { createRequire } from "node:module";
 import type { LogFields, Logger, LogLevel } from "#core/base";
 
 const levels: readonly LogLevel[] = ["trace", "debug", "info", "warn", "error"];
@@ -16,47 +16,63 @@ export interface LoggerOptions {
   readonly nowMs: () => number;
 }
 
+export interface LogEntry {
+  readonly timeMs: number;
+  readonly level: LogLevel;
+  /** The name of the logger, such as `agent.client`. */
+  readonly name: string;
+  readonly message: string;
+  readonly fields: LogFields;
+}
+
+export type LogWriter = (entry: LogEntry) => void;
+
 export function parseLevel(text: string): LogLevel | undefined {
   const level = text.toLowerCase();
   return levels.find((known) => known === level || (known === "error" && level === "err"));
 }
 
-export function createLogger(options: LoggerOptions): Logger {
-  return options.json ? jsonLogger(options) : new TextLogger(options, "agent");
+export function reachesLevel(entry: LogEntry, level: LogLevel): boolean {
+  return levels.indexOf(entry.level) >= levels.indexOf(level);
 }
 
-class TextLogger implements Logger {
-  readonly #options: LoggerOptions;
-  readonly #name: string;
-
-  constructor(options: LoggerOptions, name: string) {
-    this.#options = options;
-    this.#name = name;
-  }
-
-  log(level: LogLevel, message: string, fields: LogFields = {}): void {
-    if (levels.indexOf(level) < levels.indexOf(this.#options.level)) return;
-    const details = Object.entries(fields).map(([name, value]) => ` ${name}=${printed(value)}`);
-    const time = timeOf(this.#options);
-    write(this.#options.descriptor, `${time} [${level.toUpperCase()}] ${this.#name}: ${message}${details.join("")}\n`);
-  }
-
-  child(component: string): Logger {
-    return new TextLogger(this.#options, `${this.#name}.${component}`);
-  }
+export function createLogger({ level, json, descriptor, nowMs }: LoggerOptions): Logger {
+  const write = descriptorWriter(descriptor, json);
+  return loggerOf((entry) => reachesLevel(entry, level) && write(entry), nowMs);
 }
 
-function timeOf({ nowMs }: LoggerOptions): string {
-  return new Date(nowMs()).toISOString();
+/** Returns a logger that passes the entries of all levels to `write`. */
+export function loggerOf(write: LogWriter, nowMs: () => number, name = "agent"): Logger {
+  return {
+    log: (level, message, fields = {}) => write({ timeMs: nowMs(), level, name, message, fields }),
+    child: (component) => loggerOf(write, nowMs, `${name}.${component}`),
+  };
 }
 
-/** Writes a line and ignores errors, because a closed terminal must not crash the agent. */
-function write(descriptor: number, line: string): void {
+/** Writes to a file descriptor and ignores errors, because a full disk or a closed terminal must not crash the agent. */
+export function descriptorWriter(descriptor: number, json: boolean): LogWriter {
+  if (!json) return lineWriter(false, (line) => writeOrDrop(descriptor, line));
+  const destination = loadPino().destination({ dest: descriptor, sync: true, maxLength: UNWRITTEN_MAX });
+  destination.on("error", () => {});
+  return lineWriter(true, (line) => void destination.write(line));
+}
+
+/** Formats each entry as a line of text or of JSON, and passes it to `write`. */
+export function lineWriter(json: boolean, write: (line: string) => void): LogWriter {
+  return json ? jsonWriter(write) : (entry) => write(textLine(entry));
+}
+
+function writeOrDrop(descriptor: number, line: string): void {
   try {
     writeSync(descriptor, line);
   } catch {
     // There is no other place to report this.
   }
+}
+
+function textLine({ timeMs, level, name, message, fields }: LogEntry): string {
+  const details = Object.entries(fields).map(([field, value]) => ` ${field}=${printed(value)}`);
+  return `${new Date(timeMs).toISOString()} [${level.toUpperCase()}] ${name}: ${message}${details.join("")}\n`;
 }
 
 function printed(value: unknown): string {
@@ -65,23 +81,17 @@ function printed(value: unknown): string {
 }
 
 /** Writes JSON with the field names that Nomad uses, because log collectors expect them. */
-function jsonLogger(options: LoggerOptions): Logger {
-  const destination = pino.destination({ dest: options.descriptor, sync: true, maxLength: UNWRITTEN_MAX });
-  // Ignore write errors. A full disk must not crash the agent, and there is no other place to report the error.
-  destination.on("error", () => {});
-  const root = pino(
-    {
-      level: options.level,
-      base: null,
-      messageKey: "@message",
-      timestamp: () => `,"@timestamp":"${timeOf(options)}"`,
-      formatters: { level: (label) => ({ "@level": label }) },
-    },
-    destination,
+function jsonWriter(write: (line: string) => void): LogWriter {
+  const formatters = { level: (label: string) => ({ "@level": label }) };
+  const root = loadPino()(
+    { level: "trace", base: null, messageKey: "@message", timestamp: false, formatters },
+    { write },
   );
-  const named = (name: string): Logger => ({
-    log: (level, message, fields = {}) => root[level]({ "@module": name, ...fields }, message),
-    child: (component) => named(`${name}.${component}`),
-  });
-  return named("agent");
+  return ({ timeMs, level, name, message, fields }) =>
+    root[level]({ "@timestamp": new Date(timeMs).toISOString(), "@module": name, ...fields }, message);
+}
+
+/** Loads pino on demand, so that an agent that logs text starts faster. */
+function loadPino(): typeof import("pino") {
+  return createRequire(import.meta.url)("pino") as typeof import("pino");
 }
