@@ -1,5 +1,6 @@
-import type { Failure, Logger, Result } from "#core/base";
-import type { AgentTls } from "./agent-tls.ts";
+import type { Failure, Result } from "#core/base";
+import { diagnosisOf } from "#cli/diagnosis";
+import type { AgentProcess } from "./agent-process.ts";
 import { startClientAgent } from "./client-agent.ts";
 import { devDirectory, openDataDirectory } from "./data-directory.ts";
 import { reapDeadDevRuns } from "./dead-dev-runs.ts";
@@ -16,10 +17,10 @@ import { openConsul } from "./consul-part.ts";
  */
 export async function startAgent(
   options: AgentOptions,
-  logger: Logger,
+  { tls, ...own }: AgentProcess,
   stop: (reason: Failure) => void,
-  tls: AgentTls | undefined,
 ): Promise<Result<Agent>> {
+  const { logger } = own.log;
   if (options.isDev) await reapDeadDevRuns(systemTimers, logger);
   const root = options.isDev && options.dataDir === "" ? devDirectory() : options.dataDir;
   const { state_dir: state, alloc_dir: alloc } = options.settings.client ?? {};
@@ -30,6 +31,7 @@ export async function startAgent(
   const machine: Machine = {
     ...ports,
     stop,
+    diagnose: diagnosisOf({ ...own, allowsDebugging: options.allowsDebugging, dataFolder: root, timers: systemTimers }),
     consul: openConsul(options, ports),
     httpTls: options.settings.tls?.http ? tls : undefined,
     rpcTls: options.settings.tls?.rpc ? tls : undefined,

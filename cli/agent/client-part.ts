@@ -25,7 +25,7 @@ export async function openClient(
   directory: DataDirectory,
   link: ServerLink,
   { readApi, ownApi }: { readonly readApi: ReadApi; readonly ownApi: () => Duplex },
-  { clock, timers, random, logger, outages, consul }: Machine,
+  { clock, timers, random, logger, outages, consul, diagnose }: Machine,
 ): Promise<Result<ClientNode>> {
   const config = clientConfig(options, directory);
   const vault = await vaultClusters(options.settings);
@@ -42,6 +42,7 @@ export async function openClient(
     link,
     readApi,
     serveTask,
+    diagnose,
     outages,
     consul,
   });

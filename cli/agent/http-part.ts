@@ -2,10 +2,11 @@ import { NamespaceIndexes } from "#core/acl";
 import { CallerQuota } from "#core/api";
 import { err, noLeader, ok, type Result, type Timers } from "#core/base";
 import { EventBroker } from "#core/events";
-import { answerRequest, type ClientNode } from "#client/node";
+import type { ClientNode } from "#client/node";
 import type { Consensus } from "#server/consensus";
 import { type ClientsPort, type HttpPorts, listLengthQuota, YieldQueue } from "#server/http";
 import type { NodeStreams } from "#server/rpc";
+import { openDiagnosis } from "./diagnosis-part.ts";
 import type { AgentOptions } from "./options.ts";
 import type { SelfReport } from "./self.ts";
 import type { Machine, ServerPart } from "./server-part.ts";
@@ -50,6 +51,7 @@ export function httpPorts(
     schedulers: server.leader.schedulers,
     services: server.services,
     clients: clientsPort(server, streams, client, machine.timers),
+    diagnosis: openDiagnosis(server, machine.diagnose),
     agent: {
       self: () => self.self(),
       members: () => self.members(),
@@ -71,7 +73,7 @@ export function httpPorts(
     listLengths: listLengthQuota(),
     yieldQueue: new YieldQueue(),
     aclEnabled: options.settings.acl?.enabled ?? false,
-    allowsDebugging: options.settings.enable_debug ?? options.isDev,
+    allowsDebugging: options.allowsDebugging,
     clock: machine.clock,
     events: eventBroker(options, consensus, machine),
     search: options.settings.server?.search ?? {},
@@ -172,9 +174,7 @@ function clientsPort(
       const waitMs = nodeRequest.usage || nodeRequest.hostStats || nodeRequest.logPages ? 0 : RECONNECT_MS;
       if (!(await isTrueWithin(waitMs, () => isConnected(nodeId), timers, signal))) return notConnected(server, nodeId);
       const own = client();
-      return own?.node.id === nodeId
-        ? answerRequest(own, nodeRequest, signal)
-        : streams.ask(nodeId, nodeRequest, signal);
+      return own?.node.id === nodeId ? own.answer(nodeRequest, signal) : streams.ask(nodeId, nodeRequest, signal);
     },
   };
 }

@@ -1,4 +1,5 @@
 import type { Clock, Failure, Logger, Random, Timers } from "#core/base";
+import type { Diagnose } from "#core/rpc";
 import { SliceQueue } from "#server/worker";
 import type { Outages } from "#client/outages";
 import type { AgentConsul } from "#client/consul";
@@ -15,6 +16,8 @@ export interface Machine {
   readonly logger: Logger;
   readonly consul: AgentConsul;
   readonly outages: Outages;
+  /** Answers the requests about this process. */
+  readonly diagnose: Diagnose;
   /** `httpTls` and `rpcTls` are each set only if the `tls` block turns TLS on for that protocol. */
   readonly httpTls?: AgentTls | undefined;
   readonly rpcTls?: AgentTls | undefined;

@@ -4,6 +4,7 @@
  */
 export { acceptLoss } from "./accept-loss.ts";
 export { startAgent } from "./agent.ts";
+export { openProcess } from "./agent-process.ts";
 export { AgentTls } from "./agent-tls.ts";
 export { stopTasksOf } from "./client-part.ts";
 export { type DataDirectory, openDataDirectory, serverIdentity } from "./data-directory.ts";

@@ -2,9 +2,10 @@ import { isIPv6 } from "node:net";
 import type { AgentSettings } from "#core/config";
 import { parseBytes } from "#core/values";
 import type { HostNames } from "#core/api";
-import { err, ok, type Result } from "#core/base";
 import { isAutoJoin } from "#integrations/auto-join";
 import { refuseAutoJoin } from "./auto-join.ts";
+import { err, type LogLevel, ok, type Result } from "#core/base";
+import { parseLevel } from "#cli/platform";
 import { refuseClusterSettings } from "./cluster-settings.ts";
 import { joiningBlock, refuseConsulSettings } from "./consul-settings.ts";
 import { refuseJobLimits } from "./job-limits.ts";
@@ -65,8 +66,9 @@ export interface AgentOptions {
   /** The auto-join strings with which such an agent finds more servers. They may contain credentials. */
   readonly serverSearches: readonly string[];
   readonly introductionToken: string | undefined;
-  readonly logLevel: string;
+  readonly logLevel: LogLevel;
   readonly logJson: boolean;
+  readonly allowsDebugging: boolean;
   readonly maxSourceBytes: number;
   readonly leaveOnInterrupt: boolean;
   readonly leaveOnTerminate: boolean;
@@ -90,6 +92,10 @@ export function resolveOptions(files: AgentSettings, flags: AgentFlags, hostname
   const isDev = flags.dev;
   const bindAddress = flags.bind ?? settings.bind_addr ?? (isDev ? LOOPBACK : "0.0.0.0");
   const ports = portsOf(settings, flags);
+  const level = flags.logLevel ?? settings.log_level ?? "info";
+  const logLevel = parseLevel(level);
+  if (logLevel === undefined)
+    return err("invalid", `log_level ${JSON.stringify(level)} is not one of trace, debug, info, warn, error`);
   const options: AgentOptions = {
     settings,
     isDev,
@@ -109,8 +115,9 @@ export function resolveOptions(files: AgentSettings, flags: AgentFlags, hostname
     clientEnabled: flags.client ?? settings.client?.enabled ?? isDev,
     ...serversOf(settings),
     introductionToken: flags.introductionToken,
-    logLevel: flags.logLevel ?? settings.log_level ?? "info",
+    logLevel,
     logJson: flags.logJson ?? settings.log_json ?? false,
+    allowsDebugging: settings.enable_debug ?? isDev,
     maxSourceBytes: parseBytes(settings.server?.job_max_source_size ?? "1M") ?? 1_000_000,
     leaveOnInterrupt: settings.leave_on_interrupt ?? false,
     leaveOnTerminate: settings.leave_on_terminate ?? false,

@@ -14,6 +14,7 @@ import {
 } from "./endpoint.ts";
 import { clientEndpoints } from "./client-endpoints.ts";
 import { clusterEndpoints } from "./cluster-endpoints.ts";
+import { diagnosisEndpoints } from "./diagnosis-endpoints.ts";
 import { keyringEndpoints } from "./keyring-endpoints.ts";
 import { nodeEndpoints, nodeRead } from "./node-endpoints.ts";
 import { notBuiltEndpoints } from "./not-built-endpoints.ts";
@@ -378,6 +379,7 @@ export const endpoints = {
   ...serviceEndpoints,
   ...admissionEndpoints,
   ...clusterEndpoints,
+  ...diagnosisEndpoints,
   ...variableEndpoints,
   ...volumeEndpoints,
   "agent.self": {

@@ -4,6 +4,7 @@ export { type CallerHeaders, callerHeaders, type HostNames, refuseCaller } from 
 export { CallerQuota } from "./caller-quota.ts";
 export { corsHeaders, offersCors, preflightHeaders } from "./cross-origin.ts";
 export { callerOf, Connections } from "./connections.ts";
+export { diagnosisContentType, type DiagnosisName, diagnosisParameters, isDiagnosis } from "./diagnosis-endpoints.ts";
 export { bodyBytesMax, type EndpointName, endpoints } from "./endpoints.ts";
 export { notBuiltEndpoints } from "./not-built-endpoints.ts";
 export { parseBool, parseQueryOptions, parseUnsigned, queryBool, type QueryOptions, type QueryText } from "./query.ts";

@@ -1,5 +1,5 @@
 import type { Access } from "./access.ts";
-import { type Endpoint, inNamespace, inRegion, type Method, READ, WRITE } from "./endpoint.ts";
+import { type Endpoint, inNamespace, type Method, READ, WRITE } from "./endpoint.ts";
 
 const CHANGE: readonly Method[] = [...WRITE, "DELETE"];
 
@@ -15,7 +15,4 @@ export const notBuiltEndpoints = {
   "csi.external": notBuilt(READ, "/v1/volumes/external", inNamespace("csi-list-volume")),
   "csi.snapshots.write": notBuilt(CHANGE, "/v1/volumes/snapshot", inNamespace("csi-write-volume")),
   "csi.snapshots": notBuilt(READ, "/v1/volumes/snapshot", inNamespace("csi-list-volume")),
-  "agent.host": notBuilt(READ, "/v1/agent/host", inRegion("agent:read")),
-  "agent.profile": notBuilt(READ, "/v1/agent/pprof/:id+", inRegion("agent:write")),
-  "agent.monitor": notBuilt(READ, "/v1/agent/monitor", inRegion("agent:read")),
 } as const;

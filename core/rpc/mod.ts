@@ -5,12 +5,21 @@
 export { DISK_TRANSFER_MS, DiskRequest, type DiskQuery, HELD_DISKS_MAX, type SendDisk } from "./disk.ts";
 export { fromWireFailure, toWireFailure, WireFailure } from "./failure.ts";
 export { MESSAGE_BYTES_MAX, REQUEST_BYTES_MAX, type Method, methods, PART_BYTES } from "./methods.ts";
-export { type AnswerFrame, CallUp, type FileFrame, LogsRequest, type NodeAnswer, OpenRequest } from "./node-call.ts";
+export {
+  type AnswerFrame,
+  CallUp,
+  type Diagnose,
+  type FileFrame,
+  LogsRequest,
+  type NodeAnswer,
+  OpenRequest,
+} from "./node-call.ts";
 export {
   COMMAND_INPUTS_MAX,
   commandChannels,
   CommandInput,
   type CommandRequest,
+  type DiagnosisRequest,
   FileRequest,
   type KeptLogsRequest,
   type MetaRequest,

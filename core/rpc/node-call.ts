@@ -1,3 +1,4 @@
+import type { Result } from "#core/base";
 import { HostVolume } from "#core/model";
 import { LogPagesRequest } from "#core/model";
 import { bool, bytes, int, ref, struct, text, type DraftFields, type InferFields, type Struct } from "#core/schema";
@@ -6,6 +7,7 @@ import { WireFailure } from "./failure.ts";
 import {
   type CommandInput,
   CommandRequest,
+  DiagnosisRequest,
   FileRequest,
   KeptLogsRequest,
   MetaRequest,
@@ -84,6 +86,7 @@ const openRequestFields = {
   keptLogs: ref(32, () => KeptLogsRequest, { nullable: true }),
   templates: ref(40, () => TaskRequest, { nullable: true }),
   renderTemplates: ref(41, () => TaskRequest, { nullable: true }),
+  diagnosis: ref(130, () => DiagnosisRequest, { nullable: true }),
 };
 /**
  * Asks a node to carry out a request. A server cannot connect to a node, so the node opens a call on its second
@@ -124,3 +127,5 @@ export interface NodeAnswer {
   /** Passes input to the command, if the request was for one. */
   readonly send?: (input: CommandInput) => void;
 }
+
+export type Diagnose = (request: DiagnosisRequest, signal: AbortSignal) => Promise<Result<NodeAnswer>>;

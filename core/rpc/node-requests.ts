@@ -72,6 +72,20 @@ export const MetaRequest: Struct<MetaRequest, DraftFields<typeof metaRequestFiel
   metaRequestFields,
 );
 
+const diagnosisRequestFields = {
+  /** The name of the endpoint of the HTTP API. */
+  endpoint: text(1),
+  parameters: map(2, text),
+  /** Whether access control is on, and so has checked the caller's token. */
+  isAuthorized: bool(3),
+};
+/** Asks an agent about its own process. The data of the frames is the body of the HTTP response. */
+export interface DiagnosisRequest extends InferFields<typeof diagnosisRequestFields> {}
+export const DiagnosisRequest: Struct<DiagnosisRequest, DraftFields<typeof diagnosisRequestFields>> = struct(
+  "RpcDiagnosisRequest",
+  diagnosisRequestFields,
+);
+
 const windowSizeFields = { rows: int(1), columns: int(2) };
 /** The size of a terminal. */
 export interface WindowSize extends InferFields<typeof windowSizeFields> {}

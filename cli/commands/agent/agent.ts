@@ -1,8 +1,7 @@
 import { isIPv6 } from "node:net";
 import { hostname } from "node:os";
-import { type Failure, type Logger, product } from "#core/base";
-import { type AgentFlags, type AgentOptions, AgentTls, loadConfig, resolveOptions, startAgent } from "#cli/agent";
-import { createLogger, parseLevel, systemClock } from "#cli/platform";
+import { type Failure, product, type Result } from "#core/base";
+import { type AgentFlags, type AgentOptions, loadConfig, openProcess, resolveOptions, startAgent } from "#cli/agent";
 import { type Command, type Context, fail, failUsage } from "#cli/shell";
 
 const EXIT_STOPPED = 3;
@@ -88,12 +87,15 @@ async function run(context: Context): Promise<number> {
     );
     return 1;
   }
-  const loaded = loadConfig(paths);
-  if (!loaded.ok) return fail(context, "", loaded.failure);
-  for (const warning of loaded.value.warnings) io.err(`Warning: ${warning}\n`);
-  const options = resolveOptions(loaded.value.settings, flagsOf(context), hostname());
-  if (!options.ok) return fail(context, "", options.failure);
-  return runUntilSignal(context, options.value);
+  const options = readOptions(context, (warning) => io.err(`Warning: ${warning}\n`));
+  return options.ok ? runUntilSignal(context, options.value) : fail(context, "", options.failure);
+}
+
+function readOptions(context: Context, warn?: (warning: string) => void): Result<AgentOptions> {
+  const loaded = loadConfig(context.flags.list("config"));
+  if (!loaded.ok) return loaded;
+  for (const warning of loaded.value.warnings) warn?.(warning);
+  return resolveOptions(loaded.value.settings, flagsOf(context), hostname());
 }
 
 function flagsOf({ flags, env }: Context): AgentFlags {
@@ -132,25 +134,19 @@ function flagsOf({ flags, env }: Context): AgentFlags {
 }
 
 async function runUntilSignal(context: Context, options: AgentOptions): Promise<number> {
-  const level = parseLevel(options.logLevel);
-  if (level === undefined)
-    return fail(context, "", {
-      code: "invalid",
-      message: `log_level ${JSON.stringify(options.logLevel)} is not one of trace, debug, info, warn, error`,
-    });
-  const logger = createLogger({ level, json: options.logJson, descriptor: 1, nowMs: () => systemClock.nowMs() });
   warnIfExposed(context, options);
-  const opened = AgentTls.open(options, systemClock);
+  const opened = openProcess(options, () => readOptions(context));
   if (!opened.ok) return fail(context, "", opened.failure);
-  const tls = opened.value;
-  tls?.watchExpiry(logger);
-  if (tls) process.on("SIGHUP", () => reload(tls, logger));
-  const ended = signals(tls ? ["SIGINT", "SIGTERM"] : ["SIGINT", "SIGTERM", "SIGHUP"]);
+  const { logger } = opened.value.log;
+  // A -dev agent belongs to its terminal, which sends SIGHUP when it closes. Service managers send it to reload.
+  const reloads = !options.isDev || opened.value.tls !== undefined;
+  if (reloads) process.on("SIGHUP", () => void opened.value.reload());
+  const ended = signals(reloads ? ["SIGINT", "SIGTERM"] : ["SIGINT", "SIGTERM", "SIGHUP"]);
   const stop = (reason: Failure): void => {
     context.io.err(`The agent stops: ${reason.message}\n${reason.hint === undefined ? "" : `hint: ${reason.hint}\n`}`);
     process.exit(EXIT_STOPPED);
   };
-  const agent = await startAgent(options, logger, stop, tls);
+  const agent = await startAgent(options, opened.value, stop);
   if (!agent.ok) return fail(context, "", agent.failure);
   const mode = options.isDev ? " (dev)" : "";
   logger.log("info", `agent started${mode}`, {
@@ -163,13 +159,6 @@ async function runUntilSignal(context: Context, options: AgentOptions): Promise<
   const isForGood = signal === "SIGINT" ? options.leaveOnInterrupt : options.leaveOnTerminate;
   const left = await agent.value.leave(ended.second, isForGood);
   return left.ok ? 0 : fail(context, "", left.failure);
-}
-
-function reload(tls: AgentTls, logger: Logger): void {
-  const reloaded = tls.reload();
-  if (reloaded.ok) return logger.log("info", "reloaded the certificates");
-  const { message, hint } = reloaded.failure;
-  logger.log("error", `the previous certificates stay in use: ${message}`, { hint });
 }
 
 function warnIfExposed(context: Context, { httpAddress, rpcAddress, serverEnabled, settings }: AgentOptions): void {

@@ -27,7 +27,7 @@ export class AgentAccess {
    * Returns the reason for refusing a request, or undefined if it is allowed. The caller needs the same permission as
    * for the endpoint `like`.
    */
-  async refusalOf(request: IncomingMessage, like: EndpointName = "agent.access.read"): Promise<Failure | undefined> {
+  async refusalOf(request: IncomingMessage, like: EndpointName): Promise<Failure | undefined> {
     const { statusCode, headers } = (await this.#ask(request, like).catch(() => undefined)) ?? {};
     const hint = headers?.["x-drover-hint"]?.toString();
     if (statusCode === 200 || statusCode === 204) return undefined;
@@ -36,13 +36,13 @@ export class AgentAccess {
     return this.#isEnforced || TASK_HEADER in request.headers ? UNCHECKED : undefined;
   }
 
-  async #ask({ method, headers }: IncomingMessage, like: EndpointName): Promise<IncomingMessage | undefined> {
+  async #ask({ headers }: IncomingMessage, like: EndpointName): Promise<IncomingMessage | undefined> {
     const socket = this.#toServer();
     if (!socket) return undefined;
     const credentials = Object.entries(headers).filter(([name]) => CREDENTIAL_HEADERS.has(name));
     const sent = httpRequest({
       createConnection: () => socket,
-      method: method === "GET" ? "GET" : "PUT",
+      method: endpoints[like].methods[0],
       path: endpoints[like].path,
       headers: { ...Object.fromEntries(credentials), host: "localhost", connection: "close" },
     });

@@ -12,7 +12,9 @@ beforeAll(async () => {
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   agent = new ClientHttp({
     aclEnabled: false,
+    region: "global",
     self: () => "{}",
+    diagnose: () => Promise.reject(new Error("these tests do not ask about the agent")),
     metrics: () => ({ status: 200, contentType: "application/json", body: "{}" }),
     health: () => ({ ok: true, message: "ok" }),
     nodeId: () => undefined,

@@ -1,5 +1,6 @@
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Duplex } from "node:stream";
+import { gzipSync } from "node:zlib";
 import {
   callerHeaders,
   Connections,
@@ -10,26 +11,24 @@ import {
   refuseCaller,
 } from "#core/api";
 import { err, type Failure, httpStatus, ok, type Result } from "#core/base";
+import { indentJson } from "#core/wire";
 import { AgentAccess } from "./agent-access.ts";
 import { createProxyServer, forwardRequest, forwardUpgrade, noPath, refuse, refuseUpgrade } from "./forward.ts";
+import { type DiagnosisPorts, OwnDiagnosis } from "./own-diagnosis.ts";
 import { TASK_HEADER } from "./task-api.ts";
 
 const CONNECTIONS_MAX = 1_024;
 const SERVER_ADDRESS = /^([\w.-]+|\[[\da-f:.]+\])(:\d+)?$/i;
 
-export interface ClientHttpPorts {
+export interface ClientHttpPorts extends DiagnosisPorts {
   /** The body of `/v1/agent/self` as JSON. */
   readonly self: () => string;
   readonly health: () => { readonly ok: boolean; readonly message: string };
   readonly metrics: (format: string) => MetricsAnswer;
-  /** The id of this agent's node, once the client has started. */
-  readonly nodeId: () => string | undefined;
   readonly servers: () => readonly string[];
   readonly setServers: (addresses: readonly string[]) => void;
   /** Opens a connection to a server's HTTP API. Returns undefined if there is none. */
   readonly toServer: () => Duplex | undefined;
-  readonly aclEnabled: boolean;
-  readonly responseHeaders: Readonly<Record<string, string>>;
   /** The names under which browsers may call this agent. */
   readonly hostNames: HostNames;
   /** The setting `limits.http_max_conns_per_client`. 0 means that there is no limit. */
@@ -43,6 +42,7 @@ export interface ClientHttpPorts {
 export class ClientHttp {
   readonly #ports: ClientHttpPorts;
   readonly #access: AgentAccess;
+  readonly #diagnosis: OwnDiagnosis;
   readonly #server: Server;
   readonly #connections: Connections;
   readonly #webSockets = new Set<Duplex>();
@@ -50,6 +50,7 @@ export class ClientHttp {
   constructor(ports: ClientHttpPorts) {
     this.#ports = ports;
     this.#access = new AgentAccess(ports.toServer, ports.aclEnabled);
+    this.#diagnosis = new OwnDiagnosis(ports, this.#access);
     this.#server = createProxyServer((request, response) => this.#answer(request, response));
     this.#server.maxConnections = CONNECTIONS_MAX;
     this.#connections = new Connections(ports.connectionsPerAddress);
@@ -100,6 +101,8 @@ export class ClientHttp {
     if (request.method === "GET" && path === "/v1/metrics") return this.#metrics(request, response);
     if (path === "/v1/agent/servers")
       return void this.#ifAllowed(request, response, () => this.#servers(request, response));
+    const question = this.#diagnosis.questionOf(request.method ?? "", path, queryOf(request));
+    if (question) return void this.#diagnosis.answer(question, request, response);
     if (!path.startsWith("/v1/client/")) return this.#forward(request, response, request.url ?? "/");
     // Add `node_id` to the query. Without it, the server would answer for its own node.
     const query = queryOf(request);
@@ -113,7 +116,7 @@ export class ClientHttp {
     request: IncomingMessage,
     response: ServerResponse,
     answer: () => void,
-    like?: EndpointName,
+    like: EndpointName = request.method === "GET" ? "agent.access.read" : "agent.access.write",
   ): Promise<void> {
     const refusal = await this.#access.refusalOf(request, like);
     if (refusal) refuse(response, httpStatus(refusal.code), refusal.message, refusal.hint ?? "");
@@ -167,7 +170,11 @@ export class ClientHttp {
   }
 
   #json(response: ServerResponse, status: number, body: string): void {
-    response.writeHead(status, { ...this.#ports.responseHeaders, "Content-Type": "application/json" }).end(body);
+    const pretty = queryOf(response.req).get("pretty");
+    const text = pretty === null || pretty === "0" ? body : `${indentJson(body)}\n`;
+    const headers = { Vary: "Accept-Encoding", ...this.#ports.responseHeaders, "Content-Type": "application/json" };
+    if (!response.req.headers["accept-encoding"]?.includes("gzip")) response.writeHead(status, headers).end(text);
+    else response.writeHead(status, { ...headers, "Content-Encoding": "gzip" }).end(gzipSync(text));
   }
 
   #forward(request: IncomingMessage, response: ServerResponse, path: string): void {

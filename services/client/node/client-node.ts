@@ -1,10 +1,10 @@
 import { setMaxListeners } from "node:events";
-import { mkdirSync } from "node:fs";
 import { cpus, uptime } from "node:os";
 import { join } from "node:path";
 import { type Clock, err, failureOf, type Logger, ok, type Random, type Result, type Timers } from "#core/base";
 import { withConsulFacts } from "#core/consul";
 import { type Node, withOutages } from "#core/model";
+import type { Diagnose, NodeAnswer, OpenRequest } from "#core/rpc";
 import { type AllocEnvironment, AllocStore } from "#client/alloc";
 import { Downloader } from "#client/artifact";
 import { Prober } from "#client/checks";
@@ -24,7 +24,7 @@ import { ClientCommands } from "./commands.ts";
 import type { ClientConfig } from "./config.ts";
 import { ServerContact } from "./contact.ts";
 import { createDrivers } from "./drivers.ts";
-import { refuseForeign } from "./foreign.ts";
+import { makeFolders } from "./folders.ts";
 import { GarbageCollector } from "./garbage.ts";
 import { loadIdentity, type NodeIdentity, saveIdentity } from "./identity.ts";
 import { lazyTemplates } from "./lazy-templates.ts";
@@ -35,6 +35,7 @@ import { openVault } from "./open-vault.ts";
 import { Presence } from "./presence.ts";
 import { RegionMemory } from "./region-memory.ts";
 import { StatusReporter } from "./reporter.ts";
+import { answerRequest } from "./requests.ts";
 import { TaskCommands } from "./task-commands.ts";
 import { NodeTokens } from "./tokens.ts";
 import type { Lease, NodeCredentials, ServerLink } from "#client/link";
@@ -53,6 +54,7 @@ export interface ClientNodeOptions {
   /** Reads the services that templates ask for. */
   readonly readApi: ReadApi;
   readonly serveTask: AllocEnvironment["serveTask"];
+  readonly diagnose?: Diagnose;
   readonly vaultClusters?: readonly VaultClusterConfig[];
   /** The built program of the supervisor. Only tests set it. */
   readonly supervisorEntry?: string | undefined;
@@ -74,7 +76,6 @@ export interface LeaveOptions {
 }
 
 const WAIT_STEP_MS = 20;
-const STICKY = 0o1000;
 /** The maximum number of running tasks that the log message names. */
 const NAMED_MAX = 5;
 /** The time that the servers have to accept the last reports. */
@@ -285,6 +286,10 @@ export class ClientNode {
     this.#vault?.start({ ...watch, isLive });
   }
 
+  answer(open: Partial<OpenRequest>, signal: AbortSignal): Promise<Result<NodeAnswer>> {
+    return (open.diagnosis && this.#options.diagnose?.(open.diagnosis, signal)) ?? answerRequest(this, open, signal);
+  }
+
   get meta(): NodeMeta {
     return nodeMeta(this.#options.config, this.#identity);
   }
@@ -475,14 +480,4 @@ interface Parts {
   readonly volumes: NodeVolumes;
   readonly node: Node;
   readonly drivers: ReadonlyMap<string, Driver>;
-}
-
-function makeFolders(config: ClientConfig): Result<void> {
-  try {
-    mkdirSync(config.stateDirectory, { recursive: true, mode: 0o700 });
-    mkdirSync(config.allocDirectory, { recursive: true, mode: 0o711 });
-    return refuseForeign(config.stateDirectory) ?? refuseForeign(config.allocDirectory, STICKY) ?? ok(undefined);
-  } catch (cause) {
-    return err("io", `cannot create the client's directories: ${(cause as Error).message}`, { cause: cause as Error });
-  }
 }

@@ -1,6 +1,6 @@
 import { type IncomingMessage, type OutgoingHttpHeaders, request as httpRequest, type ServerResponse } from "node:http";
 import { Duplex, pipeline } from "node:stream";
-import { endpoints, forwardedHeaders } from "#core/api";
+import { endpoints, forwardedHeaders, isDiagnosis } from "#core/api";
 import { err, noLeader, ok, type Result } from "#core/base";
 import { PART_BYTES } from "#core/rpc";
 import type { HttpPorts } from "./ports.ts";
@@ -38,7 +38,8 @@ export function hasEffect({ endpoint, method }: ApiRequest): boolean {
 }
 
 /** Whether only the leader can answer a request, because it needs the newest state or the stream of a node. */
-export function needsLeader({ endpoint, options }: ApiRequest): boolean {
+export function needsLeader({ endpoint, options, query }: ApiRequest): boolean {
+  if (isDiagnosis(endpoint)) return Boolean(query("node_id"));
   const { kind, path } = endpoints[endpoint];
   if (path.startsWith("/v1/client/") || endpoint === "allocation.checks.short") return true;
   if (kind === "local" || path.startsWith("/v1/agent/")) return false;

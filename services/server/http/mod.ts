@@ -2,5 +2,5 @@
 export { listLengthQuota } from "./answer-memory.ts";
 export { textOf } from "./ask-node.ts";
 export { YieldQueue } from "./json-list.ts";
-export type { ClientsPort, HttpPorts } from "./ports.ts";
+export type { ClientsPort, DiagnosisPort, HttpPorts } from "./ports.ts";
 export { HttpServer } from "./server.ts";

@@ -6,7 +6,7 @@ import type { AgentSettings } from "#core/config";
 import type { EventBroker } from "#core/events";
 import type { AuthorityView, ReplicationStatus, RolloutProgress } from "#core/model";
 import type { JobWish, RolloutAccepted, RolloutRequest, VettedJob } from "#core/rollout";
-import type { NodeAnswer, OpenRequest } from "#core/rpc";
+import type { Diagnose, NodeAnswer, OpenRequest } from "#core/rpc";
 import type { Store, Watches } from "#core/store";
 import type { AuditLog } from "#server/audit";
 import type { Backups } from "#server/backup";
@@ -50,6 +50,13 @@ export interface RolloutsPort {
     vetHere: (wish: JobWish) => Promise<Result<VettedJob>>,
   ): Promise<Result<RolloutAccepted>>;
   progress(namespace: string, jobId: string): Promise<RolloutProgress | undefined>;
+}
+
+/** Asks this agent or another server about its own process. */
+export interface DiagnosisPort {
+  readonly own: Diagnose;
+  /** Takes the name or the id of a server, or the word `leader`. */
+  readonly ofServer: (name: string) => Diagnose;
 }
 
 export interface HealthPart {
@@ -126,6 +133,7 @@ export interface HttpPorts {
   readonly schedulers: Schedulers;
   readonly services: Services;
   readonly clients: ClientsPort;
+  readonly diagnosis: DiagnosisPort;
   readonly agent: AgentPort;
   readonly collectGarbage: () => Promise<Result<unknown>>;
   readonly timers: Timers;

@@ -11,6 +11,7 @@ import {
   corsHeaders,
   type EndpointName,
   endpoints,
+  isDiagnosis,
   offersCors,
   type PathParams,
   Pipelining,
@@ -277,7 +278,8 @@ export class HttpServer {
 
   /** Delays a request that reads the state until the server has applied its log after a start. */
   async #awaitCurrent({ endpoint, options }: ApiRequest, readsTokens: boolean): Promise<Result<void>> {
-    if (this.#isCurrent || (endpoints[endpoint].kind === "local" && !readsTokens)) return ok(undefined);
+    const isLocal = endpoints[endpoint].kind === "local" || isDiagnosis(endpoint);
+    if (this.#isCurrent || (isLocal && !readsTokens)) return ok(undefined);
     const current = await this.#ports.state.current(options.minIndex > 0 ? options.waitMs : STARTING_MS);
     this.#isCurrent ||= current.ok;
     return current;

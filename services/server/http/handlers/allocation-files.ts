@@ -74,7 +74,7 @@ const logs: Handler = async (request, ports) => {
  * Streams the content of a file. Tasks write these bytes, so `nosniff` keeps a browser from treating them as a page of
  * this agent.
  */
-function streamed(answer: NodeAnswer, contentType: string, isPlain: boolean): Reply {
+export function streamed(answer: NodeAnswer, contentType: string, isPlain: boolean): Reply {
   return {
     kind: "stream",
     contentType,

@@ -9,6 +9,7 @@ import { allocationReads } from "./allocations.ts";
 import { clientHandlers } from "./clients.ts";
 import { commandHandlers } from "./commands.ts";
 import { deploymentWrites } from "./deployments.ts";
+import { diagnosisHandlers } from "./diagnosis.ts";
 import { evaluationReads } from "./evaluations.ts";
 import { gossipKeyHandlers } from "./gossip-keys.ts";
 import { eventHandlers } from "./events.ts";
@@ -71,6 +72,7 @@ export const handlers: Handlers = {
   ...clientHandlers,
   ...evaluationReads,
   ...deploymentWrites,
+  ...diagnosisHandlers,
   ...nodeReads,
   ...nodeWrites,
   ...nodePools,

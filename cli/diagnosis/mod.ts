@@ -1,0 +1,4 @@
+/** Answers questions about the process of an agent: its log, its machine and its profiles. See docs/diagnosis.md. */
+export { AgentLog } from "./agent-log.ts";
+export { type DiagnosisOptions, diagnosisOf } from "./diagnosis.ts";
+export { LogFile } from "./log-file.ts";

@@ -1,0 +1,16 @@
+export const REDACTED = "<redacted>";
+
+/** Matches the names of keys whose values are secret. Keys such as `token_file` and `token_ttl` do not match. */
+const SECRET_NAME =
+  /(?:^|[_.-])(?:token|auth|encrypt|headers|credentials?|(?:api|private)_?key)$|secret|passw|access_key/i;
+
+export function isSecretName(name: string): boolean {
+  return SECRET_NAME.test(name);
+}
+
+/** Removes the user, the password and the query from the addresses in a text. */
+export function withoutUrlSecrets(text: string): string {
+  return text
+    .replace(/:\/\/[^\s/@"\\]+@/g, `://${REDACTED}@`)
+    .replace(/(:\/\/[^\s?"\\]{1,2048}\?)[^\s"\\]+/g, `$1${REDACTED}`);
+}
