@@ -6,7 +6,7 @@ import { TaskApi } from "#client/http";
 import type { ServerLink } from "#client/link";
 import { type ClientConfig, ClientNode, defaultGarbage, type LeaveOptions, stopTasks } from "#client/node";
 import type { ReadApi } from "#client/template";
-import { joinAddress } from "#server/peers";
+import { advertisedHttp } from "./cluster-settings.ts";
 import type { DataDirectory } from "./data-directory.ts";
 import { artifactSettings, templateSettings } from "./hook-settings.ts";
 import { leftoversIn } from "./leftovers.ts";
@@ -110,7 +110,7 @@ function clientConfig(options: AgentOptions, directory: DataDirectory): ClientCo
       maxDynamicPort: client.max_dynamic_port ?? 32_000,
       reservableCores: client.reservable_cores,
       reserved: reservedOf(client.reserved),
-      advertiseAddress: joinAddress(isAny(options.httpAddress) ? "127.0.0.1" : options.httpAddress, options.ports.http),
+      advertiseAddress: advertisedHttp(options),
     },
     options: client.options ?? {},
     plugins: pluginsOf(options),
@@ -175,8 +175,4 @@ function reservedOf(
     ports: reserved?.reserved_ports ?? "",
     cores: reserved?.cores ?? [],
   };
-}
-
-export function isAny(address: string): boolean {
-  return address === "0.0.0.0" || address === "::" || address === "";
 }

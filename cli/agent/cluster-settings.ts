@@ -4,6 +4,7 @@ import type { AgentSettings } from "#core/config";
 import type { AutopilotConfiguration } from "#core/model";
 import type { MembershipOptions } from "#server/membership";
 import { joinAddress, splitAddress } from "#server/peers";
+import type { AgentOptions } from "./options.ts";
 
 const EXPECTED_SERVERS_MAX = 9;
 const NS_PER_MS = 1_000_000;
@@ -62,10 +63,18 @@ export function refuseClusterSettings(settings: AgentSettings): Result<never> | 
  */
 export function advertised(configured: string | undefined, bound: string, port: number, hasPeers: boolean): string {
   const chosen = splitAddress(configured || bound, port);
-  if (!["0.0.0.0", "::", ""].includes(chosen.host)) return joinAddress(chosen.host, chosen.port);
+  if (!isAny(chosen.host)) return joinAddress(chosen.host, chosen.port);
   const candidates = hasPeers ? Object.values(networkInterfaces()).flatMap((each) => each ?? []) : [];
   const own = candidates.filter(({ internal, family }) => !internal && family === "IPv4").map(({ address }) => address);
   return joinAddress(own.find(isPrivate) ?? own[0] ?? "127.0.0.1", chosen.port);
+}
+
+export function advertisedHttp({ settings, httpAddress, ports }: AgentOptions): string {
+  return advertised(settings.advertise?.http, httpAddress, ports.http, false);
+}
+
+export function isAny(address: string): boolean {
+  return address === "0.0.0.0" || address === "::" || address === "";
 }
 
 function isPrivate(address: string): boolean {

@@ -16,6 +16,8 @@ import { refuseTokenSettings } from "./token-settings.ts";
 /** Settings from the command line, which override those of the configuration files. */
 export interface AgentFlags {
   readonly dev: boolean;
+  /** The values of `-config`, and the files that were found there. */
+  readonly config?: { readonly paths: readonly string[]; readonly files: readonly string[] };
   readonly bind?: string | undefined;
   readonly region?: string | undefined;
   readonly datacenter?: string | undefined;
@@ -42,6 +44,8 @@ export interface AgentFlags {
 /** The agent's complete options: configuration files, flags and defaults combined. */
 export interface AgentOptions {
   readonly settings: AgentSettings;
+  readonly configPaths: readonly string[];
+  readonly configFiles: readonly string[];
   readonly isDev: boolean;
   readonly region: string;
   readonly datacenter: string;
@@ -98,6 +102,8 @@ export function resolveOptions(files: AgentSettings, flags: AgentFlags, hostname
     return err("invalid", `log_level ${JSON.stringify(level)} is not one of trace, debug, info, warn, error`);
   const options: AgentOptions = {
     settings,
+    configPaths: flags.config?.paths ?? [],
+    configFiles: flags.config?.files ?? [],
     isDev,
     region: settings.region ?? "global",
     datacenter: settings.datacenter ?? "dc1",

@@ -1,12 +1,33 @@
 import { arch, cpus, platform, release } from "node:os";
 import { product } from "#core/base";
+import { type AgentSettings, shownSettings } from "#core/config";
 import { isReachable, type Member } from "#core/gossip";
+import { formatDuration } from "#core/values";
 import type { ClientNode } from "#client/node";
 import { joinAddress, splitAddress } from "#server/peers";
-import { isAny } from "./client-part.ts";
-import { clusterSettings } from "./cluster-settings.ts";
+import { advertisedHttp, clusterSettings, isAny } from "./cluster-settings.ts";
 import type { AgentOptions } from "./options.ts";
+import { revision } from "./revision.ts";
 import type { ServerPart } from "./server-part.ts";
+
+const NS_PER_MS = 1_000_000;
+
+/** The values that Nomad's API shows for these keys if they are not set. */
+const unsetKeys: AgentSettings = {
+  disable_anonymous_signature: false,
+  disable_update_check: false,
+  enable_syslog: false,
+  eventlog: {},
+  leave_on_interrupt: false,
+  leave_on_terminate: false,
+  log_file: "",
+  log_include_location: false,
+  log_rotate_bytes: 0,
+  log_rotate_max_files: 0,
+  plugin_dir: "",
+  sentinel: {},
+  syslog_facility: "LOCAL0",
+};
 
 export interface SelfParts {
   readonly server?: ServerPart;
@@ -56,66 +77,49 @@ export class SelfReport {
     return isAny(this.#options.rpcAddress) ? "127.0.0.1" : this.#options.rpcAddress;
   }
 
+  /** Returns the settings of the files, with the values that flags and defaults have decided in their place. */
   #config(): Record<string, unknown> {
     const options = this.#options;
-    const { settings } = options;
-    const { http, rpc, serf } = options.ports;
-    return {
-      ACL: { Enabled: settings.acl?.enabled ?? false },
-      Addresses: { HTTP: options.httpAddress, RPC: options.rpcAddress, Serf: options.bindAddress },
-      AdvertiseAddrs: {
-        HTTP: joinAddress(this.#host, http),
-        RPC: this.rpcAddress,
-        Serf: this.#member?.address ?? joinAddress(this.#host, serf),
+    const { settings, ports } = options;
+    const { acl, addresses, client, server, ui } = settings;
+    const shown = shownSettings({
+      ...unsetKeys,
+      ...settings,
+      name: options.nodeName,
+      region: options.region,
+      datacenter: options.datacenter,
+      data_dir: options.isDev ? "" : options.dataDir,
+      bind_addr: options.bindAddress,
+      log_level: options.logLevel.toUpperCase(),
+      log_json: options.logJson,
+      enable_debug: options.allowsDebugging,
+      ports: { ...settings.ports, ...ports },
+      addresses: { serf: options.bindAddress, ...addresses, http: options.httpAddress, rpc: options.rpcAddress },
+      advertise: {
+        http: advertisedHttp(options),
+        rpc: this.rpcAddress,
+        serf: this.#member?.address ?? joinAddress(this.#host, ports.serf),
       },
-      Audit: {},
-      Autopilot: {},
-      BindAddr: options.bindAddress,
-      Client: { Enabled: options.clientEnabled },
-      ConfigPaths: [],
-      Consuls: Object.entries(settings.consul ?? {}).map(([Name, { address }]) => ({ Name, Addr: address ?? "" })),
-      DataDir: options.isDev ? "" : options.dataDir,
-      Datacenter: options.datacenter,
+      acl: { enabled: false, ...acl },
+      client: { ...client, enabled: options.clientEnabled },
+      server: {
+        ...server,
+        enabled: options.serverEnabled,
+        bootstrap_expect: clusterSettings(settings).bootstrapExpect,
+      },
+      ui: { ...ui, enabled: true },
+    });
+    const { log_rotate_duration: rotateMs } = settings;
+    return {
+      ...shown,
+      ConfigPaths: options.configPaths,
       DevMode: options.isDev,
-      DisableAnonymousSignature: settings.disable_anonymous_signature ?? false,
-      DisableUpdateCheck: settings.disable_update_check ?? false,
-      EnableDebug: settings.enable_debug ?? options.isDev,
-      EnableSyslog: false,
-      Eventlog: {},
-      Files: [],
+      Files: options.configFiles,
       HTTPAPIResponseHeaders: settings.http_api_response_headers ?? {},
-      KEKProviders: null,
-      LeaveOnInt: options.leaveOnInterrupt,
-      LeaveOnTerm: options.leaveOnTerminate,
-      Limits: {},
-      LogFile: "",
-      LogIncludeLocation: false,
-      LogJson: options.logJson,
-      LogLevel: options.logLevel.toUpperCase(),
-      LogRotateBytes: 0,
-      LogRotateDuration: "",
-      LogRotateMaxFiles: 0,
-      NodeName: options.nodeName,
-      PluginDir: "",
-      Plugins: [],
-      Ports: { HTTP: http, RPC: rpc, Serf: serf },
-      RPC: {},
-      Region: options.region,
-      Reporting: {},
-      Sentinel: {},
-      Server: { Enabled: options.serverEnabled, BootstrapExpect: clusterSettings(settings).bootstrapExpect },
-      SyslogFacility: "LOCAL0",
-      TLSConfig: settings.tls ? { EnableHTTP: settings.tls.http ?? false, EnableRPC: settings.tls.rpc ?? false } : {},
-      Telemetry: {},
-      UI: { Enabled: true },
-      Vaults: Object.entries(settings.vault ?? {}).map(([Name, { address = "", enabled = false }]) => ({
-        Name,
-        Addr: address,
-        Enabled: enabled,
-      })),
+      LogRotateDuration: rotateMs === undefined ? "" : formatDuration(Math.round(rotateMs * NS_PER_MS)),
       Version: {
         Version: product.compatibleVersion,
-        Revision: "",
+        Revision: revision(),
         VersionPrerelease: "",
         VersionMetadata: "",
         Drover: product.version,
@@ -127,7 +131,7 @@ export class SelfReport {
     const runtime = {
       arch: arch(),
       cpu_count: String(cpus().length),
-      goroutines: "1",
+      goroutines: String(process.getActiveResourcesInfo().length),
       "kernel.name": platform(),
       max_procs: String(cpus().length),
       version: `node ${process.version} ${release()}`,
@@ -154,16 +158,21 @@ export class SelfReport {
     const client = this.#client();
     if (!client) return {};
     const { size } = client.allocations;
+    const beat = client.lastHeartbeat;
     return {
       client: {
-        heartbeat_ttl: "10s",
+        heartbeat_ttl: durationText(beat?.ttlMs ?? 0),
         known_servers: this.#link?.servers.join(",") ?? this.rpcAddress,
-        last_heartbeat: "0s",
+        last_heartbeat: beat ? durationText(beat.ageMs) : "never",
         node_id: client.node.id,
         num_allocations: String(size),
       },
     };
   }
+}
+
+function durationText(durationMs: number): string {
+  return formatDuration(Math.round(durationMs) * NS_PER_MS);
 }
 
 function raftStats(server: ServerPart): Record<string, string> {

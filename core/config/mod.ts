@@ -2,4 +2,5 @@
 export { inertKeys } from "./acted-on.ts";
 export { REDACTED, withoutUrlSecrets } from "./redaction.ts";
 export { type AgentSettings, mergeFiles } from "./settings.ts";
+export { shownSettings } from "./shown.ts";
 export { type ConfigFile, readConfigFile } from "./read.ts";

@@ -92,10 +92,12 @@ async function run(context: Context): Promise<number> {
 }
 
 function readOptions(context: Context, warn?: (warning: string) => void): Result<AgentOptions> {
-  const loaded = loadConfig(context.flags.list("config"));
+  const paths = context.flags.list("config");
+  const loaded = loadConfig(paths);
   if (!loaded.ok) return loaded;
   for (const warning of loaded.value.warnings) warn?.(warning);
-  return resolveOptions(loaded.value.settings, flagsOf(context), hostname());
+  const { settings, files } = loaded.value;
+  return resolveOptions(settings, { ...flagsOf(context), config: { paths, files } }, hostname());
 }
 
 function flagsOf({ flags, env }: Context): AgentFlags {

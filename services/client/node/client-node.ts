@@ -265,6 +265,10 @@ export class ClientNode {
     return this.#node;
   }
 
+  get lastHeartbeat(): Presence["lastHeartbeat"] {
+    return this.#presence.lastHeartbeat;
+  }
+
   start(): void {
     const { outages, consul } = this.#options;
     const described = (): Node => withOutages(withConsulFacts(this.#node, consul.facts), outages.all);

@@ -47,10 +47,18 @@ export class Presence {
   #underway = false;
   /** The value of `silenceLimitMs` for which the next heartbeat was scheduled. */
   #plannedLimitMs = Infinity;
+  #ttlMs: number | undefined;
   #leaseEnd = { monotonicMs: Infinity, wallMs: Infinity };
 
   constructor(options: PresenceOptions) {
     this.#options = options;
+  }
+
+  /** The age of the latest heartbeat that a server has answered, and the time that it has granted until the next. */
+  get lastHeartbeat(): { readonly ageMs: number; readonly ttlMs: number } | undefined {
+    const ttlMs = this.#ttlMs;
+    if (ttlMs === undefined) return undefined;
+    return { ageMs: this.#options.clock.monotonicMs() + ttlMs - this.#leaseEnd.monotonicMs, ttlMs };
   }
 
   start(): void {
@@ -138,6 +146,7 @@ export class Presence {
   #note({ heartbeatTtlMs }: Lease): void {
     const { clock } = this.#options;
     this.#leaseEnd = { monotonicMs: clock.monotonicMs() + heartbeatTtlMs, wallMs: clock.nowMs() + heartbeatTtlMs };
+    this.#ttlMs = heartbeatTtlMs;
     this.#options.onReached();
   }
 
