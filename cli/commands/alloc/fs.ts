@@ -1,7 +1,16 @@
 import { failureOfResponse } from "#core/api";
 import { type Allocation, AllocFileInfo } from "#core/model";
+import { encodeJson, encodeJsonList } from "#core/wire";
 import { columns, sizeText, timestamp } from "#cli/render";
-import { type Command, type Context, fail, failUsage } from "#cli/shell";
+import {
+  type Command,
+  type Context,
+  fail,
+  failUsage,
+  jsonAndTemplateFlags,
+  showFormatted,
+  wantsFormatted,
+} from "#cli/shell";
 import { byJobFlags, chooseAllocation, missingArgument } from "./find.ts";
 import { Tail, tailFlags, tailOf } from "./tail.ts";
 
@@ -10,11 +19,12 @@ export const command: Command = {
   aliases: [["fs"]],
   summary: "Inspect the contents of an allocation directory",
   usage: "[options] <allocation> <path>",
-  help: "Lists a folder or prints a file. The path is relative to the directory of the allocation.",
+  help: "Lists a folder or prints a file. The path is relative to the directory of the allocation.\nWith -json or -t, a file is described instead of printed.",
   usesApi: true,
   flags: [
     ...byJobFlags,
     ...tailFlags,
+    ...jsonAndTemplateFlags,
     { name: "f", type: "bool", help: "Continues to print what is appended to the file." },
     { name: "H", type: "bool", help: "Shows sizes in bytes." },
     { name: "stat", type: "bool", help: "Describes the file or folder instead of showing its content." },
@@ -33,9 +43,13 @@ async function run(context: Context): Promise<number> {
   const file = { params: { id: alloc.value.id }, query: { namespace: alloc.value.namespace, path } };
   const info = await api.read("files.stat", AllocFileInfo, file);
   if (!info.ok) return fail(context, "", info.failure);
+  const describesFile = flags.bool("stat") || !info.value.isDir;
+  if (describesFile && wantsFormatted(context)) return showFormatted(context, encodeJson(AllocFileInfo, info.value));
   if (flags.bool("stat")) return printTable(context, [info.value]);
   if (!info.value.isDir) return printFile(context, alloc.value, path);
   const entries = await api.list("files.list", AllocFileInfo, file);
+  if (entries.ok && wantsFormatted(context))
+    return showFormatted(context, encodeJsonList(AllocFileInfo, entries.value));
   return entries.ok ? printTable(context, entries.value) : fail(context, "Error listing alloc dir: ", entries.failure);
 }
 

@@ -1,5 +1,5 @@
 import { int, map, struct } from "#core/schema";
-import { type Command, fail, failUsage } from "#cli/shell";
+import { type Command, failUsage, jsonAndTemplateFlags, showAnswer, wantsFormatted } from "#cli/shell";
 
 const KeyringResponse = struct("KeyringResponse", { keys: map(1, int) });
 
@@ -9,13 +9,13 @@ export const command: Command = {
   usage: "[options]",
   help: "Prints the installed keys in clear text.",
   usesApi: true,
-  flags: [],
+  flags: jsonAndTemplateFlags,
   async run(context) {
     if (context.args.length > 0) return failUsage(context, "This command takes no arguments");
-    context.io.out("Gathering installed encryption keys...\n");
-    const found = await context.api.read("agent.keyring.list", KeyringResponse);
-    if (!found.ok) return fail(context, "error: ", found.failure);
-    context.io.out(`${["Key", ...Object.keys(found.value.keys ?? {})].join("\n")}\n`);
-    return 0;
+    if (!wantsFormatted(context)) context.io.out("Gathering installed encryption keys...\n");
+    return showAnswer(context, await context.api.call("agent.keyring.list"), "error: ", {
+      decode: (answer) => context.api.objectOf(answer, KeyringResponse),
+      text: ({ keys }) => ["Key", ...Object.keys(keys ?? {})].join("\n"),
+    });
   },
 };

@@ -1,6 +1,15 @@
 import { JobScaleStatus, type ScalingEvent } from "#core/model";
+import { encodeJson } from "#core/wire";
 import { columns, timestamp } from "#cli/render";
-import { type Command, type Context, fail, failUsage } from "#cli/shell";
+import {
+  type Command,
+  type Context,
+  fail,
+  failUsage,
+  jsonAndTemplateFlags,
+  showFormatted,
+  wantsFormatted,
+} from "#cli/shell";
 import { findJob } from "./find.ts";
 
 export const command: Command = {
@@ -9,7 +18,10 @@ export const command: Command = {
   usage: "[options] <job>",
   help: "Lists the latest 20 changes of each group's count, the newest first. -verbose also shows messages and evaluations.",
   usesApi: true,
-  flags: [{ name: "verbose", type: "bool", help: "Shows messages, errors and evaluations too." }],
+  flags: [
+    { name: "verbose", type: "bool", help: "Shows messages, errors and evaluations too." },
+    ...jsonAndTemplateFlags,
+  ],
   run,
 };
 
@@ -22,6 +34,7 @@ async function run(context: Context): Promise<number> {
   const { id, namespace } = found.value;
   const status = await context.api.read("job.scale.status", JobScaleStatus, { params: { id }, query: { namespace } });
   if (!status.ok) return fail(context, "Error listing scaling events: ", status.failure);
+  if (wantsFormatted(context)) return showFormatted(context, encodeJson(JobScaleStatus, status.value));
   const groups = Object.entries(status.value.taskGroups ?? {});
   const events = groups.flatMap(([group, { events }]) => (events ?? []).map((event) => ({ group, event })));
   if (events.length === 0) io.out("No events found\n");

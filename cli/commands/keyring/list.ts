@@ -1,5 +1,14 @@
 import { RootKeyMeta } from "#core/model";
-import { type Command, type Context, fail, failUsage } from "#cli/shell";
+import { encodeJsonList } from "#core/wire";
+import {
+  type Command,
+  type Context,
+  fail,
+  failUsage,
+  jsonAndTemplateFlags,
+  showFormatted,
+  wantsFormatted,
+} from "#cli/shell";
 import { printKeys, verboseFlag } from "./table.ts";
 
 export const command: Command = {
@@ -8,7 +17,7 @@ export const command: Command = {
   usage: "[options]",
   help: "Lists the keys that encrypt variables and sign identities, the oldest first.",
   usesApi: true,
-  flags: [verboseFlag],
+  flags: [verboseFlag, ...jsonAndTemplateFlags],
   run,
 };
 
@@ -16,6 +25,7 @@ async function run(context: Context): Promise<number> {
   if (context.args.length > 0) return failUsage(context, "This command takes no arguments");
   const keys = await context.api.list("keyring.list", RootKeyMeta);
   if (!keys.ok) return fail(context, "error: ", keys.failure);
+  if (wantsFormatted(context)) return showFormatted(context, encodeJsonList(RootKeyMeta, keys.value));
   printKeys(context, keys.value);
   return 0;
 }

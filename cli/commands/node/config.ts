@@ -1,5 +1,13 @@
 import { endpoints, failureOfResponse } from "#core/api";
-import { type Command, type Context, fail, failUsage } from "#cli/shell";
+import {
+  type Command,
+  type Context,
+  fail,
+  failUsage,
+  jsonAndTemplateFlags,
+  showFormatted,
+  wantsFormatted,
+} from "#cli/shell";
 
 export const command: Command = {
   path: ["node", "config"],
@@ -10,6 +18,7 @@ export const command: Command = {
   flags: [
     { name: "servers", type: "bool", help: "Lists the servers." },
     { name: "update-servers", type: "bool", help: "Replaces the servers with the arguments, each HOST or HOST:PORT." },
+    ...jsonAndTemplateFlags,
   ],
   run,
 };
@@ -20,6 +29,7 @@ async function run(context: Context): Promise<number> {
   if (!flags.bool("servers")) return failUsage(context, "The '-servers' or '-update-servers' flag(s) must be set");
   const answer = await api.call("agent.servers");
   if (!answer.ok) return fail(context, "Error querying server list: ", answer.failure);
+  if (wantsFormatted(context)) return showFormatted(context, answer.value.body);
   for (const server of JSON.parse(answer.value.body) as string[]) io.out(`${server}\n`);
   return 0;
 }

@@ -1,5 +1,13 @@
 import { columns } from "#cli/render";
-import { type Command, type Context, fail, failUsage } from "#cli/shell";
+import {
+  type Command,
+  type Context,
+  fail,
+  failUsage,
+  jsonAndTemplateFlags,
+  showFormatted,
+  wantsFormatted,
+} from "#cli/shell";
 
 export const command: Command = {
   path: ["operator", "raft", "list-peers"],
@@ -7,7 +15,10 @@ export const command: Command = {
   usage: "[options]",
   help: "Lists the servers that receive the log, and shows which of them vote.",
   usesApi: true,
-  flags: [{ name: "stale", type: "bool", help: "Lets any server answer. Use this while the region has no leader." }],
+  flags: [
+    { name: "stale", type: "bool", help: "Lets any server answer. Use this while the region has no leader." },
+    ...jsonAndTemplateFlags,
+  ],
   run,
 };
 
@@ -17,6 +28,7 @@ async function run(context: Context): Promise<number> {
     query: { stale: context.flags.bool("stale") || undefined },
   });
   if (!answer.ok) return fail(context, "Failed to retrieve raft configuration: ", answer.failure);
+  if (wantsFormatted(context)) return showFormatted(context, answer.value.body);
   const { Servers: peers } = JSON.parse(answer.value.body) as { Servers: Peer[] };
   context.io.out(`${columns([["Node", "ID", "Address", "State", "Voter", "RaftProtocol"], ...peers.map(row)])}\n`);
   return 0;

@@ -1,4 +1,4 @@
-import type { Command } from "#cli/shell";
+import { type Command, jsonAndTemplateFlags } from "#cli/shell";
 import { showCertificate } from "./files.ts";
 
 export const command: Command = {
@@ -7,6 +7,6 @@ export const command: Command = {
   usage: "<file>",
   help: "Shows the name, the issuer and the expiry date of a certificate authority.",
   usesApi: false,
-  flags: [],
+  flags: jsonAndTemplateFlags,
   run: showCertificate,
 };

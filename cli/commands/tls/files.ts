@@ -4,7 +4,7 @@ import { err, failureOf, ok, type Result } from "#core/base";
 import { type CertificateRequest, cryptographyOf, makeCertificate } from "#core/template";
 import { systemRandom } from "#cli/platform";
 import { columns } from "#cli/render";
-import { type Context, fail, failUsage, readInput } from "#cli/shell";
+import { type Context, fail, failUsage, readInput, showFormatted, wantsFormatted } from "#cli/shell";
 
 /** A new certificate is backdated by this much, so that a machine whose clock is behind accepts it too. */
 const BACKDATE_MS = 300_000;
@@ -44,7 +44,10 @@ export async function showCertificate(context: Context): Promise<number> {
   const pem = await readInput(context, path);
   if (!pem.ok) return fail(context, "Error reading certificate file: ", pem.failure);
   try {
-    context.io.out(`${columns(rowsOf(new crypto.X509Certificate(pem.value)))}\n`);
+    const rows = rowsOf(new crypto.X509Certificate(pem.value));
+    const fields = Object.fromEntries(rows.map(([name = "", value]) => [name.replaceAll(" ", ""), value]));
+    if (wantsFormatted(context)) return await showFormatted(context, JSON.stringify(fields));
+    context.io.out(`${columns(rows)}\n`);
     return 0;
   } catch (error) {
     return fail(context, `${path} is not a certificate in PEM format: `, failureOf(error));

@@ -12,7 +12,7 @@ import {
   pageQuery,
   uiHint,
 } from "#cli/shell";
-import { formatFlags, formatOf } from "./output.ts";
+import { formatFlags, formatOf, templateOf } from "./output.ts";
 
 const formats = { all: ["go-template", "json", "table", "terse"], onTerminal: "table" };
 
@@ -45,7 +45,7 @@ async function run(context: Context): Promise<number> {
 }
 
 async function textOf(context: Context, answer: ApiResponse, format: string): Promise<Result<string>> {
-  if (format === "json" || format === "go-template") return answerText(answer.body, context.flags.text("template"));
+  if (format === "json" || format === "go-template") return answerText(answer.body, templateOf(context));
   const variables = context.api.rowsOf(answer, Variable);
   if (!variables.ok) return variables;
   if (format === "table") return ok(tableOf(variables.value));

@@ -2,7 +2,7 @@ import { err, ok, type Result } from "#core/base";
 import { Variable } from "#core/model";
 import { encodeJson, indentJson } from "#core/wire";
 import { answerText, keyValues, timestamp } from "#cli/render";
-import { type Context, fail, type Flag, uiHint } from "#cli/shell";
+import { type Context, fail, type Flag, jsonAndTemplateFlags, uiHint } from "#cli/shell";
 
 /** The output formats that a command supports, and its default format on a terminal. */
 export interface Formats {
@@ -21,14 +21,22 @@ export function formatFlags({ all, onTerminal }: Formats): Flag[] {
       help: `One of ${all.join(", ")}. The default is ${onTerminal} on a terminal, and json otherwise.`,
     },
     { name: "template", type: "text", value: "template", help: "The Go template for the format go-template." },
+    ...jsonAndTemplateFlags,
   ];
 }
 
-export function formatOf({ flags, io }: Context, { all, onTerminal }: Formats): Result<string> {
-  const usual = io.isTerminal ? onTerminal : "json";
-  const format = flags.text("out") ?? (flags.has("template") ? "go-template" : usual);
+export function templateOf({ flags }: Context): string | undefined {
+  return flags.text("template") ?? flags.text("t");
+}
+
+export function formatOf(context: Context, { all, onTerminal }: Formats): Result<string> {
+  const { flags, io } = context;
+  const hasTemplate = templateOf(context) !== undefined;
+  if (hasTemplate && flags.bool("json")) return err("invalid", "Both json and template formatting are not allowed");
+  const usual = io.isTerminal && !flags.bool("json") ? onTerminal : "json";
+  const format = flags.text("out") ?? (hasTemplate ? "go-template" : usual);
   if (!all.includes(format)) return err("invalid", `Invalid value for "-out"; valid values are [${all.join(", ")}]`);
-  if ((format === "go-template") === flags.has("template")) return ok(format);
+  if ((format === "go-template") === hasTemplate) return ok(format);
   return err("invalid", "The options -out=go-template and -template must be used together");
 }
 
@@ -39,7 +47,7 @@ export async function showVariable(
   hintPath = variable.path,
 ): Promise<number> {
   if (format === "none") return 0;
-  const text = await textOf(variable, format, context.flags.text("template"));
+  const text = await textOf(variable, format, templateOf(context));
   if (!text.ok) return fail(context, "", text.failure);
   context.io.out(`${text.value}\n`);
   await uiHint(context, "View variable details", `variables/var/${hintPath}@${variable.namespace}`);
