@@ -1,11 +1,13 @@
 /** Provides what all commands need: options, help, input and output, the API client and exit codes. */
 export { jsonAndTemplateFlags, showAnswer, showFormatted, wantsFormatted } from "./answer.ts";
+export { launchBrowser } from "./browser.ts";
 export { chooseByName, nameTable } from "./by-name.ts";
 export { readSpecification } from "./specification.ts";
 export { type Command } from "./command.ts";
 export { confirm } from "./confirm.ts";
 export { type Context, fail, failUsage, hint, uiHint, wantsColour } from "./context.ts";
 export { type Flag, Flags } from "./flags.ts";
+export { follow } from "./follow.ts";
 export { runProcess } from "./main.ts";
 export { runCommand } from "./run.ts";
 export { readInput, readTextFile, writeNewFile } from "./text-file.ts";

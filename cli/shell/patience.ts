@@ -21,7 +21,7 @@ export const defaultPatience: Patience = { silenceMs: SILENCE_MS, blockingMs: BL
 export function silenceAllowed(path: string, { silenceMs, blockingMs }: Patience): number {
   const query = new URLSearchParams(path.split("?")[1]);
   if (query.get("follow") === "true" || /^\/v1\/(?:event\/stream|agent\/monitor)\b/.test(path)) return 0;
-  // A volume plugin or a large snapshot may take minutes before the agent can answer.
-  if (path.startsWith("/v1/volume/host/") || path.startsWith("/v1/operator/snapshot")) return blockingMs;
+  // A volume plugin, a large snapshot or a profile may take minutes before the agent can answer.
+  if (/^\/v1\/(?:volume\/host\/|operator\/snapshot|agent\/pprof\/)/.test(path)) return blockingMs;
   return Number(query.get("index") ?? 0) > 0 ? blockingMs : silenceMs;
 }

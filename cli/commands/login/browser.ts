@@ -1,4 +1,3 @@
-import { spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { createServer, type Server } from "node:http";
@@ -6,7 +5,7 @@ import type { AddressInfo } from "node:net";
 import type { ApiResponse } from "#core/api";
 import { err, failureOf, ok, type Result } from "#core/base";
 import { struct, text } from "#core/schema";
-import type { Context } from "#cli/shell";
+import { type Context, launchBrowser } from "#cli/shell";
 
 const CALLBACK_PATH = "/oidc/callback";
 const BROWSER_WAIT_MS = 600_000;
@@ -42,16 +41,13 @@ async function listen(server: Server, address: string): Promise<Result<string>> 
   }
 }
 
-function openBrowser({ env, io }: Context, address: string): Result<URL> {
+function openBrowser(context: Context, address: string): Result<URL> {
   // Only web addresses are allowed, because `open` and `xdg-open` would also launch local files and programs.
   if (!/^https?:\/\//.test(address) || !URL.canParse(address))
     return err("invalid", `the server sent ${JSON.stringify(address)}, which is not a web address`);
   const url = new URL(address);
-  io.err(`Sign in with your browser. If it does not open, visit:\n\n  ${url.href}\n\n`);
-  const opener = env["BROWSER"] || (process.platform === "darwin" ? "open" : "xdg-open");
-  spawn(opener, [url.href], { stdio: "ignore", detached: true })
-    .on("error", () => undefined)
-    .unref();
+  context.io.err(`Sign in with your browser. If it does not open, visit:\n\n  ${url.href}\n\n`);
+  launchBrowser(context, url);
   return ok(url);
 }
 

@@ -1,0 +1,26 @@
+import { findNodeId } from "#cli/commands/node";
+import { type Context, fail, failUsage, type Flag, follow } from "#cli/shell";
+
+export const agentFlags: readonly Flag[] = [
+  { name: "node-id", type: "text", value: "node", help: "Asks the agent of this node." },
+  { name: "server-id", type: "text", value: "server", help: "Asks the server with this name or id, or the leader." },
+];
+
+/** Prints the log of the agent that `agentFlags` choose. If that fails, `prefix` is printed before the reason. */
+export async function printLog(
+  context: Context,
+  endpoint: "agent.monitor" | "agent.monitor.export",
+  parameters: Readonly<Record<string, string | number | boolean | undefined>>,
+  prefix: string,
+): Promise<number> {
+  const { api, args, flags, io, program, command } = context;
+  if (args.length > 0) return failUsage(context, "This command takes no arguments");
+  const nodeId = await findNodeId(context);
+  if (!nodeId.ok) return fail(context, "==> ", nodeId.failure);
+  const query = { ...parameters, plain: true, node_id: nodeId.value, server_id: flags.text("server-id") };
+  const followed = await follow(context, api.pathOf(endpoint, { query }), (bytes) => io.out(bytes));
+  if (followed.ok) return 0;
+  const code = fail(context, prefix, followed.failure);
+  io.err(`==> For additional help try '${program} ${command} -help'\n`);
+  return code;
+}
