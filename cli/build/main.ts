@@ -25,6 +25,7 @@ const groups: Readonly<Record<string, string>> = {
   alloc: "Interact with allocations",
   "alloc template": "Interact with the templates of allocations",
   audit: "Check the audit log",
+  config: "Interact with configurations",
   deployment: "Interact with deployments",
   eval: "Interact with evaluations",
   job: "Interact with jobs",

@@ -3,7 +3,7 @@ export type { AllocEnvironment, AllocReport } from "./contract.ts";
 export { undoAbandoned } from "./hooks/abandoned.ts";
 export { killRulesOf } from "./kill-rules.ts";
 export { AllocRunner } from "./runner.ts";
-export { AllocStore, type StoredAlloc } from "./store.ts";
+export { AllocStore, inspectAllocations, type StoredAlloc } from "./store.ts";
 export { Ages } from "./ages.ts";
 export { knownHealth } from "./known-health.ts";
 export { NamedTimers } from "./named-timers.ts";

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { type Logger, ok, type Result, type TimerHandle, type Timers } from "#core/base";
 import type { Allocation } from "#core/model";
 import type { AllocSnapshot } from "#core/runner";
-import { appendChecked, readOrSetAside, writeChecked } from "#client/state";
+import { appendChecked, readChecked, readOrSetAside, writeChecked } from "#client/state";
 import { JobFiles, VERSIONS } from "./job-files.ts";
 
 const ALLOCATION_SUFFIX = ".alloc.json";
@@ -220,6 +220,24 @@ export class AllocStore {
   #path(allocId: string, suffix: string): string {
     return join(this.#directory, `${allocId}${suffix}`);
   }
+}
+
+/**
+ * Returns the stored allocations by id, without their jobs. It changes no file, so it is safe beside a running agent. A
+ * file that cannot be read is shown as an error.
+ */
+export function inspectAllocations(stateDirectory: string): Record<string, object> {
+  const directory = join(stateDirectory, "allocs");
+  const read = (name: string): unknown => {
+    const file = readChecked(join(directory, name), VERSIONS);
+    return file.ok ? (file.value?.body ?? null) : { error: file.failure.message };
+  };
+  const names = readdirSync(directory).filter((name) => name.endsWith(ALLOCATION_SUFFIX));
+  const entries = names.toSorted().map((name): [string, object] => {
+    const [id, file] = [name.slice(0, -ALLOCATION_SUFFIX.length), read(name) as AllocationFile | null];
+    return [id, { Alloc: file?.allocation ?? file, Progress: read(id + PROGRESS_SUFFIX) }];
+  });
+  return Object.fromEntries(entries);
 }
 
 /**

@@ -1,0 +1,56 @@
+import { existsSync } from "node:fs";
+import { hostname } from "node:os";
+import { err, ok, product, type Result } from "#core/base";
+import { type AgentOptions, loadConfig, resolveOptions } from "#cli/agent";
+import { type Command, type Context, fail } from "#cli/shell";
+
+export const command: Command = {
+  path: ["config", "validate"],
+  summary: "Validate config files/directories",
+  usage: "<path> [<path>...]",
+  help: "Merges configuration files and folders as `agent -config` does, and makes the checks with which an agent starts.\nIt does not open the files and folders that the configuration names, so it works on any machine.",
+  usesApi: false,
+  flags: [],
+  run,
+};
+
+async function run(context: Context): Promise<number> {
+  const { args, io } = context;
+  if (args.length === 0) {
+    io.err("Must specify at least one config file or directory\n");
+    return 1;
+  }
+  const broken = args.flatMap((path) => {
+    const loaded = existsSync(path) ? loadConfig([path]) : err("not_found", `stat ${path}: no such file or directory`);
+    return loaded.ok ? [] : [`\t* Error loading configuration from ${path}: ${loaded.failure.message}\n`];
+  });
+  if (broken.length > 0) {
+    io.err(`${broken.length} ${broken.length === 1 ? "error" : "errors"} occurred:\n${broken.join("")}\n\n`);
+    return 1;
+  }
+  const warnings = check(context);
+  if (!warnings.ok) return fail(context, "Configuration is invalid: ", warnings.failure);
+  for (const warning of warnings.value) io.err(`WARNING: ${warning}\n`);
+  io.out("Configuration is valid!\n");
+  return 0;
+}
+
+/** Checks the merged settings, and returns the warnings about them. */
+function check({ args, program }: Context): Result<string[]> {
+  const loaded = loadConfig(args);
+  if (!loaded.ok) return loaded;
+  const options = resolveOptions(loaded.value.settings, { dev: false, servers: undefined }, hostname());
+  return options.ok ? ok([...loaded.value.warnings, ...risksOf(options.value, program)]) : options;
+}
+
+function risksOf({ settings: { tls, server }, serverEnabled }: AgentOptions, program: string): string[] {
+  const name = program === product.compatibleName ? "Nomad" : product.displayName;
+  const expected = serverEnabled ? (server?.bootstrap_expect ?? 0) : 0;
+  return [
+    ...(tls?.http && tls.rpc ? [] : [`mTLS is not configured - ${name} is not secure without mTLS!`]),
+    ...(expected === 1 ? ["Bootstrap mode enabled! Potentially unsafe operation."] : []),
+    ...(expected > 0 && expected % 2 === 0
+      ? [`${expected} servers survive no more failures than ${expected - 1}.`]
+      : []),
+  ];
+}
