@@ -13,7 +13,8 @@ function rows(entries) {
 
 function topLevel(table) {
   const known = new Map(Object.entries(table.groups).filter(([name]) => !name.includes(" ")));
-  const isOldName = (name) => /^(?!agent-info)[a-z]+-/.test(name) || ["init", "inspect", "logs"].includes(name);
+  const isOldName = (name) =>
+    /^(?!agent-info)[a-z]+-/.test(name) || ["debug", "init", "inspect", "keygen", "logs"].includes(name);
   for (const [name, entry] of Object.entries(table.commands)) {
     if (!name.includes(" ") && !isOldName(name)) known.set(name, entry.summary);
   }

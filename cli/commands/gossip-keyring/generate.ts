@@ -3,6 +3,7 @@ import { type Command, failUsage } from "#cli/shell";
 
 export const command: Command = {
   path: ["operator", "gossip", "keyring", "generate"],
+  aliases: [["keygen"]],
   summary: "Generates a gossip encryption key",
   usage: "",
   help: "Prints a random key of 32 bytes, for server.encrypt or for `install`.",

@@ -11,6 +11,7 @@ import {
 
 export const command: Command = {
   path: ["node", "config"],
+  aliases: [["client-config"]],
   summary: "View or modify client configuration details",
   usage: "[options] [<server>...]",
   help: "Shows or replaces the servers that the client of an agent knows. A change lasts until the agent restarts.",

@@ -5,6 +5,7 @@ import { readPolicyFile } from "./policy-file.ts";
 
 export const command: Command = {
   path: ["policy", "apply"],
+  aliases: [["sentinel", "apply"]],
   summary: "Create or update an admission policy",
   usage: "[options] <name> <file>",
   help: `Stores rules that jobs must meet from now on. Jobs that already run are checked when they next change.

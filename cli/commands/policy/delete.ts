@@ -2,6 +2,7 @@ import { type Command, type Context, fail, failUsage } from "#cli/shell";
 
 export const command: Command = {
   path: ["policy", "delete"],
+  aliases: [["sentinel", "delete"]],
   summary: "Delete an admission policy",
   usage: "[options] <name>",
   help: "Deletes an admission policy.",

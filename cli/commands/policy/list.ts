@@ -12,6 +12,7 @@ import {
 
 export const command: Command = {
   path: ["policy", "list"],
+  aliases: [["sentinel", "list"]],
   summary: "List admission policies",
   usage: "[options]",
   help: "Lists all admission policies.",

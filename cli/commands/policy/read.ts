@@ -13,6 +13,7 @@ import {
 
 export const command: Command = {
   path: ["policy", "read"],
+  aliases: [["sentinel", "read"]],
   summary: "Show an admission policy",
   usage: "[options] <name>",
   help: "Shows an admission policy and its rules.",
