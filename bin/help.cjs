@@ -28,7 +28,7 @@ function usage(table, program) {
   return (
     "Usage: " +
     program +
-    " [-version] [-help] <command> [args]\n\nCommon commands:\n" +
+    " [-version] [-help] [-autocomplete-(un)install] <command> [args]\n\nCommon commands:\n" +
     rows(first) +
     "\n\nOther commands:\n" +
     rows(rest) +

@@ -7,7 +7,7 @@ import { readdirSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { product } from "#core/base";
-import type { Command } from "#cli/shell";
+import { type Command, flagsOf } from "#cli/shell";
 import { bundle } from "./bundle.ts";
 
 const dist = join(dirname(fileURLToPath(import.meta.url)), "../..");
@@ -72,6 +72,8 @@ interface Entry {
   readonly module: string;
   readonly path: string;
   readonly summary: string;
+  readonly usage: string;
+  /** The names of the options. Those that take a value end with `=`. */
   readonly flags: readonly string[];
 }
 
@@ -92,7 +94,8 @@ async function entriesOf(file: string): Promise<[string, Entry][]> {
     module: relative(dist, file),
     path,
     summary: command.summary,
-    flags: command.flags.map((flag) => flag.name),
+    usage: command.usage,
+    flags: flagsOf(command).map(({ name, type }) => (type === "bool" ? name : `${name}=`)),
   };
   return [command.path, ...(command.aliases ?? [])].map((name) => [name.join(" "), entry]);
 }

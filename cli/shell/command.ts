@@ -66,6 +66,10 @@ export const apiFlags: readonly Flag[] = [
   { name: "force-color", type: "bool", help: "Prints with colours even if the output is not a terminal." },
 ];
 
+export function flagsOf(command: Command): readonly Flag[] {
+  return command.usesApi ? [...apiFlags, ...command.flags] : command.flags;
+}
+
 /** Returns the complete help of a command. */
 export function helpText(command: Command, program: string): string {
   const lines = [`Usage: ${program} ${command.path.join(" ")} ${command.usage}`.trimEnd(), "", indent(command.help, 2)];

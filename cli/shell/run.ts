@@ -1,6 +1,6 @@
 import { ApiClient } from "#core/api";
 import { failureOf, product } from "#core/base";
-import { apiFlags, type Command, helpText } from "./command.ts";
+import { type Command, flagsOf, helpText } from "./command.ts";
 import type { Context, Io } from "./context.ts";
 import { Flags, parseFlags } from "./flags.ts";
 import { HttpTransport } from "./http-transport.ts";
@@ -18,8 +18,7 @@ export interface Shell {
 
 /** Runs a command with its arguments and returns the exit code. */
 export async function runCommand(command: Command, argv: readonly string[], shell: Shell): Promise<number> {
-  const known = command.usesApi ? [...apiFlags, ...command.flags] : command.flags;
-  const parsed = parseFlags(argv, known, command.takesLateOptions);
+  const parsed = parseFlags(argv, flagsOf(command), command.takesLateOptions);
   const own = command.passesArgumentsOn && parsed.ok ? argv.slice(0, argv.length - parsed.value.args.length) : argv;
   if (own.some((word) => word === "-h" || word === "-help" || word === "--help")) {
     shell.io.out(helpText(command, shell.program));

@@ -1,4 +1,5 @@
 import { spawnSync } from "node:child_process";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 
@@ -32,4 +33,18 @@ test.each([
   ["constructor", 127, "`constructor` is not a command of this version"],
 ])("%s is answered with the command that was probably meant", (typed, code, hint) => {
   expect(run(...typed.split(" "))).toMatchObject({ code, err: `hint: ${hint}\n` });
+});
+
+test("every command that shows or lists something has -json and -t", () => {
+  const table = readFileSync(join(import.meta.dirname, "../../../dist/commands.json"), "utf8");
+  const commands = Object.values(
+    (JSON.parse(table) as { commands: Record<string, { path: string; flags: string[] }> }).commands,
+  );
+  const reading = commands.filter(({ path }) =>
+    /\b(list|list-peers|status|info|inspect|read|get|get-config|self|members|history|health)$/.test(path),
+  );
+  expect(reading.length).toBeGreaterThan(50);
+  expect(
+    reading.filter(({ flags }) => !flags.includes("json") || !flags.includes("t=")).map(({ path }) => path),
+  ).toEqual([]);
 });
