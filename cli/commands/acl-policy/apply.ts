@@ -25,7 +25,7 @@ async function run(context: Context): Promise<number> {
   const { args, api, flags, io } = context;
   const [name, path] = args;
   if (name === undefined || path === undefined || args.length > 2)
-    return failUsage(context, "This command takes two arguments: <name> <path>");
+    return failUsage(context, "This command takes two arguments: <name> and <path>");
   const lacking = NEEDED_FLAGS.find(([flag, needed]) => flags.text(flag) && !flags.text(needed));
   if (lacking) return failUsage(context, `-${lacking[1]} is required if -${lacking[0]} is set`);
   const rules = await readInput(context, path);

@@ -43,8 +43,7 @@ export const command: Command = {
 export async function runEvalStatus(context: Context): Promise<number> {
   const { args, io } = context;
   const wanted = args[0];
-  if (wanted === undefined || args.length > 1)
-    return failUsage(context, "This command takes one argument: <evaluation>");
+  if (wanted === undefined || args.length > 1) return failUsage(context, "This command takes one argument");
   if (wanted.length < 2) {
     io.err("Identifier must contain at least two characters.\n");
     return 1;

@@ -25,7 +25,7 @@ export const command: Command = {
 async function run(context: Context): Promise<number> {
   const { args, flags, io } = context;
   if (args[0] === undefined || args.length > 1)
-    return failUsage(context, "This command takes one argument: <node pool>");
+    return failUsage(context, "This command takes one argument: <node-pool>");
   const found = await findPool(context, args[0]);
   if (!found.ok) return fail(context, "Error retrieving node pool: ", found.failure);
   const pool = found.value;

@@ -13,11 +13,15 @@ import {
 } from "#cli/shell";
 import { targetText } from "./target.ts";
 
+const WRONG_ARGUMENTS = `This command takes one of the following argument conditions:
+ * A single <policy_id>
+ * No arguments, with output format specified`;
+
 export const command: Command = {
   path: ["scaling", "policy", "info"],
   summary: "Display an individual Nomad scaling policy",
   usage: "[options] <policy_id>",
-  help: "Shows a scaling policy. The beginning of its id is enough.",
+  help: "Shows a scaling policy. The beginning of its id is enough. Without an id, -json and -t show all policies.",
   usesApi: true,
   flags: [...jsonAndTemplateFlags, { name: "verbose", type: "bool", help: "Shows ids in full." }],
   run,
@@ -26,8 +30,8 @@ export const command: Command = {
 async function run(context: Context): Promise<number> {
   const { args, flags, io, api } = context;
   const wanted = args[0];
-  if (wanted === undefined || args.length > 1)
-    return failUsage(context, "This command takes one argument: <policy_id>");
+  if (wanted === undefined && wantsFormatted(context)) return showAll(context);
+  if (wanted === undefined || args.length > 1) return failUsage(context, WRONG_ARGUMENTS);
   const found = await findPolicy(context, wanted);
   if (!found.ok) return fail(context, "Error querying scaling policy: ", found.failure);
   const params = { id: found.value };
@@ -48,6 +52,13 @@ async function run(context: Context): Promise<number> {
   ]);
   io.out(`${pairs}\n\nPolicy:\n${indentJson(encodeValue(policy.value.policy))}\n`);
   return 0;
+}
+
+async function showAll(context: Context): Promise<number> {
+  const answer = await context.api.call("scaling.policies");
+  return answer.ok
+    ? showFormatted(context, answer.value.body)
+    : fail(context, "Error listing scaling policies: ", answer.failure);
 }
 
 async function findPolicy(context: Context, wanted: string): Promise<Result<string>> {
