@@ -12,7 +12,7 @@ import { liveTemplates } from "./live-templates.ts";
 import { run as logCommits } from "./log-commits.ts";
 import { run as logRecovery } from "./log-recovery.ts";
 import { mesh } from "./mesh.ts";
-import { memory, start, version } from "./processes.ts";
+import { agentStart, memory, start, version } from "./processes.ts";
 import { run as raftEntries } from "./raft-entries.ts";
 import { raftSeeds } from "./raft-seeds.ts";
 import { regionCommits } from "./region/commits.ts";
@@ -48,6 +48,7 @@ const benches = new Map<string, () => Promise<boolean>>(
     "scheduler-rates": async () => schedulerRates(),
     "scheduler-steps": async () => schedulerSteps(),
     version,
+    "agent-start": agentStart,
     start,
     memory,
     tasks,

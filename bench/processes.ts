@@ -1,9 +1,12 @@
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
+import { get } from "node:http";
 import { createServer } from "node:net";
 import { report } from "./ratio.ts";
 
 const VERSION_PAIRS = 25;
+const START_PAIRS = 11;
+const POLL_MS = 5;
 const AGENTS = 5;
 const SETTLE_MS = 60_000;
 const STARTS = 5;
@@ -12,13 +15,44 @@ const START_LIMIT_MS = 300_000;
 /** Compares the time of `drover version` with that of a Node process that does nothing. The two take turns. */
 export async function version(): Promise<boolean> {
   const ratios: number[] = [];
-  const time = (args: readonly string[]): number => {
-    const began = performance.now();
-    if (spawnSync(process.execPath, args).status !== 0) throw new Error(`${args.join(" ")} failed`);
-    return performance.now() - began;
-  };
   for (let pair = 0; pair < VERSION_PAIRS; pair++) ratios.push(time(["bin/drover", "version"]) / time(["-e", "0"]));
   return report({ name: "CLI version ÷ bare node", values: ratios, atMost: 1.15 });
+}
+
+function time(args: readonly string[]): number {
+  const began = performance.now();
+  if (spawnSync(process.execPath, args).status !== 0) throw new Error(`${args.join(" ")} failed`);
+  return performance.now() - began;
+}
+
+/** Compares the time until `agent -dev` answers `/v1/metrics` with the time of a Node process that does nothing. */
+export async function agentStart(): Promise<boolean> {
+  const ratios: number[] = [];
+  for (let pair = 0; pair < START_PAIRS; pair++) {
+    const [port, rpc, serf] = [await freePort(), await freePort(), await freePort()];
+    const began = performance.now();
+    const agent = spawnDevAgent(port, rpc, serf);
+    while (!(await answersMetrics(port))) {
+      if (agent.exitCode !== null) throw new Error("the agent has not started");
+      await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+    }
+    const startMs = performance.now() - began;
+    await stopAgent(agent);
+    ratios.push(startMs / time(["-e", "0"]));
+  }
+  return report({ name: "start of a dev agent to its first HTTP answer ÷ bare node", values: ratios, atMost: 4 });
+}
+
+function answersMetrics(port: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const options = { host: "127.0.0.1", port, path: "/v1/metrics", agent: false };
+    get(options, (answer) => resolve(answer.resume().statusCode === 200)).on("error", () => resolve(false));
+  });
+}
+
+function spawnDevAgent(http: number, rpc: number, serf: number): ChildProcess {
+  const args = ["bin/drover", "agent", "-dev", "-http-port", http, "-rpc-port", rpc, "-serf-port", serf];
+  return spawn(process.execPath, args.map(String), { stdio: "ignore" });
 }
 
 /**
@@ -31,10 +65,7 @@ export async function memory(): Promise<boolean> {
   try {
     for (let count = 0; count < AGENTS; count++) {
       const [http, rpc, serf] = [await freePort(), await freePort(), await freePort()];
-      const args = ["bin/drover", "agent", "-dev", "-http-port", http, "-rpc-port", rpc, "-serf-port", serf].map(
-        String,
-      );
-      agents.push(spawn(process.execPath, args, { stdio: "ignore" }));
+      agents.push(spawnDevAgent(http, rpc, serf));
       bare.push(spawn(process.execPath, ["-e", "setInterval(() => {}, 1000)"], { stdio: "ignore" }));
       await untilReady(http);
     }

@@ -1,7 +1,6 @@
 import type { Failure, Result } from "#core/base";
 import { diagnosisOf } from "#cli/diagnosis";
 import type { AgentProcess } from "./agent-process.ts";
-import { startClientAgent } from "./client-agent.ts";
 import { devDirectory, openDataDirectory } from "./data-directory.ts";
 import { reapDeadDevRuns } from "./dead-dev-runs.ts";
 import type { AgentOptions } from "./options.ts";
@@ -36,7 +35,9 @@ export async function startAgent(
     httpTls: options.settings.tls?.http ? tls : undefined,
     rpcTls: options.settings.tls?.rpc ? tls : undefined,
   };
-  // The server is imported on demand, so that an agent with only a client starts faster.
-  const start = options.serverEnabled ? (await import("./server-agent.ts")).startServerAgent : startClientAgent;
+  // An agent loads only the parts that it runs, so that it starts faster.
+  const start = options.serverEnabled
+    ? (await import("./server-agent.ts")).startServerAgent
+    : (await import("./client-agent.ts")).startClientAgent;
   return start(options, directory.value, machine);
 }

@@ -2,7 +2,6 @@ import { readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { failureOf, type Logger, type Timers } from "#core/base";
-import { reapLeftovers } from "#client/node";
 import { isPrivate } from "#client/supervisor";
 import { DEV_PREFIX } from "./data-directory.ts";
 
@@ -15,6 +14,7 @@ export async function reapDeadDevRuns(timers: Timers, logger: Logger): Promise<v
   const names = readdirSync(tmpdir()).filter((name) => name.startsWith(DEV_PREFIX));
   for (const root of names.map((name) => join(tmpdir(), name)).filter(isPrivate)) {
     try {
+      const { reapLeftovers } = await import("#client/node");
       const isDead = await reapLeftovers({
         stateDirectory: join(root, "client"),
         allocDirectory: join(root, "alloc"),

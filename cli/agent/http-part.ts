@@ -13,6 +13,8 @@ import type { Machine, ServerPart } from "./server-part.ts";
 import { uiPage } from "./ui-page.ts";
 import { readMetrics } from "./metrics.ts";
 
+export { HttpServer } from "#server/http";
+
 const RECONNECT_MS = 5000;
 const POLL_MS = 50;
 

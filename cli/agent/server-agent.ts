@@ -4,16 +4,14 @@ import { assert, ok, type Result } from "#core/base";
 import type { ClientNode } from "#client/node";
 import type { AuditLog } from "#server/audit";
 import type { BackupSchedule } from "#server/backup";
-import { HttpServer } from "#server/http";
+import type { HttpServer } from "#server/http";
 import type { DiskRelay } from "#server/nodes";
 import type { HostVolumes } from "#server/volumes";
 import { openAudit } from "./audit-part.ts";
 import { openBackupSchedule } from "./backup-part.ts";
-import { leaveOptions, openClient } from "./client-part.ts";
 import { type DataDirectory, serverIdentity } from "./data-directory.ts";
 import { type DnsPart, type FindInstances, openDns } from "./dns-part.ts";
 import { regionConnector } from "./federation-part.ts";
-import { httpPorts } from "./http-part.ts";
 import { openKeyWrapper, type OpenWrapper } from "./key-wrapper.ts";
 import { answerIntroductions, type InnerLink, openInnerLink } from "./inner-link.ts";
 import { firstKeyWritten } from "./keyring-part.ts";
@@ -56,7 +54,11 @@ export async function startServerAgent(
   if (!identity.ok) return identity;
   const wrapping = await openKeyWrapper(options.settings, directory.keystore, machine);
   if (!wrapping.ok) return wrapping;
-  const server = await openServer(options, directory, identity.value, wrapping.value.wrapper, machine);
+  // The code of the HTTP API is loaded while another thread opens the log.
+  const [server] = await Promise.all([
+    openServer(options, directory, identity.value, wrapping.value.wrapper, machine),
+    import("./http-part.ts"),
+  ]);
   if (!server.ok) {
     wrapping.value.close();
     return server;
@@ -91,6 +93,7 @@ async function startParts(
   if (!rpc.ok) return rpc;
   parts.rpc = rpc.value;
   answerIntroductions(server);
+  const { httpPorts, HttpServer } = await import("./http-part.ts");
   const ports = httpPorts(options, server, rpc.value.streams, () => parts.client, self, machine);
   parts.volumes = openVolumes(server, ports.clients, machine);
   const connectToRegion = regionConnector(server, (address) => connectInProcess(http, address));
@@ -160,6 +163,8 @@ async function startClient(
   if (!options.clientEnabled) return ok(undefined);
   const { http } = parts;
   assert(http, "the HTTP server starts before the client");
+  // The code of the client is loaded only now, so that the API answers sooner.
+  const { openClient } = await import("./client-part.ts");
   const readApi = apiReader(() => connectInProcess(http));
   const ownApi = () => connectInProcess(http, "tasks");
   parts.link = openInnerLink(
@@ -196,7 +201,9 @@ async function leaveAll(
   hurry: AbortSignal,
   isForGood: boolean,
 ): Promise<Result<void>> {
-  const left = parts.client ? await parts.client.leave(leaveOptions(options, hurry)) : ok(undefined);
+  const left = parts.client
+    ? await parts.client.leave((await import("./client-part.ts")).leaveOptions(options, hurry))
+    : ok(undefined);
   if (!parts.client) await parts.consul.close();
   await parts.server.membership.leave(isForGood);
   await closeParts(options, directory, parts);

@@ -1,5 +1,5 @@
 import { join, relative } from "node:path";
-import { build, type Plugin } from "rolldown";
+import { build, type BuildOptions, type OutputOptions, type Plugin } from "rolldown";
 
 const FOLDER = "bundle";
 /**
@@ -15,15 +15,39 @@ const EXTERNAL = /^(?!yaml$)(?:[^./#]|#envoy\/)/;
  * File names contain a hash of the content, and the files of earlier builds are kept, so that an agent that is still
  * running can load the modules of its own build.
  */
-export async function bundle(dist: string, modules: readonly string[]): Promise<ReadonlyMap<string, string>> {
+export function bundle(dist: string, modules: readonly string[]): Promise<ReadonlyMap<string, string>> {
+  return merge(dist, modules, {});
+}
+
+/**
+ * Like `bundle`, but for the modules of a single command. It leaves out all modules that the command does not use. With
+ * many commands, that would result in hundreds of small files.
+ */
+export function bundleAlone(dist: string, modules: readonly string[]): Promise<ReadonlyMap<string, string>> {
+  const codeSplitting: OutputOptions["codeSplitting"] = { groups: [{ name: "start", tags: ["$initial"] }] };
+  return merge(dist, modules, { treeshake: { moduleSideEffects: false }, output: { codeSplitting } });
+}
+
+async function merge(
+  dist: string,
+  modules: readonly string[],
+  options: BuildOptions,
+): Promise<ReadonlyMap<string, string>> {
   const { output } = await build({
+    ...options,
     input: [...new Set(modules)].map((path) => join(dist, path)),
     platform: "node",
     tsconfig: false,
     external: EXTERNAL,
     plugins: [originalLocations(dist)],
     checks: { pluginTimings: false, ineffectiveDynamicImport: false },
-    output: { dir: join(dist, FOLDER), entryFileNames: "[name]-[hash].js", keepNames: true },
+    output: {
+      ...options.output,
+      dir: join(dist, FOLDER),
+      entryFileNames: "[name]-[hash].js",
+      keepNames: true,
+      comments: false,
+    },
   });
   return new Map(
     output.flatMap((file) =>

@@ -8,11 +8,12 @@ import { dirname, join, relative } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { product } from "#core/base";
 import { type Command, flagsOf } from "#cli/shell";
-import { bundle } from "./bundle.ts";
+import { bundle, bundleAlone } from "./bundle.ts";
 
 const dist = join(dirname(fileURLToPath(import.meta.url)), "../..");
 const folder = join(dist, "cli/commands");
 const SHELL = "cli/shell/mod.js";
+const AGENT = "cli/commands/agent/agent.js";
 
 /** The summaries that the help shows for groups of commands. */
 const groups: Readonly<Record<string, string>> = {
@@ -109,12 +110,21 @@ const isCommand = (name: string): boolean => entries.some(([path]) => path === n
 const unnamed = [...shared].filter((name) => !Object.hasOwn(groups, name) && !isCommand(name));
 if (unnamed.length > 0) throw new Error(`cli/build/main.ts: groups has no summary for ${unnamed.join(", ")}`);
 const bundled = await bundle(dist, [SHELL, ...entries.map(([, { module }]) => module)]);
+// The agent is by far the largest command, so it has files of its own that contain nothing else.
+const agent = await bundleAlone(dist, [SHELL, AGENT]);
 entries.sort(([left], [right]) => (left < right ? -1 : 1));
 const table = {
   product,
   groups,
   shell: bundled.get(SHELL),
-  commands: Object.fromEntries(entries.map(([name, entry]) => [name, { ...entry, module: bundled.get(entry.module) }])),
+  commands: Object.fromEntries(
+    entries.map(([name, entry]) => [
+      name,
+      entry.module === AGENT
+        ? { ...entry, module: agent.get(AGENT), shell: agent.get(SHELL) }
+        : { ...entry, module: bundled.get(entry.module) },
+    ]),
+  ),
 };
 writeFileSync(join(dist, "commands.json"), `${JSON.stringify(table)}\n`);
 writeFileSync(join(dist, "revision"), spawnSync("git", ["rev-parse", "HEAD"], { cwd: dist }).stdout ?? "");

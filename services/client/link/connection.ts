@@ -1,5 +1,6 @@
+import { createRequire } from "node:module";
 import type { SecureContext } from "node:tls";
-import { Client, type ClientDuplexStream, credentials, type ServiceError, type VerifyOptions } from "@grpc/grpc-js";
+import type { Client, ClientDuplexStream, ServiceError, VerifyOptions } from "@grpc/grpc-js";
 import { MESSAGE_BYTES_MAX, type Method, REQUEST_BYTES_MAX } from "#core/rpc";
 
 /** The interval between pings. If the server does not answer one, it counts as gone. */
@@ -50,6 +51,8 @@ export class Connections {
 }
 
 function connect(address: string, tls: LinkTls | undefined): Client {
+  // The package is loaded on demand, because the client inside a lone server never needs it.
+  const { Client, credentials } = createRequire(import.meta.url)("@grpc/grpc-js") as typeof import("@grpc/grpc-js");
   const secure = tls?.toServer();
   const channel = secure
     ? credentials.createFromSecureContext(secure.secureContext, secure)

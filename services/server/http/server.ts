@@ -133,6 +133,8 @@ export class HttpServer {
       exposeHeadRoutes: false,
       // The table in core/api finds the endpoint instead of Fastify, because ids in paths may contain slashes.
       rewriteUrl: () => "/",
+      // No route has a schema. Without this option, Fastify would still load its schema compilers, which takes long.
+      schemaController: { compilersFactory: { buildValidator: noSchemas, buildSerializer: noSchemas } },
     });
     app.server.headersTimeout = HEADER_TIMEOUT_MS;
     app.server.maxConnections = CONNECTIONS_MAX;
@@ -339,6 +341,10 @@ export class HttpServer {
     if (outgoing.body instanceof Buffer) return reply.send(outgoing.body);
     return reply.send(Readable.from(outgoing.body, { objectMode: false }));
   }
+}
+
+function noSchemas(): never {
+  throw new Error("the routes of the API have no schemas");
 }
 
 /** Refuses a request and closes its connection. */
