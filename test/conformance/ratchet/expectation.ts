@@ -19,7 +19,7 @@ const kinds: readonly (readonly [start: RegExp, pattern: string])[] = [
   [/^list/, ".*?"],
 ];
 
-const LABELLED = /^(alloc(?!ation)|eval-|node-|depl-|id---|vol--|pol--)\w*?(-*)$/;
+const LABELLED = /^(alloc(?!ation)|eval-|node-(?!pool)|depl-|id---|vol--|pol--)\w*?(-*)$/;
 
 /**
  * Compares output with a transcript, in which `<…>` are placeholders. The name of a placeholder for an id is called its
