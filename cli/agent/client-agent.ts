@@ -3,8 +3,8 @@ import { join } from "node:path";
 import { failureOf, type Logger, ok, type Result } from "#core/base";
 import { ClientHttp } from "#client/http";
 import { RpcLink } from "#client/link";
+import { answerRequest, type ClientNode } from "#client/node";
 import { findServersInCloud } from "./auto-join.ts";
-import type { ClientNode } from "#client/node";
 import { leaveOptions, openClient } from "./client-part.ts";
 import type { DataDirectory } from "./data-directory.ts";
 import { openDns } from "./dns-part.ts";
@@ -31,7 +31,7 @@ export async function startClientAgent(
     servers: options.serverAddresses,
     region: options.region,
     introductionToken: () => ok(options.introductionToken || storedIntroduction(directory, logger)),
-    requests: () => parts.client?.answer.bind(parts.client),
+    requests: () => parts.client && answerRequest.bind(undefined, parts.client),
     timers,
     random,
     logger: logger.child("link"),

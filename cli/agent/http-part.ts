@@ -2,7 +2,7 @@ import { NamespaceIndexes } from "#core/acl";
 import { CallerQuota } from "#core/api";
 import { err, noLeader, ok, type Result, type Timers } from "#core/base";
 import { EventBroker } from "#core/events";
-import type { ClientNode } from "#client/node";
+import { answerRequest, type ClientNode } from "#client/node";
 import type { Consensus } from "#server/consensus";
 import { type ClientsPort, type HttpPorts, listLengthQuota, YieldQueue } from "#server/http";
 import type { NodeStreams } from "#server/rpc";
@@ -81,15 +81,14 @@ export function httpPorts(
     search: options.settings.server?.search ?? {},
     namespaceIndexes: namespaceIndexes(options, consensus),
     responseHeaders: options.settings.http_api_response_headers ?? {},
-    uiPage: (file) =>
-      uiPage(file, {
-        nodeName: options.nodeName,
-        region: options.region,
-        store: options.settings.acl?.enabled ? undefined : consensus.store,
-      }),
+    uiPage: uiPort(options, consensus),
     report: (reason) =>
       machine.logger.log("error", reason.message, { stack: (reason.cause as Error | undefined)?.stack }),
   };
+}
+
+function uiPort({ nodeName, region, settings }: AgentOptions, consensus: Consensus): HttpPorts["uiPage"] {
+  return (file) => uiPage(file, { nodeName, region, store: settings.acl?.enabled ? undefined : consensus.store });
 }
 
 function statePort({ consensus, watches }: ServerPart, machine: Machine): HttpPorts["state"] {
@@ -176,7 +175,9 @@ function clientsPort(
       const waitMs = nodeRequest.usage || nodeRequest.hostStats || nodeRequest.logPages ? 0 : RECONNECT_MS;
       if (!(await isTrueWithin(waitMs, () => isConnected(nodeId), timers, signal))) return notConnected(server, nodeId);
       const own = client();
-      return own?.node.id === nodeId ? own.answer(nodeRequest, signal) : streams.ask(nodeId, nodeRequest, signal);
+      return own?.node.id === nodeId
+        ? answerRequest(own, nodeRequest, signal)
+        : streams.ask(nodeId, nodeRequest, signal);
     },
   };
 }

@@ -1,7 +1,7 @@
 import { ok, type Result } from "#core/base";
 import type { Node } from "#core/model";
 import { RpcLink, type ServerLink } from "#client/link";
-import type { ClientNode } from "#client/node";
+import { answerRequest, type ClientNode } from "#client/node";
 import type { DiskRelay } from "#server/nodes";
 import { MovableLink } from "./movable-link.ts";
 import { inProcessLink } from "./server-link.ts";
@@ -38,7 +38,7 @@ export function openInnerLink(
     introductionToken: (node) => introductionOf(node, server),
     requests() {
       const own = client();
-      return own?.answer.bind(own);
+      return own && answerRequest.bind(undefined, own);
     },
     timers,
     random,

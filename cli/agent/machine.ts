@@ -1,5 +1,5 @@
 import type { Clock, Failure, Logger, Random, Timers } from "#core/base";
-import type { Diagnose } from "#core/rpc";
+import type { Diagnose } from "#cli/diagnosis";
 import { SliceQueue } from "#server/worker";
 import type { Outages } from "#client/outages";
 import type { AgentConsul } from "#client/consul";

@@ -1,6 +1,6 @@
 import type { Duplex } from "node:stream";
 import { ok, type Result } from "#core/base";
-import type { ClientNode } from "#client/node";
+import { answerRequest, type ClientNode } from "#client/node";
 import { acceptRelays, NodeGate } from "#server/forwarding";
 import { DiskRelay } from "#server/nodes";
 import { answerDiskCall, HttpTunnel, NodeStreams, RpcServer } from "#server/rpc";
@@ -30,7 +30,9 @@ export async function openRpc(
     identify: (nodeId, secretId) => nodes.identify(nodeId, secretId),
     ask(nodeId, nodeRequest, signal) {
       const own = client();
-      return own?.node.id === nodeId ? own.answer(nodeRequest, signal) : streams.ask(nodeId, nodeRequest, signal);
+      return own?.node.id === nodeId
+        ? answerRequest(own, nodeRequest, signal)
+        : streams.ask(nodeId, nodeRequest, signal);
     },
   });
   const tunnel = new HttpTunnel(connected);

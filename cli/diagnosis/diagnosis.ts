@@ -1,7 +1,7 @@
 import { permissionDenied } from "#core/acl";
 import type { DiagnosisName } from "#core/api";
 import { err, ok, ownMember, type Result, type Timers } from "#core/base";
-import type { AnswerFrame, Diagnose } from "#core/rpc";
+import type { AnswerFrame, DiagnosisRequest, NodeAnswer } from "#core/rpc";
 import type { AgentLog } from "./agent-log.ts";
 import { LogExports } from "./export.ts";
 import { hostData } from "./host.ts";
@@ -26,6 +26,8 @@ export interface DiagnosisOptions {
   readonly reload: () => Result<void>;
   readonly timers: Timers;
 }
+
+export type Diagnose = (request: DiagnosisRequest, signal: AbortSignal) => Promise<Result<NodeAnswer>>;
 
 type Answerer = (parameters: Parameters, signal: AbortSignal) => Result<Body> | Promise<Result<Body>>;
 

@@ -8,7 +8,6 @@ export { MESSAGE_BYTES_MAX, REQUEST_BYTES_MAX, type Method, methods, PART_BYTES 
 export {
   type AnswerFrame,
   CallUp,
-  type Diagnose,
   type FileFrame,
   LogsRequest,
   type NodeAnswer,

@@ -1,4 +1,3 @@
-import type { Result } from "#core/base";
 import { HostVolume } from "#core/model";
 import { LogPagesRequest } from "#core/model";
 import { bool, bytes, int, ref, struct, text, type DraftFields, type InferFields, type Struct } from "#core/schema";
@@ -127,5 +126,3 @@ export interface NodeAnswer {
   /** Passes input to the command, if the request was for one. */
   readonly send?: (input: CommandInput) => void;
 }
-
-export type Diagnose = (request: DiagnosisRequest, signal: AbortSignal) => Promise<Result<NodeAnswer>>;

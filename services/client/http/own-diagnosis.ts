@@ -9,8 +9,8 @@ import {
   isDiagnosis,
   routeOf,
 } from "#core/api";
-import { type Failure, httpStatus } from "#core/base";
-import type { Diagnose, NodeAnswer } from "#core/rpc";
+import { type Failure, httpStatus, type Result } from "#core/base";
+import type { DiagnosisRequest, NodeAnswer } from "#core/rpc";
 import type { AgentAccess } from "./agent-access.ts";
 import { refuse } from "./forward.ts";
 
@@ -18,7 +18,7 @@ import { refuse } from "./forward.ts";
 const RECHECK_MS = 5000;
 
 export interface DiagnosisPorts {
-  readonly diagnose: Diagnose;
+  readonly diagnose: (request: DiagnosisRequest, signal: AbortSignal) => Promise<Result<NodeAnswer>>;
   /** The id of this agent's node, once the client has started. */
   readonly nodeId: () => string | undefined;
   readonly region: string;

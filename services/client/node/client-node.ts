@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { type Clock, err, failureOf, type Logger, ok, type Random, type Result, type Timers } from "#core/base";
 import { withConsulFacts } from "#core/consul";
 import { type Node, withOutages } from "#core/model";
-import type { Diagnose, NodeAnswer, OpenRequest } from "#core/rpc";
+import type { DiagnosisRequest, NodeAnswer } from "#core/rpc";
 import { type AllocEnvironment, AllocStore } from "#client/alloc";
 import { Downloader } from "#client/artifact";
 import { Prober } from "#client/checks";
@@ -35,7 +35,6 @@ import { openVault } from "./open-vault.ts";
 import { Presence } from "./presence.ts";
 import { RegionMemory } from "./region-memory.ts";
 import { StatusReporter } from "./reporter.ts";
-import { answerRequest } from "./requests.ts";
 import { TaskCommands } from "./task-commands.ts";
 import { NodeTokens } from "./tokens.ts";
 import type { Lease, NodeCredentials, ServerLink } from "#client/link";
@@ -54,7 +53,8 @@ export interface ClientNodeOptions {
   /** Reads the services that templates ask for. */
   readonly readApi: ReadApi;
   readonly serveTask: AllocEnvironment["serveTask"];
-  readonly diagnose?: Diagnose;
+  /** Answers the requests about the process of the agent. */
+  readonly diagnose?: (request: DiagnosisRequest, signal: AbortSignal) => Promise<Result<NodeAnswer>>;
   readonly vaultClusters?: readonly VaultClusterConfig[];
   /** The built program of the supervisor. Only tests set it. */
   readonly supervisorEntry?: string | undefined;
@@ -290,8 +290,8 @@ export class ClientNode {
     this.#vault?.start({ ...watch, isLive });
   }
 
-  answer(open: Partial<OpenRequest>, signal: AbortSignal): Promise<Result<NodeAnswer>> {
-    return (open.diagnosis && this.#options.diagnose?.(open.diagnosis, signal)) ?? answerRequest(this, open, signal);
+  get diagnose(): ClientNodeOptions["diagnose"] {
+    return this.#options.diagnose;
   }
 
   get meta(): NodeMeta {

@@ -2,5 +2,6 @@
 export { ClientNode, type LeaveOptions } from "./client-node.ts";
 export { type ClientConfig, defaultGarbage } from "./config.ts";
 export { reapLeftovers, stopTasks } from "./leftovers.ts";
+export { answerRequest } from "./requests.ts";
 export { Presence } from "./presence.ts";
 export { StatusReporter } from "./reporter.ts";

@@ -30,6 +30,7 @@ export async function answerRequest(
 ): Promise<Answer> {
   const { commands } = node;
   if (open.exec) return commands.exec(open.exec, signal);
+  if (open.diagnosis && node.diagnose) return node.diagnose(open.diagnosis, signal);
   if (open.sendDisk) return node.allocations.sendDisk(open.sendDisk);
   if (open.logs) return answerLogs(node, open.logs, signal);
   if (open.logPages) return asText(ok(await node.logs.pages(open.logPages)), (pages) => encodeJson(LogPages, pages));

@@ -6,7 +6,7 @@ import type { AgentSettings } from "#core/config";
 import type { EventBroker } from "#core/events";
 import type { AuthorityView, ReplicationStatus, RolloutProgress } from "#core/model";
 import type { JobWish, RolloutAccepted, RolloutRequest, VettedJob } from "#core/rollout";
-import type { Diagnose, NodeAnswer, OpenRequest } from "#core/rpc";
+import type { DiagnosisRequest, NodeAnswer, OpenRequest } from "#core/rpc";
 import type { Store, Watches } from "#core/store";
 import type { AuditLog } from "#server/audit";
 import type { Backups } from "#server/backup";
@@ -51,6 +51,8 @@ export interface RolloutsPort {
   ): Promise<Result<RolloutAccepted>>;
   progress(namespace: string, jobId: string): Promise<RolloutProgress | undefined>;
 }
+
+type Diagnose = (request: DiagnosisRequest, signal: AbortSignal) => Promise<Result<NodeAnswer>>;
 
 /** Asks this agent or another server about its own process. */
 export interface DiagnosisPort {
