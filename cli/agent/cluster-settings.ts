@@ -4,7 +4,6 @@ import type { AgentSettings } from "#core/config";
 import type { AutopilotConfiguration } from "#core/model";
 import type { MembershipOptions } from "#server/membership";
 import { joinAddress, splitAddress } from "#server/peers";
-import type { AgentOptions } from "./options.ts";
 
 const EXPECTED_SERVERS_MAX = 9;
 const NS_PER_MS = 1_000_000;
@@ -67,10 +66,6 @@ export function advertised(configured: string | undefined, bound: string, port: 
   const candidates = hasPeers ? Object.values(networkInterfaces()).flatMap((each) => each ?? []) : [];
   const own = candidates.filter(({ internal, family }) => !internal && family === "IPv4").map(({ address }) => address);
   return joinAddress(own.find(isPrivate) ?? own[0] ?? "127.0.0.1", chosen.port);
-}
-
-export function advertisedHttp({ settings, httpAddress, ports }: AgentOptions): string {
-  return advertised(settings.advertise?.http, httpAddress, ports.http, false);
 }
 
 export function isAny(address: string): boolean {

@@ -6,7 +6,7 @@ import { isAutoJoin } from "#integrations/auto-join";
 import { refuseAutoJoin } from "./auto-join.ts";
 import { err, type LogLevel, ok, type Result } from "#core/base";
 import { parseLevel } from "#cli/platform";
-import { refuseClusterSettings } from "./cluster-settings.ts";
+import { advertised, refuseClusterSettings } from "./cluster-settings.ts";
 import { joiningBlock, refuseConsulSettings } from "./consul-settings.ts";
 import { refuseJobLimits } from "./job-limits.ts";
 import { refuseKeyringSettings } from "./keyring-settings.ts";
@@ -180,6 +180,10 @@ function serversOf({ client }: AgentSettings): Pick<AgentOptions, "serverAddress
 export function withRpcPort(address: string): string {
   if (isIPv6(address)) return `[${address}]:${DEFAULT_PORTS.rpc}`;
   return /:\d+$/.test(address) ? address : `${address}:${DEFAULT_PORTS.rpc}`;
+}
+
+export function advertisedHttp({ settings, httpAddress, ports }: AgentOptions): string {
+  return advertised(settings.advertise?.http, httpAddress, ports.http, false);
 }
 
 function hostNamesOf(settings: AgentSettings, hostname: string): HostNames {

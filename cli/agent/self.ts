@@ -5,8 +5,8 @@ import { isReachable, type Member } from "#core/gossip";
 import { formatDuration } from "#core/values";
 import type { ClientNode } from "#client/node";
 import { joinAddress, splitAddress } from "#server/peers";
-import { advertisedHttp, clusterSettings, isAny } from "./cluster-settings.ts";
-import type { AgentOptions } from "./options.ts";
+import { clusterSettings, isAny } from "./cluster-settings.ts";
+import { advertisedHttp, type AgentOptions } from "./options.ts";
 import { revision } from "./revision.ts";
 import type { ServerPart } from "./server-part.ts";
 
