@@ -89,7 +89,7 @@ export const allowedPackages: Readonly<Record<string, readonly string[]>> = {
   "services/server/http": ["fastify", "ws"],
   "services/server/sign-in": ["jose", "openid-client"],
   "cli/shell": ["ws"],
-  "cli/commands/debug": ["tar-stream"],
+  "cli/diagnosis": ["tar-stream"],
   "integrations/envoy": ["@grpc/grpc-js", "@bufbuild/protobuf"],
   "services/client/process": ["koffi"],
   "services/client/supervisor": ["koffi"],

@@ -1,9 +1,8 @@
 import { StringDecoder } from "node:string_decoder";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { EndpointName } from "#core/api";
+import { type Bundle, redactFreeForm, withoutPayloads } from "#cli/diagnosis";
 import { type Context, follow } from "#cli/shell";
-import type { Bundle } from "./bundle.ts";
-import { redactFreeForm, withoutPayloads } from "./redact.ts";
 
 type Query = Readonly<Record<string, string | number | boolean | undefined>>;
 

@@ -3,8 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { err, failureOf, ok, product, type Result } from "#core/base";
 import { parseDuration } from "#core/values";
+import { Bundle } from "#cli/diagnosis";
 import { type Command, type Context, fail, failUsage, hint } from "#cli/shell";
-import { Bundle } from "./bundle.ts";
 import { Capture, type Plan } from "./capture.ts";
 import { findTargets } from "./targets.ts";
 
