@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { err, failureOf, ok, orThrow, type Result } from "#core/base";
-import { REDACTED } from "#core/config";
+import { REDACTED, withoutInlineSecrets } from "#core/config";
 import { type Body, countOf, type Parameters } from "./parameters.ts";
 
 const SECONDS_MAX = 60;
@@ -37,7 +37,8 @@ export class Profiles {
 
   take(parameters: Parameters, signal: AbortSignal): Result<Body> {
     const name = parameters["id"] ?? "";
-    if (name === "cmdline") return ok([process.argv.join("\0").replace(SECRET_OPTION, `$1${REDACTED}`)]);
+    if (name === "cmdline")
+      return ok([process.argv.map(withoutInlineSecrets).join("\0").replace(SECRET_OPTION, `$1${REDACTED}`)]);
     if (name === "goroutine") return ok([activity()]);
     const [recipe, seconds] = [recipes.get(name), countOf(parameters, "seconds", 1, SECONDS_MAX)];
     if (!recipe)

@@ -14,3 +14,11 @@ export function withoutUrlSecrets(text: string): string {
     .replace(/:\/\/[^\s/@"\\]+@/g, `://${REDACTED}@`)
     .replace(/(:\/\/[^\s?"\\]{1,2048}\?)[^\s"\\]+/g, `$1${REDACTED}`);
 }
+
+/** Matches a secret in a text of the form `name=value …`, such as the credentials in an auto-join string. */
+const ASSIGNED_SECRET = /((?:secret|passw|token|access_key|private_key)[\w.-]{0,64}=)(?:"(?:[^"\\]|\\.)*"|\S+)/gi;
+
+/** Removes the secrets that are part of a setting or an option. */
+export function withoutInlineSecrets(text: string): string {
+  return withoutUrlSecrets(text).replace(ASSIGNED_SECRET, `$1${REDACTED}`);
+}

@@ -17,7 +17,7 @@ test("settings have the names and the units of Nomad's API", () => {
 test("no secret is shown", () => {
   const shown = shownSettings({
     acl: { replication_token: "planted" },
-    server: { encrypt: "planted" },
+    server: { encrypt: "planted", retry_join: ['provider=aws secret_access_key=planted session_token="a planted"'] },
     client: { meta: { db_password: "planted" }, options: { "docker.auth": "planted" } },
     consul: { default: { token: "planted", auth: "user:planted", address: "https://user:planted@consul" } },
     vault: { default: { token: "planted" } },

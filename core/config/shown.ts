@@ -1,6 +1,6 @@
 import type { Key, Keys, Tree } from "./key.ts";
 import { agentKeys } from "./keys.ts";
-import { isSecretName, REDACTED, withoutUrlSecrets } from "./redaction.ts";
+import { isSecretName, REDACTED, withoutInlineSecrets } from "./redaction.ts";
 import type { AgentSettings } from "./settings.ts";
 
 const NS_PER_MS = 1_000_000;
@@ -71,7 +71,7 @@ function shownValue(value: unknown, key: Key, name: string, path: string): unkno
 
 /** Looks into values too, because the keys of maps and of the blocks of plugins are not known beforehand. */
 function withoutSecrets(value: unknown, isSecret: boolean): unknown {
-  if (typeof value === "string") return isSecret && value !== "" ? REDACTED : withoutUrlSecrets(value);
+  if (typeof value === "string") return isSecret && value !== "" ? REDACTED : withoutInlineSecrets(value);
   if (Array.isArray(value)) return value.map((item) => withoutSecrets(item, isSecret));
   if (typeof value !== "object" || value === null) return isSecret && typeof value === "number" ? REDACTED : value;
   return Object.fromEntries(
