@@ -33,7 +33,9 @@ afterAll(async () => {
 
 async function call<T>(path: string, body?: object): Promise<T> {
   const request = { headers: { "X-Nomad-Token": token }, ...(body && { method: "PUT", body: JSON.stringify(body) }) };
-  return (await (await fetch(agent.address + path, request)).json()) as T;
+  const answer = await fetch(agent.address + path, request);
+  if (!answer.ok) throw new Error(await answer.text());
+  return (await answer.json()) as T;
 }
 
 test("the first answer of the agent has its metrics", () => {
@@ -53,7 +55,7 @@ test("an unknown node has no allocations, and the list of pools is not a node", 
   expect(await call("/v1/node/pools")).toMatchObject([{ Name: "all" }, { Name: "default" }]);
 });
 
-test("a job whose id has a line break can be read", async () => {
-  await call("/v1/jobs", scriptJob("two\nlines", "true", { count: 0 }));
-  expect(await call("/v1/job/two%0Alines/summary")).toMatchObject({ JobID: "two\nlines" });
+test("a job id with a line break reaches its route, and registering one is refused with the reason", async () => {
+  await expect(call("/v1/job/two%0Alines/summary")).rejects.toThrow("job not found");
+  await expect(call("/v1/job/two%0Alines", scriptJob("two\nlines", "true"))).rejects.toThrow("control character");
 });
