@@ -26,10 +26,14 @@ export function monitor(log: AgentLog, parameters: Parameters, timers: Timers, s
 
   async function* lines(tailCount: number): AsyncGenerator<string> {
     for (const entry of tailCount === 0 ? [] : log.recent.filter(isWanted).slice(-tailCount)) unread.add(entry);
-    using _following = log.follow((entry) => isWanted(entry) && unread.add(entry));
-    log.logger.log("debug", "a monitor follows the log", { level });
-    yield "";
-    while (!signal.aborted) yield await unread.next(timers, signal);
+    const following = log.follow((entry) => isWanted(entry) && unread.add(entry));
+    try {
+      log.logger.log("debug", "a monitor follows the log", { level });
+      yield "";
+      while (!signal.aborted) yield await unread.next(timers, signal);
+    } finally {
+      following[Symbol.dispose]();
+    }
   }
   return ok(lines(tail.value));
 }

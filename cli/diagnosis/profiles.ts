@@ -1,3 +1,4 @@
+import type { Session } from "node:inspector/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import { err, failureOf, ok, orThrow, type Result } from "#core/base";
 import { REDACTED, withoutInlineSecrets } from "#core/config";
@@ -59,16 +60,18 @@ async function* later(profile: Promise<Result<string>>): AsyncGenerator<string> 
 }
 
 async function record({ begin, end }: Recipe, seconds: number, signal: AbortSignal): Promise<Result<string>> {
+  let session: Session | undefined;
   try {
-    const session = new (await import("node:inspector/promises")).Session();
+    session = new (await import("node:inspector/promises")).Session();
     session.connect();
-    using _connection = { [Symbol.dispose]: () => session.disconnect() };
     for (const [method, options] of begin) await session.post(method, options);
     await sleep(seconds * 1000, undefined, { signal }).catch(() => undefined);
     const { profile } = (await (session.post(end) as Promise<unknown>)) as { readonly profile: unknown };
     return ok(JSON.stringify(profile));
   } catch (error) {
     return { ok: false, failure: failureOf(error) };
+  } finally {
+    session?.disconnect();
   }
 }
 

@@ -92,12 +92,15 @@ async function writeBundle(context: Context, plan: Plan, name: string): Promise<
   const output = flags.text("output");
   const folder = output === undefined ? mkdtempSync(join(tmpdir(), `${name}-`)) : join(output, name);
   mkdirSync(folder, { recursive: true, mode: 0o700 });
-  using _temporary = { [Symbol.dispose]: () => void (output === undefined && rmSync(folder, { recursive: true })) };
   const bundle = new Bundle(folder, secretsOf(context));
-  await new Capture(context, plan, bundle).run();
-  const index = { Version: product.version, Files: bundle.files, Problems: Object.fromEntries(bundle.problems) };
-  bundle.append("index.json", `${JSON.stringify(index, null, 2)}\n`);
-  if (output === undefined) await bundle.archive(`${name}.tar.gz`, name);
+  try {
+    await new Capture(context, plan, bundle).run();
+    const index = { Version: product.version, Files: bundle.files, Problems: Object.fromEntries(bundle.problems) };
+    bundle.append("index.json", `${JSON.stringify(index, null, 2)}\n`);
+    if (output === undefined) await bundle.archive(`${name}.tar.gz`, name);
+  } finally {
+    if (output === undefined) rmSync(folder, { recursive: true });
+  }
   io.out(output === undefined ? `Created debug archive: ${name}.tar.gz\n` : `Created debug directory: ${folder}\n`);
   const [first] = bundle.problems;
   if (first)
