@@ -3,7 +3,6 @@ export { allocationTable } from "./allocations.ts";
 export { columns, keyValues } from "./columns.ts";
 export { deploymentTable, deploymentText, latestDeploymentText } from "./deployments.ts";
 export { explanationText, obstaclesText } from "./explanations.ts";
-export { failureText, lastFailure, lastTrouble } from "./failures.ts";
 export { canBeginId, idShower, searchablePrefix } from "./ids.ts";
 export { answerText } from "./json.ts";
 export { failureLines, failureTitle, placementFailuresText } from "./metrics.ts";

@@ -1,5 +1,4 @@
-import type { AllocListStub } from "#core/model";
-import { failureText, lastTrouble } from "#cli/render";
+import { type AllocListStub, failureText, lastTrouble } from "#core/model";
 
 export interface Explanation {
   readonly reason: string;

@@ -4,14 +4,16 @@ import {
   type AllocMetric,
   type ClientStatus,
   Evaluation,
+  failureText,
   isEvaluationOver,
   isHeldByQuotaAlone,
+  lastFailure,
 } from "#core/model";
 import { type Context, fail, hint, untilAnswered } from "#cli/shell";
 import { explainFailure } from "./failed-allocation.ts";
 import { followDeployment } from "./follow-deployment.ts";
 import { hintAtWhy } from "./why-hint.ts";
-import { failureLines, failureText, failureTitle, idShower, lastFailure, timestamp } from "#cli/render";
+import { failureLines, failureTitle, idShower, timestamp } from "#cli/render";
 
 const POLL_MS = 1000;
 const EXIT_FAILED = 1;

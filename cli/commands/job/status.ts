@@ -1,13 +1,22 @@
 import { shortId } from "#core/base";
 import { missingFeatures } from "#core/features";
-import { AllocListStub, Evaluation, isParameterized, isParent, Job, JobListStub, JobSummary } from "#core/model";
+import {
+  AllocListStub,
+  Evaluation,
+  failureText,
+  isParameterized,
+  isParent,
+  Job,
+  JobListStub,
+  JobSummary,
+  lastTrouble,
+} from "#core/model";
 import {
   allocationTable,
   columns,
   futureReschedules,
   idShower,
   keyValues,
-  lastTrouble,
   latestDeploymentText,
   placementFailuresText,
   timestamp,

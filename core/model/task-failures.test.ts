@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { TaskEvent, TaskState } from "#core/model";
 import { empty } from "#core/schema";
-import { lastFailure, lastTrouble } from "./failures.ts";
+import { lastFailure, lastTrouble } from "./task-failures.ts";
 
 function stateAfter(...events: readonly Partial<TaskEvent>[]): TaskState {
   return empty(TaskState, { events: events.map((event, timeMs) => empty(TaskEvent, { ...event, timeMs })) });

@@ -1,4 +1,4 @@
-import type { TaskEvent, TaskState } from "#core/model";
+import type { TaskEvent, TaskState } from "./task-state.ts";
 
 type TaskStates = Readonly<Record<string, TaskState>> | null;
 
