@@ -5,6 +5,7 @@ import { stateHash } from "#core/fsm";
 import { EphemeralDisk, Job, newEvaluation, Resources, Task, TaskGroup } from "#core/model";
 import { empty } from "#core/schema";
 import type { Store } from "#core/store";
+import { createTelemetry } from "#core/telemetry";
 import {
   type AgentOptions,
   type DataDirectory,
@@ -190,7 +191,8 @@ async function open(directory: DataDirectory): Promise<ServerPart> {
   const stop = (reason: { readonly message: string }): never => {
     throw new Error(reason.message);
   };
-  const machine = { clock: systemClock, timers: systemTimers, random: systemRandom, logger, stop };
+  const ports = { clock: systemClock, timers: systemTimers, random: systemRandom, logger, stop };
+  const machine = { ...ports, telemetry: orThrow(createTelemetry({}, "bench", ports)) };
   const wrapper = new FileWrapper(directory.keystore);
   const server = orThrow(await openServer(options(directory.root), directory, identity, wrapper, machine as never));
   server.consensus.start();

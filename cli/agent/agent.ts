@@ -1,4 +1,4 @@
-import type { Failure, Logger, Result } from "#core/base";
+import { type Failure, type Logger, ok, type Result } from "#core/base";
 import type { AgentTls } from "./agent-tls.ts";
 import { startClientAgent } from "./client-agent.ts";
 import { devDirectory, openDataDirectory } from "./data-directory.ts";
@@ -9,6 +9,7 @@ import { Outages } from "#client/outages";
 import type { Agent } from "./running-agent.ts";
 import type { Machine } from "./server-part.ts";
 import { openConsul } from "./consul-part.ts";
+import { TelemetryPart } from "./telemetry-part.ts";
 
 /**
  * Starts an agent with a server, a client, or both. If one part cannot start, the parts that already run are closed
@@ -27,14 +28,28 @@ export async function startAgent(
   if (!directory.ok) return directory;
   const outages = new Outages(systemClock, logger);
   const ports = { clock: systemClock, timers: systemTimers, random: systemRandom, logger, outages };
+  const opened = await TelemetryPart.open(options, ports);
+  if (!opened.ok) return opened;
+  const measuring = opened.value;
   const machine: Machine = {
     ...ports,
+    telemetry: measuring.telemetry,
+    readMetrics: measuring.page.read,
+    every: (pauseMs, work) => measuring.every(pauseMs, work),
     stop,
     consul: openConsul(options, ports),
     httpTls: options.settings.tls?.http ? tls : undefined,
     rpcTls: options.settings.tls?.rpc ? tls : undefined,
   };
+  machine.telemetry.metrics.addCollector(() => [...outages.gauges, ...machine.consul.gauges]);
   // The server is imported on demand, so that an agent with only a client starts faster.
   const start = options.serverEnabled ? (await import("./server-agent.ts")).startServerAgent : startClientAgent;
-  return start(options, directory.value, machine);
+  const agent = await start(options, directory.value, machine);
+  if (!agent.ok) return measuring.close().then(() => agent);
+  const leave: Agent["leave"] = async (hurry, isForGood) => {
+    const left = await agent.value.leave(hurry, isForGood);
+    await measuring.close();
+    return left;
+  };
+  return ok({ ...agent.value, leave });
 }

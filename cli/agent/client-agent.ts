@@ -14,7 +14,6 @@ import type { Agent } from "./running-agent.ts";
 import { SelfReport } from "./self.ts";
 import { apiReader, connectInProcess } from "./server-api.ts";
 import type { Machine } from "./server-part.ts";
-import { readMetrics } from "./metrics.ts";
 import { discoverServers } from "./consul-discovery.ts";
 import { startConsul } from "./consul-part.ts";
 
@@ -39,7 +38,7 @@ export async function startClientAgent(
   const self = new SelfReport(options, { client: () => parts.client, link });
   const http = new ClientHttp({
     self: () => self.self(),
-    metrics: (format) => readMetrics(options, machine, format),
+    metrics: machine.readMetrics,
     health: () => ({ ok: link.trouble === undefined, message: link.trouble ?? "ok" }),
     nodeId: () => parts.client?.node.id,
     servers: () => link.servers,

@@ -5,6 +5,7 @@ import type { AgentSettings } from "#core/config";
 import { TaskApi } from "#client/http";
 import type { ServerLink } from "#client/link";
 import { type ClientConfig, ClientNode, defaultGarbage, type LeaveOptions, stopTasks } from "#client/node";
+import { NodeMeter } from "#client/telemetry";
 import type { ReadApi } from "#client/template";
 import { joinAddress } from "#server/peers";
 import type { DataDirectory } from "./data-directory.ts";
@@ -25,14 +26,16 @@ export async function openClient(
   directory: DataDirectory,
   link: ServerLink,
   { readApi, ownApi }: { readonly readApi: ReadApi; readonly ownApi: () => Duplex },
-  { clock, timers, random, logger, outages, consul }: Machine,
+  { clock, timers, random, logger, outages, consul, telemetry, every }: Machine,
 ): Promise<Result<ClientNode>> {
   const config = clientConfig(options, directory);
   const vault = await vaultClusters(options.settings);
   if (!vault.ok) return vault;
   const taskApi = new TaskApi(ownApi);
   const serveTask = taskApi.serve.bind(taskApi);
-  return ClientNode.open({
+  const observer = new NodeMeter(telemetry);
+  const client = await ClientNode.open({
+    observer,
     config,
     vaultClusters: vault.value,
     clock,
@@ -45,6 +48,8 @@ export async function openClient(
     outages,
     consul,
   });
+  if (client.ok) every(telemetry.settings.collection_interval, observer.attach(client.value, config.allocDirectory));
+  return client;
 }
 
 /**

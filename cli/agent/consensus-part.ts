@@ -10,7 +10,7 @@ import {
   timingOf,
 } from "#core/raft";
 import type { Store } from "#core/store";
-import { Consensus, Replication, restoreNewest } from "#server/consensus";
+import { type Consensus, Replication, restoreNewest } from "#server/consensus";
 import {
   bootstrapBatch,
   DEV_SEGMENT_BYTES,
@@ -24,6 +24,7 @@ import {
 } from "#server/log";
 import type { ClusterFile } from "#server/membership";
 import { SnapshotFolder } from "#server/snapshot";
+import { MeasuredConsensus } from "#server/telemetry";
 import { clusterSettings } from "./cluster-settings.ts";
 import { type DataDirectory, roomHint, type ServerIdentity } from "./data-directory.ts";
 import { DiskRoom } from "./disk-room.ts";
@@ -147,5 +148,6 @@ function consensusOf(
   const state = new StateMachine(store);
   const replication = new Replication({ send, folder: snapshots, replaceStore: (next) => state.replace(next), logger });
   const ports = { ...machine, logger, log, snapshots, replication, freeze: persist, afterInput: slices.add };
-  return new Consensus(raft, state, ports, { snapshotThreshold: server.raft_snapshot_threshold ?? SNAPSHOT_THRESHOLD });
+  const snapshotThreshold = server.raft_snapshot_threshold ?? SNAPSHOT_THRESHOLD;
+  return new MeasuredConsensus(raft, state, ports, { snapshotThreshold }, machine.telemetry);
 }

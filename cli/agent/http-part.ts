@@ -6,11 +6,11 @@ import { answerRequest, type ClientNode } from "#client/node";
 import type { Consensus } from "#server/consensus";
 import { type ClientsPort, type HttpPorts, listLengthQuota, YieldQueue } from "#server/http";
 import type { NodeStreams } from "#server/rpc";
+import { RequestMeter } from "#server/telemetry";
 import type { AgentOptions } from "./options.ts";
 import type { SelfReport } from "./self.ts";
 import type { Machine, ServerPart } from "./server-part.ts";
 import { uiPage } from "./ui-page.ts";
-import { readMetrics } from "./metrics.ts";
 
 const RECONNECT_MS = 5000;
 const POLL_MS = 50;
@@ -28,6 +28,7 @@ export function httpPorts(
   return {
     state: statePort(server, machine),
     route: server.route,
+    observer: new RequestMeter(machine.telemetry, server.leader.traceLinks),
     jobs,
     admissionPolicies: server.admissionPolicies,
     backups: server.backups,
@@ -50,7 +51,7 @@ export function httpPorts(
     agent: {
       self: () => self.self(),
       members: () => self.members(),
-      metrics: (format) => readMetrics(options, machine, format),
+      metrics: machine.readMetrics,
       health: () => healthOf(server, client()),
       regions: () => server.regions.names(),
       leaderAddress: () => server.membership.leaderAddress(),

@@ -1,4 +1,5 @@
 import type { Clock, Logger, Random, Timers } from "#core/base";
+import type { Telemetry } from "#core/telemetry";
 import type { Consensus } from "#server/consensus";
 import { FileWrapper, Identities, Keyring, type KeyWrapper, type KeyPeers, SharedWrapper } from "#server/keyring";
 import type { Nodes } from "#server/nodes";
@@ -52,9 +53,9 @@ export function shareWrappingKeys(
 export function openIdentities(
   { settings, region }: AgentOptions,
   { consensus, keyring, nodes }: { readonly consensus: Consensus; readonly keyring: Keyring; readonly nodes: Nodes },
-  machine: Machine,
+  machine: Machine & { readonly telemetry: Telemetry },
 ): Identities {
-  const ports = { ...statePorts(consensus, machine), keys: keyring.keys, identify: nodes.identify.bind(nodes) };
+  const ports = { ...statePorts(consensus, machine), keys: keyring.keys, identify: nodes.identify.bind(nodes), metrics: machine.telemetry.metrics };
   return new Identities(ports, { ...identityOptions(settings, region), consul: consulIdentities(settings) });
 }
 

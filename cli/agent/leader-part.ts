@@ -1,7 +1,9 @@
 import { noLeader, type Result } from "#core/base";
 import type { ChangeSet, Store } from "#core/store";
+import type { Telemetry } from "#core/telemetry";
 import type { Consensus } from "#server/consensus";
 import { defaultGarbageRules, Leader, type LeaderOptions } from "#server/leader";
+import { SchedulingMeter, TraceLinks } from "#server/telemetry";
 import { PlanApplier, SchedulingLock, Worker, type WorkerPorts } from "#server/worker";
 import type { AgentOptions } from "./options.ts";
 import { schedulerDefaults } from "./scheduler-defaults.ts";
@@ -18,11 +20,14 @@ const notLeading = Promise.resolve(noLeader);
 interface Term {
   readonly leader: Leader;
   readonly applier: PlanApplier;
+  readonly meter: SchedulingMeter | undefined;
 }
 
 type Log = Pick<Consensus, "store" | "propose">;
 type Ports = Pick<Machine, "clock" | "timers" | "random" | "logger"> & {
   readonly afterInput: (run: () => void) => void;
+  /** The simulator measures nothing. */
+  readonly telemetry?: Telemetry;
 };
 
 /**
@@ -31,6 +36,7 @@ type Ports = Pick<Machine, "clock" | "timers" | "random" | "logger"> & {
  * server leads again by then.
  */
 export class LeaderPart {
+  readonly traceLinks: TraceLinks | undefined;
   readonly #options: LeaderOptions;
   readonly #log: Log;
   readonly #ports: Ports;
@@ -40,6 +46,8 @@ export class LeaderPart {
     this.#options = leaderOptions(settings);
     this.#log = log;
     this.#ports = ports;
+    this.traceLinks = ports.telemetry?.tracer && new TraceLinks(ports.telemetry.tracer);
+    ports.telemetry?.metrics.addCollector(() => this.#term?.meter?.gauges() ?? []);
   }
 
   get backlog(): number {
@@ -56,6 +64,7 @@ export class LeaderPart {
   /** Passes on the changes of an applied entry. Must be called before anything else looks at the resources of nodes. */
   changed(changes: ChangeSet): void {
     this.#term?.applier.applied(changes);
+    this.#term?.meter?.changed(changes);
     this.#term?.leader.changed(changes);
   }
 
@@ -69,7 +78,7 @@ export class LeaderPart {
   }
 
   #newTerm(state: Store): Term {
-    const { clock, timers, random, logger } = this.#ports;
+    const { clock, timers, random, logger, telemetry } = this.#ports;
     const store = (): Store => state;
     const propose: Log["propose"] = (command) => (this.#term === term ? this.#log.propose(command) : notLeading);
     const workReady = (): void => workers.forEach((worker) => worker.wake());
@@ -77,9 +86,10 @@ export class LeaderPart {
     const term: Term = {
       leader: new Leader(leaderPorts, this.#options),
       applier: new PlanApplier({ store, propose, random, logger: logger.child("plans") }),
+      meter: telemetry && new SchedulingMeter(telemetry, this.traceLinks, state),
     };
     const ports = workerPorts(term, store, this.#ports);
-    const workers = Array.from({ length: WORKERS }, () => new Worker(ports));
+    const workers = Array.from({ length: WORKERS }, () => new Worker(term.meter?.around(ports) ?? ports));
     return term;
   }
 }

@@ -1,11 +1,19 @@
+import type { MetricsAnswer } from "#core/api";
 import type { Clock, Failure, Logger, Random, Timers } from "#core/base";
-import { SliceQueue } from "#server/worker";
+import type { Telemetry } from "#core/telemetry";
+import { systemClock } from "#cli/platform";
+import { inTurns, SliceQueue } from "#server/worker";
 import type { Outages } from "#client/outages";
 import type { AgentConsul } from "#client/consul";
 import type { AgentTls } from "./agent-tls.ts";
 
 /** The queue for slices of background work. A process has one event loop, so all parts share one queue. */
 export const slices = new SliceQueue(setImmediate);
+
+/** Runs long work in the slices of that queue. */
+export function inSlices<T>(steps: Generator<undefined, T, undefined>): Promise<T> {
+  return inTurns(steps, { clock: systemClock, nextTurn: () => new Promise(slices.add) });
+}
 
 /** The facilities that all parts of an agent share. */
 export interface Machine {
@@ -15,6 +23,10 @@ export interface Machine {
   readonly logger: Logger;
   readonly consul: AgentConsul;
   readonly outages: Outages;
+  readonly telemetry: Telemetry;
+  readonly readMetrics: (format: string) => Promise<MetricsAnswer>;
+  /** Repeats work with a pause in between, until the agent stops. */
+  readonly every: (pauseMs: number, work: () => unknown) => void;
   /** `httpTls` and `rpcTls` are each set only if the `tls` block turns TLS on for that protocol. */
   readonly httpTls?: AgentTls | undefined;
   readonly rpcTls?: AgentTls | undefined;

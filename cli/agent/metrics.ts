@@ -1,13 +1,61 @@
-import { type MetricsAnswer, metricsAnswer } from "#core/api";
-import type { Machine } from "./machine.ts";
-import type { AgentOptions } from "./options.ts";
+import type { MetricsAnswer } from "#core/api";
+import { metricsJsonPieces, prometheusPieces, type Telemetry } from "#core/telemetry";
+import { inSlices } from "./machine.ts";
 
-export function readMetrics(
-  { settings, isDev }: AgentOptions,
-  { outages, consul, clock }: Machine,
-  format: string,
-): MetricsAnswer {
-  const timestamp = `${new Date(clock.nowMs()).toISOString().slice(0, 19).replace("T", " ")} +0000 UTC`;
-  const allowsPrometheus = settings.telemetry?.prometheus_metrics ?? isDev;
-  return metricsAnswer([...outages.gauges, ...consul.gauges], { format, allowsPrometheus, timestamp });
+/** The approximate length of the parts in which a long answer is sent. */
+const PART_LENGTH = 256 * 1024;
+/**
+ * A long answer is reused for this many times as long as it took to build. Anybody may read the metrics, and could
+ * otherwise keep a large region's leader busy with them.
+ */
+const REUSE_FACTOR = 4;
+
+const JSON_FORMAT = { contentType: "application/json", piecesOf: metricsJsonPieces };
+const PROMETHEUS = {
+  contentType: "text/plain; version=0.0.4; charset=utf-8; escaping=underscores",
+  piecesOf: prometheusPieces,
+};
+const REFUSED = { status: 415, contentType: "text/plain; charset=utf-8", parts: ["Prometheus is not enabled"] };
+
+type Format = typeof JSON_FORMAT;
+
+/** Answers `/v1/metrics`. Requests that arrive while an answer is being built share it. */
+export class MetricsPage {
+  readonly #telemetry: Telemetry;
+  readonly #allowsPrometheus: boolean;
+  readonly #latest = new Map<Format, { readonly answer: Promise<MetricsAnswer>; untilMs: number }>();
+
+  constructor(telemetry: Telemetry, isDev: boolean) {
+    this.#telemetry = telemetry;
+    this.#allowsPrometheus = telemetry.settings.prometheus_metrics ?? isDev;
+  }
+
+  readonly read = async (formatName: string): Promise<MetricsAnswer> => {
+    const format = formatName === "prometheus" ? PROMETHEUS : JSON_FORMAT;
+    if (format === PROMETHEUS && !this.#allowsPrometheus) return REFUSED;
+    const { clock } = this.#telemetry;
+    const [known, startMs] = [this.#latest.get(format), clock.monotonicMs()];
+    if (known && startMs < known.untilMs) return known.answer;
+    const latest = { answer: inSlices(this.#build(format)), untilMs: Infinity };
+    this.#latest.set(format, latest);
+    const answer = await latest.answer.finally(() => (latest.untilMs = 0));
+    const endMs = clock.monotonicMs();
+    if (answer.parts.length > 1) latest.untilMs = endMs + REUSE_FACTOR * (endMs - startMs);
+    return answer;
+  };
+
+  *#build({ contentType, piecesOf }: Format): Generator<undefined, MetricsAnswer, undefined> {
+    const parts: string[] = [];
+    let [pieces, length]: [string[], number] = [[], 0];
+    for (const piece of piecesOf(yield* this.#telemetry.metrics.snapshot())) {
+      if (length >= PART_LENGTH) {
+        parts.push(pieces.join(""));
+        [pieces, length] = [[], 0];
+      }
+      pieces.push(piece);
+      length += piece.length;
+      yield;
+    }
+    return { status: 200, contentType, parts: [...parts, pieces.join("")] };
+  }
 }

@@ -19,7 +19,7 @@ export async function openRpc(
   options: AgentOptions,
   { nodes, identities, consensus, peers, membership, route, regionStreams }: ServerPart,
   client: () => ClientNode | undefined,
-  { timers, random, logger, rpcTls }: Machine,
+  { timers, random, logger, rpcTls, telemetry }: Machine,
   connected: (socket: Duplex) => void,
 ): Promise<Result<RpcPart>> {
   const log = logger.child("rpc");
@@ -52,7 +52,10 @@ export async function openRpc(
     tunnel.accept(stream);
   });
   const server = new RpcServer({
-    nodeStream: (stream) => gate.accept("nodeStream", stream),
+    nodeStream(stream) {
+      telemetry.metrics.count("nomad.nomad.rpc.accept_conn");
+      gate.accept("nodeStream", stream);
+    },
     nodeCall: (stream) => gate.accept("nodeCall", stream),
     disk: (stream) => gate.accept("disk", stream),
     http: (stream) => tunnel.accept(stream),

@@ -5,6 +5,7 @@ import type { Consensus } from "#server/consensus";
 import type { LeaderRoute } from "#server/forwarding";
 import { type NodeChange, nodeEvaluations } from "#server/leader";
 import { Nodes } from "#server/nodes";
+import { MeasuredNodes } from "#server/telemetry";
 import type { ClusterPart } from "./cluster-part.ts";
 import { LeaderPart } from "./leader-part.ts";
 import type { AgentOptions } from "./options.ts";
@@ -25,7 +26,7 @@ export function openScheduling(
   cluster: Pick<ClusterPart, "peers" | "membership" | "identity">,
   machine: ConstructorParameters<typeof LeaderPart>[2],
 ): SchedulingPart {
-  const { clock, timers, random, afterInput } = machine;
+  const { clock, timers, random, afterInput, telemetry } = machine;
   const store = (): Store => consensus.store;
   const propose: Consensus["propose"] = (command, requestId) => consensus.propose(command, requestId);
   const watches = new Watches();
@@ -33,7 +34,7 @@ export function openScheduling(
   const route = openRoute(consensus, cluster, machine);
   const evaluationsOfNode = (nodeId: string, change?: NodeChange): Evaluation[] =>
     nodeEvaluations(consensus.store, nodeId, { clock, random }, change);
-  const nodes = new Nodes({
+  const nodesPorts: ConstructorParameters<typeof Nodes>[0] = {
     store,
     propose,
     clock,
@@ -45,7 +46,8 @@ export function openScheduling(
     backlog: () => leader.backlog,
     isLeading: () => consensus.leadership.isEstablished,
     current: () => (route.isAlone ? consensus.current().then(ok) : route.confirm()),
-  });
+  };
+  const nodes = telemetry ? new MeasuredNodes(nodesPorts, telemetry, leader.traceLinks) : new Nodes(nodesPorts);
   consensus.onApplied((changes) => {
     leader.changed(changes);
     watches.notify(changes, consensus.store);

@@ -9,6 +9,7 @@ import type { Membership } from "#server/membership";
 import type { Nodes } from "#server/nodes";
 import type { Peers } from "#server/peers";
 import type { SignIn } from "#server/sign-in";
+import { regionGauges } from "#server/telemetry";
 import type { Tokens } from "#server/tokens";
 import type { Variables } from "#server/variables";
 import { openBackups } from "./backup-part.ts";
@@ -88,6 +89,9 @@ function assemble(
   const userServices = createUserServices(options, machine, { consensus, disk, nodeEvaluations: evaluationsOfNode });
   const identities = openIdentities(options, { consensus, keyring, nodes }, machine);
   const variables = openVariables(consensus, keyring, disk, machine);
+  const { metrics, settings } = machine.telemetry;
+  const { autopilot } = cluster.membership;
+  metrics.addCollector(() => (consensus.leadership.isEstablished ? regionGauges(consensus.store, autopilot, settings) : []));
   const close = async (): Promise<void> => {
     leader.lead(false);
     sharedRules.lead(false);

@@ -11,4 +11,4 @@ export { ApiClient, type ApiRequest, type ApiResponse, type ApiTransport, failur
 export { upgradingOnlyWebSockets } from "./upgrades.ts";
 export { forwardedHeaders } from "./forwarded-headers.ts";
 export { Pipelining } from "./pipelining.ts";
-export { type Gauge, type MetricsAnswer, metricsAnswer } from "./metrics.ts";
+export type { MetricsAnswer } from "./metrics.ts";

@@ -69,9 +69,9 @@ test("five mistakes in a file are five diagnostics", () => {
 });
 
 test("a known key without an effect is reported with its line", () => {
-  const file = read('region = "eu"\ntelemetry {\n  disable_hostname = true\n}\n');
+  const file = read('region = "eu"\ntelemetry {\n  circonus_api_app = "a"\n}\n');
   expect(file.diagnostics).toEqual([]);
-  expect(inertKeys(file.keys)).toEqual(["agent.hcl:3: telemetry.disable_hostname has no effect in this version"]);
+  expect(inertKeys(file.keys)).toEqual(["agent.hcl:3: telemetry.circonus_api_app has no effect in this version"]);
 });
 
 test("the plugin block of a driver that Drover does not have is reported", () => {

@@ -3,6 +3,7 @@ import { consulKeys } from "./consul-keys.ts";
 import type { Keys } from "./key.ts";
 import { keyringKeys } from "./keyring-keys.ts";
 import { snapshotKeys } from "./snapshot-keys.ts";
+import { otlpKeys } from "./telemetry-keys.ts";
 import { vaultKeys } from "./vault-keys.ts";
 
 /**
@@ -176,6 +177,7 @@ const telemetryKeys = {
   disable_quota_utilization_metrics: { kind: "bool" },
   disable_rpc_rate_metrics_labels: { kind: "bool" },
   disable_allocation_hook_metrics: { kind: "bool" },
+  otlp: { kind: "block", keys: otlpKeys },
   circonus_api_token: { kind: "text" },
   circonus_api_app: { kind: "text" },
   circonus_api_url: { kind: "text" },

@@ -11,7 +11,7 @@ import {
   bytes,
   instantMs,
   int,
-  list,
+  list, map,
   ref,
   struct,
   text,
@@ -148,6 +148,8 @@ const allocationPushFields = {
   restoreIndex: int(8, { nullable: true }),
   /** The index at which the region last removed any node, or 0. It is set only if `isFull` is true. */
   nodeRemovalIndex: int(160, { nullable: true }),
+  /** The `traceparent` of each traced evaluation whose allocations are in the batch, by the id of the evaluation. */
+  traceParents: map(140, text),
 };
 /** Carries a batch of allocation changes, or a part of it. */
 export interface AllocationPush extends InferFields<typeof allocationPushFields> {}

@@ -11,6 +11,7 @@ export interface AllocationChanges {
   readonly regionId: string;
   readonly restoreIndex?: number | undefined;
   readonly nodeRemovalIndex?: number | undefined;
+  readonly traceParents?: Readonly<Record<string, string>> | undefined;
   readonly changed: readonly Allocation[];
   readonly removed: readonly string[];
 }
@@ -22,6 +23,7 @@ export interface PushedChanges {
   readonly regionId: string;
   readonly restoreIndex?: number | undefined;
   readonly nodeRemovalIndex?: number | undefined;
+  readonly traceParents?: Readonly<Record<string, string>> | undefined;
   readonly changed: readonly { readonly job: Job; readonly allocation: Omit<PushedAllocation, "job"> }[];
   readonly removed: readonly string[];
 }
@@ -106,6 +108,7 @@ export function splitPush(batch: PushedChanges, partBytes = PART_BYTES): Allocat
     regionId: batch.regionId,
     restoreIndex: batch.restoreIndex ?? null,
     nodeRemovalIndex: batch.nodeRemovalIndex ?? null,
+    traceParents: (at === parts.length - 1 && batch.traceParents) || null,
     goesOn: at < parts.length - 1,
     jobs,
     changed,
@@ -137,6 +140,7 @@ export class PushReader {
     regionId,
     restoreIndex,
     nodeRemovalIndex,
+    traceParents,
     goesOn,
     jobs,
     changed,
@@ -156,7 +160,7 @@ export class PushReader {
     }
     for (const id of removed ?? []) this.#removed.push(id);
     if (goesOn) return ok(undefined);
-    const batch = { index, isFull, regionId, changed: this.#changed, removed: this.#removed };
+    const batch = { index, isFull, regionId, changed: this.#changed, removed: this.#removed, ...(traceParents && { traceParents }) };
     this.#changed = [];
     this.#removed = [];
     return ok({ ...batch, restoreIndex: restoreIndex ?? undefined, nodeRemovalIndex: nodeRemovalIndex ?? undefined });

@@ -203,6 +203,10 @@ export class Store {
     return [...this.#evaluationCounts.open].flatMap((id) => this.evaluations.get(id) ?? []);
   }
 
+  get openEvaluationIds(): ReadonlySet<string> {
+    return this.#evaluationCounts.open;
+  }
+
   deploymentsOf(namespace: string, jobId: string): Deployment[] {
     return this.#deploymentIndexes.of(namespace, jobId);
   }

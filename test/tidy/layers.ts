@@ -32,6 +32,7 @@ export const coreLayers: Readonly<Record<string, readonly string[]>> = {
   admission: nouns,
   "admission-rules": [...nounsOnWire, "admission", "diff", "drivers", "hcl"],
   config: [...nouns, "hcl"],
+  telemetry: ["base", "values", "config"],
   template: ["base", "values"],
   mesh: ["base", "values"],
   scheduler: [...nounsOnWire, "store", "diff"],

@@ -66,6 +66,16 @@ export interface AllocEnvironment {
   readonly hostEnv: Readonly<Record<string, string>>;
   /** The node as it is now. Tasks can use its values in their configuration. */
   readonly node: () => Node;
+  readonly observer?: NodeObserver | undefined;
+}
+
+/** Is told what the allocations of a node do, in order to measure it. */
+export interface NodeObserver {
+  /** Called before a new allocation begins. */
+  received(allocation: Allocation, traceParent: string | undefined): void;
+  reported(report: AllocReport): void;
+  /** `task` is empty for a hook of the whole allocation. The result is called when the hook has ended. */
+  hookBegan(allocId: string, task: string, hook: string): (isOk: boolean) => void;
 }
 
 /** The client's report to the servers about an allocation. */

@@ -1,7 +1,7 @@
 import { failure, ok, type Result } from "#core/base";
 import { type ConsulFacts, consulNamespaceOf } from "#core/consul";
 import { type Allocation, consulClusterOf, type Task, type TaskGroup } from "#core/model";
-import type { Gauge } from "#core/api";
+import { type Reading, reading } from "#core/telemetry";
 import { warnOfRemovedClusters } from "./abandoned.ts";
 import { ConsulCluster } from "./cluster.ts";
 import type { ClusterSettings, ConsulNode, ConsulObserver, ConsulPorts, ConsulQuery } from "./contract.ts";
@@ -45,14 +45,11 @@ export class AgentConsul {
     return this.#closed.signal;
   }
 
-  get gauges(): Gauge[] {
-    return [...this.clusters].flatMap(([cluster, { registry }]) =>
-      Object.entries(registry.counts).map(([name, value]) => ({
-        name: `nomad.client.consul.${name}`,
-        labels: { cluster },
-        value,
-      })),
-    );
+  get gauges(): Reading[] {
+    return [...this.clusters].flatMap(([cluster, { registry }]) => [
+      reading("nomad.client.consul.services", registry.counts.services, { cluster }),
+      reading("nomad.client.consul.checks", registry.counts.checks, { cluster }),
+    ]);
   }
 
   get facts(): ReadonlyMap<string, ConsulFacts> {

@@ -13,7 +13,7 @@ beforeAll(async () => {
   agent = new ClientHttp({
     aclEnabled: false,
     self: () => "{}",
-    metrics: () => ({ status: 200, contentType: "application/json", body: "{}" }),
+    metrics: async () => ({ status: 200, contentType: "application/json", parts: ["{}"] }),
     health: () => ({ ok: true, message: "ok" }),
     nodeId: () => undefined,
     servers: () => [],

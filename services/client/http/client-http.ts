@@ -1,5 +1,6 @@
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Duplex } from "node:stream";
+import { pipeline } from "node:stream/promises";
 import {
   callerHeaders,
   Connections,
@@ -20,7 +21,7 @@ export interface ClientHttpPorts {
   /** The body of `/v1/agent/self` as JSON. */
   readonly self: () => string;
   readonly health: () => { readonly ok: boolean; readonly message: string };
-  readonly metrics: (format: string) => MetricsAnswer;
+  readonly metrics: (format: string) => Promise<MetricsAnswer>;
   /** The id of this agent's node, once the client has started. */
   readonly nodeId: () => string | undefined;
   readonly servers: () => readonly string[];
@@ -124,9 +125,12 @@ export class ClientHttp {
   }
 
   #metrics(request: IncomingMessage, response: ServerResponse): void {
-    const { status, contentType, body } = this.#ports.metrics(queryOf(request).get("format") ?? "");
-    const headers = { ...this.#ports.responseHeaders, "Content-Type": contentType };
-    this.#answerOpenly(request, response, () => void response.writeHead(status, headers).end(body));
+    const send = async (): Promise<void> => {
+      const { status, contentType, parts } = await this.#ports.metrics(queryOf(request).get("format") ?? "");
+      response.writeHead(status, { ...this.#ports.responseHeaders, "Content-Type": contentType });
+      await pipeline(parts, response);
+    };
+    this.#answerOpenly(request, response, () => void send().catch(() => response.destroy()));
   }
 
   #answerOpenly(request: IncomingMessage, response: ServerResponse, answer: () => void): void {

@@ -60,6 +60,8 @@ export interface AllocationBatch {
   readonly restoreIndex?: number | undefined;
   /** The index at which the region last removed any node, or 0. It is left out in the same cases as `restoreIndex`. */
   readonly nodeRemovalIndex?: number | undefined;
+  /** The `traceparent` of each traced evaluation, by its id. */
+  readonly traceParents?: Readonly<Record<string, string>> | undefined;
   /** New or changed allocations, each with its job. */
   readonly changed: readonly Allocation[];
   /** The ids of allocations that the servers no longer have. */

@@ -57,6 +57,11 @@ export class Allocations {
     return this.#runners.size;
   }
 
+  /** The number of allocations that wait for another one to end. */
+  get waitingCount(): number {
+    return [...this.#waiting.values()].flat().length;
+  }
+
   get(allocId: string): AllocRunner | undefined {
     return this.#runners.get(allocId);
   }
@@ -157,7 +162,7 @@ export class Allocations {
     for (const allocation of batch.changed) {
       // The next agent gets the remaining allocations from the servers.
       if (this.#isDetached) return;
-      this.#take(allocation);
+      this.#take(allocation, batch.traceParents?.[allocation.evalId]);
       if (clock.monotonicMs() < endMs) continue;
       await sleep(timers, 0);
       endMs = clock.monotonicMs() + SLICE_MS;
@@ -243,13 +248,14 @@ export class Allocations {
     return true;
   }
 
-  #take(allocation: Allocation): void {
+  #take(allocation: Allocation, traceParent: string | undefined): void {
     const runner = this.#runners.get(allocation.id);
     if (runner) return this.#update(runner, allocation);
     if (hasEnded(allocation.clientStatus)) return;
     if (this.#isStopping) return;
     const created = this.#create(allocation);
     if (created === undefined) return;
+    this.#options.environment.observer?.received(allocation, traceParent);
     this.#options.store.writeAllocation(allocation);
     this.#begin(created);
   }
@@ -348,6 +354,7 @@ export class Allocations {
   }
 
   #changed(report: AllocReport): void {
+    this.#options.environment.observer?.reported(report);
     this.#report(report);
     const { id } = report.allocation;
     if (this.#unsure.size > 0 && this.#runners.get(id)?.isUnsure === false) this.#becameSure(id);

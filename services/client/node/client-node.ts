@@ -53,6 +53,7 @@ export interface ClientNodeOptions {
   /** Reads the services that templates ask for. */
   readonly readApi: ReadApi;
   readonly serveTask: AllocEnvironment["serveTask"];
+  readonly observer?: AllocEnvironment["observer"];
   readonly vaultClusters?: readonly VaultClusterConfig[];
   /** The built program of the supervisor. Only tests set it. */
   readonly supervisorEntry?: string | undefined;
@@ -264,6 +265,10 @@ export class ClientNode {
     return this.#node;
   }
 
+  get isReady(): boolean {
+    return this.#presence.isReady;
+  }
+
   start(): void {
     const { outages, consul } = this.#options;
     const described = (): Node => withOutages(withConsulFacts(this.#node, consul.facts), outages.all);
@@ -361,6 +366,7 @@ export class ClientNode {
       disks: this.#createDisks(),
       signIdentity: (name, signal) => this.tokens.sign(name, signal),
       serveTask: this.#options.serveTask,
+      observer: this.#options.observer,
       allocDirectory: config.allocDirectory,
       stateDirectory: config.stateDirectory,
       region: config.region,

@@ -5,3 +5,5 @@ export { reapLeftovers, stopTasks } from "./leftovers.ts";
 export { answerRequest } from "./requests.ts";
 export { Presence } from "./presence.ts";
 export { StatusReporter } from "./reporter.ts";
+export { HostSampler } from "./host-stats.ts";
+export { UsageSampler } from "./usage.ts";

@@ -53,6 +53,10 @@ export class Presence {
     this.#options = options;
   }
 
+  get isReady(): boolean {
+    return this.#isReady;
+  }
+
   start(): void {
     void this.#beat();
   }

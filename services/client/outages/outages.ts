@@ -1,6 +1,6 @@
-import type { Gauge } from "#core/api";
 import type { Clock, Logger } from "#core/base";
 import type { Outage } from "#core/model";
+import type { Reading } from "#core/telemetry";
 
 const REASON_LENGTH_MAX = 300;
 const displayNames = { consul: "Consul", vault: "Vault" };
@@ -51,7 +51,7 @@ export class Outages {
     return [...this.#dependencies.values()].flatMap(({ outage }) => outage ?? []);
   }
 
-  get gauges(): Gauge[] {
+  get gauges(): Reading[] {
     const nowMs = this.#clock.nowMs();
     return [...this.#dependencies.values()].flatMap(({ labels, outage }) => [
       { name: "nomad.dependency.up", labels, value: outage ? 0 : 1 },

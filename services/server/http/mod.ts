@@ -4,3 +4,4 @@ export { textOf } from "./ask-node.ts";
 export { YieldQueue } from "./json-list.ts";
 export type { ClientsPort, HttpPorts } from "./ports.ts";
 export { HttpServer } from "./server.ts";
+export type { ObservedRequest, RequestObserver } from "./observer.ts";

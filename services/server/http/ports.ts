@@ -19,6 +19,7 @@ import type { Tokens } from "#server/tokens";
 import type { Variables } from "#server/variables";
 import type { HostVolumes } from "#server/volumes";
 import type { YieldQueue } from "./json-list.ts";
+import type { RequestObserver } from "./observer.ts";
 
 /** Sends requests to the clients on the nodes. */
 export interface ClientsPort {
@@ -41,7 +42,7 @@ export interface AgentPort {
   /** The body of `/v1/agent/self` as JSON. */
   self(): string;
   health(): { readonly client?: HealthPart; readonly server?: HealthPart };
-  metrics(format: string): MetricsAnswer;
+  metrics(format: string): Promise<MetricsAnswer>;
   members(): string;
   regions(): readonly string[];
   leaderAddress(): string | undefined;
@@ -115,6 +116,7 @@ export interface HttpPorts {
   readonly search: NonNullable<NonNullable<AgentSettings["server"]>["search"]>;
   readonly namespaceIndexes: NamespaceIndexes;
   readonly audit?: AuditLog | undefined;
+  readonly observer?: RequestObserver | undefined;
   /** The names under which browsers may call this agent. */
   readonly hostNames: HostNames;
   /** The setting `limits.http_max_conns_per_client`. 0 means that there is no limit. */

@@ -25,6 +25,7 @@ import { AnswerMemory } from "./answer-memory.ts";
 import { Bodies } from "./body.ts";
 import { AGENT_NODE_HEADER, bringToLeader, type Exchange, needsLeader } from "./forward.ts";
 import { redirect } from "./handlers/agent.ts";
+import type { ObservedRequest } from "./observer.ts";
 import type { HttpPorts } from "./ports.ts";
 import { destinationOf } from "./regions/destination.ts";
 import { bringToRegion, noteArrival } from "./regions/forward.ts";
@@ -133,6 +134,7 @@ export class HttpServer {
     app.server.headersTimeout = HEADER_TIMEOUT_MS;
     app.server.maxConnections = CONNECTIONS_MAX;
     app.server.on("connection", (socket) => this.#connections.opened(socket));
+    app.server.on("connection", (socket) => this.#ports.observer?.connected(socket));
     app.server.on("upgrade", (request, socket, head) => {
       const response = this.#webSockets.adopt(request, socket, head);
       if (response) app.routing(request, response);
@@ -162,13 +164,21 @@ export class HttpServer {
       method: ["GET", "PUT", "POST", "DELETE", "PATCH", "HEAD", "OPTIONS"],
       url: "/",
       handler: async (request, reply) => {
+        const observed = this.#observe(request, reply);
         const answer = await this.#handle(request, reply);
         if (answer === "forwarded") return void reply.hijack();
+        observed?.answeredHere(answer.kind === "upgrade" ? 0 : Number(answer.headers?.["X-Nomad-Index"] ?? 0));
         return answer.kind === "upgrade" ? this.#upgrade(request, reply, answer) : this.#send(request, reply, answer);
       },
     });
     app.setNotFoundHandler((request, reply) => this.#send(request, reply, text("Invalid method", 405)));
     return app;
+  }
+
+  #observe(request: FastifyRequest, reply: FastifyReply): ObservedRequest | undefined {
+    const target = targetOf(request);
+    const isBlocking = Number(target?.url.query.get("index")) > 0;
+    return target && this.#ports.observer?.began(target.endpoint, request.raw, reply.raw, isBlocking);
   }
 
   #refuse(error: unknown): Reply {

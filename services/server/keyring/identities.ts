@@ -13,6 +13,7 @@ import {
 } from "#core/keyring";
 import type { Node, RootKey } from "#core/model";
 import type { IdentityRequest } from "#core/rpc";
+import type { Metrics } from "#core/telemetry";
 import { signToken, verifiedClaims } from "./jwt.ts";
 import type { KeyringPorts } from "./ports.ts";
 import type { RootKeys } from "./root-keys.ts";
@@ -36,6 +37,7 @@ export interface IdentityOptions {
 
 interface IdentityPorts extends Omit<KeyringPorts, "wrapper" | "timers"> {
   readonly keys: RootKeys;
+  readonly metrics?: Metrics;
   readonly identify: (nodeId: string, secretId: string) => Promise<Result<Node>>;
 }
 
@@ -92,6 +94,7 @@ export class Identities {
     if (enforcement === "none" || store().nodes.get(node.id)?.nodePool === node.nodePool) return ok(undefined);
     const fault = this.#introductionFault(node, token);
     if (fault === undefined) return ok(undefined);
+    this.#ports.metrics?.count("nomad.nomad.client.introduction_violation_num");
     const verdict = enforcement === "warn" ? "is admitted although" : "is refused because";
     const message = `node ${JSON.stringify(node.name)} ${verdict} ${fault}`;
     // Limit the rate of warnings, because thousands of nodes may join at once, and a refused node keeps trying.

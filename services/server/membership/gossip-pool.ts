@@ -18,6 +18,7 @@ import {
   lanProfile,
   type Member,
 } from "#core/gossip";
+import type { Telemetry } from "#core/telemetry";
 import { joinAddress } from "#server/peers";
 import { gossipCipher } from "./gossip-cipher.ts";
 import { GossipSockets } from "./gossip-sockets.ts";
@@ -40,6 +41,7 @@ export interface PoolPorts {
   readonly timers: Timers;
   readonly random: Random;
   readonly logger: Logger;
+  readonly telemetry?: Telemetry;
 }
 
 type MemberEffect = Extract<GossipEffect, { type: "member" }>;
@@ -180,10 +182,18 @@ export class GossipPool {
   #arm(atMs: number): void {
     const { clock, timers } = this.#ports;
     this.#timer?.cancel();
-    this.#timer = timers.after(Math.max(0, atMs - clock.monotonicMs()), () => this.#step({ type: "timer" }));
+    this.#timer = timers.after(Math.max(0, atMs - clock.monotonicMs()), () => this.#timerFired());
+  }
+
+  #timerFired(): void {
+    const { clock, telemetry } = this.#ports;
+    const startMs = clock.monotonicMs();
+    this.#step({ type: "timer" });
+    telemetry?.metrics.recordSince("nomad.memberlist.gossip", startMs);
   }
 
   #announce({ news, member }: MemberEffect): void {
+    if (news === "join") this.#ports.telemetry?.metrics.count("nomad.serf.member.join");
     const text = newsTexts.get(news);
     if (text && this.#isLogged(member))
       this.#ports.logger.log("info", text, { server: member.name, address: member.address });

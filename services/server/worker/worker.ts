@@ -25,6 +25,8 @@ export interface WorkerPorts {
   readonly nack: (delivery: Delivery) => void;
   readonly inFlight: () => UsageChanges;
   readonly submit: (plan: SubmittedPlan) => Promise<Result<PlanOutcome>>;
+  /** Called when a worker begins to schedule an evaluation, and when it begins to check the plan. */
+  readonly stepBegan?: (evaluation: Evaluation, step: "schedule" | "check") => void;
   /** All workers of a server share this lock. */
   readonly schedulingLock: SchedulingLock;
   /** Resolves in the next turn of the event loop, so that other work can be done in between. */
@@ -98,9 +100,11 @@ export class Worker {
   }
 
   *#plan(evaluation: Evaluation): Generator<undefined, Pick<SubmittedPlan, "decision" | "verdict">, undefined> {
-    const { store, random, clock, inFlight } = this.#ports;
+    const { store, random, clock, inFlight, stepBegan } = this.#ports;
+    stepBegan?.(evaluation, "schedule");
     const input = { store: store(), random, nowMs: clock.nowMs(), inFlight: inFlight() };
     const decision = yield* scheduleInSteps(evaluation, input);
+    stepBegan?.(evaluation, "check");
     yield;
     return { decision, verdict: yield* checkPlanInSteps(store(), decision, inFlight()) };
   }

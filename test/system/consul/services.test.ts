@@ -65,7 +65,10 @@ describe.skipIf(!component("consul"))("services in a Consul with ACLs and TLS", 
     ]);
     const rest = `client { network_interface = "lo" }
       plugin "raw_exec" { config { enabled = true } }
-      telemetry { prometheus_metrics = true }`;
+      telemetry {
+        prometheus_metrics = true
+        disable_hostname = true
+      }`;
     writeFileSync(join(folder, "agent.hcl"), consul.agentBlock() + other.agentBlock('name = "other"') + rest);
     agent = await startAgent();
     await consul.trust(agent.address);

@@ -95,11 +95,22 @@ export class HookRunner {
       const undone = hook.undo ? await this.#undoOne(record) : ok(undefined);
       if (!undone.ok) return recoverableFailure(undone.failure.message);
     }
-    const result = await hook.run(context, this.memory(key));
+    const result = await this.#observed(key, () => hook.run(context, this.memory(key)));
     if (!result.ok) return result;
     if (isStored) return this.#recordSuccess(key, result.value);
     if (Object.keys(result.value).length > 0) this.#unstored.set(textOf(key), result.value);
     return result;
+  }
+
+  async #observed({ task, hook }: HookKey, run: () => HookResult | Promise<HookResult>): Promise<HookResult> {
+    const ended = this.#context.environment?.observer?.hookBegan(this.#context.allocId, task, hook);
+    let result: HookResult | undefined;
+    try {
+      result = await run();
+      return result;
+    } finally {
+      ended?.(result?.ok === true);
+    }
   }
 
   /**

@@ -76,7 +76,9 @@ export class Guard {
     if (!this.authenticates(sent, credentials)) return ok(aclEnabled ? unknownCaller : uncheckedCaller);
     if (credentials.isFromTask && credentials.token === "")
       return err("unauthenticated", "Unauthorized", { hint: "send the identity of the task as a Bearer token" });
+    const startMs = this.#ports.clock.monotonicMs();
     const caller = this.#authenticator.callerOf(credentials.token, sent);
+    this.#ports.observer?.authenticated(startMs);
     return caller.ok && !aclEnabled ? ok(uncheckedCaller) : caller;
   }
 

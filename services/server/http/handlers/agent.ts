@@ -1,3 +1,4 @@
+import { Readable } from "node:stream";
 import { noLeader } from "#core/base";
 import { jsonText } from "#core/wire";
 import type { HealthPart, HttpPorts } from "../ports.ts";
@@ -27,8 +28,10 @@ const health: Handler = (request, ports) => {
   return isHealthy ? json(body) : text(body, 500);
 };
 
-const metrics: Handler = (request, ports) => {
-  const { status, contentType, body } = ports.agent.metrics(request.query("format") ?? "");
+const metrics: Handler = async (request, ports) => {
+  const { status, contentType, parts } = await ports.agent.metrics(request.query("format") ?? "");
+  if (parts.length > 1) return { kind: "stream", contentType, chunks: Readable.from(parts) };
+  const [body = ""] = parts;
   return contentType === "application/json" ? json(body) : text(body, status, { "Content-Type": contentType });
 };
 

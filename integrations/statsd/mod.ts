@@ -1,0 +1,2 @@
+/** Sends metrics to statsd, statsite and Datadog's DogStatsD. */
+export { flushStatsd, statsdSinks } from "./statsd.ts";
