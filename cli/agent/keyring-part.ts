@@ -55,7 +55,12 @@ export function openIdentities(
   { consensus, keyring, nodes }: { readonly consensus: Consensus; readonly keyring: Keyring; readonly nodes: Nodes },
   machine: Machine & { readonly telemetry: Telemetry },
 ): Identities {
-  const ports = { ...statePorts(consensus, machine), keys: keyring.keys, identify: nodes.identify.bind(nodes), metrics: machine.telemetry.metrics };
+  const ports = {
+    ...statePorts(consensus, machine),
+    keys: keyring.keys,
+    identify: nodes.identify.bind(nodes),
+    metrics: machine.telemetry.metrics,
+  };
   return new Identities(ports, { ...identityOptions(settings, region), consul: consulIdentities(settings) });
 }
 

@@ -24,6 +24,7 @@ import type { Agent } from "./running-agent.ts";
 import { SelfReport } from "./self.ts";
 import { apiReader, connectInProcess } from "./server-api.ts";
 import { type Machine, openServer, type ServerPart } from "./server-part.ts";
+import { openTimelines } from "./timelines-part.ts";
 import { openVolumes } from "./volumes-part.ts";
 import { discoverServers } from "./consul-discovery.ts";
 import { startConsul } from "./consul-part.ts";
@@ -41,6 +42,7 @@ interface Parts {
   rpc?: RpcPart;
   http?: HttpServer;
   volumes?: HostVolumes;
+  timelines?: Disposable;
   dns?: DnsPart;
   link?: InnerLink;
   client?: ClientNode;
@@ -93,6 +95,7 @@ async function startParts(
   answerIntroductions(server);
   const ports = httpPorts(options, server, rpc.value.streams, () => parts.client, self, machine);
   parts.volumes = openVolumes(server, ports.clients, machine);
+  parts.timelines = openTimelines(options, server, ports.clients, machine);
   const connectToRegion = regionConnector(server, (address) => connectInProcess(http, address));
   const http: HttpServer = new HttpServer({ ...ports, connectToRegion, volumes: parts.volumes, audit: parts.audit });
   parts.http = http;
@@ -207,6 +210,7 @@ async function closeParts(options: AgentOptions, directory: DataDirectory, parts
   parts.link?.close();
   await parts.dns?.close();
   parts.volumes?.close();
+  parts.timelines?.[Symbol.dispose]();
   parts.rpc?.close();
   await parts.http?.close();
   await parts.server.close();

@@ -33,6 +33,7 @@ export type { Machine };
 export interface ServerPart extends UserServices, FederationPart {
   readonly backups: Backups;
   readonly consensus: Consensus;
+  readonly disk: ClusterPart["disk"];
   readonly keyring: Keyring;
   readonly identities: Identities;
   readonly leader: LeaderPart;
@@ -91,7 +92,9 @@ function assemble(
   const variables = openVariables(consensus, keyring, disk, machine);
   const { metrics, settings } = machine.telemetry;
   const { autopilot } = cluster.membership;
-  metrics.addCollector(() => (consensus.leadership.isEstablished ? regionGauges(consensus.store, autopilot, settings) : []));
+  metrics.addCollector(() =>
+    consensus.leadership.isEstablished ? regionGauges(consensus.store, autopilot, settings) : [],
+  );
   const close = async (): Promise<void> => {
     leader.lead(false);
     sharedRules.lead(false);
@@ -108,6 +111,7 @@ function assemble(
     ...userServices,
     ...federation,
     consensus,
+    disk,
     keyring,
     identities,
     leader,

@@ -27,6 +27,7 @@ const groups: Readonly<Record<string, string>> = {
   audit: "Check the audit log",
   deployment: "Interact with deployments",
   eval: "Interact with evaluations",
+  event: "Show what has happened in the region",
   job: "Interact with jobs",
   mesh: "Run a service mesh with Consul and Envoy",
   namespace: "Interact with namespaces",

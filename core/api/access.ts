@@ -2,7 +2,7 @@ import type { NamespaceCapability, PoolCapability, RegionCapability, VariableCap
 import type { QueryText } from "./query.ts";
 
 /** The objects whose ids are unique in the region, so that a request for one need not name its namespace. */
-export type OwnedKind = "allocation" | "evaluation" | "deployment" | "scaling-policy";
+export type OwnedKind = "allocation" | "evaluation" | "deployment" | "scaling-policy" | "timeline";
 
 /**
  * Says which namespace a request is about:

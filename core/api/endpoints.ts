@@ -24,6 +24,7 @@ import { operatorEndpoints } from "./operator-endpoints.ts";
 import { serviceEndpoints } from "./service-endpoints.ts";
 import { sharingEndpoints } from "./sharing-endpoints.ts";
 import { signInEndpoints } from "./sign-in-endpoints.ts";
+import { timelineEndpoints } from "./timeline-endpoints.ts";
 import { tokenEndpoints } from "./token-endpoints.ts";
 import { variableEndpoints } from "./variable-endpoints.ts";
 import { volumeEndpoints } from "./volume-endpoints.ts";
@@ -436,6 +437,7 @@ export const endpoints = {
   ...clientEndpoints,
   ...sharingEndpoints,
   ...signInEndpoints,
+  ...timelineEndpoints,
   ...tokenEndpoints,
   "acl.token.self": {
     methods: READ,

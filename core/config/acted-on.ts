@@ -234,6 +234,8 @@ const actedOn = new Set([
   "server.enabled",
   "server.enable_event_broker",
   "server.event_buffer_size",
+  "server.timeline_retention",
+  "server.timeline_log_lines",
   "server.search.fuzzy_enabled",
   "server.search.limit_query",
   "server.search.limit_results",

@@ -351,6 +351,8 @@ const serverKeys = {
   plan_apply_pipeline: { kind: "int" },
   enable_event_broker: { kind: "bool" },
   event_buffer_size: { kind: "int" },
+  timeline_retention: { kind: "duration" },
+  timeline_log_lines: { kind: "int" },
   license_path: { kind: "text" },
   search: { kind: "block", keys: searchKeys },
   deploy_query_rate_limit: { kind: "float" },

@@ -71,6 +71,7 @@ export function applyNamespaceDelete({ store }: Applying, { name, region }: Name
       hint,
     });
   }
+  store.timelines.deleteNamespace(name);
   store.deleteNamespace(name);
   return ok({});
 }

@@ -52,6 +52,7 @@ import { restoreCommandTypes } from "./restore.ts";
 import { ServiceDelete } from "./service-commands.ts";
 import { sharingCommandTypes } from "./sharing-commands.ts";
 import { signInCommandTypes } from "./sign-in-commands.ts";
+import { timelineCommandTypes } from "./timelines.ts";
 import { tokenCommandTypes } from "./token-commands.ts";
 import { quotaCommandTypes } from "./quota-commands.ts";
 import { variableCommandTypes } from "./variable-commands.ts";
@@ -417,6 +418,7 @@ export const commandTypes = {
   ...keyringCommandTypes,
   ...sharingCommandTypes,
   ...signInCommandTypes,
+  ...timelineCommandTypes,
   ...tokenCommandTypes,
   ...admissionCommandTypes,
   ...quotaCommandTypes,

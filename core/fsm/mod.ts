@@ -26,5 +26,6 @@ export { entryText } from "./entry-text.ts";
 export { encodeEntry } from "./entry.ts";
 export type { Outcome } from "./outcome.ts";
 export { type PersistedState, persist, persistForBackup, restore, SnapshotReader } from "./snapshot.ts";
+export { oldestExpired, trimmedTimeline } from "./timelines.ts";
 export { stateHash } from "./state-hash.ts";
 export { type Applied, encodeCommand, entryTypeOf, knownEntryTypes, StateMachine } from "./state-machine.ts";

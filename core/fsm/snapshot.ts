@@ -25,6 +25,7 @@ import {
   StoredQuota,
   StoredAuthMethod,
   StoredVariable,
+  Timeline,
 } from "#core/model";
 import type { Struct } from "#core/schema";
 import { type FrozenStore, noRestoration, type Restoration, Store, type TableName } from "#core/store";
@@ -89,6 +90,12 @@ const sections: readonly Section[] = [
     Deployment,
     (store) => store.deployments.values(),
     (store, row) => store.putDeployment(row),
+  ),
+  section(
+    140,
+    Timeline,
+    (store) => store.timelines.values(),
+    (store, row) => store.timelines.put(row),
   ),
   section(
     8,

@@ -41,6 +41,7 @@ import type { Applying, Outcome } from "./outcome.ts";
 import { DeploymentCounts } from "./deployment-counts.ts";
 import { restoreRules } from "./restore.ts";
 import { SummaryChanges } from "./summary.ts";
+import { timelineRules } from "./timelines.ts";
 
 /** The result of applying an entry: the changes to the state, and the answer for the caller who proposed it. */
 export interface Applied {
@@ -214,6 +215,7 @@ const rules: { readonly [N in CommandName]: Rule<N> } = {
   ...keyringRules,
   ...sharingRules,
   ...signInRules,
+  ...timelineRules,
   ...tokenRules,
   ...admissionRules,
   ...quotaRules,

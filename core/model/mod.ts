@@ -498,3 +498,4 @@ export { type Outage, outagesOf, withOutages } from "./outages.ts";
 export { consulClusterOf, consulServicesOf, usedClusters } from "./used-clusters.ts";
 export { JOB_COUNT_MAX, PRIORITY_DEFAULT, PRIORITY_MAX } from "./job-limits.ts";
 export { failureText, lastFailure, lastTrouble } from "./task-failures.ts";
+export { type LogTail, Timeline, type TimelineEvent } from "./timeline.ts";

@@ -160,7 +160,14 @@ export class PushReader {
     }
     for (const id of removed ?? []) this.#removed.push(id);
     if (goesOn) return ok(undefined);
-    const batch = { index, isFull, regionId, changed: this.#changed, removed: this.#removed, ...(traceParents && { traceParents }) };
+    const batch = {
+      index,
+      isFull,
+      regionId,
+      changed: this.#changed,
+      removed: this.#removed,
+      ...(traceParents && { traceParents }),
+    };
     this.#changed = [];
     this.#removed = [];
     return ok({ ...batch, restoreIndex: restoreIndex ?? undefined, nodeRemovalIndex: nodeRemovalIndex ?? undefined });

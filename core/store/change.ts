@@ -33,6 +33,7 @@ export const tableNames = [
   "variables",
   "admission_policies",
   "shared_rules",
+  "timelines",
 ] as const;
 
 export type TableName = (typeof tableNames)[number];

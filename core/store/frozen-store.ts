@@ -22,6 +22,7 @@ import type {
   StoredQuota,
   StoredAuthMethod,
   StoredVariable,
+  Timeline,
 } from "#core/model";
 import { type AllocationColumns, type AllocationTable } from "./allocation-table.ts";
 import type { FrozenBytes } from "./byte-store.ts";
@@ -60,6 +61,7 @@ export interface FrozenStore extends Disposable {
   readonly submissions: RowTable<JobSubmission>;
   readonly evaluations: RowTable<Evaluation>;
   readonly deployments: RowTable<Deployment>;
+  readonly timelines: RowTable<Timeline>;
   readonly admissionPolicies: RowTable<AdmissionPolicy>;
   readonly nodePools: RowTable<NodePool>;
   readonly namespaces: RowTable<Namespace>;

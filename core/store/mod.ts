@@ -29,6 +29,7 @@ export { servicesAt } from "./service-table.ts";
 export { isBroken, nextAttemptAt, rescheduleEventsAt } from "./reschedule.ts";
 export { rowKey, RowTable, versionKey } from "./row-table.ts";
 export type { SequencedTable } from "./sequenced-table.ts";
+export { jobShareOf } from "./timeline-table.ts";
 export { Store } from "./store.ts";
 export { groupUsage, type Usage, withCores, withVolumes } from "./usage.ts";
 export { type FreeShares, UsageChanges } from "./usage-changes.ts";

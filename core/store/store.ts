@@ -38,6 +38,7 @@ import { SequencedTable } from "./sequenced-table.ts";
 import { ServiceTable } from "./service-table.ts";
 import { SharingTable } from "./sharing-table.ts";
 import { SignInTables } from "./sign-in-tables.ts";
+import { TimelineTable } from "./timeline-table.ts";
 import { TokenTable } from "./token-table.ts";
 import { VariableTable } from "./variable-table.ts";
 import { VolumeTable } from "./volume-table.ts";
@@ -68,6 +69,7 @@ export class Store {
   readonly periodicLaunches = new RowTable<PeriodicLaunch>();
   readonly scalingEvents = new RowTable<JobScalingEvents>();
   readonly rootKeys = new RootKeyTable((change) => this.#note(change));
+  readonly timelines = new TimelineTable((change) => this.#note(change));
   readonly tokens = new TokenTable((change) => this.#note(change));
   readonly policies = new PolicyTable((change) => this.#note(change));
   readonly roles = new RoleTable((change) => this.#note(change));
@@ -151,6 +153,7 @@ export class Store {
       namespaces: this.namespaces.clone(),
       quotas: this.quotas.rows.clone(),
       rootKeys: this.rootKeys.all,
+      timelines: this.timelines.rows.clone(),
       tokens: this.tokens.rows.clone(),
       policies: this.policies.rows.clone(),
       roles: this.roles.rows.clone(),

@@ -3,7 +3,6 @@ import { missingFeatures } from "#core/features";
 import {
   AllocListStub,
   Evaluation,
-  failureText,
   isParameterized,
   isParent,
   Job,

@@ -10,7 +10,12 @@ export interface ObservedRequest {
 /** Is told what the HTTP server does, in order to measure it. */
 export interface RequestObserver {
   connected(socket: Duplex): void;
-  began(endpoint: EndpointName, incoming: IncomingMessage, response: ServerResponse, isBlocking: boolean): ObservedRequest;
+  began(
+    endpoint: EndpointName,
+    incoming: IncomingMessage,
+    response: ServerResponse,
+    isBlocking: boolean,
+  ): ObservedRequest;
   /** Called when a token has been looked up. `startMs` is a time of the monotonic clock. */
   authenticated(startMs: number): void;
 }

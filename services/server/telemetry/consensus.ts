@@ -23,6 +23,7 @@ const APPLY_TIMES: Timings = new Map<Command["name"], MetricName<"summary">>([
   ["rootKeyAdd", "nomad.nomad.fsm.apply_wrapped_root_key_upsert"],
   ["autopilotConfigure", "nomad.nomad.fsm.autopilot"],
   ["regionFound", "nomad.nomad.fsm.cluster_meta"],
+  ["timelinesUpdate", "drover.fsm.update_timelines"],
 ]);
 
 const WRITE_TIMES: Timings = new Map<Command["name"], MetricName<"summary">>([

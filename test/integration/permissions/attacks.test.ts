@@ -394,3 +394,19 @@ describe("identities", () => {
     expect(await statuses()).toEqual([403, 403]);
   });
 });
+
+test("a timeline shows its log lines only to callers with read-logs", async () => {
+  const id = await region.place("leaking", { script: "echo password; exit 1", job: { Type: "batch" } });
+  await region.firstId(`/v1/event/timelines?namespace=team&prefix=${id}`);
+  const read = async (path: string, ...capabilities: string[]): Promise<string> => {
+    const token = await tokenWith(`namespace "team" { capabilities = ${JSON.stringify(capabilities)} }`);
+    return (await region.server.get(`/v1/event/${path}`, withToken(token))).text;
+  };
+  expect(await read(`timeline/${id}`, "read-job", "read-logs")).toContain('"Text":"password"');
+  const hidden = await read(`timeline/${id}`, "read-job");
+  expect([hidden.includes("password"), hidden.includes('"LogsHidden":true')]).toEqual([false, true]);
+  expect(await read("timelines?namespace=team&job=leaking", "read-job")).not.toContain("password");
+  expect(await read(`timelines?namespace=team&filter=${encodeURIComponent("Logs is not empty")}`, "read-job")).toBe(
+    "[]",
+  );
+});

@@ -110,11 +110,14 @@ export class Matrix {
 
   /**
    * Returns the applied index of the log, and the state that requests can change without a log entry. Signals and
-   * restarts cause task events, so they advance the index.
+   * restarts cause task events, so they advance the index. The leader writes timelines a little after their causes, so
+   * those entries are not counted.
    */
   async #state(): Promise<string> {
     const { client, managementToken } = this.#region;
     const { stats } = await this.#region.get<{ stats: { raft: { applied_index: string } } }>("/v1/agent/self");
+    const { text } = await this.#region.server.get("/v1/metrics?format=prometheus", withToken(managementToken));
+    const timelineEntries = /^drover_fsm_update_timelines_count.* (\d+)$/m.exec(text)?.[1] ?? 0;
     const paths = [
       "client/metadata",
       "agent/servers",
@@ -122,7 +125,7 @@ export class Matrix {
     ];
     const local = await Promise.all(paths.map((path) => client.get(`/v1/${path}`, withToken(managementToken))));
     return JSON.stringify([
-      String(BigInt(stats.raft.applied_index)),
+      String(BigInt(stats.raft.applied_index) - BigInt(timelineEntries)),
       local,
       await this.#region.get("/v1/agent/keyring/list"),
     ]);

@@ -92,6 +92,7 @@ export async function createLastingObjects(region: Region): Promise<ReadonlyMap<
     region.place("restarted", { script: LASTING, group: NO_ROLLOUT }).then((id) => region.running(id)),
   ]);
   region.useSocketOf(alloc);
+  await region.firstId("/v1/event/timelines?namespace=team&job=placed");
   const [placed] = await region.get<[{ EvalID: string }]>("/v1/job/placed/allocations?namespace=team");
   return new Map(
     Object.entries({

@@ -26,7 +26,8 @@ const SERVER = `server {
   oidc_issuer = "http://127.0.0.1"
   encrypt = "${btoa(GOSSIP_KEY)}"
 }
-client { enabled = true  gc_disk_usage_threshold = 100 }`;
+client { enabled = true  gc_disk_usage_threshold = 100 }
+telemetry { prometheus_metrics = true }`;
 
 interface JobParts {
   readonly script?: string;

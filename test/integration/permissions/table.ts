@@ -145,6 +145,8 @@ const scheduling = [
   ...list("GET /v1/deployments?prefix=<deployment>", "read-job", "<deployment>"),
   byId("GET /v1/deployment/<deployment>", "read-job"),
   byId("GET /v1/deployment/allocations/<deployment>", "read-job", { shows: '"placed"' }),
+  ...list("GET /v1/event/timelines?prefix=<deployment>", "read-job", "<deployment>"),
+  byId("GET /v1/event/timeline/<deployment>", "read-job"),
   deploymentAction("fail", "fail"),
   deploymentAction("pause", "pause", { Pause: true }),
   deploymentAction("promote", "promote", { All: true }),

@@ -47,6 +47,7 @@ export function ownerOf(kind: OwnedKind, request: ApiRequest, store: Store): str
   const id = idOf(request);
   if (kind === "evaluation") return store.evaluations.get(id)?.namespace;
   if (kind === "deployment") return store.deployments.get(id)?.namespace;
+  if (kind === "timeline") return store.timelines.rows.get(id)?.namespace;
   if (kind === "scaling-policy")
     return store
       .scalingJobs()
@@ -73,5 +74,5 @@ const allocationTexts: ReadonlyMap<EndpointName, string> = new Map([
 export function missingText(kind: OwnedKind, request: ApiRequest): string {
   if (kind === "allocation")
     return allocationTexts.get(request.endpoint) ?? `Unknown allocation ${JSON.stringify(idOf(request))}`;
-  return `${{ evaluation: "eval", deployment: "deployment", "scaling-policy": "policy" }[kind]} not found`;
+  return `${{ evaluation: "eval", deployment: "deployment", "scaling-policy": "policy", timeline: "timeline" }[kind]} not found`;
 }

@@ -36,6 +36,7 @@ import { serviceHandlers } from "./services.ts";
 import { sharingHandlers } from "./sharing.ts";
 import { signInHandlers } from "./sign-in.ts";
 import { snapshotHandlers } from "./snapshots.ts";
+import { timelineHandlers } from "./timelines.ts";
 import { tokenHandlers } from "./tokens.ts";
 import { upgradeCheckHandlers } from "./upgrade-checks.ts";
 import { variableHandlers } from "./variables.ts";
@@ -80,6 +81,7 @@ export const handlers: Handlers = {
   ...sharingHandlers,
   ...signInHandlers,
   ...snapshotHandlers,
+  ...timelineHandlers,
   ...tokenHandlers,
   ...aclPolicyHandlers,
   ...upgradeCheckHandlers,
