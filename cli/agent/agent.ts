@@ -1,4 +1,4 @@
-import type { Failure, Result } from "#core/base";
+import { type Failure, ok, type Result } from "#core/base";
 import { diagnosisOf } from "#cli/diagnosis";
 import type { AgentProcess } from "./agent-process.ts";
 import { devDirectory, openDataDirectory } from "./data-directory.ts";
@@ -9,6 +9,7 @@ import { Outages } from "#client/outages";
 import type { Agent } from "./running-agent.ts";
 import type { Machine } from "./server-part.ts";
 import { openConsul } from "./consul-part.ts";
+import { TelemetryPart } from "./telemetry-part.ts";
 
 /**
  * Starts an agent with a server, a client, or both. If one part cannot start, the parts that already run are closed
@@ -27,17 +28,31 @@ export async function startAgent(
   if (!directory.ok) return directory;
   const outages = new Outages(systemClock, logger);
   const ports = { clock: systemClock, timers: systemTimers, random: systemRandom, logger, outages };
+  const opened = await TelemetryPart.open(options, ports);
+  if (!opened.ok) return opened;
+  const measuring = opened.value;
   const machine: Machine = {
     ...ports,
+    telemetry: measuring.telemetry,
+    readMetrics: measuring.page.read,
+    every: (pauseMs, work) => measuring.every(pauseMs, work),
     stop,
     diagnose: diagnosisOf({ ...own, allowsDebugging: options.allowsDebugging, dataFolder: root, timers: systemTimers }),
     consul: openConsul(options, ports),
     httpTls: options.settings.tls?.http ? tls : undefined,
     rpcTls: options.settings.tls?.rpc ? tls : undefined,
   };
+  machine.telemetry.metrics.addCollector(() => [...outages.gauges, ...machine.consul.gauges]);
   // An agent loads only the parts that it runs, so that it starts faster.
   const start = options.serverEnabled
     ? (await import("./server-agent.ts")).startServerAgent
     : (await import("./client-agent.ts")).startClientAgent;
-  return start(options, directory.value, machine);
+  const agent = await start(options, directory.value, machine);
+  if (!agent.ok) return measuring.close().then(() => agent);
+  const leave: Agent["leave"] = async (hurry, isForGood) => {
+    const left = await agent.value.leave(hurry, isForGood);
+    await measuring.close();
+    return left;
+  };
+  return ok({ ...agent.value, leave });
 }

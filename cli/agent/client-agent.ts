@@ -14,7 +14,6 @@ import type { Agent } from "./running-agent.ts";
 import { SelfReport } from "./self.ts";
 import { apiReader, connectInProcess } from "./server-api.ts";
 import type { Machine } from "./server-part.ts";
-import { readMetrics } from "./metrics.ts";
 import { discoverServers } from "./consul-discovery.ts";
 import { startConsul } from "./consul-part.ts";
 
@@ -41,7 +40,7 @@ export async function startClientAgent(
     self: () => self.self(),
     diagnose: machine.diagnose,
     region: options.region,
-    metrics: (format) => readMetrics(options, machine, format),
+    metrics: machine.readMetrics,
     health: () => ({ ok: link.trouble === undefined, message: link.trouble ?? "ok" }),
     nodeId: () => parts.client?.node.id,
     servers: () => link.servers,

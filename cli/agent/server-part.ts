@@ -9,6 +9,7 @@ import type { Membership } from "#server/membership";
 import type { Nodes } from "#server/nodes";
 import type { Peers } from "#server/peers";
 import type { SignIn } from "#server/sign-in";
+import { regionGauges } from "#server/telemetry";
 import type { Tokens } from "#server/tokens";
 import type { Variables } from "#server/variables";
 import { openBackups } from "./backup-part.ts";
@@ -33,6 +34,7 @@ export type { Machine };
 export interface ServerPart extends UserServices, FederationPart, RolloutsPart {
   readonly backups: Backups;
   readonly consensus: Consensus;
+  readonly disk: ClusterPart["disk"];
   readonly keyring: Keyring;
   readonly identities: Identities;
   readonly leader: LeaderPart;
@@ -90,6 +92,11 @@ function assemble(
   const multiregion = openRollouts(options.settings, { ...federation, ...userServices, consensus, disk }, machine);
   const identities = openIdentities(options, { consensus, keyring, nodes }, machine);
   const variables = openVariables(consensus, keyring, disk, machine);
+  const { metrics, settings } = machine.telemetry;
+  const { autopilot } = cluster.membership;
+  metrics.addCollector(() =>
+    consensus.leadership.isEstablished ? regionGauges(consensus.store, autopilot, settings) : [],
+  );
   const close = async (): Promise<void> => {
     leader.lead(false);
     sharedRules.lead(false);
@@ -108,6 +115,7 @@ function assemble(
     ...federation,
     ...multiregion,
     consensus,
+    disk,
     keyring,
     identities,
     leader,

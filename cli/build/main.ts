@@ -29,6 +29,7 @@ const groups: Readonly<Record<string, string>> = {
   config: "Interact with configurations",
   deployment: "Interact with deployments",
   eval: "Interact with evaluations",
+  event: "Show what has happened in the region",
   job: "Interact with jobs",
   "job periodic": "Interact with periodic jobs",
   "job tag": "Manage job version tags",

@@ -26,6 +26,7 @@ import { rolloutEndpoints } from "./rollout-endpoints.ts";
 import { serviceEndpoints } from "./service-endpoints.ts";
 import { sharingEndpoints } from "./sharing-endpoints.ts";
 import { signInEndpoints } from "./sign-in-endpoints.ts";
+import { timelineEndpoints } from "./timeline-endpoints.ts";
 import { tokenEndpoints } from "./token-endpoints.ts";
 import { variableEndpoints } from "./variable-endpoints.ts";
 import { volumeEndpoints } from "./volume-endpoints.ts";
@@ -440,6 +441,7 @@ export const endpoints = {
   ...clientEndpoints,
   ...sharingEndpoints,
   ...signInEndpoints,
+  ...timelineEndpoints,
   ...tokenEndpoints,
   "acl.token.self": {
     methods: READ,

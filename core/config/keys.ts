@@ -3,6 +3,7 @@ import { consulKeys } from "./consul-keys.ts";
 import type { Keys } from "./key.ts";
 import { keyringKeys } from "./keyring-keys.ts";
 import { snapshotKeys } from "./snapshot-keys.ts";
+import { otlpKeys } from "./telemetry-keys.ts";
 import { vaultKeys } from "./vault-keys.ts";
 
 /**
@@ -176,6 +177,7 @@ const telemetryKeys = {
   disable_quota_utilization_metrics: { kind: "bool" },
   disable_rpc_rate_metrics_labels: { kind: "bool" },
   disable_allocation_hook_metrics: { kind: "bool" },
+  otlp: { kind: "block", keys: otlpKeys },
   circonus_api_token: { kind: "text" },
   circonus_api_app: { kind: "text" },
   circonus_api_url: { kind: "text" },
@@ -349,6 +351,8 @@ const serverKeys = {
   plan_apply_pipeline: { kind: "int" },
   enable_event_broker: { kind: "bool" },
   event_buffer_size: { kind: "int" },
+  timeline_retention: { kind: "duration" },
+  timeline_log_lines: { kind: "int" },
   license_path: { kind: "text" },
   search: { kind: "block", keys: searchKeys },
   deploy_query_rate_limit: { kind: "float" },

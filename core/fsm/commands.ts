@@ -53,6 +53,7 @@ import { rolloutCommandTypes } from "./rollout-commands.ts";
 import { ServiceDelete } from "./service-commands.ts";
 import { sharingCommandTypes } from "./sharing-commands.ts";
 import { signInCommandTypes } from "./sign-in-commands.ts";
+import { timelineCommandTypes } from "./timelines.ts";
 import { tokenCommandTypes } from "./token-commands.ts";
 import { quotaCommandTypes } from "./quota-commands.ts";
 import { variableCommandTypes } from "./variable-commands.ts";
@@ -418,6 +419,7 @@ export const commandTypes = {
   ...keyringCommandTypes,
   ...sharingCommandTypes,
   ...signInCommandTypes,
+  ...timelineCommandTypes,
   ...tokenCommandTypes,
   ...admissionCommandTypes,
   ...quotaCommandTypes,

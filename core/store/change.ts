@@ -35,6 +35,7 @@ export const tableNames = [
   "shared_rules",
   "rollouts",
   "rollout_removals",
+  "timelines",
 ] as const;
 
 export type TableName = (typeof tableNames)[number];

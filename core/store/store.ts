@@ -39,6 +39,7 @@ import { SequencedTable } from "./sequenced-table.ts";
 import { ServiceTable } from "./service-table.ts";
 import { SharingTable } from "./sharing-table.ts";
 import { SignInTables } from "./sign-in-tables.ts";
+import { TimelineTable } from "./timeline-table.ts";
 import { TokenTable } from "./token-table.ts";
 import { VariableTable } from "./variable-table.ts";
 import { VolumeTable } from "./volume-table.ts";
@@ -70,6 +71,7 @@ export class Store {
   readonly scalingEvents = new RowTable<JobScalingEvents>();
   readonly rollouts: RolloutTable = new RolloutTable(this, (change) => this.#note(change));
   readonly rootKeys = new RootKeyTable((change) => this.#note(change));
+  readonly timelines = new TimelineTable((change) => this.#note(change));
   readonly tokens = new TokenTable((change) => this.#note(change));
   readonly policies = new PolicyTable((change) => this.#note(change));
   readonly roles = new RoleTable((change) => this.#note(change));
@@ -154,6 +156,7 @@ export class Store {
       quotas: this.quotas.rows.clone(),
       rollouts: this.rollouts.rows.clone(),
       rootKeys: this.rootKeys.all,
+      timelines: this.timelines.rows.clone(),
       tokens: this.tokens.rows.clone(),
       policies: this.policies.rows.clone(),
       roles: this.roles.rows.clone(),
@@ -204,6 +207,10 @@ export class Store {
   /** Returns the evaluations that are waiting or being processed. */
   openEvaluations(): Evaluation[] {
     return [...this.#evaluationCounts.open].flatMap((id) => this.evaluations.get(id) ?? []);
+  }
+
+  get openEvaluationIds(): ReadonlySet<string> {
+    return this.#evaluationCounts.open;
   }
 
   deploymentsOf(namespace: string, jobId: string): Deployment[] {

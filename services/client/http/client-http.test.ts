@@ -15,7 +15,7 @@ beforeAll(async () => {
     region: "global",
     self: () => "{}",
     diagnose: () => Promise.reject(new Error("these tests do not ask about the agent")),
-    metrics: () => ({ status: 200, contentType: "application/json", body: "{}" }),
+    metrics: async () => ({ status: 200, contentType: "application/json", parts: ["{}"] }),
     health: () => ({ ok: true, message: "ok" }),
     nodeId: () => undefined,
     servers: () => [],

@@ -55,6 +55,7 @@ export interface ClientNodeOptions {
   readonly serveTask: AllocEnvironment["serveTask"];
   /** Answers the requests about the process of the agent. */
   readonly diagnose?: (request: DiagnosisRequest, signal: AbortSignal) => Promise<Result<NodeAnswer>>;
+  readonly observer?: AllocEnvironment["observer"];
   readonly vaultClusters?: readonly VaultClusterConfig[];
   /** The built program of the supervisor. Only tests set it. */
   readonly supervisorEntry?: string | undefined;
@@ -269,6 +270,10 @@ export class ClientNode {
     return this.#presence.lastHeartbeat;
   }
 
+  get isReady(): boolean {
+    return this.#presence.isReady;
+  }
+
   start(): void {
     const { outages, consul } = this.#options;
     const described = (): Node => withOutages(withConsulFacts(this.#node, consul.facts), outages.all);
@@ -370,6 +375,7 @@ export class ClientNode {
       disks: this.#createDisks(),
       signIdentity: (name, signal) => this.tokens.sign(name, signal),
       serveTask: this.#options.serveTask,
+      observer: this.#options.observer,
       allocDirectory: config.allocDirectory,
       stateDirectory: config.stateDirectory,
       region: config.region,

@@ -61,6 +61,10 @@ export class Presence {
     return { ageMs: this.#options.clock.monotonicMs() + ttlMs - this.#leaseEnd.monotonicMs, ttlMs };
   }
 
+  get isReady(): boolean {
+    return this.#isReady;
+  }
+
   start(): void {
     void this.#beat();
   }

@@ -39,6 +39,7 @@ import { serviceHandlers } from "./services.ts";
 import { sharingHandlers } from "./sharing.ts";
 import { signInHandlers } from "./sign-in.ts";
 import { snapshotHandlers } from "./snapshots.ts";
+import { timelineHandlers } from "./timelines.ts";
 import { tokenHandlers } from "./tokens.ts";
 import { upgradeCheckHandlers } from "./upgrade-checks.ts";
 import { variableHandlers } from "./variables.ts";
@@ -86,6 +87,7 @@ export const handlers: Handlers = {
   ...sharingHandlers,
   ...signInHandlers,
   ...snapshotHandlers,
+  ...timelineHandlers,
   ...tokenHandlers,
   ...aclPolicyHandlers,
   ...upgradeCheckHandlers,
