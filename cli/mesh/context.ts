@@ -1,5 +1,5 @@
 import { createLogger, type LoggerOptions, systemClock, systemRandom, systemTimers } from "#cli/platform";
-import type { MeshContext } from "./connect.ts";
+import type { MeshContext } from "#mesh/local";
 
 /** Builds a `MeshContext` from the system's clock, timers and random numbers. The log goes to standard output. */
 export function systemMesh(

@@ -2,4 +2,3 @@
 export { printGatewayBootstrap, runGateway } from "./gateway/run-gateway.ts";
 export { parseProxyBlock } from "./proxy/proxy-block.ts";
 export { printBootstrap, runSidecar } from "./proxy/run-sidecar.ts";
-export { contentVersion } from "./inspect/content-version.ts";

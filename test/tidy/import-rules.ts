@@ -1,6 +1,6 @@
 import { posix } from "node:path";
 import { type Finding, finding, type SourceFile } from "./finding.ts";
-import { allowedPackages, coreLayers, surfaceModules } from "./layers.ts";
+import { allowedPackages, coreLayers, serviceExtras, surfaceModules } from "./layers.ts";
 import { homeOf, moduleNamed } from "./places.ts";
 
 /**
@@ -79,6 +79,7 @@ function refuseCore(module: string, toArea: string, toModule: string): string | 
 function refuseService(from: string, to: string, order: FolderOrder): string | undefined {
   if (to.startsWith("core/")) return undefined;
   const service = from.split("/").slice(0, 2).join("/");
+  if (serviceExtras[service]?.includes(to)) return undefined;
   if (!to.startsWith(`${service}/`)) return "a service may import only core and its own modules";
   const listed = order.get(service) ?? [];
   const [fromAt, toAt] = [listed.indexOf(from.slice(service.length + 1)), listed.indexOf(to.slice(service.length + 1))];

@@ -73,6 +73,11 @@ export const surfaceModules: readonly string[] = [
   "config",
 ];
 
+/** The modules outside core that a service may import. A service without a row may import none. */
+export const serviceExtras: Readonly<Record<string, readonly string[]>> = {
+  "services/mesh": ["integrations/consul", "integrations/envoy", "integrations/envoy-admin", "services/client/process"],
+};
+
 /** The packages that a module may import. A module without a row may import none. */
 export const allowedPackages: Readonly<Record<string, readonly string[]>> = {
   "cli/build": ["rolldown"],

@@ -9,7 +9,7 @@ export interface Home {
 const moduleFolders: readonly RegExp[] = [
   /^(core)\/([^/]+)\//,
   /^(services)\/(server|client)\/driver\/([^/.]+)\//,
-  /^(services)\/(server|client|federation)\/([^/.]+)\//,
+  /^(services)\/(server|client|federation|mesh)\/([^/.]+)\//,
   /^(integrations)\/([^/.]+)\//,
   /^(cli)\/(commands)\/([^/.]+)\//,
   /^(cli)\/([^/.]+)\//,
@@ -31,6 +31,7 @@ const aliases: Readonly<Record<string, string>> = {
   "#server/": "services/server/",
   "#client/": "services/client/",
   "#federation/": "services/federation/",
+  "#mesh/": "services/mesh/",
   "#integrations/": "integrations/",
   "#cli/": "cli/",
   "#test/": "test/",

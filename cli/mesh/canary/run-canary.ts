@@ -1,19 +1,22 @@
 import type { AddressFlags } from "#integrations/consul";
 import { err, ok, type Result } from "#core/base";
 import { type CanaryCommand, type CanaryPlan, type CanaryState, checkCanaryPlan, startState } from "#core/canary";
-import { connectConsul, type MeshContext } from "../connect.ts";
-import { runRoot } from "../proxy/run-folder.ts";
-import { checkServiceNames } from "../service-names.ts";
-import { SystemCheckRunner } from "./check-runner.ts";
-import { type CanaryEnd, CanaryController, type CanaryWatcher } from "./controller.ts";
-import { readCallers } from "./readings.ts";
-import { CanaryRecord } from "./record.ts";
-import { ShareWriter } from "./shares.ts";
-import { checkSecrets } from "./secrets.ts";
+import { checkServiceNames, connectConsul, type MeshContext, runRoot } from "#mesh/local";
+import {
+  CanaryController,
+  type CanaryEnd,
+  CanaryRecord,
+  type CanaryWatcher,
+  checkSecrets,
+  checkTrust,
+  readCallers,
+  ShareWriter,
+  SideRoutes,
+  SystemCheckRunner,
+  trustedWebhooks,
+  Webhooks,
+} from "#mesh/traffic";
 import { eventOf } from "./show.ts";
-import { SideRoutes } from "./side-routes.ts";
-import { checkTrust, trustedWebhooks } from "./trust.ts";
-import { Webhooks } from "./webhooks.ts";
 
 export interface CanaryRun {
   readonly consul: AddressFlags;

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { type CallerReading, Canary, type CanaryEvent, defaultPlan, startState } from "#core/canary";
-import type { CanaryWatcher } from "./controller.ts";
+import type { CanaryWatcher } from "#mesh/traffic";
 import { explanationText, jsonWatcher, lineWatcher, tableWatcher } from "./show.ts";
 
 const plan = { ...defaultPlan, service: "api", from: "v1", to: "v2", warmUpMs: 0 };

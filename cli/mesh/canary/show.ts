@@ -2,8 +2,7 @@ import { ownMember } from "#core/base";
 import type { CallerReading, Canary, CanaryState, Histogram, Notice } from "#core/canary";
 import { quantileOf } from "#core/canary";
 import { columns } from "#cli/render";
-import type { CanaryView, CanaryWatcher } from "./controller.ts";
-import type { Explanation } from "./explain.ts";
+import type { CanaryView, CanaryWatcher, Explanation } from "#mesh/traffic";
 
 export type Write = (text: string) => void;
 

@@ -1,9 +1,8 @@
 import { unseenServices } from "#integrations/consul";
 import { ok, type Result } from "#core/base";
-import type { MeshContext } from "../connect.ts";
-import { bootstrapText, type ProxyCommand, type RunningProxy, runProxy } from "../proxy/run-proxy.ts";
-import { GatewayRole } from "./gateway.ts";
-import type { GatewayOptions } from "./options.ts";
+import type { MeshContext } from "#mesh/local";
+import { bootstrapText, GatewayRole, type ProxyCommand, type RunningProxy, runProxy } from "#mesh/standalone";
+import type { GatewayOptions } from "#mesh/source";
 
 export interface GatewayCommand extends ProxyCommand {
   readonly options: GatewayOptions;

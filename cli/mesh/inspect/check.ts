@@ -1,8 +1,7 @@
 import { err, ok, type Result } from "#core/base";
 import { decide, hasPermissions, type IntentionVerdict } from "#core/mesh";
 import { type AddressFlags, matchIntentions, needsPermissions, readEntry, withPermissions } from "#integrations/consul";
-import { connectConsul, type MeshContext } from "../connect.ts";
-import { checkServiceNames } from "../service-names.ts";
+import { checkServiceNames, connectConsul, type MeshContext } from "#mesh/local";
 
 export interface CheckCommand {
   readonly consul: AddressFlags;

@@ -1,7 +1,6 @@
 import { err, failureOf, ok, type Result } from "#core/base";
 import type { ExposedPath } from "#integrations/envoy";
-import type { Opaque, UpstreamOption } from "./definition.ts";
-import { exposedPathsOf } from "./settings.ts";
+import { exposedPathsOf, type Opaque, type UpstreamOption } from "#mesh/source";
 
 /** The parts of a service definition's `Proxy` block that Drover uses, in Consul's format. */
 export interface ProxyBlock {

@@ -1,10 +1,8 @@
 import { err, type Logger, ok, type Result } from "#core/base";
 import { type AgentService, readService, readAgentServices, readServices, type Transport } from "#integrations/consul";
-import type { ConnectedConsul, MeshContext } from "../connect.ts";
-import { checkUpstreams, type SidecarOptions } from "./definition.ts";
-import { bootstrapText, type ProxyCommand, type RunningProxy, runProxy } from "./run-proxy.ts";
-import { meantText } from "../service-names.ts";
-import { SidecarRole } from "./sidecar.ts";
+import { type ConnectedConsul, meantText, type MeshContext } from "#mesh/local";
+import { checkUpstreams, type SidecarOptions } from "#mesh/source";
+import { bootstrapText, type ProxyCommand, type RunningProxy, runProxy, SidecarRole } from "#mesh/standalone";
 
 /** The maximum number of instances that are listed in an error message. */
 const INSTANCES_SHOWN = 5;

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
+import { upstreamSettings } from "#mesh/source";
 import { parseProxyBlock } from "./proxy-block.ts";
-import { upstreamSettings } from "./settings.ts";
 
 const api = { service: "api", datacenter: undefined, bindAddress: "127.0.0.1", bindPort: 9191 };
 const entry = {

@@ -1,12 +1,8 @@
 import { err, ok, type Result } from "#core/base";
 import { parseShares, type Share } from "#core/mesh";
-import { connectConsul, type MeshContext } from "../connect.ts";
 import type { AddressFlags } from "#integrations/consul";
-import { runRoot } from "../proxy/run-folder.ts";
-import { checkServiceNames } from "../service-names.ts";
-import { callersOf, type CallerState, hasShares } from "./callers.ts";
-import { checkNoCanary, endCanary } from "./canary-guard.ts";
-import { clearSplit, split } from "./split.ts";
+import { checkServiceNames, connectConsul, type MeshContext, runRoot } from "#mesh/local";
+import { callersOf, type CallerState, checkNoCanary, clearSplit, endCanary, hasShares, split } from "#mesh/traffic";
 
 export interface SplitCommand {
   readonly consul: AddressFlags;
