@@ -3,6 +3,7 @@
  * are registered with a Consul agent. This module creates the parts and connects them, as `cli/agent` does for the
  * agent.
  */
+export { MESH_GATEWAY, type UpstreamOption } from "#core/mesh";
 export type { AddressFlags } from "#integrations/consul";
 export {
   configOf,
@@ -15,11 +16,9 @@ export {
 } from "#mesh/local";
 export {
   type GatewayOptions,
-  MESH_GATEWAY,
   parseGatewayKind,
   parsePlace,
   parseUpstream,
-  type UpstreamOption,
 } from "#mesh/source";
 export type { AdminPlace, RunningProxy } from "#mesh/standalone";
 export { type CanaryWatcher, commandOf, explainCanary } from "#mesh/traffic";

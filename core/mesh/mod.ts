@@ -16,3 +16,4 @@ export {
   type IntentionVerdict,
 } from "./intention.ts";
 export { parseShares, type Share, subsetFilter } from "./split.ts";
+export * from "./proxy.ts";

@@ -1,6 +1,6 @@
 /**
  * Configures and controls Envoy. The resources that a proxy needs (clusters, endpoints, listeners, routes, secrets) are
- * computed from a snapshot of Consul's data, without any other input. `AdsServer` sends them to Envoy in dependency
+ * computed from a snapshot of the mesh, without any other input. `AdsServer` sends them to Envoy in dependency
  * order. `bootstrapOf` builds the file with which an Envoy starts.
  */
 export { bootstrapOf } from "./bootstrap.ts";
@@ -10,9 +10,7 @@ export { type Resource, resourcesOf } from "./resources/build.ts";
 export { gatewayDatacenter, throughGateways } from "./resources/endpoints.ts";
 export { rbacOf } from "./resources/rbac.ts";
 export * from "./gateway-snapshot.ts";
-export { ingressResources } from "./resources/gateways/ingress.ts";
-export { meshGatewayResources } from "./resources/gateways/mesh.ts";
-export { terminatingResources } from "./resources/gateways/terminating.ts";
+export { type MeshSnapshot, meshResources } from "./mesh-snapshot.ts";
 export * as samples from "./samples.ts";
 export * from "./snapshot.ts";
 export { checkBootstrap, checkSound } from "./sound.ts";

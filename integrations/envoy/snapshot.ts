@@ -1,7 +1,7 @@
 import type { Secret } from "#core/base";
-import type { DiscoveryChain, HealthRow, Intention } from "#core/mesh";
+import type { DiscoveryChain, ExposedPath, HealthRow, Intention, Protocol } from "#core/mesh";
 
-export type Protocol = "tcp" | "http" | "http2" | "grpc";
+export type { ExposedPath, Protocol };
 
 /** A certificate with its private key. */
 export interface Certificate {
@@ -40,17 +40,6 @@ export interface Inbound {
   readonly localRequestTimeoutMs: number | undefined;
   readonly maxConnections: number | undefined;
   readonly exposedPaths: readonly ExposedPath[];
-}
-
-/**
- * A path of the service that can be requested without TLS and without an identity, for health checks and monitoring
- * systems.
- */
-export interface ExposedPath {
-  readonly listenerPort: number;
-  readonly path: string;
-  readonly localPort: number;
-  readonly protocol: Protocol;
 }
 
 /** A service that the proxy's own service calls through a local port. */

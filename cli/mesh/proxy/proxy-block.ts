@@ -1,6 +1,6 @@
 import { err, failureOf, ok, type Result } from "#core/base";
-import type { ExposedPath } from "#integrations/envoy";
-import { exposedPathsOf, type Opaque, type UpstreamOption } from "#mesh/source";
+import type { ExposedPath, Opaque, UpstreamOption } from "#core/mesh";
+import { exposedPathsOf } from "#mesh/source";
 
 /** The parts of a service definition's `Proxy` block that Drover uses, in Consul's format. */
 export interface ProxyBlock {

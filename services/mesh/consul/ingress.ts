@@ -1,3 +1,4 @@
+import type { GatewayDefinition } from "#core/mesh";
 import {
   type CaRoots,
   type GatewayService,
@@ -6,47 +7,40 @@ import {
   leafQuery,
   parseGatewayServices,
   parseLeaf,
-  type Watches,
 } from "#integrations/consul";
-import { type IngressListener, ingressResources, type IngressService, type Protocol } from "#integrations/envoy";
-import { type Place, type RoleObserver, upstreamSettings } from "#mesh/source";
+import type { IngressListener, IngressService, Protocol } from "#integrations/envoy";
+import { type SourceObserver, upstreamSettings } from "#mesh/source";
 import { ChainWatches } from "./chain-watches.ts";
-import { WatchSet } from "./watch-set.ts";
-
-export interface IngressOptions {
-  readonly service: string;
-  readonly bindAddress: string;
-  readonly gatewayService: string;
-}
+import { type ConsulView, WatchSet } from "./watch-set.ts";
 
 /**
  * Watches the Consul data from which an ingress gateway's configuration is built: the list of its services, with
  * wildcards resolved, and their discovery chains.
  */
 export class IngressSource implements Disposable {
-  readonly #options: IngressOptions;
-  readonly #place: Place;
-  readonly #observer: RoleObserver;
+  readonly #proxy: GatewayDefinition;
+  readonly #consul: ConsulView;
+  readonly #observer: SourceObserver;
   readonly #set: WatchSet;
   readonly #chains: ChainWatches;
   #roots: CaRoots | undefined;
   #leaf: Leaf | undefined;
   #rows: readonly GatewayService[] | undefined;
 
-  constructor(watches: Watches, options: IngressOptions, place: Place, observer: RoleObserver) {
-    this.#options = options;
-    this.#place = place;
+  constructor(consul: ConsulView, proxy: GatewayDefinition, observer: SourceObserver) {
+    this.#proxy = proxy;
+    this.#consul = consul;
     this.#observer = observer;
-    this.#set = new WatchSet(watches, observer, () => this.#publish());
+    this.#set = new WatchSet(consul.watches, observer, () => this.#publish());
     this.#chains = new ChainWatches(this.#set, {
-      datacenter: place.datacenter,
-      gatewayService: options.gatewayService,
+      datacenter: consul.datacenter,
+      gatewayService: proxy.gatewayService,
     });
     this.#set.watchRoots((roots) => (this.#roots = roots));
-    this.#set.watch("leaf", leafQuery(options.service), (text) => {
+    this.#set.watch("leaf", leafQuery(proxy.service), (text) => {
       this.#leaf = text === undefined ? undefined : parseLeaf(text);
     });
-    this.#set.watch("services", gatewayServicesQuery(options.service), (text) => {
+    this.#set.watch("services", gatewayServicesQuery(proxy.service), (text) => {
       this.#rows = text === undefined ? [] : parseGatewayServices(text);
       this.#chains.follow(this.#rows.map((row) => ({ service: row.Service.Name, datacenter: undefined })));
     });
@@ -59,17 +53,16 @@ export class IngressSource implements Disposable {
   #publish(): void {
     const [roots, leaf, rows] = [this.#roots, this.#leaf, this.#rows];
     if (!roots || !leaf || !rows || !this.#chains.isComplete()) return;
-    this.#observer.changed(
-      ingressResources({
-        service: this.#options.service,
-        datacenter: this.#place.datacenter,
-        trustDomain: roots.TrustDomain,
-        roots: roots.Roots.map((root) => root.RootCert),
-        leaf,
-        address: this.#options.bindAddress,
-        listeners: this.#listeners(rows),
-      }),
-    );
+    this.#observer.changed({
+      kind: "ingress-gateway",
+      service: this.#proxy.service,
+      datacenter: this.#consul.datacenter,
+      trustDomain: roots.TrustDomain,
+      roots: roots.Roots.map((root) => root.RootCert),
+      leaf,
+      address: this.#proxy.bindAddress,
+      listeners: this.#listeners(rows),
+    });
   }
 
   #listeners(rows: readonly GatewayService[]): IngressListener[] {
@@ -84,7 +77,7 @@ export class IngressSource implements Disposable {
   #service({ Service: { Name: service }, Hosts: hosts }: GatewayService, bindPort: number): IngressService[] {
     const chain = this.#chains.chain(service);
     if (!chain) return [];
-    const bindAddress = this.#options.bindAddress;
+    const bindAddress = this.#proxy.bindAddress;
     const upstream = {
       id: service,
       bindAddress,

@@ -1,4 +1,4 @@
-import type { HealthRow } from "#core/mesh";
+import type { GatewayDefinition, HealthRow } from "#core/mesh";
 import {
   type CaRoots,
   catalogQuery,
@@ -7,16 +7,9 @@ import {
   entriesQuery,
   instancesQuery,
   type ServiceResolver,
-  type Watches,
 } from "#integrations/consul";
-import { meshGatewayResources } from "#integrations/envoy";
-import type { Place, RoleObserver } from "#mesh/source";
-import { WatchSet } from "./watch-set.ts";
-
-export interface MeshOptions {
-  readonly service: string;
-  readonly bindAddress: string;
-}
+import type { SourceObserver } from "#mesh/source";
+import { type ConsulView, WatchSet } from "./watch-set.ts";
 
 /** A service, or a subset of one, that is reached through the gateway. */
 interface Served {
@@ -29,10 +22,10 @@ interface Served {
  * Watches the Consul data from which a mesh gateway's configuration is built: the services of this datacenter with
  * their subsets, and the gateways of other datacenters.
  */
-export class MeshSource implements Disposable {
-  readonly #options: MeshOptions;
-  readonly #place: Place;
-  readonly #observer: RoleObserver;
+export class MeshGatewaySource implements Disposable {
+  readonly #proxy: GatewayDefinition;
+  readonly #consul: ConsulView;
+  readonly #observer: SourceObserver;
   readonly #set: WatchSet;
   readonly #rows = new Map<string, readonly HealthRow[]>();
   #roots: CaRoots | undefined;
@@ -40,11 +33,11 @@ export class MeshSource implements Disposable {
   #names: readonly string[] | undefined;
   #resolvers: readonly ServiceResolver[] | undefined;
 
-  constructor(watches: Watches, options: MeshOptions, place: Place, observer: RoleObserver) {
-    this.#options = options;
-    this.#place = place;
+  constructor(consul: ConsulView, proxy: GatewayDefinition, observer: SourceObserver) {
+    this.#proxy = proxy;
+    this.#consul = consul;
     this.#observer = observer;
-    this.#set = new WatchSet(watches, observer, () => this.#publish());
+    this.#set = new WatchSet(consul.watches, observer, () => this.#publish());
     this.#set.watchRoots((roots) => (this.#roots = roots));
     this.#set.watch("datacenters", datacentersQuery, (text) => {
       this.#datacenters = JSON.parse(text ?? "[]") as readonly string[];
@@ -65,12 +58,12 @@ export class MeshSource implements Disposable {
   }
 
   #remotes(): string[] {
-    return (this.#datacenters ?? []).filter((each) => each !== this.#place.datacenter).toSorted();
+    return (this.#datacenters ?? []).filter((each) => each !== this.#consul.datacenter).toSorted();
   }
 
   #watchRemotes(): void {
     const wanted = new Map(this.#remotes().map((remote) => [`remote ${remote}`, remote]));
-    this.#follow("remote ", wanted, (remote) => instancesQuery(this.#options.service, remote));
+    this.#follow("remote ", wanted, (remote) => instancesQuery(this.#proxy.service, remote));
   }
 
   /**
@@ -122,15 +115,14 @@ export class MeshSource implements Disposable {
       // A service without a sidecar does not belong to the mesh.
       return rows.length === 0 && subset === "" ? [] : [{ name, subset, rows }];
     });
-    this.#observer.changed(
-      meshGatewayResources({
-        datacenter: this.#place.datacenter,
-        trustDomain: roots.TrustDomain,
-        address: this.#options.bindAddress,
-        port: this.#place.port,
-        services,
-        remotes: new Map(this.#remotes().map((remote) => [remote, this.#rows.get(`remote ${remote}`) ?? []])),
-      }),
-    );
+    this.#observer.changed({
+      kind: "mesh-gateway",
+      datacenter: this.#consul.datacenter,
+      trustDomain: roots.TrustDomain,
+      address: this.#proxy.bindAddress,
+      port: this.#proxy.port,
+      services,
+      remotes: new Map(this.#remotes().map((remote) => [remote, this.#rows.get(`remote ${remote}`) ?? []])),
+    });
   }
 }

@@ -2,9 +2,9 @@ import { expect, test } from "vitest";
 import { ok, type Result } from "#core/base";
 import { systemClock, systemRandom, systemTimers } from "#cli/platform";
 import { type ConsulAnswer, type ConsulRequest, type Transport, Watches } from "#integrations/consul";
-import { resourcesOf } from "#integrations/envoy";
-import { type ProxyFacts, ProxySource } from "./sidecar.ts";
-import { snapshotOf } from "./snapshot.ts";
+import type { SidecarDefinition } from "#core/mesh";
+import { type MeshSnapshot, meshResources } from "#integrations/envoy";
+import { ConsulSource } from "./source.ts";
 
 /** Gives the answers of Consul 1.9 or newer, as its documentation shows them. A blocking query never returns. */
 class FixtureTransport implements Transport {
@@ -29,41 +29,36 @@ class FixtureTransport implements Transport {
 
 const leaf = { CertPEM: "c", PrivateKeyPEM: "k", Service: "web", ServiceURI: "u", ValidAfter: "", ValidBefore: "" };
 const basis = {
-  "/agent/service/web-1": { ID: "web-1", Service: "web", Port: 8080, Address: "", Tags: [], Meta: {} },
   "/agent/connect/ca/roots": { TrustDomain: "t.consul", ActiveRootID: "1", Roots: [{ ID: "1", RootCert: "r" }] },
   "/agent/connect/ca/leaf/web": leaf,
   "/config/service-defaults/web": { Kind: "service-defaults", Name: "web", Protocol: "http" },
 };
 const permissions = [{ Action: "allow", HTTP: { PathPrefix: "/open" } }];
-const options = {
-  sidecarFor: "web-1",
-  proxyId: undefined,
+const sidecar: SidecarDefinition = {
+  kind: "connect-proxy",
+  id: "web-1-sidecar-proxy",
+  service: "web",
+  localAddress: "127.0.0.1",
+  localPort: 8080,
   upstreams: [],
   bindAddress: "127.0.0.1",
-  bindPort: undefined,
+  port: 21_000,
   config: {},
   exposedPaths: [],
   gatewayService: "mesh-gateway",
 };
 
-async function factsFrom(transport: Transport): Promise<ProxyFacts> {
+async function snapshotFrom(transport: Transport): Promise<MeshSnapshot> {
   const watches = new Watches({ transport, clock: systemClock, timers: systemTimers, random: systemRandom });
-  const facts = await new Promise<ProxyFacts>((resolve, reject) => {
-    const sidecar = {
-      serviceId: "web-1",
-      service: "web",
-      upstreams: [],
-      datacenter: "dc1",
-      gatewayService: "mesh-gateway",
-    };
-    return new ProxySource(watches, sidecar, {
+  const snapshot = await new Promise<MeshSnapshot>((resolve, reject) => {
+    new ConsulSource({ watches, datacenter: "dc1", defaultAllow: false }).watch(sidecar, {
       changed: resolve,
       degraded: (reason) => reject(new Error(reason.message)),
       recovered: () => undefined,
     });
   });
   watches.close();
-  return facts;
+  return snapshot;
 }
 
 test("HTTP permissions of intentions become access rules in Envoy's routes", async () => {
@@ -81,9 +76,7 @@ test("HTTP permissions of intentions become access rules in Envoy's routes", asy
       Sources: [{ Name: "api", Permissions: permissions, Precedence: 9 }],
     },
   });
-  const facts = await factsFrom(transport);
-  const snapshot = snapshotOf(options, facts, { port: 21_000, datacenter: "dc1", defaultAllow: false });
-  const routes = resourcesOf(snapshot as NonNullable<typeof snapshot>).find(({ kind }) => kind === "route");
+  const routes = meshResources(await snapshotFrom(transport)).find(({ kind }) => kind === "route");
   expect(JSON.stringify(routes?.json)).toContain('"permissions":[{"urlPath":{"path":{"prefix":"/open"}}}]');
 });
 
@@ -94,7 +87,8 @@ test("service-intentions entries are read only if an intention has permissions",
       web: [{ SourceName: "api", DestinationName: "web", Action: "allow", Precedence: 9 }],
     },
   });
-  const { intentions } = await factsFrom(transport);
-  expect(intentions).toMatchObject([{ SourceName: "api", Action: "allow" }]);
+  expect(await snapshotFrom(transport)).toMatchObject({
+    inbound: { intentions: [{ SourceName: "api", Action: "allow" }] },
+  });
   expect(transport.asked.filter((path) => path.includes("service-intentions"))).toEqual([]);
 });

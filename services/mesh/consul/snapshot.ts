@@ -1,55 +1,60 @@
-import type { ExposedPath, ProxySnapshot, Upstream } from "#integrations/envoy";
-import {
-  exposedPathsOf,
-  type Place,
-  settingsOf,
-  sidecarId,
-  type SidecarOptions,
-  type UpstreamOption,
-  upstreamSettings,
-} from "#mesh/source";
-import { chainKey } from "./chain-watches.ts";
-import type { ProxyFacts } from "./sidecar.ts";
+import type { ExposedPath, Intention, SidecarDefinition, UpstreamOption } from "#core/mesh";
+import type { CaRoots, ConfigEntry, Leaf } from "#integrations/consul";
+import type { ProxySnapshot, Upstream } from "#integrations/envoy";
+import { exposedPathsOf, settingsOf, upstreamSettings } from "#mesh/source";
+import { chainKey, type ChainWatches } from "./chain-watches.ts";
+import type { ConsulView } from "./watch-set.ts";
 
-/** Builds the snapshot of a sidecar from Consul's data. Returns undefined while its service is not registered. */
+/** The Consul data from which a sidecar's configuration is built. */
+export interface ProxyFacts {
+  readonly roots: CaRoots;
+  readonly leaf: Leaf;
+  readonly intentions: readonly Intention[];
+  /** The policy for calls that no intention matches, or undefined if Consul's answers do not contain it. */
+  readonly defaultPolicy: string | undefined;
+  readonly proxyDefaults: ConfigEntry | null;
+  readonly serviceDefaults: ConfigEntry | null;
+  readonly chains: ChainWatches;
+}
+
+/** Builds the snapshot of a sidecar from Consul's data. */
 export function snapshotOf(
-  options: SidecarOptions,
+  proxy: SidecarDefinition,
   facts: ProxyFacts,
-  { port, datacenter, defaultAllow }: Place,
-): ProxySnapshot | undefined {
-  const { parent, roots, leaf, intentions } = facts;
-  if (!parent) return undefined;
+  { datacenter, defaultAllow }: ConsulView,
+): ProxySnapshot {
+  const { roots, leaf, intentions } = facts;
   const settings = settingsOf(
     facts.proxyDefaults?.["Config"] as Readonly<Record<string, unknown>> | undefined,
     facts.serviceDefaults?.["Protocol"] as string | undefined,
-    options.config,
+    proxy.config,
   );
   return {
-    id: sidecarId(options),
-    service: parent.Service,
+    id: proxy.id,
+    service: proxy.service,
     datacenter,
     trustDomain: roots.TrustDomain,
     roots: roots.Roots.map((root) => root.RootCert),
     leaf,
     inbound: {
-      address: options.bindAddress,
-      port,
-      localAddress: parent.Address === "" ? "127.0.0.1" : parent.Address,
-      localPort: parent.Port,
+      address: proxy.bindAddress,
+      port: proxy.port,
+      localAddress: proxy.localAddress,
+      localPort: proxy.localPort,
       intentions,
       defaultAllow: facts.defaultPolicy === undefined ? defaultAllow : facts.defaultPolicy !== "deny",
-      exposedPaths: exposedOf(options, facts),
+      exposedPaths: exposedOf(proxy, facts),
       ...settings,
     },
-    upstreams: options.upstreams.flatMap((upstream) => upstreamOf(upstream, facts) ?? []),
+    upstreams: proxy.upstreams.flatMap((upstream) => upstreamOf(upstream, facts) ?? []),
   };
 }
 
 /**
- * Collects the exposed paths. If several settings name the same port, the command line wins over service-defaults, and
+ * Collects the exposed paths. If several settings name the same port, the registration wins over service-defaults, and
  * those win over proxy-defaults.
  */
-function exposedOf({ exposedPaths }: SidecarOptions, { serviceDefaults, proxyDefaults }: ProxyFacts): ExposedPath[] {
+function exposedOf({ exposedPaths }: SidecarDefinition, { serviceDefaults, proxyDefaults }: ProxyFacts): ExposedPath[] {
   const entries = [serviceDefaults, proxyDefaults].flatMap((entry) => exposedPathsOf(entry?.["Expose"]));
   const byPort = new Map([...exposedPaths, ...entries].toReversed().map((each) => [each.listenerPort, each]));
   return [...byPort.values()].toReversed();

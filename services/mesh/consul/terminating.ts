@@ -1,40 +1,29 @@
-import {
-  type CaRoots,
-  type GatewayService,
-  gatewayServicesQuery,
-  parseGatewayServices,
-  type Watches,
-} from "#integrations/consul";
-import { terminatingResources } from "#integrations/envoy";
-import type { Place, RoleObserver } from "#mesh/source";
-import { WatchSet } from "./watch-set.ts";
+import type { GatewayDefinition } from "#core/mesh";
+import { type CaRoots, type GatewayService, gatewayServicesQuery, parseGatewayServices } from "#integrations/consul";
+import type { SourceObserver } from "#mesh/source";
+import { type ConsulView, WatchSet } from "./watch-set.ts";
 import { TerminatedWatches } from "./terminated-watches.ts";
-
-export interface TerminatingOptions {
-  readonly service: string;
-  readonly bindAddress: string;
-}
 
 /**
  * Watches the Consul data from which a terminating gateway's configuration is built: the list of its services, with
  * wildcards resolved, and the data of each service.
  */
 export class TerminatingSource implements Disposable {
-  readonly #options: TerminatingOptions;
-  readonly #place: Place;
-  readonly #observer: RoleObserver;
+  readonly #proxy: GatewayDefinition;
+  readonly #consul: ConsulView;
+  readonly #observer: SourceObserver;
   readonly #set: WatchSet;
   readonly #services = new Map<string, TerminatedWatches>();
   #roots: CaRoots | undefined;
   #rows: readonly GatewayService[] | undefined;
 
-  constructor(watches: Watches, options: TerminatingOptions, place: Place, observer: RoleObserver) {
-    this.#options = options;
-    this.#place = place;
+  constructor(consul: ConsulView, proxy: GatewayDefinition, observer: SourceObserver) {
+    this.#proxy = proxy;
+    this.#consul = consul;
     this.#observer = observer;
-    this.#set = new WatchSet(watches, observer, () => this.#publish());
+    this.#set = new WatchSet(consul.watches, observer, () => this.#publish());
     this.#set.watchRoots((roots) => (this.#roots = roots));
-    this.#set.watch("services", gatewayServicesQuery(options.service), (text) => {
+    this.#set.watch("services", gatewayServicesQuery(proxy.service), (text) => {
       this.#rows = text === undefined ? [] : parseGatewayServices(text);
       this.#follow(this.#rows);
     });
@@ -60,17 +49,16 @@ export class TerminatingSource implements Disposable {
     // Wait until the data of every service has arrived. The wait is short, because each query only has to return once.
     if (known.length < rows.length) return;
     const policies = [...this.#services.values()].flatMap((each) => each.defaultPolicy ?? []);
-    const defaultAllow = policies[0] === undefined ? this.#place.defaultAllow : policies[0] !== "deny";
-    this.#observer.changed(
-      terminatingResources({
-        datacenter: this.#place.datacenter,
-        trustDomain: roots.TrustDomain,
-        roots: roots.Roots.map((root) => root.RootCert),
-        address: this.#options.bindAddress,
-        port: this.#place.port,
-        defaultAllow,
-        services: known,
-      }),
-    );
+    const defaultAllow = policies[0] === undefined ? this.#consul.defaultAllow : policies[0] !== "deny";
+    this.#observer.changed({
+      kind: "terminating-gateway",
+      datacenter: this.#consul.datacenter,
+      trustDomain: roots.TrustDomain,
+      roots: roots.Roots.map((root) => root.RootCert),
+      address: this.#proxy.bindAddress,
+      port: this.#proxy.port,
+      defaultAllow,
+      services: known,
+    });
   }
 }

@@ -18,6 +18,17 @@ const REPORT_MS = 10_000;
 /** The time that programs have to register their services again after a Consul agent has lost its data. */
 const REGISTER_MS = 20_000;
 
+/** Runs blocking queries with the token of one identity. */
+type Watcher = Pick<Watches, "watch" | "timers">;
+
+/** A Consul agent, as one identity sees it. */
+export interface ConsulView {
+  readonly watches: Watcher;
+  readonly datacenter: string;
+  /** Whether calls are allowed if no intention matches. It is used only if Consul's answers contain no default policy. */
+  readonly defaultAllow: boolean;
+}
+
 /** Is notified when Consul becomes unreachable, and when it answers again. */
 export interface WatchSetObserver {
   degraded(reason: Failure): void;
@@ -29,7 +40,7 @@ export interface WatchSetObserver {
  * them fails, and once when all have recovered.
  */
 export class WatchSet implements Disposable {
-  readonly #watches: Watches;
+  readonly #watches: Watcher;
   readonly #observer: WatchSetObserver;
   readonly #changed: () => void;
   readonly #open = new Map<string, Disposable>();
@@ -43,7 +54,7 @@ export class WatchSet implements Disposable {
   #isDisposed = false;
 
   /** `changed` is called once for all answers that arrive in one turn of the event loop. */
-  constructor(watches: Watches, observer: WatchSetObserver, changed: () => void) {
+  constructor(watches: Watcher, observer: WatchSetObserver, changed: () => void) {
     this.#watches = watches;
     this.#observer = observer;
     this.#changed = changed;
@@ -71,7 +82,7 @@ export class WatchSet implements Disposable {
         this.#notifySoon();
       },
       degraded: (reason) => {
-        if (isOptional) return;
+        if (isOptional || this.#degraded.has(name)) return;
         this.#degraded.add(name);
         if (this.#degraded.size === 1) this.#observer.degraded(reason);
       },

@@ -1,6 +1,6 @@
 import type { ProxyUpstream } from "#integrations/consul";
 import { err, ok, type Result } from "#core/base";
-import type { ExposedPath } from "#integrations/envoy";
+import type { ExposedPath, Opaque, UpstreamOption } from "#core/mesh";
 
 /** The settings of a sidecar from the command line. */
 export interface SidecarOptions {
@@ -18,23 +18,6 @@ export interface SidecarOptions {
   readonly gatewayService: string;
 }
 
-/** Settings that Consul passes on without interpreting them. */
-export type Opaque = Readonly<Record<string, unknown>>;
-
-/** A service that the sidecar makes available at a local port, such as `db:9191` or `db.dc2:127.0.0.1:9191`. */
-export interface UpstreamOption {
-  readonly service: string;
-  readonly datacenter: string | undefined;
-  readonly bindAddress: string;
-  readonly bindPort: number;
-  /** The settings of Consul's `Proxy.Upstreams[].Config`, which Consul stores without interpreting them. */
-  readonly config?: Opaque;
-  /** The mesh gateway mode for a service in another datacenter. This overrides the mode in the configuration entries. */
-  readonly meshGateway?: string;
-}
-
-/** The service name that Consul gives to mesh gateways by default. */
-export const MESH_GATEWAY = "mesh-gateway";
 const LOOPBACK = "127.0.0.1";
 const PORT_MAX = 65_535;
 

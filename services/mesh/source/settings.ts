@@ -1,14 +1,7 @@
 import type { ConfigEntry } from "#integrations/consul";
-import {
-  type ExposedPath,
-  noLimits,
-  noPassiveHealthCheck,
-  type PassiveHealthCheck,
-  type Protocol,
-  type UpstreamLimits,
-} from "#integrations/envoy";
+import type { ExposedPath, Opaque, Protocol, UpstreamOption } from "#core/mesh";
+import type { PassiveHealthCheck, UpstreamLimits } from "#integrations/envoy";
 import { parseDuration } from "#core/values";
-import type { Opaque, UpstreamOption } from "./definition.ts";
 
 /** The settings of a service's proxy that Drover supports. */
 export interface ProxySettings {
@@ -69,13 +62,11 @@ export function upstreamSettings(serviceDefaults: ConfigEntry | null, option: Up
   const connect = layers.map((layer) => numberOf(layer["connecttimeoutms"])).findLast((value) => value !== undefined);
   return {
     limits: {
-      ...noLimits,
       maxConnections: number("limits", "maxconnections"),
       maxPendingRequests: number("limits", "maxpendingrequests"),
       maxConcurrentRequests: number("limits", "maxconcurrentrequests"),
     },
     passiveHealthCheck: {
-      ...noPassiveHealthCheck,
       intervalMs: durationMs(read("passivehealthcheck", "interval")),
       maxFailures: number("passivehealthcheck", "maxfailures"),
       enforcingConsecutive5xx: number("passivehealthcheck", "enforcingconsecutive5xx"),

@@ -1,12 +1,13 @@
-import type { ServiceRegistration, ReadAccess, Watches } from "#integrations/consul";
-import type { GatewayOptions, Place, RoleObserver } from "#mesh/source";
-import { IngressSource, MeshSource, TerminatingSource } from "#mesh/consul";
+import type { GatewayDefinition } from "#core/mesh";
+import type { ServiceRegistration, ReadAccess } from "#integrations/consul";
+import type { GatewayOptions } from "#mesh/source";
+import { ConsulSource, type ConsulView } from "#mesh/consul";
 import { isEverywhere, ownCheck } from "./registration.ts";
-import type { ProxyRole } from "./role.ts";
+import type { ProxyRole, RoleObserver } from "./role.ts";
 
 /** The role of a gateway: a proxy at the edge of the mesh that belongs to no single service instance. */
 export class GatewayRole implements ProxyRole {
-  readonly kind: ProxyRole["kind"];
+  readonly kind: GatewayDefinition["kind"];
   readonly hasPort: boolean;
   /** Always empty: the ports of an ingress gateway are set by its configuration entry, which may change at any time. */
   readonly namedPorts = [];
@@ -61,10 +62,11 @@ export class GatewayRole implements ProxyRole {
     };
   }
 
-  begin(watches: Watches, place: Place, observer: RoleObserver): Disposable {
-    const { kind } = this.#options;
-    if (kind === "ingress") return new IngressSource(watches, this.#options, place, observer);
-    if (kind === "mesh") return new MeshSource(watches, this.#options, place, observer);
-    return new TerminatingSource(watches, this.#options, place, observer);
+  begin(consul: ConsulView, port: number, observer: RoleObserver): Disposable {
+    const { proxyId: id, service, bindAddress, gatewayService } = this.#options;
+    return new ConsulSource(consul).watch(
+      { kind: this.kind, id, service, bindAddress, port, gatewayService },
+      observer,
+    );
   }
 }

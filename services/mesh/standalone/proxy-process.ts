@@ -25,6 +25,7 @@ import {
   checkSound,
   encodeSet,
   Encoder,
+  meshResources,
   type Resource,
 } from "#integrations/envoy";
 import type { ProcessIdentity } from "#client/process";
@@ -192,9 +193,9 @@ export class ProxyProcess {
 
   #watch(): void {
     const { role, identity, logger } = this.#parts;
-    const place = { port: this.#port, datacenter: identity.datacenter, defaultAllow: identity.defaultAllow };
-    this.#source = role.begin(this.#watches, place, {
-      changed: (resources) => this.#take(resources),
+    const consul = { watches: this.#watches, datacenter: identity.datacenter, defaultAllow: identity.defaultAllow };
+    this.#source = role.begin(consul, this.#port, {
+      changed: (snapshot) => this.#take(meshResources(snapshot)),
       gone: () => this.#isLeaving || this.#parts.gone(),
       degraded: (reason) => this.#degraded(reason),
       recovered: () => {

@@ -1,6 +1,12 @@
-import type { ServiceRegistration, ReadAccess, Watches } from "#integrations/consul";
-import type { Place, RoleObserver } from "#mesh/source";
+import type { ServiceRegistration, ReadAccess } from "#integrations/consul";
+import type { ConsulView } from "#mesh/consul";
+import type { SourceObserver } from "#mesh/source";
 import type { NamedPort } from "./ports.ts";
+
+export interface RoleObserver extends SourceObserver {
+  /** Called when the service that the proxy belongs to no longer exists. */
+  gone(): void;
+}
 
 /** The differences between sidecars and the kinds of gateways. Everything else is the same for all proxies. */
 export interface ProxyRole {
@@ -21,5 +27,5 @@ export interface ProxyRole {
   /** Whether the proxy has one port of its own. An ingress gateway does not: its configuration entry lists the ports. */
   readonly hasPort: boolean;
   registration(port: number, isReady: boolean): ServiceRegistration;
-  begin(watches: Watches, place: Place, observer: RoleObserver): Disposable;
+  begin(consul: ConsulView, port: number, observer: RoleObserver): Disposable;
 }

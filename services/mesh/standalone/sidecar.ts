@@ -1,10 +1,11 @@
-import type { AgentService, ServiceRegistration, ReadAccess, Watches } from "#integrations/consul";
-import { resourcesOf } from "#integrations/envoy";
-import { type Place, type RoleObserver, sidecarId, type SidecarOptions } from "#mesh/source";
-import { type ProxyFacts, ProxySource, snapshotOf } from "#mesh/consul";
+import type { SidecarDefinition } from "#core/mesh";
+import { type AgentService, type ReadAccess, serviceQuery, type ServiceRegistration } from "#integrations/consul";
+import type { MeshSnapshot } from "#integrations/envoy";
+import { ConsulSource, type ConsulView, WatchSet } from "#mesh/consul";
+import { sidecarId, type SidecarOptions, type SourceObserver } from "#mesh/source";
 import { registrationOf } from "./registration.ts";
 import type { NamedPort } from "./ports.ts";
-import type { ProxyRole } from "./role.ts";
+import type { ProxyRole, RoleObserver } from "./role.ts";
 
 /** The role of a sidecar: a proxy that belongs to a registered service instance. */
 export class SidecarRole implements ProxyRole {
@@ -58,21 +59,49 @@ export class SidecarRole implements ProxyRole {
     return registrationOf(this.#options, this.#parent, port, isReady);
   }
 
-  begin(watches: Watches, place: Place, observer: RoleObserver): Disposable {
-    const { sidecarFor: serviceId, upstreams, gatewayService } = this.#options;
-    const { datacenter } = place;
-    const options = { serviceId, service: this.#parent.Service, upstreams, datacenter, gatewayService };
-    return new ProxySource(watches, options, {
-      changed: (facts) => this.#take(facts, place, observer),
-      degraded: (reason) => observer.degraded(reason),
-      recovered: () => observer.recovered(),
+  /** Watches the mesh, and also the service instance, whose address can change while the sidecar runs. */
+  begin(consul: ConsulView, port: number, observer: RoleObserver): Disposable {
+    const outages = asOneOutage(observer);
+    let latest: MeshSnapshot | undefined;
+    let isGone = false;
+    const publish = (): void => {
+      if (isGone) return observer.gone();
+      if (latest?.kind === "connect-proxy")
+        observer.changed({ ...latest, inbound: { ...latest.inbound, ...this.#localPlace } });
+    };
+    const parent = new WatchSet(consul.watches, outages, publish);
+    parent.watchService("parent", serviceQuery(this.serviceId), (text) => {
+      isGone = text === undefined;
+      if (text !== undefined) this.#parent = JSON.parse(text) as AgentService;
     });
+    const mesh = new ConsulSource(consul).watch(this.#definition(port), {
+      ...outages,
+      changed: (snapshot) => {
+        latest = snapshot;
+        publish();
+      },
+    });
+    return { [Symbol.dispose]: () => [parent, mesh].forEach((watch) => watch[Symbol.dispose]()) };
   }
 
-  #take(facts: ProxyFacts, place: Place, observer: RoleObserver): void {
-    if (facts.parent === null) return observer.gone();
-    this.#parent = facts.parent;
-    const snapshot = snapshotOf(this.#options, facts, place);
-    if (snapshot) observer.changed(resourcesOf(snapshot));
+  get #localPlace(): Pick<SidecarDefinition, "localAddress" | "localPort"> {
+    return { localAddress: this.#parent.Address || "127.0.0.1", localPort: this.#parent.Port };
   }
+
+  #definition(port: number): SidecarDefinition {
+    return { ...this.#options, ...this.#localPlace, kind: this.kind, id: this.proxyId, service: this.service, port };
+  }
+}
+
+/** Reports the overlapping outages of several watches as one. */
+function asOneOutage(observer: SourceObserver): Pick<SourceObserver, "degraded" | "recovered"> {
+  let count = 0;
+  return {
+    degraded: (reason) => {
+      if (count++ === 0) observer.degraded(reason);
+    },
+    recovered: () => {
+      if (--count === 0) observer.recovered();
+    },
+  };
 }
