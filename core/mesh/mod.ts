@@ -17,3 +17,4 @@ export {
 } from "./intention.ts";
 export { parseShares, type Share, subsetFilter } from "./split.ts";
 export * from "./proxy.ts";
+export { checkEnvoyVersion } from "./envoy-version.ts";

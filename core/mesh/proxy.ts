@@ -31,6 +31,8 @@ export interface SidecarDefinition extends CommonDefinition {
   readonly exposedPaths: readonly ExposedPath[];
   /** The settings of Consul's `Proxy.Config`. */
   readonly config: Opaque;
+  /** The port to which the outgoing connections of the service are redirected. Only a transparent proxy has one. */
+  readonly outboundPort?: number | undefined;
 }
 
 export interface GatewayDefinition extends CommonDefinition {
@@ -58,4 +60,11 @@ export interface ExposedPath {
   readonly path: string;
   readonly localPort: number;
   readonly protocol: Protocol;
+}
+
+/** Returns the address at which a proxy offers its statistics to Prometheus, if its settings name one. */
+export function metricsPlaceOf(config: Opaque): { readonly address: string; readonly port: number } | undefined {
+  const written = config["envoy_prometheus_bind_addr"];
+  const match = typeof written === "string" ? /^\[?([\da-f.:]*?)\]?:(\d{1,5})$/i.exec(written) : null;
+  return match ? { address: match[1] || "0.0.0.0", port: Number(match[2]) } : undefined;
 }

@@ -18,22 +18,26 @@ export interface Counter {
 
 export class EnvoyAdmin {
   readonly #address: AdminAddress;
+  readonly #answerBytesMax: number;
 
-  constructor(address: AdminAddress) {
+  constructor(address: AdminAddress, answerBytesMax = ANSWER_BYTES_MAX) {
+    this.#answerBytesMax = answerBytesMax;
     this.#address = address;
   }
 
   /** Sends a request and returns the body of the answer. Any status other than 200 is a failure. */
   call(path: string, method = "GET"): Promise<Result<string>> {
     return new Promise((resolve) => {
-      const sent = request({ ...this.#address, path, method, timeout: CALL_TIMEOUT_MS }, (answer) => {
+      // Connections are not kept, because the same path under /proc may later lead to another Envoy.
+      const sent = request({ ...this.#address, path, method, agent: false, timeout: CALL_TIMEOUT_MS }, (answer) => {
         const chunks: Buffer[] = [];
         let length = 0;
         answer.on("data", (chunk: Buffer) => {
           length += chunk.length;
-          if (length > ANSWER_BYTES_MAX) sent.destroy(new Error("its answer is too long"));
+          if (length > this.#answerBytesMax) sent.destroy(new Error("its answer is too long"));
           else chunks.push(chunk);
         });
+        answer.on("error", (error) => resolve(err("unavailable", `Envoy's admin interface: ${error.message}`)));
         answer.on("end", () => {
           const text = Buffer.concat(chunks).toString("utf8");
           if (answer.statusCode === 200) resolve(ok(text));

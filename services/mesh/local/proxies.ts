@@ -1,8 +1,8 @@
 import { EnvoyAdmin } from "#integrations/envoy-admin";
 import { isSame } from "#client/process";
 import { RunFolder, type RunRecord } from "./run-folder.ts";
-import { readRefused } from "./refused.ts";
-import { addressesIn, readWanted } from "./wanted.ts";
+import { readRefused, type RefusedResources } from "./refused.ts";
+import { addressesIn, readWanted, type WantedResources } from "./wanted.ts";
 
 /** A resource that Envoy uses or has refused. */
 export interface HeldResource {
@@ -50,18 +50,25 @@ export async function proxiesOf(root: string): Promise<ProxyState[]> {
 async function stateOf(folder: RunFolder, record: RunRecord): Promise<ProxyState> {
   const admin = new EnvoyAdmin({ socketPath: folder.adminSocket });
   const isRunning = record.envoy !== undefined && isSame(record.envoy);
+  const state = await envoyStateOf(admin, readWanted(folder.path), readRefused(folder.path));
+  return { record, isOwned: folder.liveOwner() !== undefined, isRunning, ...state };
+}
+
+/** Asks an Envoy for its state. `wanted` and `refused` are what its control plane knows. */
+export async function envoyStateOf(
+  admin: EnvoyAdmin,
+  wanted: WantedResources,
+  refused: RefusedResources,
+): Promise<Pick<ProxyState, "isConnected" | "envoyVersion" | "resources">> {
   const [dump, counters, info] = await Promise.all([
     admin.json<Dump>("/config_dump?include_eds"),
     admin.counters("^control_plane\\.connected_state$"),
     admin.json<{ readonly version?: string }>("/server_info"),
   ]);
   return {
-    record,
-    isOwned: folder.liveOwner() !== undefined,
-    isRunning,
     isConnected: counters.ok ? (counters.value.get("control_plane.connected_state") ?? 0) === 1 : undefined,
     envoyVersion: info.ok ? (/\/(\d+\.\d+\.\d+)\//.exec(info.value.version ?? "")?.[1] ?? "") : "",
-    resources: dump.ok ? withRefusals(await withTrueVersions(resourcesIn(dump.value), folder.path), folder.path) : [],
+    resources: dump.ok ? withRefusals(await withTrueVersions(resourcesIn(dump.value), wanted), refused) : [],
   };
 }
 
@@ -69,8 +76,11 @@ async function stateOf(folder: RunFolder, record: RunRecord): Promise<ProxyState
  * Corrects the versions of listeners. If only the filters of a listener change, Envoy uses the new ones but still shows
  * the version of the listener before the change.
  */
-async function withTrueVersions(held: readonly HeldResource[], folder: string): Promise<readonly HeldResource[]> {
-  const wanted = new Map(readWanted(folder).map(({ kind, name, version }) => [`${kind} ${name}`, version]));
+async function withTrueVersions(
+  held: readonly HeldResource[],
+  sent: WantedResources,
+): Promise<readonly HeldResource[]> {
+  const wanted = new Map(sent.map(({ kind, name, version }) => [`${kind} ${name}`, version]));
   const isDoubtful = ({ kind, name, version }: HeldResource): boolean =>
     kind === "listener" && version !== "" && version !== wanted.get(`${kind} ${name}`);
   if (!held.some(isDoubtful)) return held;
@@ -89,15 +99,15 @@ async function withTrueVersions(held: readonly HeldResource[], folder: string): 
  */
 export async function heldBy(admin: EnvoyAdmin, folder: string): Promise<readonly HeldResource[] | undefined> {
   const dump = await admin.json<Dump>("/config_dump");
-  return dump.ok ? withRefusals(resourcesIn(dump.value), folder) : undefined;
+  return dump.ok ? withRefusals(resourcesIn(dump.value), readRefused(folder)) : undefined;
 }
 
 /**
  * Adds the refusals that only the control plane has recorded. Envoy's dump omits refused routes, and any resource of
  * which it has never accepted a version.
  */
-function withRefusals(held: readonly HeldResource[], folder: string): HeldResource[] {
-  const refused = new Map(readRefused(folder).map((each) => [`${each.kind} ${each.name}`, each]));
+function withRefusals(held: readonly HeldResource[], known: RefusedResources): HeldResource[] {
+  const refused = new Map(known.map((each) => [`${each.kind} ${each.name}`, each]));
   const all = held.map((resource) => {
     const key = `${resource.kind} ${resource.name}`;
     const found = refused.get(key);

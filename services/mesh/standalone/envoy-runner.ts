@@ -2,12 +2,11 @@ import { spawn, spawnSync } from "node:child_process";
 import { closeSync, constants, existsSync, openSync, readFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { err, type Logger, ok, type Result, type TimerHandle, type Timers } from "#core/base";
+import { checkEnvoyVersion } from "#core/mesh";
 import { identify, isSame, type ProcessIdentity } from "#client/process";
 import { EnvoyAdmin } from "#integrations/envoy-admin";
-import type { RunFolder } from "#mesh/local";
+import { openIn, type RunFolder } from "#mesh/local";
 
-/** The oldest version of Envoy that knows all the configuration fields that Drover sends. */
-const VERSION_MIN = [1, 28] as const;
 const WATCH_MS = 200;
 const RESTART_FIRST_MS = 100;
 const RESTART_MAX_MS = 5_000;
@@ -47,15 +46,8 @@ export function findEnvoy(named: string | undefined, path: string | undefined): 
       hint: "install Envoy, or name its path with -envoy; -bootstrap prints the configuration for an Envoy that you start yourself",
     });
   const asked = spawnSync(binary, ["--version"], { encoding: "utf8", timeout: 10_000 });
-  const version = /version: \S*?\/(\d+)\.(\d+)\.\d+/.exec(asked.stdout ?? "");
-  if (asked.error || !version)
-    return err(
-      "invalid",
-      `${binary} does not report a version of Envoy: ${asked.error?.message ?? asked.stdout.trim()}`,
-    );
-  const [major, minor] = [Number(version[1]), Number(version[2])];
-  if (major > VERSION_MIN[0] || (major === VERSION_MIN[0] && minor >= VERSION_MIN[1])) return ok(binary);
-  return err("invalid", `${binary} is Envoy ${major}.${minor}; at least ${VERSION_MIN.join(".")} is needed`);
+  const version = checkEnvoyVersion(binary, asked.error?.message ?? asked.stdout);
+  return version.ok ? ok(binary) : version;
 }
 
 /**
@@ -190,18 +182,6 @@ export class EnvoyRunner {
       // The process has already exited.
     }
   }
-}
-
-/**
- * Counts the open HTTP requests and TCP connections in Envoy's statistics. Idle HTTP connections do not count, because
- * clients keep them open for reuse. Connections to the admin interface do not count either.
- */
-export function openIn(gauges: ReadonlyMap<string, number>): number {
-  const sum = (pattern: RegExp): number =>
-    [...gauges].reduce((total, [name, count]) => (pattern.test(name) ? total + count : total), 0);
-  const connections = sum(/^listener\.(?!(?:local_)?admin\.)(?!.*\.worker_\d+\.).*\.downstream_cx_active$/);
-  const httpConnections = sum(/^http\.(?!admin\.).*\.downstream_cx_active$/);
-  return Math.max(0, connections - httpConnections) + sum(/^http\.(?!admin\.).*\.downstream_rq_active$/);
 }
 
 /** Opens Envoy's log. If the disk is full, Envoy runs without one. */

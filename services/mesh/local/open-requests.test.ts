@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { openIn } from "./envoy-runner.ts";
+import { openIn } from "./open-requests.ts";
 
 test.each([
   [
