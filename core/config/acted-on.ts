@@ -104,6 +104,7 @@ const actedOn = new Set([
   'plugin "exec"',
   'plugin "java"',
   'plugin "qemu"',
+  'plugin "envoy"',
   "client.chroot_env",
   "client.cgroup_parent",
   "client.enabled",

@@ -32,6 +32,10 @@ export const execTask = {
   ...isolationTask,
 };
 
+export const envoyPlugin = { ...isolationPlugin, binary: setting.absolutePath() };
+
+export const envoyTask = { args: setting.texts() };
+
 export const javaTask = {
   class: setting.text(),
   class_path: setting.text(),

@@ -1,6 +1,6 @@
 import { ownMember } from "#core/base";
 import { containerTask } from "./containers.ts";
-import { execTask, javaTask, qemuTask } from "./isolated.ts";
+import { envoyTask, execTask, javaTask, qemuTask } from "./isolated.ts";
 import { rawExecTask } from "./raw-exec.ts";
 import { type DeclaredSettings, unknownSetting } from "./settings.ts";
 
@@ -11,6 +11,7 @@ export const taskSettings: ReadonlyMap<string, DeclaredSettings> = new Map<strin
   ["exec", execTask],
   ["java", javaTask],
   ["qemu", qemuTask],
+  ["envoy", envoyTask],
 ]);
 
 /** The names of the drivers that are built into Drover. */

@@ -495,3 +495,4 @@ export { AutopilotConfiguration } from "./autopilot.ts";
 export { type Outage, outagesOf, withOutages } from "./outages.ts";
 export { consulClusterOf, consulServicesOf, usedClusters } from "./used-clusters.ts";
 export { JOB_COUNT_MAX, PRIORITY_DEFAULT, PRIORITY_MAX } from "./job-limits.ts";
+export * from "./proxy-task.ts";

@@ -3,13 +3,14 @@ import { ok, ownMember, type Result } from "#core/base";
 import { rawExecPlugin, readSettings } from "#core/drivers";
 import type { Driver, DriverContext, DriverPlugin } from "#client/driver/contract";
 import { docker, podman } from "#client/driver/docker";
+import { envoy } from "#client/driver/envoy";
 import { exec } from "#client/driver/exec";
 import { java } from "#client/driver/java";
 import { qemu } from "#client/driver/qemu";
 import { rawExec } from "#client/driver/raw-exec";
 import type { ClientConfig } from "./config.ts";
 
-const plugins: readonly DriverPlugin[] = [docker, exec, java, podman, qemu, rawExec];
+const plugins: readonly DriverPlugin[] = [docker, envoy, exec, java, podman, qemu, rawExec];
 
 type Shared = Omit<DriverContext, "nodeName" | "stateDirectory" | "hostEnv" | "ownUid" | "isolation">;
 
