@@ -66,6 +66,11 @@ export function intentionsQuery(destination: string): BlockingQuery {
   };
 }
 
+/** Asks for the intentions that apply to the calls of a source. */
+export function callerIntentionsQuery(source: string): BlockingQuery {
+  return { ...intentionsQuery(source), query: { by: "source", name: source } };
+}
+
 /**
  * Parses the root certificates. Returns undefined if there are none. A server that is still loading its state returns
  * an empty list, and the agent may cache that answer.

@@ -1,5 +1,6 @@
 import type { BootstrapJson } from "#envoy/envoy/config/bootstrap/v3/bootstrap";
 import { overAds, typed } from "./resources/common.ts";
+import { connectionManager, exclusive, router } from "./resources/filters.ts";
 
 const ADS_CLUSTER = "local_agent";
 const ADMIN = "local_admin";
@@ -20,9 +21,13 @@ export interface BootstrapOptions {
   readonly metadata: Readonly<Record<string, string>>;
   /** The Unix socket of the control plane. */
   readonly adsSocket: string;
-  readonly admin: { readonly socket: string } | { readonly address: string; readonly port: number };
+  readonly admin:
+    | { readonly socket: string; readonly mode?: number }
+    | { readonly address: string; readonly port: number };
   /** An additional address for the admin interface, for people and monitoring systems. */
   readonly adminBind?: { readonly address: string; readonly port: number } | undefined;
+  /** An address at which `/metrics` leads to the statistics, and nothing else of the admin interface can be reached. */
+  readonly metricsBind?: BootstrapOptions["adminBind"];
 }
 
 /**
@@ -30,13 +35,17 @@ export interface BootstrapOptions {
  * protocol.
  */
 export function bootstrapOf(options: BootstrapOptions): BootstrapJson {
-  const { nodeId, cluster, metadata, adsSocket, admin } = options;
+  const { nodeId, cluster, metadata, adsSocket, admin, adminBind, metricsBind } = options;
+  const listeners = [
+    ...(adminBind ? [adminListener(adminBind)] : []),
+    ...(metricsBind ? [metricsListener(metricsBind)] : []),
+  ];
   return {
     node: { id: nodeId, cluster, metadata },
     admin: {
       address:
         "socket" in admin
-          ? { pipe: { path: admin.socket, mode: 0o600 } }
+          ? { pipe: { path: admin.socket, mode: admin.mode ?? 0o600 } }
           : { socketAddress: { address: admin.address, portValue: admin.port } },
     },
     dynamicResources: {
@@ -52,7 +61,7 @@ export function bootstrapOf(options: BootstrapOptions): BootstrapJson {
     },
     staticResources: {
       clusters: [adsCluster(adsSocket), ...adminClusters(options)],
-      ...(options.adminBind && { listeners: [adminListener(options.adminBind)] }),
+      ...(listeners.length > 0 && { listeners }),
     },
     statsConfig: { statsTags: [...statsTags] },
     layeredRuntime: {
@@ -76,8 +85,20 @@ function adminListener({ address, port }: NonNullable<BootstrapOptions["adminBin
   };
 }
 
-function adminClusters({ adminBind, admin }: BootstrapOptions): StaticCluster[] {
-  if (!adminBind || !("socket" in admin)) return [];
+function metricsListener({ address, port }: NonNullable<BootstrapOptions["adminBind"]>): StaticListener {
+  const name = "metrics";
+  const route = { match: { path: "/metrics" }, route: { cluster: ADMIN, prefixRewrite: "/stats/prometheus" } };
+  const routeConfig = { virtualHosts: [{ name, domains: ["*"], routes: [route] }] };
+  return {
+    name,
+    address: { socketAddress: { address, portValue: port } },
+    ...exclusive,
+    filterChains: [{ filters: [connectionManager({ statPrefix: name, routeConfig, httpFilters: [router()] })] }],
+  };
+}
+
+function adminClusters({ adminBind, metricsBind, admin }: BootstrapOptions): StaticCluster[] {
+  if (!(adminBind ?? metricsBind) || !("socket" in admin)) return [];
   return [
     {
       name: ADMIN,

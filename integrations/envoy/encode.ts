@@ -1,5 +1,7 @@
 import { createHash } from "node:crypto";
 import {
+  create,
+  createFileRegistry,
   createRegistry,
   fromJson,
   type JsonValue,
@@ -7,6 +9,7 @@ import {
   toBinary,
   type DescMessage,
 } from "@bufbuild/protobuf";
+import { FileDescriptorProtoSchema } from "@bufbuild/protobuf/wkt";
 import { err, failureOf, ok, type Result } from "#core/base";
 import { ClusterSchema } from "#envoy/envoy/config/cluster/v3/cluster";
 import { ClusterLoadAssignmentSchema } from "#envoy/envoy/config/endpoint/v3/endpoint";
@@ -27,6 +30,7 @@ import { file_envoy_extensions_transport_sockets_tls_v3_tls } from "#envoy/envoy
 import { file_envoy_extensions_upstreams_http_v3_http_protocol_options } from "#envoy/envoy/extensions/upstreams/http/v3/http_protocol_options";
 import type { Resource } from "./resources/build.ts";
 import type { ResourceKind } from "./resources/common.ts";
+import { ORIGINAL_DESTINATION } from "./resources/transparent.ts";
 
 /** An encoded resource, shared by all streams that send it. */
 export interface EncodedResource {
@@ -94,6 +98,7 @@ export class Encoder {
 /** Returns the types of all messages that Drover puts into a `typed_config`. */
 export function typedConfigRegistry(): Registry {
   return createRegistry(
+    emptyMessage(ORIGINAL_DESTINATION),
     file_envoy_extensions_clusters_aggregate_v3_cluster,
     file_envoy_extensions_filters_http_grpc_http1_bridge_v3_config,
     file_envoy_extensions_filters_http_grpc_stats_v3_config,
@@ -107,4 +112,16 @@ export function typedConfigRegistry(): Registry {
     file_envoy_extensions_transport_sockets_tls_v3_tls,
     file_envoy_extensions_upstreams_http_v3_http_protocol_options,
   );
+}
+
+/** Declares a message without fields, for which no generated code is needed. */
+function emptyMessage(type: string): Registry {
+  const at = type.lastIndexOf(".");
+  const file = {
+    name: `${type}.proto`,
+    syntax: "proto3",
+    package: type.slice(0, at),
+    messageType: [{ name: type.slice(at + 1) }],
+  };
+  return createFileRegistry(create(FileDescriptorProtoSchema, file), () => undefined);
 }

@@ -22,6 +22,14 @@ export interface ProxySnapshot {
   readonly leaf: Certificate;
   readonly inbound: Inbound;
   readonly upstreams: readonly Upstream[];
+  readonly transparent?: Transparent | undefined;
+}
+
+/** The settings of a proxy to which all outgoing connections of its service are redirected. */
+export interface Transparent {
+  readonly port: number;
+  /** The services that are reached at virtual addresses. The local ports of these upstreams are not used. */
+  readonly destinations: readonly { readonly addresses: readonly [string, ...string[]]; readonly upstream: Upstream }[];
 }
 
 /** The settings for requests to the proxy's own service. */

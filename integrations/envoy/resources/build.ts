@@ -6,6 +6,7 @@ import { assignmentOf } from "./endpoints.ts";
 import { exposedListener, publicListener, publicRoutes, upstreamListener } from "./listeners.ts";
 import { routesOf } from "./routes.ts";
 import { secretsOf } from "./tls.ts";
+import { outboundListener, passthroughCluster } from "./transparent.ts";
 
 /** A resource in protobuf's JSON format, with the name by which Envoy requests it. */
 export interface Resource {
@@ -16,7 +17,7 @@ export interface Resource {
 
 /** Returns all resources of a sidecar. Upstreams whose instances are not known yet get clusters without endpoints. */
 export function resourcesOf(snapshot: ProxySnapshot): Resource[] {
-  const { inbound, upstreams, datacenter } = snapshot;
+  const { inbound, upstreams, datacenter, transparent } = snapshot;
   const resources: Resource[] = [
     named("cluster", localCluster(snapshot)),
     named("listener", publicListener(snapshot)),
@@ -29,12 +30,15 @@ export function resourcesOf(snapshot: ProxySnapshot): Resource[] {
     resources.push(named("cluster", staticCluster(name, inbound.localAddress, exposed.localPort, of)));
     resources.push(named("listener", exposedListener(exposed, inbound.address)));
   }
-  for (const upstream of upstreams) {
+  if (transparent)
+    resources.push(named("cluster", passthroughCluster()), named("listener", outboundListener(transparent)));
+  const routed = transparent?.destinations.map(({ upstream }) => upstream) ?? [];
+  for (const upstream of [...upstreams, ...routed]) {
     const { clusters, targets } = chainClusters(snapshot, upstream);
     resources.push(...clusters.map((cluster) => named("cluster", cluster)));
     for (const { name, target } of targets)
       resources.push({ kind: "endpoint", name, json: assignmentOf(name, target, upstream, datacenter) });
-    resources.push(named("listener", upstreamListener(upstream)));
+    if (upstreams.includes(upstream)) resources.push(named("listener", upstreamListener(upstream)));
     if (isHttp(upstream.chain.Protocol)) resources.push(named("route", routesOf(upstream)));
   }
   return unique(resources);

@@ -94,8 +94,8 @@ export function guardedRoutes(name: string, rules: RBACJson, route: RouteActionJ
 
 /** Returns the listener through which the proxy's own service calls an upstream. */
 export function upstreamListener(upstream: Upstream): ListenerJson {
-  const { id, bindAddress, bindPort, chain } = upstream;
-  const filters = isHttp(chain.Protocol) ? httpOutbound(upstream) : tcpOutbound(upstream);
+  const { id, bindAddress, bindPort } = upstream;
+  const filters = outboundFilters(upstream);
   return {
     name: `${id}:${bindAddress}:${bindPort}`,
     address: socketAddress(bindAddress, bindPort),
@@ -104,6 +104,10 @@ export function upstreamListener(upstream: Upstream): ListenerJson {
     ...exclusive,
     filterChains: [{ filters }],
   };
+}
+
+export function outboundFilters(upstream: Upstream): NetworkFilterJson[] {
+  return isHttp(upstream.chain.Protocol) ? httpOutbound(upstream) : tcpOutbound(upstream);
 }
 
 function httpOutbound({ id, chain }: Upstream): NetworkFilterJson[] {

@@ -1,5 +1,5 @@
 import { chmodSync, rmSync } from "node:fs";
-import { createServer, type Server as NetServer } from "node:net";
+import { createServer, type Server as NetServer, type Socket } from "node:net";
 import {
   type handleBidiStreamingCall,
   Server,
@@ -41,6 +41,7 @@ export interface AdsServerOptions {
   readonly timers: Timers;
   /** The only node that may use this server. If undefined, every node may. */
   readonly onlyNode?: string;
+  readonly streamsMax?: number;
   /** Called when a node's Envoy connects, disconnects, accepts or refuses something. */
   readonly changed: (nodeId: string) => void;
 }
@@ -107,6 +108,11 @@ export class AdsServer {
     });
   }
 
+  /** Serves a paused connection that the caller has accepted. */
+  accept(socket: Socket): void {
+    this.#admissionQueue.take(socket);
+  }
+
   /** Replaces the resources of a node, and sends the changes to its Envoy. */
   set(nodeId: string, resources: ResourceSet): void {
     this.#resources.set(nodeId, resources);
@@ -137,7 +143,8 @@ export class AdsServer {
       const leave = this.#admissionQueue.opened();
       stream.once("close", leave);
       stream.on("error", () => undefined);
-      if (this.#streams >= STREAMS_MAX) return fail(stream, status.RESOURCE_EXHAUSTED, "too many streams");
+      if (this.#streams >= (this.#options.streamsMax ?? STREAMS_MAX))
+        return fail(stream, status.RESOURCE_EXHAUSTED, "too many streams");
       this.#streams++;
       stream.once("close", () => this.#streams--);
       serve(stream, leave);

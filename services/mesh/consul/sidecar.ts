@@ -1,6 +1,8 @@
 import type { Intention, SidecarDefinition } from "#core/mesh";
 import {
   type CaRoots,
+  callerIntentionsQuery,
+  catalogQuery,
   type ConfigEntry,
   entryQuery,
   intentionsQuery,
@@ -11,7 +13,7 @@ import {
   parseLeaf,
   withPermissions,
 } from "#integrations/consul";
-import type { SourceObserver } from "#mesh/source";
+import { allowedDestinations, type SourceObserver } from "#mesh/source";
 import { ChainWatches } from "./chain-watches.ts";
 import { type ProxyFacts, snapshotOf } from "./snapshot.ts";
 import { type ConsulView, WatchSet } from "./watch-set.ts";
@@ -24,6 +26,8 @@ export class SidecarSource implements Disposable {
   readonly #service: string;
   readonly #set: WatchSet;
   readonly #chains: ChainWatches;
+  /** The services that a transparent proxy may call. It is undefined while Consul has not answered yet. */
+  #destinations: readonly string[] | undefined = [];
   #roots: CaRoots | undefined;
   #leaf: Leaf | undefined;
   #intentions: readonly Intention[] | undefined;
@@ -45,6 +49,7 @@ export class SidecarSource implements Disposable {
     this.#chains = new ChainWatches(this.#set, { datacenter: consul.datacenter, gatewayService: proxy.gatewayService });
     this.#watchOwn(proxy.service);
     this.#chains.follow(proxy.upstreams);
+    if (proxy.outboundPort !== undefined) this.#watchDestinations(proxy, consul);
   }
 
   [Symbol.dispose](): void {
@@ -69,6 +74,31 @@ export class SidecarSource implements Disposable {
     });
   }
 
+  #watchDestinations({ service, upstreams }: SidecarDefinition, consul: ConsulView): void {
+    this.#destinations = undefined;
+    let members: readonly string[] | undefined;
+    let intentions: readonly Intention[] | undefined;
+    let { defaultAllow } = consul;
+    const follow = (): void => {
+      if (!members || !intentions) return;
+      this.#destinations = allowedDestinations(intentions, members, defaultAllow);
+      this.#chains.follow([
+        ...this.#destinations.map((name) => ({ service: name, datacenter: undefined })),
+        ...upstreams,
+      ]);
+    };
+    this.#set.watch("catalog", catalogQuery, (text) => {
+      const names = Object.keys(JSON.parse(text ?? "{}") as object);
+      members = names.flatMap((name) => /^(.+)-sidecar-proxy$/.exec(name)?.[1] ?? []);
+      follow();
+    });
+    this.#set.watch("caller intentions", callerIntentionsQuery(service), (text, { defaultPolicy }) => {
+      intentions = text === undefined ? [] : parseIntentions(text, service);
+      if (defaultPolicy !== undefined) defaultAllow = defaultPolicy !== "deny";
+      follow();
+    });
+  }
+
   #watchPermissions(): void {
     if (this.#set.has("permissions")) return;
     this.#permissions = undefined;
@@ -80,7 +110,7 @@ export class SidecarSource implements Disposable {
   #facts(): ProxyFacts | undefined {
     if (this.#roots === undefined || this.#leaf === undefined) return undefined;
     if (this.#intentions === undefined || this.#permissions === undefined) return undefined;
-    if (this.#proxyDefaults === undefined) return undefined;
+    if (this.#proxyDefaults === undefined || this.#destinations === undefined) return undefined;
     if (this.#serviceDefaults === undefined || !this.#chains.isComplete()) return undefined;
     return {
       roots: this.#roots,
@@ -90,6 +120,7 @@ export class SidecarSource implements Disposable {
       proxyDefaults: this.#proxyDefaults,
       serviceDefaults: this.#serviceDefaults,
       chains: this.#chains,
+      destinations: this.#destinations,
     };
   }
 }

@@ -1,7 +1,8 @@
+import { isIPv4 } from "node:net";
 import type { ExposedPath, Intention, SidecarDefinition, UpstreamOption } from "#core/mesh";
 import type { CaRoots, ConfigEntry, Leaf } from "#integrations/consul";
-import type { ProxySnapshot, Upstream } from "#integrations/envoy";
-import { exposedPathsOf, settingsOf, upstreamSettings } from "#mesh/source";
+import type { ProxySnapshot, Transparent, Upstream } from "#integrations/envoy";
+import { exposedPathsOf, settingsOf, upstreamSettings, virtualAddresses } from "#mesh/source";
 import { chainKey, type ChainWatches } from "./chain-watches.ts";
 import type { ConsulView } from "./watch-set.ts";
 
@@ -15,6 +16,8 @@ export interface ProxyFacts {
   readonly proxyDefaults: ConfigEntry | null;
   readonly serviceDefaults: ConfigEntry | null;
   readonly chains: ChainWatches;
+  /** The services that a transparent proxy may call. */
+  readonly destinations: readonly string[];
 }
 
 /** Builds the snapshot of a sidecar from Consul's data. */
@@ -47,7 +50,32 @@ export function snapshotOf(
       ...settings,
     },
     upstreams: proxy.upstreams.flatMap((upstream) => upstreamOf(upstream, facts) ?? []),
+    transparent: transparentOf(proxy, facts),
   };
+}
+
+function transparentOf(
+  { outboundPort: port, upstreams }: SidecarDefinition,
+  facts: ProxyFacts,
+): Transparent | undefined {
+  if (port === undefined) return undefined;
+  const found = [...virtualAddresses(facts.destinations)].flatMap(([service, address]) => {
+    const named = upstreams.find((each) => chainKey(each) === service);
+    const upstream = upstreamOf(named ?? { service, datacenter: undefined, bindAddress: address, bindPort: 0 }, facts);
+    return upstream ? [{ upstream, address, ofConsul: consulAddressOf(upstream) }] : [];
+  });
+  const destinations = found.map(({ upstream, address, ofConsul }): Transparent["destinations"][number] => {
+    const isUnique = ofConsul !== undefined && found.filter((other) => other.ofConsul === ofConsul).length === 1;
+    return { upstream, addresses: isUnique ? [address, ofConsul] : [address] };
+  });
+  return { port, destinations };
+}
+
+/** Returns the virtual address that Consul 1.11 and newer give to a service, and that their DNS answers with. */
+function consulAddressOf({ id, instances }: Upstream): string | undefined {
+  const row = [...instances.values()].flat().find((each) => each.Service.Proxy?.DestinationServiceName === id);
+  const address = row?.Service.TaggedAddresses?.["consul-virtual"]?.Address ?? "";
+  return isIPv4(address) && address.startsWith("240.") ? address : undefined;
 }
 
 /**

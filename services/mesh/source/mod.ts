@@ -9,3 +9,4 @@ export {
 export { type GatewayOptions, parseGatewayKind, parsePlace } from "./gateway-options.ts";
 export type { MeshSource, SourceObserver } from "./source.ts";
 export { exposedPathsOf, settingsOf, upstreamSettings } from "./settings.ts";
+export { allowedDestinations, virtualAddresses } from "./transparent.ts";
