@@ -66,7 +66,7 @@ class Play {
     return this;
   }
 
-  ring(timer: "group-shutdown-delay" | "max-run"): this {
+  ring(timer: "group-shutdown-delay" | "max-run" | "drain"): this {
     return this.#note(`timer ${timer}`, this.machine.timer(timer, this.nowMs));
   }
 
@@ -255,6 +255,17 @@ describe("one task", () => {
   main: arm kill 5000 ms
 = running: Tasks are running
 `);
+  });
+
+  test("tasks are killed only after their proxies have drained, unless the stop is urgent", () => {
+    const draining = () =>
+      new Play([spec("main")], { drainLimitNs: 10 * SECOND })
+        .begin()
+        .say(...up("main"))
+        .stop();
+    expect(draining().transcript()).toMatch(/> stop\n {2}arm drain 10000 ms\n= running/);
+    expect(draining().ring("drain").transcript()).toContain("main: SIGINT");
+    expect(draining().stop(true).transcript()).toContain("main: SIGINT");
   });
 
   test("a stop during a restart delay ends the task without starting a process", () => {

@@ -6,7 +6,7 @@ import type { TaskSpec } from "./spec.ts";
 import { type DescribedStatus, clientStatus } from "./status.ts";
 import { type TaskEffect, type TaskInput, TaskMachine, type TaskSnapshot } from "./task-machine.ts";
 
-export type AllocTimer = "group-shutdown-delay" | "max-run";
+export type AllocTimer = "group-shutdown-delay" | "max-run" | "drain";
 
 export type AllocEffect =
   | { readonly kind: "task"; readonly task: string; readonly effect: TaskEffect }
@@ -17,6 +17,8 @@ export type AllocEffect =
 export interface AllocRules {
   readonly shutdownDelayNs: number;
   readonly maxRunDurationNs: number;
+  /** The longest time for which a stop waits for proxies to drain. The caller ends the wait with the timer `drain`. */
+  readonly drainLimitNs?: number;
 }
 
 export interface AllocSnapshot {
@@ -41,6 +43,7 @@ export class AllocMachine {
   /** Whether tasks may be killed: the shutdown delay of the group is over, or there was none. */
   #mayKill: boolean;
   #skipsShutdownDelay = false;
+  #isDraining = false;
   #hasOutrun: boolean;
   #effects: AllocEffect[] = [];
 
@@ -175,6 +178,7 @@ export class AllocMachine {
   timer(timer: AllocTimer, nowMs: number): readonly AllocEffect[] {
     return this.#turn(nowMs, () => {
       if (timer === "group-shutdown-delay") this.#mayKill = true;
+      else if (timer === "drain") this.#drained();
       else this.#outrun();
     });
   }
@@ -185,9 +189,21 @@ export class AllocMachine {
       if (skipShutdownDelay) this.#skipsShutdownDelay = true;
       const isFirst = !this.#isStopping;
       this.#isStopping = true;
+      this.#drainFirst(isFirst);
       if (this.#rules.shutdownDelayNs === 0 || this.#skipsShutdownDelay) this.#mayKill = true;
       else if (isFirst) this.#arm("group-shutdown-delay", this.#rules.shutdownDelayNs / 1e6);
     });
+  }
+
+  #drainFirst(isFirst: boolean): void {
+    const { drainLimitNs = 0 } = this.#rules;
+    this.#isDraining = !this.#skipsShutdownDelay && (isFirst ? drainLimitNs > 0 : this.#isDraining);
+    if (isFirst && this.#isDraining) this.#arm("drain", drainLimitNs / 1e6);
+  }
+
+  #drained(): void {
+    this.#isDraining = false;
+    this.#effects.push({ kind: "disarm", timer: "drain" });
   }
 
   #outrun(): void {
@@ -220,7 +236,7 @@ export class AllocMachine {
 
   /** Kills the leader first, then the other tasks, then the sidecars that served them. */
   #stopTasks(nowMs: number): boolean {
-    if (!this.#isStopping || !this.#mayKill) return false;
+    if (!this.#isStopping || !this.#mayKill || this.#isDraining) return false;
     const leader = this.#live().filter((task) => task.spec.leader);
     const others = this.#live().filter((task) => !task.spec.sidecar);
     const next = [leader, others, this.#live()].find((group) => group.length > 0) ?? [];
