@@ -1,9 +1,11 @@
-import type { Constraint, Job, Node, TaskGroup } from "#core/model";
+import { type Constraint, ENVOY_DRIVER, type Job, type Node, takesAnyEnvoy, type TaskGroup } from "#core/model";
 import { escapesClass } from "./computed-class.ts";
 import { constraintText, meets, type TextSearch } from "./constraint.ts";
 import { NetworkNeeds } from "./networks.ts";
 
 const DISTINCT = new Set(["distinct_hosts", "distinct_property"]);
+/** Stands for the driver of a proxy that runs with Docker or with the node's own Envoy. */
+export const ANY_ENVOY = `docker or ${ENVOY_DRIVER}`;
 export const INELIGIBLE_CLASS = "computed class ineligible";
 
 /** Everything about a node that keeps it from running a group, however much room it has. */
@@ -37,7 +39,7 @@ export class Feasibility {
     this.#search = search;
     this.networks = new NetworkNeeds(group.networks?.[0]);
     this.#doNetworksEscape = this.networks.hostNetworks.some(escapesClass);
-    this.#drivers = [...new Set((group.tasks ?? []).map((task) => task.driver))];
+    this.#drivers = [...new Set((group.tasks ?? []).map((task) => (takesAnyEnvoy(task) ? ANY_ENVOY : task.driver)))];
     this.#devices = [
       ...new Set((group.tasks ?? []).flatMap((task) => task.resources?.devices ?? []).map(({ name }) => name)),
     ];
@@ -100,7 +102,9 @@ export function isDistinct(operand: string): boolean {
   return DISTINCT.has(operand);
 }
 
-function lacksDriver({ drivers }: Node, name: string): boolean {
+function lacksDriver(node: Node, name: string): boolean {
+  if (name === ANY_ENVOY) return lacksDriver(node, "docker") && lacksDriver(node, ENVOY_DRIVER);
+  const { drivers } = node;
   const info = drivers && Object.hasOwn(drivers, name) ? drivers[name] : undefined;
   return !(info?.detected && info.healthy);
 }

@@ -17,3 +17,4 @@ export { evictablePriority, mayEvict } from "./victims.ts";
 export { allowsAccess, MISSING_VOLUMES, type VolumeFault, VolumeNeeds } from "./volumes.ts";
 export type { MissingNetwork } from "./networks.ts";
 export { exceededQuota, pendingCharge, quotaEffects } from "./quota-charges.ts";
+export { ANY_ENVOY } from "./feasibility.ts";

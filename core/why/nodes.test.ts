@@ -4,6 +4,7 @@ import {
   defaultSchedulerConfiguration,
   DrainSpec,
   DriverInfo,
+  envoyArguments,
   type GroupExplanation,
   type Job,
   type JobExplanation,
@@ -151,6 +152,16 @@ describe("the obstacles on a node", () => {
     const node = sampleNode(1, { drivers: { docker: empty(DriverInfo, { healthDescription: "No daemon listens" }) } });
     const book = region([node], job("web", 100, {}, { tasks: [sampleTask({ driver: "docker" })] }));
     expect(obstaclesOn(book, 1)).toEqual([expect.stringContaining("driver docker is missing: No daemon listens")]);
+  });
+
+  test("name both ways to run a proxy, either of which is enough", () => {
+    const config = { image: "${meta.connect.sidecar_image}", args: envoyArguments };
+    const proxy = job("web", 100, {}, { tasks: [sampleTask({ driver: "docker", kind: "connect-proxy:web", config })] });
+    expect(obstaclesOn(region([sampleNode(1)], proxy), 1)).toEqual([
+      "the node cannot run a proxy: driver envoy is missing; driver docker is missing: install Envoy or Docker on the node",
+    ]);
+    const node = sampleNode(1, { drivers: { envoy: empty(DriverInfo, { detected: true, healthy: true }) } });
+    expect(idOf(region([node], proxy), "web")).toMatch(/^[\da-f]{8}$/);
   });
 
   test("include the allocation that has a static port", () => {

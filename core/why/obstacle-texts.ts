@@ -1,6 +1,6 @@
 import { shortId } from "#core/base";
-import type { Node, NodeObstacle } from "#core/model";
-import { constraintText, type Obstacle, type Shortage } from "#core/scheduler";
+import { ENVOY_DRIVER, type Node, type NodeObstacle } from "#core/model";
+import { ANY_ENVOY, constraintText, type Obstacle, type Shortage } from "#core/scheduler";
 import { holderName, holderRemedy, portHolder, roomRemedy } from "./holders.ts";
 import { networkMessage, networkRemedy } from "./network-texts.ts";
 import { clipped, type Place } from "./situation.ts";
@@ -92,7 +92,10 @@ function messageOf({ job, node }: Pick<Place, "job" | "node">, obstacle: Obstacl
   }
 }
 
-function driverMessage({ drivers }: Node, name: string): string {
+function driverMessage(node: Node, name: string): string {
+  if (name === ANY_ENVOY)
+    return `the node cannot run a proxy: ${driverMessage(node, ENVOY_DRIVER)}; ${driverMessage(node, "docker")}`;
+  const { drivers } = node;
   const info = drivers && Object.hasOwn(drivers, name) ? drivers[name] : undefined;
   const reason = info?.healthDescription ? `: ${clipped(info.healthDescription)}` : "";
   return `driver ${name} ${info?.detected ? "does not work" : "is missing"}${reason}`;
@@ -130,6 +133,7 @@ function remedyOf(place: Place, obstacle: Exclude<Obstacle, { kind: "volume" | "
     case "device":
       return `remove the device block from job ${job.id}, because nodes do not detect devices yet`;
     case "driver":
+      if (obstacle.driver === ANY_ENVOY) return "install Envoy or Docker on the node";
       return `install or enable the driver on the node, or use one that \`drover node status -verbose ${id}\` lists`;
     case "network-mode":
     case "host-network":
@@ -150,6 +154,8 @@ function remedyOf(place: Place, obstacle: Exclude<Obstacle, { kind: "volume" | "
 function constraintRemedy({ constraint, actual }: Extract<Obstacle, { kind: "constraint" }>, nodeId: string): string {
   if (constraint.lTarget.startsWith("${meta."))
     return "change the constraint, or `meta` in the configuration of the node's agent";
+  if (/^\$\{attr\.consul\.(?:[\w-]+\.)?grpc\}$/.test(constraint.lTarget))
+    return "run Consul on the node with `ports { grpc = 8502 }`, which marks its agent as part of the mesh";
   // The servers add the constraints on the Consul and Vault versions themselves. The author of the job cannot change
   // them, so they need a different remedy.
   const dependency = /^\$\{attr\.(consul|vault)\.(?:[\w-]+\.)?version\}$/.exec(constraint.lTarget)?.[1];
