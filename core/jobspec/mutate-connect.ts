@@ -12,11 +12,16 @@ import type {
   TaskGroup,
 } from "#core/model";
 import {
+  consulClusterOf,
   ConsulExposeConfig,
   ConsulGatewayProxy as GatewayProxy,
   ConsulProxy,
+  ENVOY_DRIVER,
+  envoyArguments,
+  isOwnNetwork,
   NetworkResource as Network,
   Task as TaskNoun,
+  upstreamPortLabel,
 } from "#core/model";
 import { empty } from "#core/schema";
 import { crc32c, utf8Encode } from "#core/base";
@@ -50,13 +55,26 @@ function injectSidecar(group: TaskGroup, service: Service): TaskGroup {
   const name = `connect-proxy-${service.name}`;
   const kind = `connect-proxy:${service.name}`;
   const label = service.connect?.sidecarService?.port || name;
-  const withPort = addPort(group, label);
+  const withPort = addUpstreamPorts(addPort(group, label), service);
   if (hasKind(group, kind)) return withPort;
   const base: Task = {
-    ...proxyTask(group, name, kind, "sidecar_image"),
+    ...proxyTask(group, service, name, kind),
     lifecycle: { hook: "prestart", sidecar: true },
   };
   return { ...withPort, tasks: [...(group.tasks ?? []), override(base, service.connect?.sidecarTask ?? null)] };
+}
+
+/**
+ * Makes the upstreams of a sidecar on the network of the node take ports of that node, so that the scheduler avoids
+ * collisions. An upstream without a `local_bind_port` gets a dynamic port.
+ */
+function addUpstreamPorts(group: TaskGroup, service: Service): TaskGroup {
+  if (group.networks?.some(isOwnNetwork)) return group;
+  const upstreams = service.connect?.sidecarService?.proxy?.upstreams ?? [];
+  return upstreams.reduce(
+    (result, each, at) => addPort(result, upstreamPortLabel(service, at), each.localBindPort),
+    group,
+  );
 }
 
 /** Marks the task that implements a native service. That is the named task, or the only task of the group. */
@@ -94,7 +112,7 @@ function injectGateway(group: TaskGroup, index: number, service: Service, gatewa
   if (what === "mesh") result = addPort(result, `${name}-lan`);
   const kind = `connect-${what}:${service.name}`;
   if (hasKind(group, kind)) return result;
-  const task = override(proxyTask(group, name, kind, "gateway_image"), service.connect?.sidecarTask ?? null);
+  const task = override(proxyTask(group, service, name, kind), service.connect?.sidecarTask ?? null);
   return { ...result, tasks: [...(result.tasks ?? []), task] };
 }
 
@@ -122,26 +140,21 @@ function ingressAddresses(gateway: ConsulGateway): NonNullable<ConsulGatewayProx
   return Object.fromEntries(entries);
 }
 
-function proxyTask(group: TaskGroup, name: string, kind: string, image: string): Task {
+function proxyTask(group: TaskGroup, service: Service, name: string, kind: string): Task {
+  const image = service.connect?.gateway ? "gateway_image" : "sidecar_image";
+  const cluster = consulClusterOf(group, undefined, service);
+  const consul = cluster === "default" ? "attr.consul" : `attr.consul.${cluster}`;
   return empty(TaskNoun, {
     name,
     kind,
     driver: "docker",
     config: {
       image: `\${meta.connect.${image}}`,
-      args: [
-        "-c",
-        "${NOMAD_SECRETS_DIR}/envoy_bootstrap.json",
-        "-l",
-        "${meta.connect.log_level}",
-        "--concurrency",
-        "${meta.connect.proxy_concurrency}",
-        "--disable-hot-restart",
-      ],
+      args: envoyArguments,
     },
     constraints: [
-      { lTarget: "${attr.consul.version}", rTarget: ">= 1.8.0", operand: "semver" },
-      { lTarget: "${attr.consul.grpc}", rTarget: "0", operand: ">" },
+      { lTarget: `\${${consul}.version}`, rTarget: ">= 1.8.0", operand: "semver" },
+      { lTarget: `\${${consul}.grpc}`, rTarget: "0", operand: ">" },
     ],
     identity: {
       name: "default",
@@ -176,16 +189,17 @@ function proxyTask(group: TaskGroup, name: string, kind: string, image: string):
 
 /**
  * Applies the `sidecar_task` block, whose values win over the defaults of the proxy task. If the block names a driver,
- * the default driver configuration does not apply.
+ * the default driver configuration does not apply, except for the arguments of the envoy driver.
  */
 function override(task: Task, wanted: SidecarTask | null): Task {
   if (wanted === null) return task;
+  const ofDriver = wanted.driver === ENVOY_DRIVER ? { args: envoyArguments } : {};
   return normalisedTask({
     ...task,
     name: wanted.name || task.name,
     driver: wanted.driver || task.driver,
     user: wanted.user || task.user,
-    config: { ...(wanted.driver === "" ? task.config : {}), ...wanted.config },
+    config: { ...(wanted.driver === "" ? task.config : ofDriver), ...wanted.config },
     env: wanted.env ?? task.env,
     meta: wanted.meta ?? task.meta,
     resources: wanted.resources ?? task.resources,
@@ -198,14 +212,15 @@ function override(task: Task, wanted: SidecarTask | null): Task {
   });
 }
 
-/** Adds a dynamic port to the group's first network, unless the label is taken. */
-function addPort(group: TaskGroup, label: string): TaskGroup {
+/** Adds a port to the group's first network, unless its label or number is taken. Without a number, it is dynamic. */
+function addPort(group: TaskGroup, label: string, value = 0): TaskGroup {
   const [network, ...others] = group.networks ?? [];
   const first: NetworkResource = network ?? empty(Network);
-  const labels = [...(first.reservedPorts ?? []), ...(first.dynamicPorts ?? [])].map((port) => port.label);
-  if (labels.includes(label)) return group;
-  const port: Port = { label, value: 0, to: -1, hostNetwork: "default", ignoreCollision: false };
-  return { ...group, networks: [{ ...first, dynamicPorts: [...(first.dynamicPorts ?? []), port] }, ...others] };
+  const ports = [...(first.reservedPorts ?? []), ...(first.dynamicPorts ?? [])];
+  if (ports.some((port) => port.label === label || (value > 0 && port.value === value))) return group;
+  const port: Port = { label, value, to: value > 0 ? 0 : -1, hostNetwork: "default", ignoreCollision: false };
+  const list = value > 0 ? "reservedPorts" : "dynamicPorts";
+  return { ...group, networks: [{ ...first, [list]: [...(first[list] ?? []), port] }, ...others] };
 }
 
 /** Makes checks with `expose` reachable through the proxy. Each gets a path and a port of its own. */

@@ -1,4 +1,11 @@
-import type { ConsulGateway, ConsulTransparentProxy, Job, Service, TaskGroup } from "#core/model";
+import {
+  type ConsulGateway,
+  type ConsulTransparentProxy,
+  isOwnNetwork,
+  type Job,
+  type Service,
+  type TaskGroup,
+} from "#core/model";
 import { parseCidr } from "#core/values";
 import { firstOf, grouped, type Problems, quoted, when } from "./problems.ts";
 
@@ -122,6 +129,20 @@ function firstProblem(group: TaskGroup, services: readonly Service[]): Problems 
     ...services.flatMap((service) => networkFaults(group, service)).map((text) => [true, text] as const),
     ...transparentGroupFaults(group, services).map((text) => [true, text] as const),
     ...sharedUpstreams(group, services).map((text) => [true, text] as const),
+    ...portlessUpstreams(group, services).map((text) => [true, text] as const),
+  );
+}
+
+/** Only on the network of the node does an upstream without a port get a dynamic one. */
+function portlessUpstreams({ networks }: TaskGroup, services: readonly Service[]): Problems {
+  if (!networks?.some(isOwnNetwork)) return [];
+  return services.flatMap(({ name, connect }) =>
+    (connect?.sidecarService?.proxy?.upstreams ?? [])
+      .filter(({ localBindPort, localBindSocketPath }) => localBindPort === 0 && localBindSocketPath === "")
+      .map(
+        ({ destinationName }) =>
+          `upstream ${quoted(destinationName)} of service ${quoted(name)} needs a local_bind_port`,
+      ),
   );
 }
 
@@ -130,29 +151,22 @@ function networkFaults(group: TaskGroup, { connect }: Service): Problems {
   const mode = networks[0]?.mode || "host";
   const isNamespaced = mode === "bridge" || mode.startsWith("cni/");
   const where = `group ${quoted(group.name)}`;
-  if (connect?.sidecarService)
-    return firstOf(
-      [
-        networks.length !== 1,
-        `connect sidecar: must have exactly one network for Consul Connect: ${where} has ${networks.length} networks`,
-      ],
-      [
-        !isNamespaced,
-        `connect sidecar: invalid network mode for Consul Connect: ${where} uses network mode ${quoted(mode)}; must be "bridge" or "cni/*"`,
-      ],
-    );
-  if (connect?.gateway)
-    return firstOf(
-      [
-        networks.length !== 1,
-        `connect gateway: must have exactly one network for Consul Connect: ${where} has ${networks.length} networks`,
-      ],
-      [
-        !isNamespaced && mode !== "host",
-        `connect gateway: invalid network mode for Consul Connect: ${where} uses network mode ${quoted(mode)}; must be "bridge", "cni/*" or "host"`,
-      ],
-    );
-  return [];
+  if (!connect?.sidecarService && !connect?.gateway) return [];
+  const what = connect.sidecarService ? "sidecar" : "gateway";
+  return firstOf(
+    [
+      networks.length !== 1,
+      `connect ${what}: must have exactly one network for Consul Connect: ${where} has ${networks.length} networks`,
+    ],
+    [
+      !isNamespaced && mode !== "host",
+      `connect ${what}: invalid network mode for Consul Connect: ${where} uses network mode ${quoted(mode)}; must be "bridge", "cni/*" or "host"`,
+    ],
+    [
+      !isNamespaced && Boolean(connect.sidecarService?.proxy?.transparentProxy),
+      `connect sidecar: a transparent proxy needs network mode "bridge" or "cni/*", but ${where} uses "host"`,
+    ],
+  );
 }
 
 function transparentGroupFaults(group: TaskGroup, services: readonly Service[]): Problems {
@@ -169,6 +183,10 @@ function transparentGroupFaults(group: TaskGroup, services: readonly Service[]):
       ...when([
         (network?.dns ?? null) !== null && !proxy.noDns,
         "Consul Connect transparent proxy cannot be used with network.dns unless no_dns=true",
+      ]),
+      ...when([
+        services.length > 1,
+        `a transparent proxy must be the only connect block in group ${quoted(group.name)}`,
       ]),
     ];
   });
@@ -192,21 +210,14 @@ function sharedUpstreams(group: TaskGroup, services: readonly Service[]): Proble
   return problems;
 }
 
-/** Checks that services with exposed checks have a sidecar and a network namespace. It stops at the first problem. */
+/** Checks that services with exposed checks have a sidecar. It stops at the first problem. */
 export function exposeProblems(job: Job): Problems {
   const faults = (job.taskGroups ?? []).flatMap((group) =>
     (group.services ?? []).flatMap((service) =>
       (service.checks ?? []).flatMap((check) => {
         if (!check.expose || (check.type !== "http" && check.type !== "grpc")) return [];
         const where = `${group.name}->${service.name}->${check.name}`;
-        const mode = group.networks?.[0]?.mode ?? "";
-        return when(
-          [
-            (service.connect?.sidecarService ?? null) === null,
-            `exposed service check ${where} requires use of sidecar_proxy`,
-          ],
-          [mode !== "bridge" && !mode.startsWith("cni/"), `exposed service check ${where} requires bridge network`],
-        );
+        return when([!service.connect?.sidecarService, `exposed service check ${where} requires use of sidecar_proxy`]);
       }),
     ),
   );

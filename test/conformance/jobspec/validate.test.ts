@@ -3,7 +3,12 @@ import { parseJobFile, type ValidateOptions, validateJob } from "#core/jobspec";
 import { Job } from "#core/model";
 import { jsonReader } from "#core/wire";
 import { exactJson, isPresent, namesEnding, read } from "./cases.ts";
-import { acceptedWithoutLicence, rejectionDifferences, validationDifferences } from "./differences.ts";
+import {
+  acceptedOnlyHere,
+  acceptedWithoutLicence,
+  rejectionDifferences,
+  validationDifferences,
+} from "./differences.ts";
 
 interface Golden {
   readonly HTTPStatus?: number;
@@ -52,7 +57,8 @@ describe.skipIf(!isPresent)("job validation", () => {
       const { job, diagnostics } = parseJobFile(read(`validate/${name}.hcl`), { file: `${name}.hcl` });
       if (job === undefined) throw new Error(`${name}: ${diagnostics[0]?.summary}`);
       const result = validateJob(job, options);
-      const refusal = acceptedWithoutLicence.includes(name) ? "" : (golden.HTTPBody ?? golden.Error ?? "");
+      const isAccepted = acceptedWithoutLicence.includes(name) || acceptedOnlyHere.includes(name);
+      const refusal = isAccepted ? "" : (golden.HTTPBody ?? golden.Error ?? "");
       const ours = result.fatal ?? result.errorText;
       const outcome = [refusal !== "", (golden.Warnings ?? "") !== ""];
       const own = [ours !== "", result.fatal === undefined && result.warningText !== ""];
