@@ -2,6 +2,7 @@ import { join, resolve } from "node:path";
 import type { Duplex } from "node:stream";
 import { err, type Logger, ok, type Result, shellWord } from "#core/base";
 import type { AgentSettings } from "#core/config";
+import type { ServeProxy } from "#client/alloc";
 import { TaskApi } from "#client/http";
 import type { ServerLink } from "#client/link";
 import { type ClientConfig, ClientNode, defaultGarbage, type LeaveOptions, stopTasks } from "#client/node";
@@ -25,8 +26,9 @@ export async function openClient(
   directory: DataDirectory,
   link: ServerLink,
   { readApi, ownApi }: { readonly readApi: ReadApi; readonly ownApi: () => Duplex },
-  { clock, timers, random, logger, outages, consul }: Machine,
+  machine: Machine,
 ): Promise<Result<ClientNode>> {
+  const { clock, timers, random, logger, outages, consul } = machine;
   const config = clientConfig(options, directory);
   const vault = await vaultClusters(options.settings);
   if (!vault.ok) return vault;
@@ -42,9 +44,17 @@ export async function openClient(
     link,
     readApi,
     serveTask,
+    serveProxy: lazyMesh(machine),
     outages,
     consul,
   });
+}
+
+/** Loads the mesh when the first proxy starts, because Envoy's message types would delay the start of every agent. */
+function lazyMesh(machine: Machine): ServeProxy {
+  let loaded: Promise<ServeProxy> | undefined;
+  return async (request) =>
+    (await (loaded ??= import("./mesh-part.ts").then(({ openMesh }) => openMesh(machine))))(request);
 }
 
 /**

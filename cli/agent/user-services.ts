@@ -1,4 +1,3 @@
-import type { Clock, Random, Timers } from "#core/base";
 import type { Evaluation } from "#core/model";
 import type { Store } from "#core/store";
 import type { Consensus } from "#server/consensus";
@@ -17,7 +16,9 @@ import {
 } from "#server/jobs";
 import { NodeChanges, NodePools } from "#server/nodes";
 import type { DiskRoom } from "./disk-room.ts";
+import { writeGatewayEntries } from "./gateway-entries.ts";
 import { jobLimits } from "./job-limits.ts";
+import type { Machine } from "./machine.ts";
 import type { AgentOptions } from "./options.ts";
 
 /** The services that check what users ask for, and write it to the log. */
@@ -42,7 +43,7 @@ interface Parts {
 
 export function createUserServices(
   { settings, maxSourceBytes, region }: Pick<AgentOptions, "settings" | "maxSourceBytes" | "region">,
-  { clock, timers, random }: { readonly clock: Clock; readonly timers: Timers; readonly random: Random },
+  { clock, timers, random, consul }: Pick<Machine, "clock" | "timers" | "random"> & Partial<Pick<Machine, "consul">>,
   { consensus, disk, nodeEvaluations }: Parts,
 ): UserServices {
   const store = (): Store => consensus.store;
@@ -72,6 +73,7 @@ export function createUserServices(
       nextTurn: () => new Promise((resolve) => setImmediate(resolve)),
       maxSourceBytes,
       limits: jobLimits(settings),
+      ...(consul && { writeGateways: (job) => writeGatewayEntries(job, consul) }),
     }),
     deployments: new Deployments(common),
     // Changes to nodes are allowed on a full disk too, because they may move work away from this machine.

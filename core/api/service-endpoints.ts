@@ -49,6 +49,13 @@ export const serviceEndpoints = {
     access: inNamespaceOf("allocation", "read-job"),
     help: "shows the results of the service checks of an allocation",
   },
+  "allocation.proxies": {
+    methods: READ,
+    path: "/v1/client/allocation/:id/proxies",
+    kind: "local",
+    access: inNamespaceOf("allocation", "read-job"),
+    help: "shows the state, the configuration and the counters of the mesh proxies of an allocation",
+  },
   "allocation.checks.short": {
     methods: READ,
     path: "/v1/allocation/:id/checks",

@@ -4,6 +4,8 @@ import type { Node } from "#core/model";
 export interface ConsulFacts {
   readonly nodeName: string;
   readonly hasAcls: boolean;
+  /** Whether the mesh allows calls that no intention matches. */
+  readonly defaultAllow?: boolean;
   /** The attributes for the node, without their prefix: `version`, `datacenter` and so on. */
   readonly attributes: Readonly<Record<string, string>>;
 }

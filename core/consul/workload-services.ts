@@ -1,16 +1,19 @@
 import { type Failure, failure, FailureError } from "#core/base";
+import { proxyDefinition, proxyPortOf } from "#core/connect";
 import { type Check, type OfferedFrom, placeOf, restartOf, serviceKey } from "#core/discovery";
 import {
   consulClusterOf,
   consulServicesOf,
   isServiceName,
   onUpdateModes,
+  proxiesIn,
   type Service,
   type ServiceCheck,
   type Task,
   type TaskGroup,
 } from "#core/model";
 import { formatDuration } from "#core/values";
+import { gatewayRegistration, sidecarRegistration } from "./proxies.ts";
 import {
   checksum,
   hostAndPort,
@@ -38,6 +41,8 @@ export interface WorkloadService {
   /** Empty for a service of the group. */
   readonly task: string;
   readonly registration: Registration;
+  /** For a sidecar, the name of the service whose identity registers it. */
+  readonly sidecarOf?: string;
   readonly checks: readonly WatchedCheck[];
 }
 
@@ -54,7 +59,23 @@ interface Source extends OfferedFrom {
 export function workloadServices(from: OfferedFrom): WorkloadService[] {
   return consulServicesOf(from.group)
     .filter(({ task }) => (task ? from.serving.tasks.includes(task.name) : from.serving.group))
-    .map((each) => workloadService({ ...from, ...each, text: (written) => from.resolve(written, each.task?.name) }));
+    .flatMap((each) => withProxy({ ...from, ...each, text: (written) => from.resolve(written, each.task?.name) }));
+}
+
+/** Returns a service together with its sidecar, or as a gateway. A proxy is registered only while its task serves. */
+function withProxy(source: Source): WorkloadService[] {
+  const { service, group, serving, text } = source;
+  const own = workloadService(source);
+  const task = proxiesIn(group).find((each) => each.service === service)?.task;
+  if (!task) return [own];
+  const sidecar = service.connect?.sidecarService;
+  if (!serving.tasks.includes(task.name)) return sidecar ? [own] : [];
+  const definition = proxyDefinition(service, source);
+  const place = placeOf(proxyPortOf(service), "host", undefined, source) ?? { address: source.nodeAddress, port: 0 };
+  if (!sidecar || definition.kind !== "connect-proxy")
+    return [{ ...own, registration: gatewayRegistration(own.registration, { definition, place }) }];
+  const registration = sidecarRegistration(own.registration, { definition, place }, sidecar, text);
+  return [own, { ...own, registration, sidecarOf: own.registration.Name, checks: [] }];
 }
 
 /**
@@ -93,6 +114,7 @@ function workloadService(source: Source): WorkloadService {
     Checks: checks.map(({ registered }) => registered),
     ...withoutEmpty({
       Kind: service.kind,
+      Connect: service.connect?.native && { Native: true },
       Namespace: namespace,
       EnableTagOverride: service.enableTagOverride,
       Weights: service.weights && { Passing: service.weights.passing, Warning: service.weights.warning },

@@ -1,4 +1,5 @@
 import type { VolumeRequest } from "#core/model";
+import { connectRows } from "./connect-rows.ts";
 
 /** A feature that a job may ask for and that this version lacks. */
 export interface Row {
@@ -39,7 +40,7 @@ const serviceKind = {
   block: "service.kind",
   path: "services.kind",
   effect: "fails",
-  explanation: "cannot register gateways or proxies for jobs yet. Remove kind, and run them with drover mesh",
+  explanation: "does not let a service choose its kind. Remove kind, and use a connect block with a gateway or sidecar",
 } as const;
 
 export const rows: readonly Row[] = [
@@ -51,7 +52,7 @@ export const rows: readonly Row[] = [
     isWanted: ({ type }: VolumeRequest) => type !== "host",
     explanation: 'does not support CSI volumes yet. Use a volume with type = "host"',
   },
-  { in: "group", block: "service.connect", path: "services.connect", effect: "fails" },
+  ...connectRows,
   { in: "group", ...serviceKind },
   {
     in: "task",
@@ -72,7 +73,6 @@ export const rows: readonly Row[] = [
   { in: "task", block: "csi_plugin", path: "csiPluginConfig", effect: "fails" },
   { in: "task", block: "resources.device", path: "resources.devices", effect: "fails" },
   { in: "task", block: "resources.secrets", path: "resources.secretsMb", effect: "fails" },
-  { in: "task", block: "service.connect", path: "services.connect", effect: "fails" },
   { in: "task", ...serviceKind },
 
   { in: "group", path: "maxClientDisconnectNs", ...replacedBy("max_client_disconnect", "lost_after") },

@@ -84,6 +84,7 @@ const openRequestFields = {
   keptLogs: ref(32, () => KeptLogsRequest, { nullable: true }),
   templates: ref(40, () => TaskRequest, { nullable: true }),
   renderTemplates: ref(41, () => TaskRequest, { nullable: true }),
+  proxies: ref(170, () => TaskRequest, { nullable: true }),
 };
 /**
  * Asks a node to carry out a request. A server cannot connect to a node, so the node opens a call on its second

@@ -3,7 +3,7 @@ import type { ConsulFacts } from "#core/consul";
 /** The answer to `GET /v1/agent/self`. */
 export interface AgentDescription {
   readonly Config?: Readonly<Record<string, string | boolean | undefined>>;
-  readonly DebugConfig?: Readonly<Record<string, number | boolean | undefined>>;
+  readonly DebugConfig?: Readonly<Record<string, string | number | boolean | undefined>>;
 }
 
 export function factsOf({ Config: config = {}, DebugConfig: debug = {} }: AgentDescription): ConsulFacts {
@@ -24,6 +24,7 @@ export function factsOf({ Config: config = {}, DebugConfig: debug = {} }: AgentD
   return {
     nodeName: String(config["NodeName"] ?? ""),
     hasAcls: debug["ACLsEnabled"] !== false,
+    defaultAllow: debug["ACLsEnabled"] === false || debug["ACLDefaultPolicy"] === "allow",
     attributes: Object.fromEntries(given.map(([name, value]) => [name, String(value)])),
   };
 }

@@ -1,3 +1,5 @@
+import { connect, type Socket } from "node:net";
+import { connect as connectTls } from "node:tls";
 import { type Logger, ok, type Result, type Secret } from "#core/base";
 import type { CatalogueNode, ConsulFacts, ListedCheck, ListedService, Registration } from "#core/consul";
 import type { ConsulAddress } from "./address.ts";
@@ -8,7 +10,7 @@ import { callExisting, callVoid, part, requestOf } from "./call.ts";
 import { featuresOf } from "./features.ts";
 import { withoutUnknownFields } from "./fields.ts";
 import { isValidToken, logIn, type LoginToken, logOut, type ReadMode } from "./login.ts";
-import { type ConsulRequest, NpmTransport, type Transport } from "./transport.ts";
+import { type ConsulRequest, NpmTransport, tlsOptions, type Transport } from "./transport.ts";
 import type { WatchesOptions, WatchObserver } from "./shared-watch.ts";
 import { Watches } from "./watches.ts";
 
@@ -34,6 +36,7 @@ type Instance = { readonly Service: ListedService; readonly Checks: readonly Lis
 /** The requests that a Drover agent sends to its Consul agent. All tokens share one pool of connections. */
 export class LocalAgent {
   readonly #options: LocalAgentOptions;
+  readonly #address: ConsulAddress;
   readonly #transport: Transport;
   readonly #watches: Watches;
   readonly #leftOut = new Set<string>();
@@ -42,6 +45,7 @@ export class LocalAgent {
 
   constructor(address: ConsulAddress, options: LocalAgentOptions) {
     this.#options = options;
+    this.#address = address;
     this.#transport = new NpmTransport(address);
     this.#watches = new Watches({ ...options, transport: this.#with({}) });
   }
@@ -125,6 +129,19 @@ export class LocalAgent {
   watch(blockingQuery: BlockingQuery, access: Access, observer: WatchObserver, owner?: string): Disposable {
     const query = { ...blockingQuery.query, ns: blockingQuery.query?.["ns"] ?? this.#namespaceOf(access) };
     return this.#watches.watch({ ...blockingQuery, query, token: access.token }, observer, owner);
+  }
+
+  writeEntry(entry: object, access: Access): Promise<Result<void>> {
+    return callVoid(this.#with(access), { method: "PUT", path: "/config", body: entry, needs: "operator:write" });
+  }
+
+  connect(): Socket {
+    const { url, socketPath } = this.#address;
+    if (socketPath !== undefined) return connect(socketPath);
+    const { protocol, hostname, port } = new URL(url);
+    const isSecure = protocol === "https:";
+    const place = { host: hostname.replace(/^\[|\]$/g, ""), port: Number(port) || (isSecure ? 443 : 80) };
+    return isSecure ? connectTls({ ...place, ...tlsOptions(this.#address) }) : connect(place);
   }
 
   close(): void {

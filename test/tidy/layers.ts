@@ -46,7 +46,8 @@ export const coreLayers: Readonly<Record<string, readonly string[]>> = {
   gossip: ["base"],
   membership: [...nouns, "raft"],
   runner: nouns,
-  consul: [...nouns, "store", "keyring", "discovery"],
+  connect: [...nouns, "mesh"],
+  consul: [...nouns, "store", "keyring", "discovery", "mesh", "connect"],
   discovery: [...nouns, "runner"],
 };
 

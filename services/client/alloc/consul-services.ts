@@ -99,7 +99,10 @@ export class ConsulServices {
     const cluster = this.#environment.consul.cluster(service.cluster);
     if (!cluster.ok) return cluster;
     const { registry, settings } = cluster.value;
-    const failure = serviceNameRefusal(service.registration.Name, settings.agentServiceNames ?? []);
+    const failure = serviceNameRefusal(
+      service.sidecarOf ?? service.registration.Name,
+      settings.agentServiceNames ?? [],
+    );
     return failure ? { ok: false, failure } : ok({ ...service, registry });
   }
 

@@ -22,6 +22,7 @@ import type { NodeVolumes } from "#client/volume";
 import type { Disks } from "#client/migration";
 import type { Networks } from "#client/network";
 import type { Outages } from "#client/outages";
+import type { ServeProxy } from "./proxy-contract.ts";
 
 /** A task of an allocation, with the job and the group that it belongs to. */
 export interface TaskInJob {
@@ -53,6 +54,7 @@ export interface AllocEnvironment {
   readonly signIdentity: (name: WorkloadName, signal: AbortSignal) => Promise<Result<string>>;
   /** Serves a connection to the API socket of a task. Limits apply to all tasks with the same `job` together. */
   readonly serveTask: (socket: Duplex, job: string) => void;
+  readonly serveProxy?: ServeProxy | undefined;
   readonly allocDirectory: string;
   readonly stateDirectory: string;
   readonly region: string;

@@ -1,5 +1,6 @@
 import { err, ok, type Result } from "#core/base";
-import { type Allocation, type Job, runningHoursOf, type Task, type TaskGroup } from "#core/model";
+import { chooseEnvoyDriver, withEnvoyDriver } from "#core/connect";
+import { type Allocation, type Job, proxiesIn, runningHoursOf, type Task, type TaskGroup } from "#core/model";
 import { isolatedDirectories, type LaunchRequest } from "#client/driver/contract";
 import { findUser, type User } from "#client/process";
 import {
@@ -16,6 +17,7 @@ import {
 } from "#client/task";
 import type { AllocEnvironment, GroupInJob, TaskInJob } from "./contract.ts";
 import type { Additions } from "./hooks/contract.ts";
+import type { HookRunner } from "./hooks/hook-runner.ts";
 
 const MIB = 1024 * 1024;
 const DEFAULT_LOGS = { maxFiles: 10, maxFileSizeMb: 10, disabled: false };
@@ -135,4 +137,15 @@ export function groupOf(allocation: Allocation): Result<{ job: Job; group: TaskG
   if (group === undefined) return err("invalid", `job "${job.id}" has no group "${allocation.taskGroup}"`);
   const tasks = group.tasks ?? [];
   return tasks.length > 0 ? ok({ job, group, tasks }) : err("invalid", `group "${group.name}" has no task`);
+}
+
+/**
+ * Returns a group as this node runs it. The driver of its proxies is chosen once and stored, because the next agent
+ * must ask the same driver for their processes.
+ */
+export function groupOnNode(group: TaskGroup, hooks: HookRunner, environment: AllocEnvironment): TaskGroup {
+  if (proxiesIn(group).length === 0) return group;
+  const memory = hooks.memory({ hook: "envoy-driver", task: "" });
+  if (memory.state === undefined) memory.save(chooseEnvoyDriver(group, environment.node()));
+  return withEnvoyDriver(group, memory.state as string, environment.node());
 }

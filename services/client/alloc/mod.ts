@@ -7,3 +7,4 @@ export { AllocStore, type StoredAlloc } from "./store.ts";
 export { Ages } from "./ages.ts";
 export { knownHealth } from "./known-health.ts";
 export { NamedTimers } from "./named-timers.ts";
+export type { ProxyRequest, ServeProxy } from "./proxy-contract.ts";

@@ -1,5 +1,12 @@
 import { assert, err, type Logger, ok, type Result } from "#core/base";
-import type { Allocation, CheckResult, Job, TaskGroup, UpdateStrategy } from "#core/model";
+import {
+  type Allocation,
+  type CheckResult,
+  type Job,
+  proxiesIn,
+  type TaskGroup,
+  type UpdateStrategy,
+} from "#core/model";
 import type { Check } from "#core/discovery";
 import {
   type AllocEffect,
@@ -25,13 +32,15 @@ import type { HookRunner } from "./hooks/hook-runner.ts";
 import { hookList } from "./hooks/list.ts";
 import { SharedRun, type Waiter } from "./hooks/shared-run.ts";
 import { knownHealth } from "./known-health.ts";
-import { groupOf } from "./launch.ts";
+import { groupOf, groupOnNode } from "./launch.ts";
 import { AllocServices } from "./services.ts";
 import { NamedTimers } from "./named-timers.ts";
 import type { AllocStore } from "./store.ts";
 import { type TaskHost, TaskRunner } from "./task-runner.ts";
 
 const MINUTE_MS = 60_000;
+/** The longest time for which a stop waits until the proxies of an allocation have finished their requests. */
+const DRAIN_LIMIT_NS = 10e9;
 
 type Transition = () => readonly AllocEffect[];
 
@@ -79,12 +88,12 @@ export class AllocRunner {
       upMs: (tasks: readonly string[]) => this.#upMs(tasks),
     };
     const isKnownHealthy = restored !== undefined && allocation.deploymentStatus?.healthy === true;
-    this.#services = new AllocServices(environment, hooks, isKnownHealthy);
+    this.#services = new AllocServices(environment, hooks, isKnownHealthy, restored !== undefined);
     this.#store = store;
     this.#observer = observer;
     this.#allocation = allocation;
     this.#job = parts.job;
-    this.#group = parts.group;
+    this.#group = groupOnNode(parts.group, parts.hooks, environment);
     this.#logger = environment.logger.child(allocation.id.slice(0, 8));
     this.#machine = new AllocMachine(this.#specs(), this.#rules(), environment.random, this.#nowMs, restored);
     this.#hooks = parts.hooks;
@@ -169,7 +178,7 @@ export class AllocRunner {
     this.#allocation = { ...allocation, deploymentStatus: knownHealth(this.#allocation, allocation, this.#nowMs) };
     if (this.#allocation.deploymentStatus?.healthy === null) this.#store.writeAllocation(this.#allocation);
     this.#job = parts.value.job;
-    this.#group = parts.value.group;
+    this.#group = groupOnNode(parts.value.group, this.#hooks, this.#environment);
     this.#machine.update(this.#specs(), this.#rules());
     // If the allocation now belongs to a deployment, this transition judges its health.
     if (this.isWanted) this.#transition(() => []);
@@ -182,7 +191,9 @@ export class AllocRunner {
   }
 
   stop(skipShutdownDelay: boolean): void {
+    const drains = !this.isStopping && !skipShutdownDelay && this.#rules().drainLimitNs !== 0;
     this.#transition(() => this.#machine.stop(skipShutdownDelay, this.#nowMs));
+    if (drains) void this.proxies.drain().then(() => this.#transition(() => this.#machine.timer("drain", this.#nowMs)));
   }
 
   /** Stops the tasks because no server can be reached. The allocation counts as lost from now on, also for the next agent. */
@@ -256,6 +267,10 @@ export class AllocRunner {
     return [...this.#tasks.values()];
   }
 
+  get proxies(): AllocServices["proxies"] {
+    return this.#services.proxies;
+  }
+
   hasTask(task: string): boolean {
     return this.#machine.task(task) !== undefined;
   }
@@ -324,6 +339,7 @@ export class AllocRunner {
     return {
       shutdownDelayNs: this.#group.shutdownDelayNs ?? 0,
       maxRunDurationNs: this.#group.maxRunDurationNs ?? 0,
+      drainLimitNs: proxiesIn(this.#group).length > 0 ? DRAIN_LIMIT_NS : 0,
     };
   }
 
@@ -374,7 +390,7 @@ export class AllocRunner {
     if (typeof deploymentStatus?.healthy === "boolean" || this.#machine.beganAtMs === 0) return;
     const { tasks } = this.#machine;
     const beganAtMs = Math.max(this.#machine.beganAtMs, deploymentStatus?.timestampMs ?? 0);
-    const checks = rules.healthCheck === "task_states" ? undefined : this.#services.health;
+    const checks = this.#services.health(this.#group, rules.healthCheck !== "task_states");
     const health = judgeHealth(tasks, rules, beganAtMs, (at) => this.#ages.ageMs(at), checks);
     if (health.kind === "undecided")
       return this.#timers.arm("health", health.afterMs, () => this.#transition(() => []));
@@ -437,6 +453,7 @@ export class AllocRunner {
       timers: this.#timers,
       hooks: this.#hooks,
       allocHooks: new SharedRun((all) => this.#runHooks(all)),
+      proxies: this.proxies,
       inJob: () => this.#inJob(),
       feed: (task, input) => this.#feed(task, input),
       recovered: (task) => this.#transition(() => this.#machine.recovered(task, this.#nowMs)),

@@ -6,6 +6,7 @@ import {
   type AllocNetworkStatus,
   type CheckResult,
   type OfferedService,
+  proxiesIn,
   type TaskGroup,
   Task,
 } from "#core/model";
@@ -17,6 +18,7 @@ import { AllocChecks } from "./checks.ts";
 import { type ConsulHooks, ConsulServices } from "./consul-services.ts";
 import type { AllocEnvironment, GroupInJob } from "./contract.ts";
 import { scopeOf } from "./launch.ts";
+import { AllocProxies } from "./proxies.ts";
 
 const ADDRESS = "unique.network.ip-address";
 
@@ -30,6 +32,7 @@ interface Found {
 
 /** Tracks the services that an allocation offers, and their checks. */
 export class AllocServices {
+  readonly proxies: AllocProxies;
   readonly #environment: AllocEnvironment;
   readonly #checks: AllocChecks;
   readonly #hooks: ConsulHooks;
@@ -42,7 +45,8 @@ export class AllocServices {
   #found: Found | undefined;
   #network: AllocNetworkStatus | undefined;
 
-  constructor(environment: AllocEnvironment, hooks: ConsulHooks, isTrusted: boolean) {
+  constructor(environment: AllocEnvironment, hooks: ConsulHooks, isTrusted: boolean, isRestored = false) {
+    this.proxies = new AllocProxies(environment.clock, hooks, isRestored);
     this.#environment = environment;
     this.#checks = new AllocChecks(environment, hooks);
     this.#hooks = hooks;
@@ -65,7 +69,7 @@ export class AllocServices {
     if (!this.#consul && !hasServices(of.group, "nomad")) return ok(undefined);
     // Consul is not updated during a takeover, because a driver knows the address of a task only after recovering it.
     const isPremature = isRecovering() && !machine.isStopping;
-    const serving = servingNow(machine);
+    const serving = this.#serving(of.group, machine);
     const addresses = addressesOf();
     const text = JSON.stringify([serving, this.#network, [...addresses], isPremature]);
     if (this.#found?.allocation === of.allocation && this.#found.serving === text) return ok(undefined);
@@ -90,10 +94,12 @@ export class AllocServices {
     return this.#network;
   }
 
-  get health(): ChecksHealth {
-    const own = this.#checks.health;
-    const other = this.#consul?.health ?? own;
-    return { trouble: own.trouble ?? other.trouble, passingMs: Math.min(own.passingMs, other.passingMs) };
+  /** The proxies always count, because an allocation whose proxy does not work gets no requests. */
+  health(group: TaskGroup, hasChecks: boolean): ChecksHealth {
+    const checks = hasChecks ? [this.#checks.health, ...(this.#consul ? [this.#consul.health] : [])] : [];
+    const all = [this.proxies.health(group), ...checks];
+    const passingMs = Math.min(...all.map((each) => each.passingMs));
+    return { trouble: all.find(({ trouble }) => trouble !== undefined)?.trouble, passingMs };
   }
 
   results(name: string): Record<string, CheckResult> {
@@ -103,6 +109,13 @@ export class AllocServices {
   stop(): void {
     this.#checks.update([], false);
     this.#consul?.detach();
+  }
+
+  /** The task of a proxy serves only once its Envoy has accepted its configuration. */
+  #serving(group: TaskGroup, machine: AllocMachine): Serving {
+    const serving = servingNow(machine);
+    const unready = proxiesIn(group).flatMap(({ task }) => (this.proxies.isServing(task.name) ? [] : [task.name]));
+    return { ...serving, tasks: serving.tasks.filter((task) => !unready.includes(task)) };
   }
 
   #find(

@@ -12,6 +12,7 @@ import { activeTemplates } from "./hooks/templates.ts";
 import type { SharedRun } from "./hooks/shared-run.ts";
 import { launchRequest, lostVariables, ownerOf, scopeOf, validate } from "./launch.ts";
 import type { NamedTimers } from "./named-timers.ts";
+import type { AllocProxies } from "./proxies.ts";
 import type { AllocStore } from "./store.ts";
 
 /**
@@ -30,6 +31,7 @@ export interface TaskHost {
   readonly timers: NamedTimers;
   readonly hooks: HookRunner;
   readonly allocHooks: SharedRun;
+  readonly proxies: AllocProxies;
   inJob(): GroupInJob;
   feed(task: string, input: TaskInput): void;
   recovered(task: string): void;
@@ -204,6 +206,7 @@ export class TaskRunner implements TaskControl {
       taskPlaces: taskPlaces(places, this.name),
       driver: this.driver,
       control: this,
+      proxies: this.#host.proxies,
       signal: this.#ending.signal,
       emit: (event) => this.#note(event),
       scope: () => scopeOf(of, environment, added),

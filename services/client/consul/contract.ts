@@ -1,3 +1,4 @@
+import type { Duplex } from "node:stream";
 import type { Clock, Failure, Logger, Random, Result, Secret, Timers } from "#core/base";
 import type { CatalogueNode, ConsulFacts, ListedCheck, ListedService, Registration } from "#core/consul";
 import type { WorkloadName } from "#core/rpc";
@@ -56,6 +57,9 @@ export interface ConsulApi {
   logout(token: Secret): Promise<Result<unknown>>;
   /** Watches a query. `owner` is the id of an allocation, and all owners get equal shares of the connections. */
   watch(query: ConsulQuery, access: Access, observer: ConsulObserver, owner: string): Disposable;
+  writeEntry(entry: object, access: Access): Promise<Result<unknown>>;
+  /** Opens a connection on which plain HTTP can be sent to the Consul agent. No token is added. */
+  connect(): Duplex;
   close(): void;
 }
 

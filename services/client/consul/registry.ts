@@ -182,11 +182,11 @@ export class Registry {
   #wanted(): Map<string, Wanted> {
     const wanted = new Map<string, Wanted>(this.#advertised.map((registration) => [registration.ID, { registration }]));
     for (const [allocId, { services = [] }] of this.#claims)
-      for (const { registration, namespace, task } of services)
+      for (const { registration, namespace, task, sidecarOf } of services)
         wanted.set(registration.ID, {
           registration,
           namespace,
-          workload: { allocId, task, service: registration.Name },
+          workload: { allocId, task, service: sidecarOf ?? registration.Name },
         });
     return wanted;
   }

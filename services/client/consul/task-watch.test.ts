@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import type { Secret } from "#core/base";
 import { failure } from "#core/base";
 import type { ConsulCluster } from "./cluster.ts";
 import { TaskWatch } from "./task-watch.ts";
@@ -45,3 +46,16 @@ test.each([
     expect(await said).toBe(expected);
   },
 );
+
+test("a proxy never borrows the token of the agent", async () => {
+  const access = await new Promise<{ token?: Secret }>((resolve) => {
+    const logins = { request: () => ({ login: {} }), sharedToken: ignore, listen: () => ({}) };
+    const api = { watch: (_query: unknown, given: object) => resolve(given) };
+    const cluster = { logins, api, settings: { lendsAgentToken: true } };
+    const workload = { allocId: "a", task: "", service: "web" };
+    const question = { workload, namespace: "", query: { path: "/leaf", by: "index" }, mayBorrowToken: false } as const;
+    const observer = { changed: ignore, recovered: ignore, degraded: ignore };
+    void new TaskWatch(cluster as unknown as ConsulCluster, question, observer);
+  });
+  expect(access.token?.reveal("authenticate")).toBe("");
+});

@@ -5,23 +5,25 @@ import type { Workload } from "./files.ts";
 
 const ANONYMOUS = new Secret("");
 
-interface Question {
+export interface ConsulQuestion {
   readonly workload: Workload;
   readonly namespace: string;
   readonly query: ConsulQuery;
+  /** Whether a workload without an identity may use the token of the agent, if the operator allows that. */
+  readonly mayBorrowToken?: boolean;
 }
 
 /** Watches a query for a task, and hides changes of the token from the observer. */
 export class TaskWatch implements Disposable {
   readonly #cluster: ConsulCluster;
-  readonly #question: Question;
+  readonly #question: ConsulQuestion;
   readonly #observer: ConsulObserver;
   #listening: Disposable | undefined;
   #current: { readonly token: Secret | undefined; readonly watch: Disposable } | undefined;
   #last: { readonly text: string | undefined } | undefined;
   #trouble: Failure | undefined;
 
-  constructor(cluster: ConsulCluster, question: Question, observer: ConsulObserver) {
+  constructor(cluster: ConsulCluster, question: ConsulQuestion, observer: ConsulObserver) {
     this.#cluster = cluster;
     this.#question = question;
     this.#observer = observer;
@@ -37,13 +39,13 @@ export class TaskWatch implements Disposable {
 
   #follow(): void {
     const { api, logins, settings, trouble, facts } = this.#cluster;
-    const { workload, namespace, query } = this.#question;
+    const { workload, namespace, query, mayBorrowToken = true } = this.#question;
     const { login, failure } = logins.request(workload);
     if (!api || !login) {
       this.#stop();
       return this.#setTrouble(failure ?? trouble);
     }
-    const token = logins.sharedToken(login) ?? (settings.lendsAgentToken ? undefined : ANONYMOUS);
+    const token = logins.sharedToken(login) ?? (settings.lendsAgentToken && mayBorrowToken ? undefined : ANONYMOUS);
     this.#observer.anonymous?.(token === ANONYMOUS && facts?.hasAcls === true);
     if (this.#current && this.#current.token === token) return;
     this.#stop();

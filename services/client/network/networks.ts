@@ -2,6 +2,7 @@ import { createHash } from "node:crypto";
 import { rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { err, failureOf, type Logger, ok, type Result, type TimerHandle, type Timers } from "#core/base";
+import type { Redirection } from "#core/connect";
 import type { AllocNetworkStatus, Node } from "#core/model";
 import type { Driver, TaskPort } from "#client/driver/contract";
 import { Queues } from "#client/waiting";
@@ -12,6 +13,7 @@ import { addressArgIn, type PortMapping } from "./cni.ts";
 import { checkedConfig, type NetworkConfig } from "./config.ts";
 import { NetworkFingerprint, withModes } from "./fingerprint.ts";
 import { isLoopback } from "./name-files.ts";
+import { redirect } from "./redirect.ts";
 
 const RECORDS = "/run/drover-networks";
 const CHECK_INTERVAL_MS = 5_000;
@@ -121,6 +123,10 @@ export class Networks {
       this.#known.set(plan.allocId, attachment.status);
       return ok(attachment.status);
     });
+  }
+
+  redirect(allocId: string, wanted: Redirection): Promise<Result<unknown>> {
+    return this.#work.run(allocId, () => redirect(allocId, this.#folderOf(allocId), wanted));
   }
 
   remove(plan: NetworkPlan): Promise<Result<void>> {

@@ -53,6 +53,7 @@ export interface ClientNodeOptions {
   /** Reads the services that templates ask for. */
   readonly readApi: ReadApi;
   readonly serveTask: AllocEnvironment["serveTask"];
+  readonly serveProxy?: AllocEnvironment["serveProxy"];
   readonly vaultClusters?: readonly VaultClusterConfig[];
   /** The built program of the supervisor. Only tests set it. */
   readonly supervisorEntry?: string | undefined;
@@ -361,6 +362,7 @@ export class ClientNode {
       disks: this.#createDisks(),
       signIdentity: (name, signal) => this.tokens.sign(name, signal),
       serveTask: this.#options.serveTask,
+      serveProxy: this.#options.serveProxy,
       allocDirectory: config.allocDirectory,
       stateDirectory: config.stateDirectory,
       region: config.region,

@@ -114,6 +114,12 @@ export class ClientCommands {
     return ok(members.length === 0 ? "null" : `{${members.join(",")}}`);
   }
 
+  /** Returns the state of an allocation's proxies as JSON. */
+  async proxies(allocId: string): Promise<Result<string>> {
+    const runner = this.#runner(allocId);
+    return runner.ok ? ok(JSON.stringify(await runner.value.proxies.reports())) : runner;
+  }
+
   /** Returns the status of the templates of one task, or of all tasks if `task` is empty. */
   async templates(allocId: string, task: string, rendersFirst: boolean): Promise<Result<TemplateStatus[]>> {
     const runner = this.#runner(allocId);

@@ -1,3 +1,4 @@
+import { ENVOY_IMAGE } from "#core/connect";
 import type { ArtifactSettings } from "#client/artifact";
 import type { FingerprintConfig } from "#client/fingerprint";
 import type { TemplateSettings } from "#client/template";
@@ -57,10 +58,10 @@ export const defaultGarbage: GarbageConfig = {
 
 /** The default metadata of a node about its mesh proxies, as on a Nomad node. */
 export const connectMeta: Readonly<Record<string, string>> = {
-  "connect.gateway_image": "docker.io/envoyproxy/envoy:v${NOMAD_envoy_version}",
+  "connect.gateway_image": ENVOY_IMAGE,
   "connect.log_level": "info",
   "connect.proxy_concurrency": "1",
-  "connect.sidecar_image": "docker.io/envoyproxy/envoy:v${NOMAD_envoy_version}",
+  "connect.sidecar_image": ENVOY_IMAGE,
   "connect.transparent_proxy.default_outbound_port": "15001",
   "connect.transparent_proxy.default_uid": "101",
 };

@@ -41,6 +41,7 @@ export async function answerRequest(
       JSON.stringify({ ScheduleState: state }),
     );
   if (open.checks) return asText(commands.checks(open.checks.allocId), (json) => json);
+  if (open.proxies) return asText(await commands.proxies(open.proxies.allocId), (json) => json);
   if (open.usage)
     return asText(await commands.usage(open.usage.allocId, open.usage.task), (used) =>
       encodeJson(AllocResourceUsage, used),

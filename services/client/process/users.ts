@@ -9,6 +9,9 @@ export interface User {
 
 /** Finds a user by name or number in /etc/passwd. */
 export function findUser(wanted: string, passwd = "/etc/passwd"): Result<User> {
+  // This form needs no account. It allows only the group without privileges, because jobs choose their users.
+  const number = /^(\d{1,9}):65534$/.exec(wanted)?.[1];
+  if (number !== undefined) return ok({ name: number, uid: Number(number), gid: 65_534 });
   let lines: string[];
   try {
     lines = readFileSync(passwd, "utf8").split("\n");

@@ -1,3 +1,4 @@
+import { connectVariables } from "#core/connect";
 import {
   type AllocatedPortMapping,
   type Allocation,
@@ -71,7 +72,9 @@ type Env = Record<string, string>;
  */
 export function taskScope(context: TaskContext): Scope {
   const node = nodeValues(context.node, context.region);
-  const base: Env = { ...context.hostEnv, ...ownVariables(context), ...context.hookEnv };
+  const own = { node, env: ownVariables(context) };
+  const ofMesh = connectVariables({ ...context, text: (written) => interpolate(written, own) });
+  const base: Env = { ...context.hostEnv, ...own.env, ...ofMesh, ...context.hookEnv };
   const scope = { node, env: base, secrets: context.secrets };
   const added = Object.entries(context.task.env ?? {}).map(([key, value]) => [
     interpolate(key, scope),

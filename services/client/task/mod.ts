@@ -22,4 +22,4 @@ export { syncTree } from "./sync-tree.ts";
 export { interpolate, interpolateDeep, type Scope } from "./interpolate.ts";
 export { notActedOn } from "./not-acted-on.ts";
 export { writePayload } from "./payload.ts";
-export { openApiSocket } from "./api-socket.ts";
+export { openApiSocket, openTaskSocket, socketPathOf } from "./api-socket.ts";

@@ -51,6 +51,8 @@ export interface JobsPorts extends StatePorts {
   readonly policies: AdmissionPolicies;
   readonly clusters?: KnownClusters;
   readonly limits: JobLimits;
+  /** Writes the configuration entries that the gateways of a job describe. */
+  readonly writeGateways?: (job: Job) => Promise<Result<void>>;
   /** Resolves in the next turn of the event loop, so that other work can be done in between. */
   readonly nextTurn: () => Promise<void>;
   /** The setting `server.job_max_source_size`, in bytes. */
@@ -342,6 +344,10 @@ export class Jobs {
       refuseForbidden(this.#ports.store().namespaces.get(job.namespace), job) ??
       refuseKindChange(this.#ports.store().job(job.namespace, job.id), job);
     if (refusal) return refusal;
+    if (hasGateway(job)) {
+      const written = await this.#writeGateways(registration);
+      if (!written.ok) return written;
+    }
     const { submission, warnings } = this.#keepSource(registration);
     const evaluation = isParent(job) ? null : this.#evaluation(job, "job-register", registration.evalPriority);
     const { enforceIndex, jobModifyIndex, preserveCounts, preserveResources } = registration;
@@ -368,6 +374,13 @@ export class Jobs {
       jobModifyIndex: outcome.jobModifyIndex ?? index,
       warnings,
     });
+  }
+
+  /** A registration that is going to fail its index check must not change the entries. */
+  async #writeGateways({ job, enforceIndex, jobModifyIndex }: Registration): Promise<Result<void>> {
+    const isOutdated =
+      enforceIndex && (this.#ports.store().job(job.namespace, job.id)?.jobModifyIndex ?? 0) !== jobModifyIndex;
+    return (isOutdated ? undefined : await this.#ports.writeGateways?.(job)) ?? ok(undefined);
   }
 
   async deregister(request: Deregistration): Promise<Result<Registered>> {
@@ -495,4 +508,8 @@ function humanBytes(bytes: number): string {
   return power === 0
     ? `${bytes} B`
     : `${amount < 10 ? (Math.floor(amount * 10 + 0.5) / 10).toFixed(1) : Math.round(amount)} ${units[power]}`;
+}
+
+function hasGateway({ taskGroups }: Job): boolean {
+  return taskGroups?.some(({ services }) => services?.some(({ connect }) => connect?.gateway)) ?? false;
 }

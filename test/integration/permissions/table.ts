@@ -99,7 +99,9 @@ const FILE = "<alloc>?path=alloc/logs/main.stdout.0";
 const allocations = [
   ...list("GET /v1/allocations?prefix=<alloc>", "read-job", "<alloc>"),
   ...["", "/services", "/checks"].map((part) => byId(`GET /v1/allocation/<alloc>${part}`, "read-job")),
-  ...["checks", "stats", "templates"].map((part) => byId(`GET /v1/client/allocation/<alloc>/${part}`, "read-job")),
+  ...["checks", "proxies", "stats", "templates"].map((part) =>
+    byId(`GET /v1/client/allocation/<alloc>/${part}`, "read-job"),
+  ),
   byId("GET /v1/client/allocation/<alloc>/pause?task=main", "read-job", { answers: /has no schedule/ }),
   byId("WRITE /v1/client/allocation/<alloc>/render-templates", "alloc-lifecycle"),
   byId("WRITE /v1/allocation/<newAlloc>/stop", "alloc-lifecycle"),

@@ -1,17 +1,22 @@
 import { join } from "node:path";
 import { ok, type Result, type Secret } from "#core/base";
-import { consulClusterOf } from "#core/model";
+import { consulClusterOf, type Service } from "#core/model";
 import { events } from "#core/runner";
 import type { ConsulCluster } from "#client/consul";
+import type { TaskInJob } from "../contract.ts";
+import { connectFrom } from "./connect.ts";
 import type { Additions, HookResult, TaskContext, TaskHook } from "./contract.ts";
 import { ABORTED } from "./hook-runner.ts";
 import { writeToken } from "./token-file.ts";
 
-/** Gives a task with a `consul` block the token of its identity. A task never gets the token of the agent. */
+/**
+ * Gives a task with a `consul` block the token of its identity, and the task of a native mesh service the token of that
+ * service. A task never gets the token of the agent.
+ */
 export const consulToken: TaskHook = {
   name: "consul-token",
   repeats: "every-start",
-  isNeeded: ({ task, group }) => (task.consul ?? group.consul) !== null,
+  isNeeded: (of) => (of.task.consul ?? of.group.consul) !== null || nativeServiceOf(of) !== undefined,
   run(context) {
     const cluster = clusterOf(context);
     if (!cluster.ok) return cluster;
@@ -30,13 +35,24 @@ export const consulToken: TaskHook = {
   },
 };
 
-function clusterOf({ environment, group, task }: TaskContext): Result<ConsulCluster> {
-  return environment.consul.cluster(consulClusterOf(group, task));
+export function nativeServiceOf({ group, task }: TaskInJob): Service | undefined {
+  return group.services?.find(({ connect, name }) => connect?.native && task.kind === `connect-native:${name}`);
+}
+
+function clusterOf(context: TaskContext): Result<ConsulCluster> {
+  const service = nativeServiceOf(context);
+  return context.environment.consul.cluster(
+    consulClusterOf(context.group, service ? undefined : context.task, service),
+  );
 }
 
 /** Writes the token into the task's folder after every login. */
 function followToken(context: TaskContext, cluster: ConsulCluster, written: (result: HookResult) => void): void {
-  const workload = { allocId: context.allocation.id, task: context.task.name, service: "" };
+  const native = nativeServiceOf(context);
+  const owner = native
+    ? { task: "", service: connectFrom(context).text(native.name) }
+    : { task: context.task.name, service: "" };
+  const workload = { allocId: context.allocation.id, ...owner };
   let accessorId: string | undefined;
   let isAnnounced = false;
   const look = (): void => {

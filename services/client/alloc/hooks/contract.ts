@@ -4,6 +4,7 @@ import type { Owner } from "#client/confined";
 import type { Driver, LaunchRequest } from "#client/driver/contract";
 import type { AllocPlaces, Scope, TaskPlaces } from "#client/task";
 import type { AllocEnvironment, GroupInJob, TaskInJob } from "../contract.ts";
+import type { AllocProxies } from "../proxies.ts";
 
 /**
  * The values that a hook adds to the launch of tasks. Variables and mounts of several hooks are combined. For the other
@@ -39,6 +40,7 @@ export interface TaskContext extends AllocContext, TaskInJob {
   readonly taskPlaces: TaskPlaces;
   readonly driver: Driver;
   readonly control: TaskControl;
+  readonly proxies: AllocProxies;
   /** The values for `${…}`, as the task sees them. */
   scope(): Scope;
   /** The user that the task runs as, if it is not the agent's own. */

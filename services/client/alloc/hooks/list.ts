@@ -1,4 +1,6 @@
 import { artifacts } from "./artifacts.ts";
+import { awaitSidecars, envoyControlPlane, transparentProxy } from "./connect.ts";
+import { connectNative } from "./connect-native.ts";
 import { consulToken } from "./consul-token.ts";
 import type { HookList } from "./contract.ts";
 import { allocFolders, dispatchPayload, stickyData, taskFolders } from "./folders.ts";
@@ -25,10 +27,14 @@ export const hookList: HookList = {
     holdVolumes,
     groupNetwork,
     hostDns,
+    transparentProxy,
   ],
   task: [
     taskFolders,
     taskApi,
+    // This comes early, so that no other hook can delay the takeover of a proxy.
+    envoyControlPlane,
+    connectNative,
     mountVolumes,
     // The following hooks fill the folders. Each one may use or replace the files of those before it.
     consulToken,
@@ -39,5 +45,6 @@ export const hookList: HookList = {
     secrets,
     artifacts,
     templates,
+    awaitSidecars,
   ],
 };

@@ -56,7 +56,7 @@ const checks: Handler = (request, ports) =>
   relay(askAllocation({ checks: { allocId: allocIdOf(request) } }, request, ports));
 
 const aboutTask =
-  (kind: "usage" | "templates" | "renderTemplates"): Handler =>
+  (kind: "usage" | "templates" | "renderTemplates" | "proxies"): Handler =>
   (request, ports) =>
     relay(
       askAllocation({ [kind]: { allocId: allocIdOf(request), task: request.query("task") ?? "" } }, request, ports),
@@ -73,6 +73,7 @@ export const allocationActions = {
   "allocation.stop": stop,
   "allocation.checks": checks,
   "allocation.checks.short": checks,
+  "allocation.proxies": aboutTask("proxies"),
   "allocation.stats": aboutTask("usage"),
   "allocation.templates": aboutTask("templates"),
   "allocation.templates.render": aboutTask("renderTemplates"),

@@ -1,0 +1,51 @@
+import { expect, test } from "vitest";
+import { err, type Logger } from "#core/base";
+import { systemClock, systemTimers } from "#cli/platform";
+import { Encoder, type MeshSnapshot } from "#integrations/envoy";
+import type { SourceObserver } from "#mesh/source";
+import { WorkloadProxy } from "./proxy.ts";
+
+const logger: Logger = { log: () => undefined, child: () => logger };
+
+function gatewayWith(port: number): MeshSnapshot {
+  const Node = { Node: "n", Address: "10.0.0.1", Datacenter: "dc1" };
+  const rowAt = (Port: number) => ({ Node, Service: { ID: "a", Service: "a", Address: "", Port }, Checks: [] });
+  const services = Array.from({ length: 20 }, (_, at) => ({
+    name: `s${at}`,
+    subset: "",
+    rows: [rowAt(at ? 80 : port)],
+  }));
+  const place = { datacenter: "dc1", trustDomain: "t.consul", address: "0.0.0.0", port: 8443 };
+  return { kind: "mesh-gateway", ...place, services, remotes: new Map() };
+}
+
+test("a changed endpoint is encoded once for all proxies of a node, and none is ready without its Envoy", () => {
+  const ports = { encoder: new Encoder(), clock: systemClock, timers: systemTimers, logger };
+  const observers: SourceObserver[] = [];
+  const watch = (_proxy: unknown, observer: SourceObserver) => {
+    observers.push(observer);
+    return { [Symbol.dispose]: () => undefined };
+  };
+  const proxies = Array.from({ length: 50 }, (_, at) => {
+    const proxy = {
+      kind: "mesh-gateway",
+      id: `g${at}`,
+      service: "g",
+      bindAddress: "",
+      port: 0,
+      gatewayService: "g",
+    } as const;
+    const sockets = {
+      adsSocket: "",
+      adminSocket: "",
+      adminBind: undefined,
+      pinAdmin: () => err("not_found", "no socket"),
+    };
+    return new WorkloadProxy({ proxy, ...sockets, changed: () => undefined }, { watch }, ports);
+  });
+  for (const observer of observers) observer.changed(gatewayWith(80));
+  const before = ports.encoder.encoded;
+  for (const observer of observers) observer.changed(gatewayWith(81));
+  expect([ports.encoder.encoded - before, proxies.some(({ hasAccepted }) => hasAccepted)]).toEqual([1, false]);
+  for (const proxy of proxies) proxy[Symbol.dispose]();
+});

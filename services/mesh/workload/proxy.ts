@@ -1,0 +1,198 @@
+import type { Socket } from "node:net";
+import { type Clock, type Failure, failureOf, type Logger, type Result, type Timers } from "#core/base";
+import { metricsPlaceOf, type ProxyDefinition } from "#core/mesh";
+import {
+  AdsServer,
+  bootstrapOf,
+  checkSound,
+  type Encoder,
+  encodeSet,
+  meshResources,
+  type MeshSnapshot,
+  type Resource,
+  type ResourceSet,
+} from "#integrations/envoy";
+import { EnvoyAdmin } from "#integrations/envoy-admin";
+import { differencesOf, envoyStateOf, refusedIn, wantedOf } from "#mesh/local";
+import type { MeshSource } from "#mesh/source";
+import { drain } from "./drain.ts";
+
+/** The limits for a proxy's task, which may run any program that its job has chosen. */
+const STREAMS_MAX = 4;
+const ADMIN_BYTES_MAX = 8 * 1024 * 1024;
+const COUNTERS = "^cluster\\..*\\.upstream_(rq_(total|completed|5xx)|cx_total)$";
+
+/** The things that all proxies of a node share. */
+export interface WorkloadPorts {
+  readonly encoder: Encoder;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly logger: Logger;
+}
+
+export interface WorkloadRequest {
+  readonly proxy: ProxyDefinition;
+  readonly adsSocket: string;
+  readonly adminSocket: string;
+  readonly adminBind: { readonly address: string; readonly port: number } | undefined;
+  readonly pinAdmin: () => Result<Disposable & { readonly path: string }>;
+  readonly changed: () => void;
+}
+
+/**
+ * The control plane of one Envoy that runs as a task. It has a server of its own, which knows only this proxy's
+ * resources, so nothing that a task says about itself can get it the key of another service.
+ */
+export class WorkloadProxy implements Disposable {
+  readonly #request: WorkloadRequest;
+  readonly #ports: WorkloadPorts;
+  readonly #ads: AdsServer;
+  readonly #watch: Disposable;
+  readonly #closed = new AbortController();
+  #sent: { readonly resources: readonly Resource[]; readonly set: ResourceSet } | undefined;
+  #hosts: ReadonlyMap<string, string> = new Map();
+  #hasAccepted = false;
+  #outage: Failure | undefined;
+  #mistake: Failure | undefined;
+
+  constructor(request: WorkloadRequest, source: MeshSource, ports: WorkloadPorts) {
+    this.#request = request;
+    this.#ports = ports;
+    const { timers, logger } = ports;
+    const changed = (): void => this.#changed();
+    this.#ads = new AdsServer({ timers, logger, onlyNode: request.proxy.id, streamsMax: STREAMS_MAX, changed });
+    this.#watch = source.watch(request.proxy, {
+      changed: (snapshot) => this.#take(snapshot),
+      degraded: (reason) => this.#setOutage(reason),
+      recovered: () => this.#setOutage(undefined),
+    });
+  }
+
+  get bootstrap(): string {
+    const { proxy, adsSocket, adminSocket, adminBind } = this.#request;
+    // An image chooses Envoy's user, so the socket must be open to all users. Its folder restricts access.
+    const admin = { socket: adminSocket, mode: 0o666 };
+    const metricsBind = proxy.kind === "connect-proxy" ? metricsPlaceOf(proxy.config) : undefined;
+    const node = { nodeId: proxy.id, cluster: proxy.service, metadata: {} };
+    return JSON.stringify(bootstrapOf({ ...node, adsSocket, admin, adminBind, metricsBind }), undefined, 2);
+  }
+
+  get hasAccepted(): boolean {
+    return this.#hasAccepted;
+  }
+
+  get hosts(): ReadonlyMap<string, string> {
+    return this.#hosts;
+  }
+
+  get problem(): string | undefined {
+    const [refused] = this.#refused();
+    if (refused) return `Envoy refused the ${refused.kind} ${refused.name}: ${refused.reason}`;
+    const failure = this.#mistake ?? this.#outage;
+    return failure && [failure.message, failure.hint].filter(Boolean).join("; ");
+  }
+
+  accept(socket: Socket): void {
+    // The server does not close its side of a half-open connection, which would then count against the socket's limit.
+    socket.once("end", () => socket.destroy());
+    this.#ads.accept(socket.pause());
+  }
+
+  /** Returns the resources of the newest configuration that Envoy has acknowledged. */
+  acknowledged(): readonly Resource[] {
+    const { resources = [], set } = this.#sent ?? {};
+    const { id } = this.#request.proxy;
+    return resources.filter(
+      ({ kind, name }) => this.#ads.acceptedVersion(id, kind, name) === set?.[kind].get(name)?.version,
+    );
+  }
+
+  /** Sends requests to Envoy's admin interface, for example for its counters. */
+  async ask<T>(use: (admin: EnvoyAdmin) => Promise<Result<T>>): Promise<Result<T>> {
+    const pinned = this.#request.pinAdmin();
+    if (!pinned.ok) return pinned;
+    using socket = pinned.value;
+    try {
+      return await use(new EnvoyAdmin({ socketPath: socket.path }, ADMIN_BYTES_MAX));
+    } catch (thrown) {
+      // An answer can have any form, because the job chooses the program that gives it.
+      return { ok: false, failure: failureOf(thrown) };
+    }
+  }
+
+  drain(): Promise<void> {
+    return drain((use) => this.ask(use), { ...this.#ports, signal: this.#closed.signal });
+  }
+
+  async report(): Promise<object> {
+    const { id, service, kind, port } = this.#request.proxy;
+    const wanted = this.#sent ? wantedOf(this.#sent.resources, this.#sent.set) : [];
+    const [state, counters] = await Promise.all([
+      this.ask(async (admin) => ({ ok: true, value: await envoyStateOf(admin, wanted, this.#refused()) })),
+      this.ask((admin) => admin.counters(COUNTERS)),
+    ]);
+    const { isConnected, envoyVersion = "", resources = [] } = state.ok ? state.value : {};
+    return {
+      ProxyID: id,
+      Service: service,
+      Kind: kind,
+      Port: port,
+      EnvoyVersion: envoyVersion,
+      State: isConnected === undefined ? "does not answer" : isConnected ? "connected" : "disconnected",
+      Problem: this.problem ?? "",
+      Resources: resources.map(({ kind: of, name, version, refusal, config }) => ({
+        Kind: of,
+        Name: name,
+        Version: version,
+        Refused: refusal?.reason ?? "",
+        Config: config,
+      })),
+      Differences: differencesOf(wanted, resources),
+      Counters: Object.fromEntries(counters.ok ? counters.value : []),
+    };
+  }
+
+  [Symbol.dispose](): void {
+    this.#closed.abort();
+    this.#watch[Symbol.dispose]();
+    this.#ads.close();
+  }
+
+  #take(snapshot: MeshSnapshot): void {
+    const resources = meshResources(snapshot);
+    const sound = checkSound(resources);
+    const set = sound.ok ? encodeSet(resources, this.#ports.encoder) : sound;
+    this.#mistake = set.ok ? undefined : set.failure;
+    if (set.ok) {
+      this.#sent = { resources, set: set.value };
+      this.#ads.set(this.#request.proxy.id, set.value);
+      const routed = snapshot.kind === "connect-proxy" ? snapshot.transparent?.destinations : undefined;
+      if (routed)
+        this.#hosts = new Map(routed.map((each) => [`${each.upstream.id}.virtual.consul`, each.addresses[0]]));
+    }
+    this.#changed();
+  }
+
+  #setOutage(reason: Failure | undefined): void {
+    this.#outage = reason;
+    // A source may report an outage while this object is still being constructed.
+    queueMicrotask(() => this.#changed());
+  }
+
+  #changed(): void {
+    if (this.#closed.signal.aborted) return;
+    this.#hasAccepted ||= this.#isCurrent();
+    this.#request.changed();
+  }
+
+  #isCurrent(): boolean {
+    if (!this.#sent || !this.#ads.status(this.#request.proxy.id).isConnected) return false;
+    // Envoy asks for certificates only if something uses them.
+    return this.#sent.set.listener.size === 0 || this.acknowledged().length === this.#sent.resources.length;
+  }
+
+  #refused(): ReturnType<typeof refusedIn> {
+    const { kinds } = this.#ads.status(this.#request.proxy.id);
+    return kinds ? refusedIn(kinds) : [];
+  }
+}
