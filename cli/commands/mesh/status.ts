@@ -1,41 +1,64 @@
-import { findRunRoot, type HeldResource, proxiesOf, type ProxyState } from "#cli/mesh";
+import { findRunRoot, proxiesOf, type ProxyState } from "#cli/mesh";
 import { columns } from "#cli/render";
-import { jsonAndTemplateFlags, type Command, type Context, fail, showFormatted, wantsFormatted } from "#cli/shell";
+import {
+  jsonAndTemplateFlags,
+  type Command,
+  type Context,
+  fail,
+  failUsage,
+  showFormatted,
+  wantsFormatted,
+} from "#cli/shell";
+import { proxiesNamed, type ProxyReport } from "./allocations.ts";
 
 export const command: Command = {
   path: ["mesh", "status"],
-  summary: "Shows the mesh proxies of this machine",
-  usage: "[options]",
-  help: "Lists the proxies on this machine, whether each is connected to its control plane, and what Envoy accepted and refused.",
-  usesApi: false,
+  summary: "Shows the mesh proxies of a service, an allocation or this machine",
+  usage: "[options] [SERVICE | ALLOCATION]",
+  help: "Lists proxies, whether each is connected to its control plane, and what Envoy accepted and refused.\nWithout an argument, it lists those that `mesh proxy` and `mesh gateway` run on this machine.",
+  usesApi: true,
+  takesLateOptions: true,
   flags: [...jsonAndTemplateFlags],
   run,
 };
 
 async function run(context: Context): Promise<number> {
+  const [name, extra] = context.args;
+  if (extra !== undefined) return failUsage(context, "This command takes at most one argument");
   const root = findRunRoot(context.env);
+  const all = root.ok ? await proxiesOf(root.value) : [];
+  const local = all.filter(({ record }) => name === undefined || record.service === name);
+  if (name !== undefined && local.length === 0) {
+    const found = await proxiesNamed(context, name);
+    return found.ok ? show(context, found.value) : fail(context, "", found.failure);
+  }
   if (!root.ok) return fail(context, "", root.failure);
-  const proxies = await proxiesOf(root.value);
-  if (wantsFormatted(context)) return showFormatted(context, JSON.stringify(proxies.map(answerOf)));
-  if (proxies.length === 0) {
+  if (local.length === 0 && !wantsFormatted(context)) {
     context.io.out(`No mesh proxy is recorded in ${root.value}\n`);
     return 0;
   }
+  const advice = local.filter(({ isRunning, isOwned }) => isRunning && !isOwned).map(adviceFor);
+  return show(context, local.map(answerOf), advice);
+}
+
+async function show(
+  context: Context,
+  proxies: readonly ProxyReport[],
+  advice: readonly string[] = [],
+): Promise<number> {
+  if (wantsFormatted(context)) return showFormatted(context, JSON.stringify(proxies));
   const rows = proxies.map((proxy) => [
-    proxy.record.proxyId,
-    proxy.record.service,
-    String(proxy.record.port),
-    stateOf(proxy),
-    proxy.envoyVersion,
-    counts(proxy.resources),
+    proxy.ProxyID,
+    proxy.Service,
+    String(proxy.Port),
+    proxy.State,
+    proxy.EnvoyVersion,
+    counts(proxy),
     String(refusals(proxy).length),
   ]);
   const head = ["Proxy", "Service", "Port", "State", "Envoy", "Clusters/Listeners/Routes", "Refused"];
   context.io.out(`${columns([head, ...rows])}\n`);
-  for (const proxy of proxies)
-    for (const { kind, name, refusal } of refusals(proxy))
-      context.io.out(`\n${proxy.record.proxyId} refused ${kind} ${name}: ${refusal?.reason ?? ""}\n`);
-  for (const proxy of proxies) if (proxy.isRunning && !proxy.isOwned) context.io.out(`\n${adviceFor(proxy)}\n`);
+  for (const text of [...proxies.flatMap(problems), ...advice]) context.io.out(`\n${text}\n`);
   return 0;
 }
 
@@ -54,17 +77,22 @@ function stateOf({ isRunning, isOwned, isConnected }: ProxyState): string {
   return isConnected ? "connected" : "disconnected";
 }
 
-function counts(resources: readonly HeldResource[]): string {
-  const of = (kind: HeldResource["kind"]): number =>
-    resources.filter((resource) => resource.kind === kind && resource.version !== "").length;
+function counts({ Resources: resources }: ProxyReport): string {
+  const of = (kind: string): number => resources.filter((each) => each.Kind === kind && each.Version !== "").length;
   return `${of("cluster")}/${of("listener")}/${of("route")}`;
 }
 
-function refusals({ resources }: ProxyState): HeldResource[] {
-  return resources.filter((resource) => resource.refusal !== undefined);
+function refusals({ ProxyID: id, Resources: resources }: ProxyReport): string[] {
+  const refused = resources.filter((each) => each.Refused !== "");
+  return refused.map(({ Kind, Name, Refused }) => `${id} refused ${Kind} ${Name}: ${Refused}`);
 }
 
-function answerOf(proxy: ProxyState): object {
+function problems(proxy: ProxyReport): string[] {
+  const refused = refusals(proxy);
+  return refused.length === 0 && proxy.Problem ? [`${proxy.ProxyID}: ${proxy.Problem}`] : refused;
+}
+
+function answerOf(proxy: ProxyState): ProxyReport & Record<string, unknown> {
   const { record, envoyVersion } = proxy;
   return {
     ProxyID: record.proxyId,
