@@ -16,6 +16,8 @@ export interface ConsulOptions {
   readonly tls?: boolean;
   /** Starts a Consul client that joins this server. */
   readonly clientOf?: ConsulProcess;
+  /** Runs Consul in the network of a simulated machine, which relays its HTTP port. */
+  readonly machine?: { readonly wrapper: readonly string[]; relay(port: number): void };
 }
 
 interface Ports {
@@ -63,6 +65,7 @@ export class ConsulProcess {
     const ports = { http, https, grpc, dns, serfLan, serfWan, server } as Ports;
     const consul = new ConsulProcess(options, ports);
     if (options.tls) execFileSync("openssl", CERTIFICATE.split(" "), { cwd: consul.folder, stdio: "pipe" });
+    options.machine?.relay(ports.http);
     await consul.run();
     if (!options.clientOf) await consul.createAgentToken();
     return consul;
@@ -143,7 +146,8 @@ export class ConsulProcess {
     const { clientOf } = this.#options;
     const role = clientOf ? [`-join=127.0.0.1:${clientOf.ports.serfLan}`] : ["-server", "-bootstrap-expect=1"];
     const args = ["agent", ...role, `-data-dir=${join(this.folder, "data")}`];
-    const child = spawn(binary, [...args, `-config-file=${join(this.folder, "config.json")}`], {
+    const [program = binary, ...words] = [...(this.#options.machine?.wrapper ?? []), binary];
+    const child = spawn(program, [...words, ...args, `-config-file=${join(this.folder, "config.json")}`], {
       stdio: ["ignore", "pipe", "pipe"],
     });
     this.#child = child;

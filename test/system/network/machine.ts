@@ -60,12 +60,13 @@ export class Machine {
   agent!: AgentProcess;
   #ports!: AgentPorts;
   #holder!: ChildProcess;
-  #relay!: Server;
+  readonly #relays: Server[] = [];
 
   /**
-   * Boots the machine and starts its agent. `client` is added to the client block, and `plugins` follows that block.
+   * Boots the machine and starts its agent. `client` is added to the client block, and `plugins` follows that block. If
+   * `plugins` is a function, it is called after the boot, so that it can start other programs on the machine.
    */
-  async start(client = "", plugins = ""): Promise<void> {
+  async start(client = "", plugins: string | (() => Promise<string>) = ""): Promise<void> {
     for (const name of ["cni", "plugins"]) mkdirSync(this.path(name), { recursive: true });
     const cni = `cni_config_dir = "${this.path("cni")}"\ncni_path = "${this.path("plugins")}:${PLUGINS}"`;
     const blocks = [
@@ -73,16 +74,22 @@ export class Machine {
       `client {\nenabled = true\nnetwork_interface = "wire1"\ngc_disk_usage_threshold = 100\n${cni}\n${client}\n}`,
       'plugin "raw_exec" {\nconfig { enabled = true }\n}',
     ];
-    writeFileSync(this.path("agent.hcl"), [...blocks, plugins].join("\n"));
     this.#ports = await freePorts();
     await this.#boot();
-    this.#relay = this.#relayApi();
+    const more = typeof plugins === "string" ? plugins : await plugins();
+    writeFileSync(this.path("agent.hcl"), [...blocks, more].join("\n"));
+    this.relay(this.#ports.http);
     await this.startAgent();
   }
 
   async startAgent(): Promise<void> {
     const args = ["-config", this.path("agent.hcl"), "-data-dir", this.path("data")];
-    this.agent = await AgentProcess.start(args, this.folder, this.#ports, "node", ["nsenter", ...this.#entry]);
+    this.agent = await AgentProcess.start(args, this.folder, this.#ports, "node", this.wrapper);
+  }
+
+  /** The words that make a command run on this machine. */
+  get wrapper(): string[] {
+    return ["nsenter", ...this.#entry];
   }
 
   /** Simulates a reboot. All processes, the kernel state and /run are lost, and the disk is kept. */
@@ -94,7 +101,7 @@ export class Machine {
 
   async stop(): Promise<void> {
     await this.#powerOff();
-    this.#relay.close();
+    for (const relay of this.#relays) relay.close();
     rmSync(this.folder, { recursive: true, force: true, maxRetries: 5 });
   }
 
@@ -178,11 +185,10 @@ export class Machine {
     return !this.#holder.killed && readFileSync(`/proc/${this.#holder.pid}/net/tcp`, "utf8").includes(listener);
   }
 
-  /** Makes the agent's API available on the same port of the real loopback interface. */
-  #relayApi(): Server {
-    const { http } = this.#ports;
+  /** Makes an HTTP server of the machine available on the same port of the real loopback interface. */
+  relay(http: number): void {
     const relay = (socket: Socket): void => {
-      // Refuse the connection until the agent listens. A relay process for each poll would slow down its start.
+      // Refuse the connection until the server listens. A relay process for each poll would slow down its start.
       if (!this.#isListening(http)) return void socket.destroy();
       const child = spawn("nsenter", [...this.#entry, "busybox", "nc", "127.0.0.1", String(http)]);
       socket.pipe(child.stdin).on("error", () => {});
@@ -193,7 +199,7 @@ export class Machine {
     // Wait for the request before deciding, because the first `fetch` of a process can hang if its connection closes
     // before the request is sent.
     const accept = (socket: Socket) => socket.on("error", () => {}).once("readable", () => relay(socket));
-    return createServer(accept).listen(http, "127.0.0.1");
+    this.#relays.push(createServer(accept).listen(http, "127.0.0.1"));
   }
 }
 
