@@ -8,7 +8,6 @@ export type { AddressFlags } from "#integrations/consul";
 export {
   configOf,
   findRunRoot,
-  type HeldResource,
   type MeshContext,
   proxiesOf,
   type ProxyState,

@@ -146,7 +146,7 @@ export class ConsulProcess {
     const { clientOf } = this.#options;
     const role = clientOf ? [`-join=127.0.0.1:${clientOf.ports.serfLan}`] : ["-server", "-bootstrap-expect=1"];
     const args = ["agent", ...role, `-data-dir=${join(this.folder, "data")}`];
-    const [program = binary, ...words] = [...(this.#options.machine?.wrapper ?? []), binary];
+    const [program, ...words] = [...(this.#options.machine?.wrapper ?? []), binary];
     const child = spawn(program, [...words, ...args, `-config-file=${join(this.folder, "config.json")}`], {
       stdio: ["ignore", "pipe", "pipe"],
     });

@@ -30,6 +30,7 @@ import type { CheckedJob } from "./check-text.ts";
 import type { JobChecker } from "./checker.ts";
 import type { JobComparer } from "./comparer.ts";
 import { explain, type ExplainRequest } from "./explain.ts";
+import { type GatewayPorts, hasGateway, writeGateways } from "./gateways.ts";
 import { type Dispatch, dispatch, forceLaunch, type Launched, type StatePorts } from "./launch.ts";
 import { refuseForbidden } from "./namespace-rules.ts";
 import type { ParseOutcome } from "./parse-text.ts";
@@ -44,15 +45,13 @@ import { type Registered, scale, type Scaling } from "./scale.ts";
  */
 const LARGE_LENGTH = 50_000;
 
-export interface JobsPorts extends StatePorts {
+export interface JobsPorts extends StatePorts, GatewayPorts {
   readonly parser: JobParser;
   readonly checker: JobChecker;
   readonly comparer: JobComparer;
   readonly policies: AdmissionPolicies;
   readonly clusters?: KnownClusters;
   readonly limits: JobLimits;
-  /** Writes the configuration entries that the gateways of a job describe. */
-  readonly writeGateways?: (job: Job) => Promise<Result<void>>;
   /** Resolves in the next turn of the event loop, so that other work can be done in between. */
   readonly nextTurn: () => Promise<void>;
   /** The setting `server.job_max_source_size`, in bytes. */
@@ -344,10 +343,8 @@ export class Jobs {
       refuseForbidden(this.#ports.store().namespaces.get(job.namespace), job) ??
       refuseKindChange(this.#ports.store().job(job.namespace, job.id), job);
     if (refusal) return refusal;
-    if (hasGateway(job)) {
-      const written = await this.#writeGateways(registration);
-      if (!written.ok) return written;
-    }
+    const gateways = hasGateway(job) && (await writeGateways(registration, this.#ports));
+    if (gateways && !gateways.ok) return gateways;
     const { submission, warnings } = this.#keepSource(registration);
     const evaluation = isParent(job) ? null : this.#evaluation(job, "job-register", registration.evalPriority);
     const { enforceIndex, jobModifyIndex, preserveCounts, preserveResources } = registration;
@@ -374,13 +371,6 @@ export class Jobs {
       jobModifyIndex: outcome.jobModifyIndex ?? index,
       warnings,
     });
-  }
-
-  /** A registration that is going to fail its index check must not change the entries. */
-  async #writeGateways({ job, enforceIndex, jobModifyIndex }: Registration): Promise<Result<void>> {
-    const isOutdated =
-      enforceIndex && (this.#ports.store().job(job.namespace, job.id)?.jobModifyIndex ?? 0) !== jobModifyIndex;
-    return (isOutdated ? undefined : await this.#ports.writeGateways?.(job)) ?? ok(undefined);
   }
 
   async deregister(request: Deregistration): Promise<Result<Registered>> {
@@ -508,8 +498,4 @@ function humanBytes(bytes: number): string {
   return power === 0
     ? `${bytes} B`
     : `${amount < 10 ? (Math.floor(amount * 10 + 0.5) / 10).toFixed(1) : Math.round(amount)} ${units[power]}`;
-}
-
-function hasGateway({ taskGroups }: Job): boolean {
-  return taskGroups?.some(({ services }) => services?.some(({ connect }) => connect?.gateway)) ?? false;
 }

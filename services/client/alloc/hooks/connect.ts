@@ -63,11 +63,12 @@ export const awaitSidecars: TaskHook = {
     let wake = (): void => undefined;
     const woken = new Promise<void>((resolve) => (wake = resolve));
     const timer = environment.timers.after(SIDECAR_WAIT_MS, wake);
-    using _listening = proxies.listen(() => missing() ?? wake());
+    const listening = proxies.listen(() => missing() ?? wake());
     signal.addEventListener("abort", wake);
     if (missing() !== undefined) await woken;
     signal.removeEventListener("abort", wake);
     timer.cancel();
+    listening[Symbol.dispose]();
     const late = missing();
     if (signal.aborted) return ABORTED;
     return late === undefined ? ok({}) : recoverable(proxies.troubleOf(late));

@@ -1,0 +1,25 @@
+import { ok, type Result } from "#core/base";
+import type { Job } from "#core/model";
+import type { StatePorts } from "./launch.ts";
+
+export interface GatewayPorts extends Pick<StatePorts, "store"> {
+  /** Writes the configuration entries that the gateways of a job describe. */
+  readonly writeGateways?: (job: Job) => Promise<Result<void>>;
+}
+
+export function hasGateway({ taskGroups }: Job): boolean {
+  return taskGroups?.some(({ services }) => services?.some(({ connect }) => connect?.gateway)) ?? false;
+}
+
+/** Writes the entries of a job that is about to be registered, unless the registration will fail its index check. */
+export async function writeGateways(
+  {
+    job,
+    enforceIndex,
+    jobModifyIndex,
+  }: { readonly job: Job; readonly enforceIndex: boolean; readonly jobModifyIndex: number },
+  ports: GatewayPorts,
+): Promise<Result<void>> {
+  const isOutdated = enforceIndex && (ports.store().job(job.namespace, job.id)?.jobModifyIndex ?? 0) !== jobModifyIndex;
+  return (isOutdated ? undefined : await ports.writeGateways?.(job)) ?? ok(undefined);
+}
