@@ -1,4 +1,5 @@
 import { ok, type Result } from "#core/base";
+import type { SharedRules } from "#federation/replication";
 import type { Backups } from "#server/backup";
 import type { Watches } from "#core/store";
 import type { Consensus } from "#server/consensus";
@@ -13,11 +14,13 @@ import type { Variables } from "#server/variables";
 import { openBackups } from "./backup-part.ts";
 import { type ClusterPart, openCluster } from "./cluster-part.ts";
 import type { DataDirectory, ServerIdentity } from "./data-directory.ts";
+import { type FederationPart, openFederation } from "./federation-part.ts";
 import { openIdentities, openKeyring, shareWrappingKeys } from "./keyring-part.ts";
 import { type Machine, slices } from "./machine.ts";
 import type { LeaderPart } from "./leader-part.ts";
 import type { AgentOptions } from "./options.ts";
 import { openScheduling } from "./scheduling-part.ts";
+import { openSharedRules } from "./sharing-part.ts";
 import { openSignIn } from "./sign-in-part.ts";
 import { openTokens } from "./tokens-part.ts";
 import { createUserServices, type UserServices } from "./user-services.ts";
@@ -26,7 +29,7 @@ import { openVariables } from "./variables-part.ts";
 export type { Machine };
 
 /** The parts of this agent's server. */
-export interface ServerPart extends UserServices {
+export interface ServerPart extends UserServices, FederationPart {
   readonly backups: Backups;
   readonly consensus: Consensus;
   readonly keyring: Keyring;
@@ -36,6 +39,7 @@ export interface ServerPart extends UserServices {
   readonly membership: Membership;
   readonly nodes: Nodes;
   readonly peers: Peers;
+  readonly sharedRules: SharedRules;
   readonly signIn: SignIn;
   readonly tokens: Tokens;
   readonly variables: Variables;
@@ -79,11 +83,14 @@ function assemble(
     cluster,
     ports,
   );
+  const federation = openFederation(options.region, { ...cluster, consensus, route }, machine);
+  const sharedRules = openSharedRules(options.settings, { consensus, ...federation, cipher: keyring }, machine);
   const userServices = createUserServices(options, machine, { consensus, disk, nodeEvaluations: evaluationsOfNode });
   const identities = openIdentities(options, { consensus, keyring, nodes }, machine);
   const variables = openVariables(consensus, keyring, disk, machine);
   const close = async (): Promise<void> => {
     leader.lead(false);
+    sharedRules.lead(false);
     keyring.lead(false);
     sharedWrapper.close();
     tokens.collector.lead(false);
@@ -95,12 +102,14 @@ function assemble(
   };
   return {
     ...userServices,
+    ...federation,
     consensus,
     keyring,
     identities,
     leader,
     route,
     nodes,
+    sharedRules,
     signIn: openSignIn(options, { consensus, keyring, tokens }, machine),
     tokens,
     variables,

@@ -1,8 +1,10 @@
+import type { Duplex } from "node:stream";
 import type { NamespaceIndexes } from "#core/acl";
 import type { CallerQuota, HostNames, MetricsAnswer } from "#core/api";
-import type { Clock, Failure, Result, Timers } from "#core/base";
+import type { Clock, Failure, Logger, Result, Timers } from "#core/base";
 import type { AgentSettings } from "#core/config";
 import type { EventBroker } from "#core/events";
+import type { AuthorityView, ReplicationStatus } from "#core/model";
 import type { NodeAnswer, OpenRequest } from "#core/rpc";
 import type { Store, Watches } from "#core/store";
 import type { AuditLog } from "#server/audit";
@@ -56,6 +58,25 @@ export interface StatePort {
   readonly contact: () => { readonly knownLeader: boolean; readonly lastContactMs: number };
 }
 
+/**
+ * Opens a stream of messages that carries one HTTP request to a region, which may be this one. After a failure, nothing
+ * has been sent. If `isRepeatable` is set, the stream closes early when its server is silent and there is another one.
+ */
+export type ConnectToRegion = (
+  region: string,
+  callerAddress: string,
+  options: { readonly signal: AbortSignal; readonly isRepeatable: boolean },
+) => Promise<Result<Duplex>>;
+
+/** The rules that this region shares with others. */
+export interface SharedRulesPort {
+  readonly authority: AuthorityView;
+  catchUp(hasAnswered?: boolean): Promise<void>;
+  status(): Promise<ReplicationStatus>;
+  setAuthority(region: string, isForced: boolean): Promise<Result<AuthorityView>>;
+  refuseDeletion(kind: "namespace" | "node pool", name: string): Promise<Result<never> | undefined>;
+}
+
 export interface HttpPorts {
   readonly state: StatePort;
   readonly route: Pick<LeaderRoute, "isAlone" | "reach" | "atEndOfTerm">;
@@ -71,6 +92,7 @@ export interface HttpPorts {
   readonly nodes: NodeChanges;
   readonly nodePools: NodePools;
   readonly volumes: HostVolumes;
+  readonly sharedRules: SharedRulesPort;
   readonly signIn: SignIn;
   readonly tokens: Tokens;
   readonly variables: Variables;
@@ -83,6 +105,8 @@ export interface HttpPorts {
   readonly collectGarbage: () => Promise<Result<unknown>>;
   readonly timers: Timers;
   readonly region: string;
+  readonly connectToRegion: ConnectToRegion;
+  readonly logger: Logger;
   readonly aclEnabled: boolean;
   readonly allowsDebugging: boolean;
   readonly clock: Clock;

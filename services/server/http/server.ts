@@ -23,11 +23,14 @@ import { credentialsOf } from "./access/authenticator.ts";
 import { Guard } from "./access/guard.ts";
 import { AnswerMemory } from "./answer-memory.ts";
 import { Bodies } from "./body.ts";
-import { AGENT_NODE_HEADER, bringToLeader, needsLeader } from "./forward.ts";
+import { AGENT_NODE_HEADER, bringToLeader, type Exchange, needsLeader } from "./forward.ts";
 import { redirect } from "./handlers/agent.ts";
 import type { HttpPorts } from "./ports.ts";
+import { destinationOf } from "./regions/destination.ts";
+import { bringToRegion, noteArrival } from "./regions/forward.ts";
+import { consultAuthority } from "./regions/shared-rules.ts";
 import { failed, type Reply, text, type Upgrade } from "./reply.ts";
-import { type ApiRequest, readRequest } from "./request.ts";
+import { type ApiRequest, readRequest, requestIdOf } from "./request.ts";
 import { respond } from "./respond.ts";
 import { SlowUploads } from "./slow-uploads.ts";
 import { WebSockets } from "./websockets.ts";
@@ -211,43 +214,57 @@ export class HttpServer {
     const body = (request.body ?? Buffer.alloc(0)) as Buffer | Reply;
     if ("kind" in body) return body;
     const { endpoint, params, url } = target;
-    const parsed = readRequest(
-      {
-        endpoint,
-        method: request.method,
-        params,
-        query: (name) => url.query.get(name) ?? undefined,
-        queryAll: (name) => url.query.getAll(name),
-        body: body.toString("utf8"),
-        bodyBytes: body,
-        upload: "streamsBody" in endpoints[endpoint] ? request.raw : undefined,
-        nodeCredentials: request.headers["x-drover-node"]?.toString(),
-        agentNodeId: (request.headers[AGENT_NODE_HEADER]?.toString() ?? this.#ports.clients.ownNodeId()) || undefined,
-        address: callerOf(request.raw.socket),
-        caller: unknownCaller,
-        signal:
-          endpoint === "variable.put" ? this.#sharedSignalOf(request.raw) : this.#signalOf(request.raw, reply.raw),
-        memory: this.#memoryOf(request.raw, reply),
-      },
-      this.#ports,
-    );
+    const parsed = readRequest({
+      endpoint,
+      method: request.method,
+      params,
+      query: (name) => url.query.get(name) ?? undefined,
+      queryAll: (name) => url.query.getAll(name),
+      body: body.toString("utf8"),
+      bodyBytes: body,
+      upload: "streamsBody" in endpoints[endpoint] ? request.raw : undefined,
+      nodeCredentials: request.headers["x-drover-node"]?.toString(),
+      agentNodeId: (request.headers[AGENT_NODE_HEADER]?.toString() ?? this.#ports.clients.ownNodeId()) || undefined,
+      address: callerOf(request.raw.socket),
+      requestId: requestIdOf(request.headers),
+      caller: unknownCaller,
+      signal: endpoint === "variable.put" ? this.#sharedSignalOf(request.raw) : this.#signalOf(request.raw, reply.raw),
+      memory: this.#memoryOf(request.raw, reply),
+    });
     if (!parsed.ok) return failed(parsed.failure);
     if (parsed.value.upload) this.#slowUploads.allow(request.raw, reply.raw);
-    if (!this.#ports.route.isAlone && needsLeader(parsed.value)) {
-      const [incoming, response] = [request.raw, reply.raw];
-      const exchange = {
-        url: request.originalUrl,
-        incoming,
-        response,
-        isWebSocket: this.#webSockets.isAskedBy(incoming),
-      };
-      const place = await bringToLeader(parsed.value, exchange, this.#ports);
+    noteArrival(parsed.value, reply.raw, this.#ports);
+    const isWebSocket = this.#webSockets.isAskedBy(request.raw);
+    return this.#answer(parsed.value, {
+      url: request.originalUrl,
+      incoming: request.raw,
+      response: reply.raw,
+      isWebSocket,
+    });
+  }
+
+  /** Answers a request here, or forwards it to another region, to the leader, or to the authority for the shared rules. */
+  async #answer(request: ApiRequest, exchange: Exchange): Promise<Reply | Upgrade | "forwarded"> {
+    const ports = this.#ports;
+    const region = destinationOf(request, ports);
+    const isElsewhere = region !== ports.region;
+    if (isElsewhere || (!ports.route.isAlone && needsLeader(request))) {
+      const place = await (isElsewhere
+        ? bringToRegion(region, request, exchange, ports)
+        : bringToLeader(request, exchange, ports));
       if (!place.ok) return failed(place.failure);
       if (place.value === "forwarded") return place.value;
     }
-    const credentials = credentialsOf(request.headers);
-    const current = await this.#awaitCurrent(parsed.value, this.#guard.authenticates(parsed.value, credentials));
-    return current.ok ? this.#guard.answer(parsed.value, credentials, reply.raw) : failed(current.failure);
+    const credentials = credentialsOf(exchange.incoming.headers);
+    const readsTokens = this.#guard.authenticates(request, credentials);
+    const current = await this.#awaitCurrent(request, readsTokens);
+    if (!current.ok) return failed(current.failure);
+    if (ports.sharedRules.authority.authoritativeRegion !== ports.region) {
+      const place = await consultAuthority(request, readsTokens ? credentials.token : "", exchange, ports);
+      if (!place.ok) return failed(place.failure);
+      if (place.value === "forwarded") return place.value;
+    }
+    return this.#guard.answer(request, credentials, exchange.response);
   }
 
   /** Delays a request that reads the state until the server has applied its log after a start. */

@@ -1,10 +1,11 @@
-import type { Clock, Failure, Logger, Random, Timers } from "#core/base";
+import type { Clock, Failure, Logger, Random, Result, Timers } from "#core/base";
 import type { AutopilotConfiguration } from "#core/model";
 import type { Consensus } from "#server/consensus";
 import type { GossipKeys } from "#server/keyring";
 import type { Peers } from "#server/peers";
 import type { ClusterFile } from "./cluster-file.ts";
 import type { GossipPool } from "./gossip-pool.ts";
+import type { Wan } from "./wan.ts";
 
 export interface MembershipOptions {
   readonly id: string;
@@ -34,7 +35,12 @@ export interface MembershipPorts {
   readonly options: MembershipOptions;
   readonly consensus: Consensus;
   readonly peers: Peers;
+  /** The pool of this region's servers. */
   readonly pool: GossipPool;
+  /** The simulation of a single region leaves this out. */
+  readonly wan?: Wan;
+  /** Turns a cloud auto-join string into addresses. Strings from the configuration may do more than those of callers. */
+  readonly expandAddress?: (address: string, isConfigured: boolean) => Promise<Result<readonly string[]>>;
   readonly isDiskFull: () => boolean;
   readonly file: Pick<ClusterFile, "record" | "update" | "remember">;
   readonly gossipKeys: Pick<GossipKeys, "list" | "change">;
