@@ -1,4 +1,4 @@
-import { ok, type Result } from "#core/base";
+import type { Result } from "#core/base";
 import type { Job } from "#core/model";
 import type { StatePorts } from "./launch.ts";
 
@@ -11,7 +11,10 @@ export function hasGateway({ taskGroups }: Job): boolean {
   return taskGroups?.some(({ services }) => services?.some(({ connect }) => connect?.gateway)) ?? false;
 }
 
-/** Writes the entries of a job that is about to be registered, unless the registration will fail its index check. */
+/**
+ * Writes the entries of a job that is about to be registered, unless the registration will fail its index check. Returns
+ * the failure if there is one.
+ */
 export async function writeGateways(
   {
     job,
@@ -19,7 +22,8 @@ export async function writeGateways(
     jobModifyIndex,
   }: { readonly job: Job; readonly enforceIndex: boolean; readonly jobModifyIndex: number },
   ports: GatewayPorts,
-): Promise<Result<void>> {
+): Promise<Result<never> | undefined> {
   const isOutdated = enforceIndex && (ports.store().job(job.namespace, job.id)?.jobModifyIndex ?? 0) !== jobModifyIndex;
-  return (isOutdated ? undefined : await ports.writeGateways?.(job)) ?? ok(undefined);
+  const written = isOutdated ? undefined : await ports.writeGateways?.(job);
+  return written?.ok === false ? written : undefined;
 }

@@ -341,10 +341,9 @@ export class Jobs {
       this.#refusePriority(registration.evalPriority) ??
       // A reverted version must be checked again, because the rules of the namespace may have changed since.
       refuseForbidden(this.#ports.store().namespaces.get(job.namespace), job) ??
-      refuseKindChange(this.#ports.store().job(job.namespace, job.id), job);
+      refuseKindChange(this.#ports.store().job(job.namespace, job.id), job) ??
+      (hasGateway(job) && (await writeGateways(registration, this.#ports)));
     if (refusal) return refusal;
-    const gateways = hasGateway(job) && (await writeGateways(registration, this.#ports));
-    if (gateways && !gateways.ok) return gateways;
     const { submission, warnings } = this.#keepSource(registration);
     const evaluation = isParent(job) ? null : this.#evaluation(job, "job-register", registration.evalPriority);
     const { enforceIndex, jobModifyIndex, preserveCounts, preserveResources } = registration;
