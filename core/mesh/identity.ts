@@ -1,6 +1,6 @@
 /**
- * This file builds the names under which services and datacenters identify themselves in Consul's service mesh. The
- * namespace is always `default`, because only Consul Enterprise has others.
+ * This file builds the names under which services and datacenters identify themselves in a service mesh. With
+ * Consul, the namespace is always `default`. The native mesh uses the namespaces of the region.
  */
 
 /**
@@ -15,8 +15,8 @@ export function certificateName(service: string): string {
 }
 
 /** Returns the SPIFFE URI in a service's certificate. */
-export function serviceUri(trustDomain: string, datacenter: string, service: string): string {
-  return `spiffe://${trustDomain}/ns/default/dc/${datacenter}/svc/${certificateName(service)}`;
+export function serviceUri(trustDomain: string, datacenter: string, service: string, namespace = "default"): string {
+  return `spiffe://${trustDomain}/ns/${namespace}/dc/${datacenter}/svc/${certificateName(service)}`;
 }
 
 /** Returns the TLS server name (SNI) of a whole datacenter, by which mesh gateways reach each other. */
@@ -24,6 +24,12 @@ export function datacenterSni(trustDomain: string, datacenter: string): string {
   return `${datacenter}.internal.${trustDomain}`;
 }
 
-export function serviceSni(trustDomain: string, datacenter: string, service: string, subset = ""): string {
-  return `${subset === "" ? "" : `${subset}.`}${service}.default.${datacenter}.internal.${trustDomain}`;
+export function serviceSni(
+  trustDomain: string,
+  datacenter: string,
+  service: string,
+  subset = "",
+  namespace = "default",
+): string {
+  return `${subset === "" ? "" : `${subset}.`}${service}.${namespace}.${datacenter}.internal.${trustDomain}`;
 }

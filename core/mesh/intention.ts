@@ -3,6 +3,8 @@ import { compileRegex } from "#core/values";
 
 export interface Intention {
   readonly ID: string;
+  /** The namespace of the source. It is `default` if it is missing. */
+  readonly SourceNS?: string;
   readonly SourceName: string;
   readonly DestinationName: string;
   readonly Action?: "allow" | "deny" | "";
@@ -38,9 +40,19 @@ export interface IntentionPermission {
 
 export const ANY_SOURCE = "*";
 
+/** The callers to which an intention applies. The name, or both the name and the namespace, may be a wildcard. */
+export type IntentionSource = Pick<Intention, "SourceNS" | "SourceName">;
+
+/** Whether every caller that `narrow` stands for is also one that `wide` stands for. */
+export function coversSource(wide: IntentionSource, narrow: IntentionSource): boolean {
+  const covers = (own = "default", other = "default"): boolean => own === ANY_SOURCE || own === other;
+  return covers(wide.SourceNS, narrow.SourceNS) && covers(wide.SourceName, narrow.SourceName);
+}
+
 /** A call to be allowed or denied: the calling service and, for HTTP, the request. */
 export interface Call {
   readonly source: string;
+  readonly sourceNamespace?: string;
   readonly request?: {
     readonly method: string;
     readonly path: string;
@@ -62,9 +74,10 @@ export interface IntentionVerdict {
  * that does not use HTTP.
  */
 export function decide(intentions: readonly Intention[], defaultAllow: boolean, call: Call): IntentionVerdict {
+  const caller = { SourceNS: call.sourceNamespace ?? "default", SourceName: call.source };
   const by = intentions
     .toSorted((left, right) => right.Precedence - left.Precedence)
-    .find(({ SourceName: source }) => source === ANY_SOURCE || source === call.source);
+    .find((intention) => coversSource(intention, caller));
   if (!by) return { isAllowed: defaultAllow, by: undefined };
   if (!hasPermissions(by)) return { isAllowed: by.Action === "allow", by };
   const { request } = call;

@@ -8,11 +8,13 @@ export { healthOf, isAgentRestarted, PROXY_WELL, untilReported } from "./health.
 export {
   ANY_SOURCE,
   type Call,
+  coversSource,
   decide,
   hasPathRule,
   hasPermissions,
   type Intention,
   type IntentionPermission,
+  type IntentionSource,
   type IntentionVerdict,
 } from "./intention.ts";
 export { parseShares, type Share, subsetFilter } from "./split.ts";

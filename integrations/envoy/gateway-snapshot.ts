@@ -35,6 +35,8 @@ export interface IngressService {
 
 /** The input for a terminating gateway, which passes traffic from the mesh on to services without a sidecar. */
 export interface TerminatingSnapshot extends GatewayCommon {
+  /** The namespace of the services. It is `default` if it is missing. */
+  readonly namespace?: string;
   readonly roots: readonly string[];
   readonly services: readonly TerminatedService[];
   readonly defaultAllow: boolean;

@@ -158,7 +158,7 @@ function targetCluster(
   { name, target }: TargetCluster,
 ): ClusterJson {
   const protocol = upstream.chain.Protocol;
-  const uris = [serviceUri(snapshot.trustDomain, target.Datacenter, target.Service)];
+  const uris = [serviceUri(snapshot.trustDomain, target.Datacenter, target.Service, target.Namespace)];
   return {
     name,
     type: "EDS",

@@ -1,4 +1,12 @@
-import { ANY_SOURCE, certificateName, hasPermissions, type Intention, type IntentionPermission } from "#core/mesh";
+import {
+  ANY_SOURCE,
+  certificateName,
+  coversSource,
+  hasPermissions,
+  type Intention,
+  type IntentionPermission,
+  type IntentionSource,
+} from "#core/mesh";
 import { escapeRegex } from "#core/values";
 import type { PermissionJson, PolicyJson, PrincipalJson, RBACJson } from "#envoy/envoy/config/rbac/v3/rbac";
 import type { HeaderMatcherJson } from "#envoy/envoy/config/route/v3/route_components";
@@ -19,10 +27,10 @@ export function rbacOf(
   const wanted = defaultAllow ? "deny" : "allow";
   const policies: Record<string, PolicyJson> = {};
   const plain: PrincipalJson[] = [];
-  const higher: string[] = [];
+  const higher: IntentionSource[] = [];
   for (const intention of effective(intentions)) {
-    const principal = principalOf(intention.SourceName, higher, trustDomain);
-    higher.push(intention.SourceName);
+    const principal = principalOf(intention, higher, trustDomain);
+    higher.push(intention);
     const permissions = hasPermissions(intention) && isHttp ? flatten(intention.Permissions ?? [], wanted) : undefined;
     if (permissions) {
       // If the permissions never differ from the default, no rule is needed. The source is still excluded from the
@@ -37,13 +45,9 @@ export function rbacOf(
 
 /** Sorts intentions by precedence and removes those whose source is covered by one with a higher precedence. */
 function effective(intentions: readonly Intention[]): Intention[] {
-  const seen = new Set<string>();
   const kept: Intention[] = [];
-  for (const intention of intentions.toSorted((left, right) => right.Precedence - left.Precedence)) {
-    if (seen.has(ANY_SOURCE) || seen.has(intention.SourceName)) continue;
-    seen.add(intention.SourceName);
-    kept.push(intention);
-  }
+  for (const intention of intentions.toSorted((left, right) => right.Precedence - left.Precedence))
+    if (!kept.some((higher) => coversSource(higher, intention))) kept.push(intention);
   return kept;
 }
 
@@ -55,18 +59,21 @@ function actionOf(intention: Intention): "allow" | "deny" {
   return !hasPermissions(intention) && intention.Action === "allow" ? "allow" : "deny";
 }
 
-function principalOf(source: string, higher: readonly string[], trustDomain: string): PrincipalJson {
+function principalOf(source: IntentionSource, higher: readonly IntentionSource[], trustDomain: string): PrincipalJson {
   const own = identity(source, trustDomain);
-  const overlapping = higher.filter((name) => source === ANY_SOURCE || name === ANY_SOURCE || name === source);
+  const overlapping = higher.filter((other) => coversSource(source, other));
   if (overlapping.length === 0) return own;
-  const exceptions = overlapping.map((name): PrincipalJson => ({ notId: identity(name, trustDomain) }));
+  const exceptions = overlapping.map((other): PrincipalJson => ({ notId: identity(other, trustDomain) }));
   return { andIds: { ids: [own, ...exceptions] } };
 }
 
 /** Matches the whole URI in the caller's certificate, in any datacenter. */
-function identity(source: string, trustDomain: string): PrincipalJson {
-  const service = source === ANY_SOURCE ? "[^/]+" : escapeRegex(certificateName(source));
-  const regex = `spiffe://${escapeRegex(trustDomain)}/ns/default/dc/[^/]+/svc/${service}`;
+function identity(
+  { SourceNS: namespace = "default", SourceName: service }: IntentionSource,
+  trustDomain: string,
+): PrincipalJson {
+  const pattern = (name: string): string => (name === ANY_SOURCE ? "[^/]+" : escapeRegex(certificateName(name)));
+  const regex = `spiffe://${escapeRegex(trustDomain)}/ns/${pattern(namespace)}/dc/[^/]+/svc/${pattern(service)}`;
   return { authenticated: { principalName: { safeRegex: { regex } } } };
 }
 

@@ -40,8 +40,12 @@ export function terminatingResources(snapshot: TerminatingSnapshot): Resource[] 
   return unique(resources);
 }
 
-function sniOf({ trustDomain, datacenter }: TerminatingSnapshot, { name }: TerminatedService, subset: string): string {
-  return serviceSni(trustDomain, datacenter, name, subset);
+function sniOf(
+  { trustDomain, datacenter, namespace }: TerminatingSnapshot,
+  { name }: TerminatedService,
+  subset: string,
+): string {
+  return serviceSni(trustDomain, datacenter, name, subset, namespace);
 }
 
 function listenerOf(snapshot: TerminatingSnapshot): ListenerJson {
