@@ -57,6 +57,7 @@ export interface RouteDefinition {
   } | null;
   readonly Destination?:
     | ({
+        readonly Service?: string;
         readonly PrefixRewrite?: string;
         readonly RequestTimeout?: string | number;
         readonly IdleTimeout?: string | number;

@@ -42,6 +42,8 @@ export interface GatewayDefinition extends CommonDefinition {
 /** A service that a sidecar makes available at a local port. */
 export interface UpstreamOption {
   readonly service: string;
+  /** The namespace of the service in the native mesh, if the caller names one. */
+  readonly namespace?: string;
   readonly datacenter: string | undefined;
   readonly bindAddress: string;
   readonly bindPort: number;

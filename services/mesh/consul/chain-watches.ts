@@ -2,28 +2,14 @@ import type { ChainTarget, DiscoveryChain, HealthRow } from "#core/mesh";
 import { chainQuery, instancesQuery, parseChain, prefixQuery, targetQuery } from "#integrations/consul";
 import { gatewayDatacenter, type Mirror, throughGateways } from "#integrations/envoy";
 import { MIRROR_ROOT, parseMirrors } from "#mesh/local";
+import { type Called, chainKey, type Chains, withGatewayMode } from "#mesh/source";
 import type { WatchSet } from "./watch-set.ts";
-
-/** A service that the proxy calls, possibly in another datacenter. */
-export interface Called {
-  readonly service: string;
-  readonly datacenter: string | undefined;
-  /**
-   * The mesh gateway mode for a service in another datacenter: `local`, `remote` or `none`. This overrides the mode in
-   * the discovery chain.
-   */
-  readonly meshGateway?: string;
-}
-
-export function chainKey({ service, datacenter }: Pick<Called, "service" | "datacenter">): string {
-  return datacenter === undefined ? service : `${service}?dc=${datacenter}`;
-}
 
 /**
  * Watches the discovery chains of the services that a proxy calls, the instances of the chains' targets, and the mesh
  * gateways on the way to them.
  */
-export class ChainWatches {
+export class ChainWatches implements Chains {
   readonly #set: WatchSet;
   readonly #datacenter: string;
   readonly #gatewayService: string;
@@ -134,11 +120,4 @@ export class ChainWatches {
 
 function targetKey(chain: string, target: ChainTarget): string {
   return `target ${chain} ${target.ID}`;
-}
-
-/** Changes the gateway mode of all targets, as Consul does when it compiles a chain with `OverrideMeshGateway`. */
-function withGatewayMode(chain: DiscoveryChain, mode: string | undefined): DiscoveryChain {
-  if (mode === undefined) return chain;
-  const targets = Object.entries(chain.Targets).map(([id, target]) => [id, { ...target, MeshGateway: { Mode: mode } }]);
-  return { ...chain, Targets: Object.fromEntries(targets) as DiscoveryChain["Targets"] };
 }

@@ -8,8 +8,7 @@ import {
   parseGatewayServices,
   parseLeaf,
 } from "#integrations/consul";
-import type { IngressListener, IngressService, Protocol } from "#integrations/envoy";
-import { type SourceObserver, upstreamSettings } from "#mesh/source";
+import { ingressListeners, type SourceObserver } from "#mesh/source";
 import { ChainWatches } from "./chain-watches.ts";
 import { type ConsulView, WatchSet } from "./watch-set.ts";
 
@@ -61,33 +60,7 @@ export class IngressSource implements Disposable {
       roots: roots.Roots.map((root) => root.RootCert),
       leaf,
       address: this.#proxy.bindAddress,
-      listeners: this.#listeners(rows),
+      listeners: ingressListeners(rows, this.#chains, this.#proxy.bindAddress),
     });
-  }
-
-  #listeners(rows: readonly GatewayService[]): IngressListener[] {
-    const ports = [...new Set(rows.map((row) => row.Port ?? 0))].toSorted((left, right) => left - right);
-    return ports.map((port) => {
-      const own = rows.filter((row) => row.Port === port);
-      const protocol = (own[0]?.Protocol ?? "tcp") as Protocol;
-      return { port, protocol, services: own.flatMap((row) => this.#service(row, port)) };
-    });
-  }
-
-  #service({ Service: { Name: service }, Hosts: hosts }: GatewayService, bindPort: number): IngressService[] {
-    const chain = this.#chains.chain(service);
-    if (!chain) return [];
-    const bindAddress = this.#proxy.bindAddress;
-    const upstream = {
-      id: service,
-      bindAddress,
-      bindPort,
-      chain,
-      instances: this.#chains.instances(service),
-      gateways: this.#chains.gateways,
-      ...upstreamSettings(null, { service, datacenter: undefined, bindAddress, bindPort }),
-      mirror: this.#chains.mirror(service),
-    };
-    return [{ hosts: hosts ?? [], upstream }];
   }
 }

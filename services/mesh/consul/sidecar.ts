@@ -13,9 +13,8 @@ import {
   parseLeaf,
   withPermissions,
 } from "#integrations/consul";
-import { allowedDestinations, type SourceObserver } from "#mesh/source";
+import { allowedDestinations, type ProxyFacts, snapshotOf, type SourceObserver } from "#mesh/source";
 import { ChainWatches } from "./chain-watches.ts";
-import { type ProxyFacts, snapshotOf } from "./snapshot.ts";
 import { type ConsulView, WatchSet } from "./watch-set.ts";
 
 /**

@@ -9,4 +9,6 @@ export {
 export { type GatewayOptions, parseGatewayKind, parsePlace } from "./gateway-options.ts";
 export type { MeshSource, SourceObserver } from "./source.ts";
 export { exposedPathsOf, settingsOf, upstreamSettings } from "./settings.ts";
-export { allowedDestinations, virtualAddresses } from "./transparent.ts";
+export { allowedDestinations } from "./transparent.ts";
+export { type Called, chainKey, type Chains, withGatewayMode } from "./chains.ts";
+export { ingressListeners, type ProxyFacts, snapshotOf } from "./snapshot.ts";

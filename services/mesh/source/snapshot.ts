@@ -1,30 +1,31 @@
+/** The parts of a snapshot that are built in the same way for every provider. */
 import { isIPv4 } from "node:net";
-import type { ExposedPath, Intention, SidecarDefinition, UpstreamOption } from "#core/mesh";
-import type { CaRoots, ConfigEntry, Leaf } from "#integrations/consul";
-import type { ProxySnapshot, Transparent, Upstream } from "#integrations/envoy";
-import { exposedPathsOf, settingsOf, upstreamSettings, virtualAddresses } from "#mesh/source";
-import { chainKey, type ChainWatches } from "./chain-watches.ts";
-import type { ConsulView } from "./watch-set.ts";
+import type { ExposedPath, Intention, Protocol, SidecarDefinition, UpstreamOption } from "#core/mesh";
+import type { ConfigEntry, GatewayService } from "#integrations/consul";
+import type { Certificate, IngressListener, ProxySnapshot, Transparent, Upstream } from "#integrations/envoy";
+import { chainKey, type Chains } from "./chains.ts";
+import { exposedPathsOf, settingsOf, upstreamSettings } from "./settings.ts";
+import { virtualAddresses } from "./transparent.ts";
 
-/** The Consul data from which a sidecar's configuration is built. */
+/** The data from which a sidecar's configuration is built. */
 export interface ProxyFacts {
-  readonly roots: CaRoots;
-  readonly leaf: Leaf;
+  readonly roots: { readonly TrustDomain: string; readonly Roots: readonly { readonly RootCert: string }[] };
+  readonly leaf: Certificate;
   readonly intentions: readonly Intention[];
   /** The policy for calls that no intention matches, or undefined if Consul's answers do not contain it. */
   readonly defaultPolicy: string | undefined;
   readonly proxyDefaults: ConfigEntry | null;
   readonly serviceDefaults: ConfigEntry | null;
-  readonly chains: ChainWatches;
+  readonly chains: Chains;
   /** The services that a transparent proxy may call. */
   readonly destinations: readonly string[];
 }
 
-/** Builds the snapshot of a sidecar from Consul's data. */
+/** Builds the snapshot of a sidecar. */
 export function snapshotOf(
   proxy: SidecarDefinition,
   facts: ProxyFacts,
-  { datacenter, defaultAllow }: ConsulView,
+  { datacenter, defaultAllow }: { readonly datacenter: string; readonly defaultAllow: boolean },
 ): ProxySnapshot {
   const { roots, leaf, intentions } = facts;
   const settings = settingsOf(
@@ -88,7 +89,10 @@ function exposedOf({ exposedPaths }: SidecarDefinition, { serviceDefaults, proxy
   return [...byPort.values()].toReversed();
 }
 
-function upstreamOf(option: UpstreamOption, { chains, serviceDefaults }: ProxyFacts): Upstream | undefined {
+function upstreamOf(
+  option: UpstreamOption,
+  { chains, serviceDefaults }: Pick<ProxyFacts, "chains" | "serviceDefaults">,
+): Upstream | undefined {
   const key = chainKey(option);
   const chain = chains.chain(key);
   if (!chain) return undefined;
@@ -102,4 +106,22 @@ function upstreamOf(option: UpstreamOption, { chains, serviceDefaults }: ProxyFa
     ...upstreamSettings(serviceDefaults, option),
     mirror: chains.mirror(key),
   };
+}
+
+/** Groups the services of an ingress gateway by the ports on which it listens for them. */
+export function ingressListeners(
+  rows: readonly GatewayService[],
+  chains: Chains,
+  bindAddress: string,
+): IngressListener[] {
+  const ports = [...new Set(rows.map((row) => row.Port ?? 0))].toSorted((left, right) => left - right);
+  return ports.map((port) => {
+    const own = rows.filter((row) => row.Port === port);
+    const services = own.flatMap(({ Service: { Name: service }, Hosts: hosts }) => {
+      const option = { service, datacenter: undefined, bindAddress, bindPort: port };
+      const upstream = upstreamOf(option, { chains, serviceDefaults: null });
+      return upstream ? [{ hosts: hosts ?? [], upstream }] : [];
+    });
+    return { port, protocol: (own[0]?.Protocol ?? "tcp") as Protocol, services };
+  });
 }
