@@ -1,5 +1,5 @@
 import type { CheckResult, Service, ServiceCheck } from "#core/model";
-import { nativeServices, type OfferedFrom, placeOf, serviceKey, type ServiceOwner } from "./offered.ts";
+import { nativeServices, type OfferedFrom, placeOf, serviceKey, type ServiceOwner, sidecarPlace } from "./offered.ts";
 
 /** The request that a health check sends to a service. With `tcp`, the service only has to accept a connection. */
 export type Probe =
@@ -49,6 +49,7 @@ export function checksOf(from: OfferedFrom): Check[] {
   const ofTasks = (group.tasks ?? []).filter(({ name }) => serving.tasks.includes(name));
   const checks = [
     ...ofGroup.flatMap((service) => checksOfService(service, undefined, from)),
+    ...ofGroup.flatMap((service) => sidecarCheck(service, from) ?? []),
     ...ofTasks.flatMap((task) =>
       nativeServices(task.services).flatMap((each) => checksOfService(each, task.name, from)),
     ),
@@ -82,6 +83,29 @@ function checksOfService(service: Service, owner: ServiceOwner, from: OfferedFro
       restart: restartOf(check, service, owner),
     };
   });
+}
+
+/**
+ * Checks that the sidecar of a service still listens. The check passes at first, because a service starts only after
+ * its sidecar works.
+ */
+function sidecarCheck(service: Service, from: OfferedFrom): Check | undefined {
+  const place = sidecarPlace(service, from);
+  if (place === undefined || service.connect?.sidecarService?.disableDefaultTcpCheck) return undefined;
+  const key = serviceKey(service, undefined, from);
+  return {
+    id: `${key}-sidecar`,
+    name: "Connect Sidecar Listening",
+    service: from.resolve(service.name, undefined),
+    serviceKey: key,
+    task: undefined,
+    isAwaited: service.onUpdate !== "ignore",
+    probe: { kind: "tcp", ...place },
+    intervalMs: 10_000,
+    timeoutMs: 2_000,
+    initialStatus: "success",
+    restart: undefined,
+  };
 }
 
 const initialStatuses: ReadonlyMap<string, string> = new Map([

@@ -1,4 +1,5 @@
 import { ownMember } from "#core/base";
+import { proxyPortOf } from "#core/connect";
 import type {
   AllocatedPortMapping,
   Allocation,
@@ -8,6 +9,7 @@ import type {
   Service,
   TaskGroup,
 } from "#core/model";
+import { meshEndpointOf } from "./mesh-endpoint.ts";
 import type { Serving } from "./serving.ts";
 
 /** The part of an allocation that a service belongs to: one of its tasks, or the group if this is undefined. */
@@ -21,6 +23,8 @@ interface DriverAddress {
 /** The inputs from which the services and checks of an allocation are derived. */
 export interface OfferedFrom {
   readonly allocation: Allocation;
+  /** The version of the job that the allocation runs, by which the subsets of the native mesh can select it. */
+  readonly job?: { readonly version: number };
   readonly group: TaskGroup;
   readonly serving: Serving;
   /** The address of services that have no port. */
@@ -74,14 +78,23 @@ function offer(service: Service, owner: ServiceOwner, from: OfferedFrom): Offere
   const place = placeOf(portLabel, service.addressMode, owner, from);
   if (place === undefined) return undefined;
   const isCanary = allocation.deploymentStatus?.canary === true && (service.canaryTags ?? []).length > 0;
-  return {
-    key: serviceKey(service, owner, from),
-    name,
+  const own = {
     tags: ((isCanary ? service.canaryTags : service.tags) ?? []).map(of),
     address: service.address === "" ? place.address : of(service.address),
     port: place.port,
-    notReady: false,
   };
+  return {
+    key: serviceKey(service, owner, from),
+    name,
+    ...own,
+    notReady: false,
+    mesh: meshEndpointOf(service, { ...own, ...sidecarPlace(service, from) }, from),
+  };
+}
+
+/** Returns the address at which the sidecar of a service accepts calls, or undefined if the service has no sidecar. */
+export function sidecarPlace(service: Service, from: OfferedFrom): Place | undefined {
+  return service.connect?.sidecarService ? placeOf(proxyPortOf(service), "host", undefined, from) : undefined;
 }
 
 export interface Place {

@@ -57,6 +57,7 @@ function encryptedData(store: Store, keyId: string): string | undefined {
   if (store.variables.usesKey(keyId)) return "variables";
   if (store.tokens.usesKey(keyId)) return "ACL tokens";
   if (store.signIn.encryptedWith(keyId).length > 0) return "auth methods";
+  if (store.mesh.authority.row?.encrypted.keyId === keyId) return "the certificates of the mesh";
   return undefined;
 }
 

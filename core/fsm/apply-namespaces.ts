@@ -48,7 +48,7 @@ export function applyNamespacePut({ store, index }: Applying, namespace: Namespa
   return ok({});
 }
 
-/** Deletes a namespace unless jobs, volumes or variables still use it. */
+/** Deletes a namespace unless jobs, volumes, variables or configuration entries still use it. */
 export function applyNamespaceDelete({ store }: Applying, { name, region }: NamespaceDelete): Result<Outcome> {
   if (name === "default") return err("invalid", "can not delete default namespace");
   if (!store.namespaces.get(name)) return err("invalid", "namespace not found");
@@ -70,6 +70,14 @@ export function applyNamespaceDelete({ store }: Applying, { name, region }: Name
     return err("invalid", listed([`namespace ${JSON.stringify(name)} has variables in regions: [${region}]`]), {
       hint,
     });
+  }
+  if (store.mesh.usageOf(name).count > 0) {
+    const hint = `delete its entries first; \`drover config list -namespace ${name}\` lists them`;
+    return err(
+      "invalid",
+      listed([`namespace ${JSON.stringify(name)} has configuration entries in regions: [${region}]`]),
+      { hint },
+    );
   }
   store.deleteNamespace(name);
   return ok({});

@@ -29,6 +29,7 @@ function isSameService(one: OfferedService, other: OfferedService): boolean {
     one.address === other.address &&
     one.port === other.port &&
     one.notReady === other.notReady &&
+    JSON.stringify(one.mesh) === JSON.stringify(other.mesh) &&
     tags.length === others.length &&
     tags.every((tag, at) => tag === others[at])
   );

@@ -28,6 +28,7 @@ import {
 } from "#core/schema";
 import { PlacementBatch } from "#core/store";
 import { admissionCommandTypes } from "./admission-policies.ts";
+import { meshCommandTypes } from "./mesh.ts";
 import { autopilotCommandTypes } from "./autopilot.ts";
 import {
   DeploymentHealth,
@@ -419,6 +420,7 @@ export const commandTypes = {
   ...signInCommandTypes,
   ...tokenCommandTypes,
   ...admissionCommandTypes,
+  ...meshCommandTypes,
   ...quotaCommandTypes,
   ...variableCommandTypes,
   ...volumeCommandTypes,

@@ -12,6 +12,7 @@ const web: OfferedService = {
   address: "10.0.0.1",
   port: 20_000,
   notReady: false,
+  mesh: null,
 };
 const admin: OfferedService = { ...web, key: "group-web-admin-http", name: "admin", tags: [] };
 

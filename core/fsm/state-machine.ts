@@ -37,6 +37,7 @@ import { countChild } from "./children.ts";
 import { type Command, type CommandName, commandTypes } from "./commands.ts";
 import { decodeEntry, encodeEntry, FLAG_IGNORABLE, type LogEntry, type ReadEntry } from "./entry.ts";
 import { statusOf } from "./job-status.ts";
+import { meshRules } from "./mesh.ts";
 import type { Applying, Outcome } from "./outcome.ts";
 import { DeploymentCounts } from "./deployment-counts.ts";
 import { restoreRules } from "./restore.ts";
@@ -216,6 +217,7 @@ const rules: { readonly [N in CommandName]: Rule<N> } = {
   ...signInRules,
   ...tokenRules,
   ...admissionRules,
+  ...meshRules,
   ...quotaRules,
   ...variableRules,
   ...volumeRules,

@@ -15,4 +15,10 @@ export {
 } from "./claims.ts";
 export { isExpendable, mayRunTasks, nextRotationStep, type RotationRules, signingUse } from "./rotation.ts";
 export type { VaultIdentities } from "./vault-claims.ts";
-export { type ConsulIdentities, consulIdentityName, consulToken, isConsulIdentity } from "./consul-claims.ts";
+export {
+  type ConsulIdentities,
+  consulIdentityName,
+  consulToken,
+  isConsulIdentity,
+  mayBecome,
+} from "./consul-claims.ts";

@@ -41,17 +41,7 @@ export {
 } from "./service.ts";
 export { TemplateSource, TemplateStatus } from "./template-status.ts";
 export { CheckResult } from "./check-result.ts";
-export {
-  AllocationServices,
-  NamespaceServices,
-  OfferedService,
-  type RegisteredService,
-  FAILING_CHECK_DETAIL,
-  isServiceName,
-  SERVICES_PER_GROUP_MAX,
-  ServiceRegistration,
-  ServiceStub,
-} from "./service-registration.ts";
+export * from "./service-registration.ts";
 export {
   ConsulConnect,
   ConsulExposeConfig,
@@ -498,3 +488,4 @@ export { type Outage, outagesOf, withOutages } from "./outages.ts";
 export { consulClusterOf, consulServicesOf, usedClusters } from "./used-clusters.ts";
 export { JOB_COUNT_MAX, PRIORITY_DEFAULT, PRIORITY_MAX } from "./job-limits.ts";
 export * from "./proxy-task.ts";
+export * from "./mesh.ts";

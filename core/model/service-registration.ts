@@ -1,5 +1,17 @@
 /** Declares the service instances of the built-in service discovery. */
-import { bool, int, list, ref, struct, text, type DraftFields, type InferFields, type Struct } from "#core/schema";
+import {
+  bool,
+  int,
+  list,
+  map,
+  openWord,
+  ref,
+  struct,
+  text,
+  type DraftFields,
+  type InferFields,
+  type Struct,
+} from "#core/schema";
 
 const serviceRegistrationFields = {
   id: text(1),
@@ -32,6 +44,21 @@ export function isServiceName(name: string): boolean {
   return /^(?=.{1,63}$)[a-z0-9](?:[a-z0-9-]*[a-z0-9])?$/i.test(name);
 }
 
+const meshEndpointFields = {
+  kind: openWord<"proxy" | "ingress" | "terminating">(1),
+  address: text(2),
+  port: int(3),
+  tags: list(4, text),
+  meta: map(5, text),
+  weight: int(6),
+};
+/** The place at which the native mesh reaches an instance, and the properties by which subsets select it. */
+export interface MeshEndpoint extends InferFields<typeof meshEndpointFields> {}
+const MeshEndpoint: Struct<MeshEndpoint, DraftFields<typeof meshEndpointFields>> = struct(
+  "MeshEndpoint",
+  meshEndpointFields,
+);
+
 const offeredServiceFields = {
   /**
    * Distinguishes the service from the others of its allocation. It names the group or task, the service and the port.
@@ -42,6 +69,7 @@ const offeredServiceFields = {
   address: text(4),
   port: int(5),
   notReady: bool(6),
+  mesh: ref(180, () => MeshEndpoint, { nullable: true }),
 };
 /**
  * A service that an allocation offers, as its node reports it. The other fields of its `ServiceRegistration` are

@@ -38,8 +38,10 @@ export function packReport(news: AllocationNews): AllocationReport {
 /** Estimates the size of the parts of a report whose length is not fixed. */
 export function reportBytes({ details, services }: Pick<AllocationReport, "details" | "services">): number {
   let bytes = details.length;
-  for (const { key, name, tags, address } of services ?? [])
+  for (const { key, name, tags, address, mesh } of services ?? []) {
     bytes += SERVICE_BYTES + key.length + name.length + address.length + (tags ?? []).join().length;
+    if (mesh) bytes += JSON.stringify(mesh).length;
+  }
   return bytes;
 }
 

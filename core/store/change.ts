@@ -33,6 +33,8 @@ export const tableNames = [
   "variables",
   "admission_policies",
   "shared_rules",
+  "mesh_entries",
+  "mesh_authority",
 ] as const;
 
 export type TableName = (typeof tableNames)[number];

@@ -10,6 +10,7 @@ import type {
   JobScalingEvents,
   JobSubmission,
   JobSummary,
+  MeshAuthority,
   Namespace,
   Node,
   NodePool,
@@ -19,6 +20,7 @@ import type {
   SharedRow,
   SharingState,
   StoredAclToken,
+  StoredMeshEntry,
   StoredQuota,
   StoredAuthMethod,
   StoredVariable,
@@ -61,6 +63,8 @@ export interface FrozenStore extends Disposable {
   readonly evaluations: RowTable<Evaluation>;
   readonly deployments: RowTable<Deployment>;
   readonly admissionPolicies: RowTable<AdmissionPolicy>;
+  readonly meshEntries: RowTable<StoredMeshEntry>;
+  readonly meshAuthority: MeshAuthority | undefined;
   readonly nodePools: RowTable<NodePool>;
   readonly namespaces: RowTable<Namespace>;
   readonly quotas: RowTable<StoredQuota>;

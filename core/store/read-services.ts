@@ -17,7 +17,7 @@ export function readServices(
   const [nodeId, datacenter] = [nodes.idAt(node), nodes.at(node)?.datacenter ?? ""];
   // The instances on an unreachable node are reported as not ready, so that nobody uses them.
   const isUnknown = allocations.clientAt(slot) === "unknown";
-  return services.map(({ key, name: serviceName, tags, notReady, ...rest }) => ({
+  return services.map(({ key, name: serviceName, tags, notReady, mesh: _mesh, ...rest }) => ({
     // Nomad's API uses the prefix `_nomad-task-` even for the services of groups.
     id: `${ID_PREFIX}${allocId}-${key}`,
     serviceName,

@@ -25,6 +25,7 @@ import { DeploymentIndexes } from "./deployment-indexes.ts";
 import { EvaluationCounts } from "./evaluation-counts.ts";
 import { freezeAllocations, type FrozenStore } from "./frozen-store.ts";
 import { JobIndexes } from "./job-indexes.ts";
+import { MeshTables } from "./mesh-tables.ts";
 import { NodeTable } from "./node-table.ts";
 import { PolicyTable, RoleTable } from "./policy-tables.ts";
 import { Readers } from "./readers.ts";
@@ -62,6 +63,7 @@ export class Store {
   readonly evaluations = new SequencedTable<Evaluation>((row) => row.createIndex);
   readonly deployments = new SequencedTable<Deployment>((row) => row.createIndex);
   readonly admissionPolicies = new AdmissionTable((change) => this.#note(change));
+  readonly mesh = new MeshTables((change) => this.#note(change));
   readonly nodePools = new RowTable<NodePool>();
   readonly namespaces = new RowTable<Namespace>();
   readonly quotas: QuotaTable = new QuotaTable(this, (change) => this.#note(change));
@@ -147,6 +149,8 @@ export class Store {
       evaluations: this.evaluations.clone(),
       deployments: this.deployments.clone(),
       admissionPolicies: this.admissionPolicies.rows.clone(),
+      meshEntries: this.mesh.entries.clone(),
+      meshAuthority: this.mesh.authority.row,
       nodePools: this.nodePools.clone(),
       namespaces: this.namespaces.clone(),
       quotas: this.quotas.rows.clone(),

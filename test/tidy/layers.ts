@@ -25,7 +25,7 @@ export const coreLayers: Readonly<Record<string, readonly string[]>> = {
   tokens: [...nouns, "store"],
   "sign-in": [...nouns, "store", "filter", "tokens"],
   sharing: [...nounsOnWire, "store"],
-  fsm: [...nounsOnWire, "store", "diff", "keyring", "sharing", "sign-in", "tokens", "variables"],
+  fsm: [...nounsOnWire, "store", "diff", "keyring", "native-mesh", "sharing", "sign-in", "tokens", "variables"],
   hcl: ["base", "values"],
   jobspec: [...nounsOnWire, "hcl", "leases"],
   audit: ["base"],
@@ -34,6 +34,7 @@ export const coreLayers: Readonly<Record<string, readonly string[]>> = {
   config: [...nouns, "hcl"],
   template: ["base", "values"],
   mesh: ["base", "values"],
+  "native-mesh": [...nounsOnWire, "store", "filter", "keyring", "mesh"],
   scheduler: [...nounsOnWire, "store", "diff"],
   pipeline: [...nounsOnWire, "store", "fsm", "scheduler"],
   why: [...nounsOnWire, "store", "scheduler"],
@@ -49,7 +50,7 @@ export const coreLayers: Readonly<Record<string, readonly string[]>> = {
   runner: nouns,
   connect: [...nouns, "mesh"],
   consul: [...nouns, "store", "keyring", "discovery", "mesh", "connect"],
-  discovery: [...nouns, "runner"],
+  discovery: [...nouns, "runner", "connect"],
 };
 
 /** Core modules in which `async`, `await` and `Promise` may occur. */
@@ -69,6 +70,7 @@ export const surfaceModules: readonly string[] = [
   "diff",
   "template",
   "mesh",
+  "native-mesh",
   "leases",
   "log",
   "fsm",

@@ -133,7 +133,7 @@ test("`confirm` calls back once the servers have accepted all reports, and sends
 });
 
 test("services are sent once, and not lost if the servers refuse the report", async () => {
-  const offered = [{ key: "k", name: "web", tags: [], address: "10.0.0.1", port: 80, notReady: false }];
+  const offered = [{ key: "k", name: "web", tags: [], address: "10.0.0.1", port: 80, notReady: false, mesh: null }];
   answers = [err("unavailable", "away")];
   reporter.report(report("a", "running", offered));
   await time.pass(250);

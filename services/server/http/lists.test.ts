@@ -266,6 +266,7 @@ test("the instances of a service are paginated, even if an allocation offers sev
     address: "10.0.0.1",
     port,
     notReady: false,
+    mesh: null,
     createIndex: 1,
     modifyIndex: 1,
   }));

@@ -1,0 +1,44 @@
+import { type Store, type WatchKey, watchKey } from "#core/store";
+import type { EntryKind, EntryOf, MeshEntry } from "./entry.ts";
+
+/** The configuration entries of one namespace. It remembers which ones were read, so that a query can wait for them. */
+export class Entries {
+  readonly namespace: string;
+  readonly #store: Store;
+  readonly #read = new Map<string, MeshEntry | undefined>();
+  #lookUps = 0;
+
+  constructor(store: Store, namespace: string) {
+    this.#store = store;
+    this.namespace = namespace;
+  }
+
+  /** The number of calls of `get`, which is a measure of the work that was done. */
+  get lookUps(): number {
+    return this.#lookUps;
+  }
+
+  get watchKeys(): WatchKey[] {
+    return [...this.#read.keys()].map((id) => watchKey.row("mesh_entries", id, this.namespace));
+  }
+
+  get<K extends EntryKind>(kind: K, name: string): EntryOf<K> | undefined {
+    this.#lookUps++;
+    const id = `${kind}/${name}`;
+    if (!this.#read.has(id)) {
+      const stored = this.#store.mesh.entry(this.namespace, kind, name);
+      this.#read.set(id, stored && (JSON.parse(stored.json) as MeshEntry));
+    }
+    return this.#read.get(id) as EntryOf<K> | undefined;
+  }
+
+  /** Lets `get` answer as if an entry had been written, or deleted. The state does not change. */
+  assume(kind: EntryKind, name: string, entry: MeshEntry | undefined): void {
+    this.#read.set(`${kind}/${name}`, entry);
+  }
+
+  protocolOf(service: string): string {
+    const own = this.get("service-defaults", service)?.Protocol;
+    return own ?? this.get("proxy-defaults", "global")?.Config?.protocol ?? "tcp";
+  }
+}

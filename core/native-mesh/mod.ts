@@ -1,0 +1,19 @@
+/**
+ * The service mesh that needs no Consul. This module checks configuration entries, and derives from the state of the
+ * region what proxies would otherwise get from Consul: discovery chains, intentions and instances.
+ */
+export type { ServedService } from "./catalogue.ts";
+export { checkEntryChange, type EntryChange } from "./check-change.ts";
+export { compileChain } from "./compile-chain.ts";
+export { Entries } from "./entries.ts";
+export { type EntryKind, type EntryOf, parseEntry, parseEntryKind, referencesOf } from "./entry.ts";
+export {
+  intentionsFor,
+  intentionsIn,
+  type NativeIntention,
+  type SourceChange,
+  splitServiceName,
+  withSource,
+} from "./intentions.ts";
+export { NodeRights } from "./node-rights.ts";
+export { readSubject, subjectKey, type SubjectName, TRUST_DOMAIN } from "./subjects.ts";

@@ -1,0 +1,49 @@
+import { mayBecome, mayRunTasks } from "#core/keyring";
+import type { Service } from "#core/model";
+import type { Store } from "#core/store";
+import { servedServices } from "./catalogue.ts";
+import { Entries } from "./entries.ts";
+import type { SubjectName } from "./subjects.ts";
+
+/** Says what a node may do in the mesh. All rights come from the services of its unfinished allocations. */
+export class NodeRights {
+  readonly #store: Store;
+  /** The node's services that are part of the native mesh, by namespace. */
+  readonly #services = new Map<string, Set<Service>>();
+  /** The namespaces that their upstreams name. */
+  readonly #called = new Set<string>();
+
+  constructor(store: Store, nodeId: string) {
+    this.#store = store;
+    const { allocations, nodes } = store;
+    for (const slot of allocations.ofNode(nodes.slotOf(nodeId)).filter((each) => mayRunTasks(store, each))) {
+      const { job, group } = allocations.versionAt(slot);
+      for (const service of group.services ?? [])
+        if (service.provider === "nomad" && service.connect) this.#add(job.namespace, service);
+    }
+  }
+
+  mayRead({ topic, namespace }: SubjectName): boolean {
+    if (topic === "roots" || this.#services.has(namespace)) return true;
+    return (topic === "chain" || topic === "proxies") && this.#called.has(namespace);
+  }
+
+  /** Whether the node may have the certificate of a service, because it runs the service or a gateway in front of it. */
+  mayActAs(namespace: string, name: string): boolean {
+    return [...(this.#services.get(namespace) ?? [])].some(
+      (own) => own.name === name || mayBecome(own.name, name) || this.#terminates(namespace, own, name),
+    );
+  }
+
+  #terminates(namespace: string, { name: gateway, connect }: Service, name: string): boolean {
+    if (!connect?.gateway?.terminating) return false;
+    const served = servedServices(this.#store, new Entries(this.#store, namespace), "terminating-gateway", gateway);
+    return served.value.some((each) => each.Service.Name === name);
+  }
+
+  #add(namespace: string, service: Service): void {
+    this.#services.set(namespace, (this.#services.get(namespace) ?? new Set<Service>()).add(service));
+    for (const upstream of service.connect?.sidecarService?.proxy?.upstreams ?? [])
+      if (upstream.destinationNamespace !== "") this.#called.add(upstream.destinationNamespace);
+  }
+}

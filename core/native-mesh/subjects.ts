@@ -1,0 +1,68 @@
+import { err, ok, type Result } from "#core/base";
+import { MeshInstance, type MeshSubject, MeshTrust } from "#core/model";
+import { type Store, watchKey } from "#core/store";
+import { encodeJson } from "#core/wire";
+import { destinationsFor, outsidersOf, proxiesOf, servedServices, type Watched } from "./catalogue.ts";
+import { compileChain } from "./compile-chain.ts";
+import { Entries } from "./entries.ts";
+import { parseEntryKind } from "./entry.ts";
+import { instanceFilter } from "./instance-filter.ts";
+import { intentionsFor } from "./intentions.ts";
+
+/**
+ * All regions use this trust domain, and identities name their region. Two regions therefore need only each other's
+ * roots in order to trust each other.
+ */
+export const TRUST_DOMAIN = "mesh.drover";
+
+export type SubjectName = Omit<MeshSubject, "version">;
+
+export function subjectKey({ topic, namespace, name, detail }: SubjectName): string {
+  return JSON.stringify([topic, namespace, name, detail]);
+}
+
+/** Returns the current content of a subject as JSON, in the form that Consul gives to the same data. */
+export function readSubject(store: Store, subject: SubjectName, region: string): Result<Watched<string>> {
+  const { topic, name, detail } = subject;
+  const entries = new Entries(store, subject.namespace);
+  const fromEntries = (value: unknown): Result<Watched<string>> => asJson({ value, watch: entries.watchKeys });
+  switch (topic) {
+    case "roots": {
+      const trust = { trustDomain: TRUST_DOMAIN, roots: store.mesh.authority.row?.roots ?? [] };
+      return ok({ value: encodeJson(MeshTrust, trust), watch: [watchKey.table("mesh_authority")] });
+    }
+    case "entry": {
+      const kind = parseEntryKind(detail);
+      return kind.ok ? fromEntries(entries.get(kind.value, name)) : kind;
+    }
+    case "intentions":
+      return fromEntries(intentionsFor(entries, name));
+    case "chain": {
+      const place = { trustDomain: TRUST_DOMAIN, datacenter: region, targetDatacenter: detail || region };
+      const chain = compileChain(entries, name, place);
+      return chain.ok ? fromEntries(chain.value) : chain;
+    }
+    case "proxies":
+    case "instances":
+      return readInstances(store, subject);
+    case "gateway-services":
+      return asJson(servedServices(store, entries, detail, name));
+    case "destinations":
+      return asJson(destinationsFor(store, entries, name));
+    default:
+      return err("not_built", `this server does not know the topic ${JSON.stringify(topic)}`, {
+        hint: "upgrade the servers before the nodes",
+      });
+  }
+}
+
+function asJson({ value, watch }: Watched<unknown>): Result<Watched<string>> {
+  return ok({ value: JSON.stringify(value ?? null), watch });
+}
+
+function readInstances(store: Store, { topic, namespace, name, detail }: SubjectName): Result<Watched<string>> {
+  const selects = instanceFilter(detail);
+  if (!selects.ok) return selects;
+  const { value, watch } = (topic === "proxies" ? proxiesOf : outsidersOf)(store, namespace, name, selects.value);
+  return ok({ value: `[${value.map((each) => encodeJson(MeshInstance, each)).join(",")}]`, watch });
+}
