@@ -35,6 +35,7 @@ export function httpPorts(
     keyring: server.keyring,
     membership: server.membership,
     sharedRules: server.sharedRules,
+    mesh: server.mesh,
     signIn: server.signIn,
     identities: server.identities,
     deployments,
@@ -57,10 +58,7 @@ export function httpPorts(
       peerAddresses: () => server.membership.servers().map(({ address }) => address),
       datacenter: options.datacenter,
     },
-    async collectGarbage() {
-      const collected = await server.tokens.collector.collect(0);
-      return collected.ok ? server.leader.collectGarbage() : collected;
-    },
+    collectGarbage: () => collectGarbage(server),
     timers: machine.timers,
     region: options.region,
     logger: machine.logger.child("http"),
@@ -85,6 +83,11 @@ export function httpPorts(
     report: (reason) =>
       machine.logger.log("error", reason.message, { stack: (reason.cause as Error | undefined)?.stack }),
   };
+}
+
+async function collectGarbage({ tokens, leader }: ServerPart): Promise<Result<unknown>> {
+  const collected = await tokens.collector.collect(0);
+  return collected.ok ? leader.collectGarbage() : collected;
 }
 
 function statePort({ consensus, watches }: ServerPart, machine: Machine): HttpPorts["state"] {

@@ -8,6 +8,7 @@ import { refuseAutoJoin } from "./auto-join.ts";
 import { refuseClusterSettings } from "./cluster-settings.ts";
 import { joiningBlock, refuseConsulSettings } from "./consul-settings.ts";
 import { refuseJobLimits } from "./job-limits.ts";
+import { refuseMeshSettings } from "./mesh-settings.ts";
 import { refuseKeyringSettings } from "./keyring-settings.ts";
 import { refuseTlsSettings } from "./tls-settings.ts";
 import { refuseTokenSettings } from "./token-settings.ts";
@@ -198,7 +199,9 @@ function check(options: AgentOptions): Result<AgentOptions> {
       hint: "set server.enabled or client.enabled, or start with -dev",
     });
   }
-  const refusal = serverEnabled ? (refuseClusterSettings(settings) ?? refuseJobLimits(settings)) : undefined;
+  const refusal = serverEnabled
+    ? (refuseClusterSettings(settings) ?? refuseJobLimits(settings) ?? refuseMeshSettings(settings))
+    : undefined;
   if (refusal) return refusal;
   if (
     !serverEnabled &&

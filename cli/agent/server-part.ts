@@ -6,6 +6,7 @@ import type { Consensus } from "#server/consensus";
 import type { LeaderRoute } from "#server/forwarding";
 import type { Identities, Keyring, KeyWrapper, SharedWrapper } from "#server/keyring";
 import type { Membership } from "#server/membership";
+import type { Mesh } from "#server/mesh";
 import type { Nodes } from "#server/nodes";
 import type { Peers } from "#server/peers";
 import type { SignIn } from "#server/sign-in";
@@ -18,6 +19,7 @@ import { type FederationPart, openFederation } from "./federation-part.ts";
 import { openIdentities, openKeyring, shareWrappingKeys } from "./keyring-part.ts";
 import { type Machine, slices } from "./machine.ts";
 import type { LeaderPart } from "./leader-part.ts";
+import { openNativeMesh } from "./native-mesh-part.ts";
 import type { AgentOptions } from "./options.ts";
 import { openScheduling } from "./scheduling-part.ts";
 import { openSharedRules } from "./sharing-part.ts";
@@ -37,6 +39,7 @@ export interface ServerPart extends UserServices, FederationPart {
   readonly leader: LeaderPart;
   readonly route: LeaderRoute;
   readonly membership: Membership;
+  readonly mesh: Mesh;
   readonly nodes: Nodes;
   readonly peers: Peers;
   readonly sharedRules: SharedRules;
@@ -110,6 +113,7 @@ function assemble(
     route,
     nodes,
     sharedRules,
+    mesh: openNativeMesh(options, { consensus, keyring, watches, disk }, machine),
     signIn: openSignIn(options, { consensus, keyring, tokens }, machine),
     tokens,
     variables,

@@ -34,7 +34,7 @@ const scaling = [
   "submit-recommendation",
 ] as const;
 
-/** Nomad knows all of these except `read-services`. */
+/** Nomad knows all of these except `read-services`, `read-mesh` and `write-mesh`. */
 const namespaceCapabilities = [
   ...writing,
   "alloc-node-exec",
@@ -62,6 +62,8 @@ const namespaceCapabilities = [
   "force-periodic-job",
   "delete-service-registration",
   "read-services",
+  "read-mesh",
+  "write-mesh",
 ] as const;
 
 const variableCapabilities = ["list", "read", "write", "destroy"] as const;
@@ -115,6 +117,7 @@ export const vocabularies = {
       "host-volume-write": ["host-volume-register", "host-volume-create", "host-volume-delete", "host-volume-read"],
       "host-volume-register": ["host-volume-create", "host-volume-read"],
       "host-volume-create": ["host-volume-read"],
+      "write-mesh": ["read-mesh"],
     },
   },
   path: {

@@ -1,4 +1,5 @@
 import { admissionEndpoints } from "./admission-endpoints.ts";
+import { meshEndpoints } from "./mesh-endpoints.ts";
 import {
   allOf,
   BODY_BYTES_MAX,
@@ -375,6 +376,7 @@ export const endpoints = {
   ...nodeEndpoints,
   ...serviceEndpoints,
   ...admissionEndpoints,
+  ...meshEndpoints,
   ...clusterEndpoints,
   ...variableEndpoints,
   ...volumeEndpoints,

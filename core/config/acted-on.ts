@@ -81,6 +81,8 @@ const actedOn = new Set([
   "audit.filter.stages",
   "audit.filter.operations",
   "telemetry.prometheus_metrics",
+  "mesh.provider",
+  "mesh.certificate_ttl",
   "snapshots.interval",
   "snapshots.retain",
   "snapshots.path",

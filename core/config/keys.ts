@@ -2,6 +2,7 @@ import { auditKeys } from "./audit-keys.ts";
 import { consulKeys } from "./consul-keys.ts";
 import type { Keys } from "./key.ts";
 import { keyringKeys } from "./keyring-keys.ts";
+import { meshKeys } from "./mesh-keys.ts";
 import { snapshotKeys } from "./snapshot-keys.ts";
 import { vaultKeys } from "./vault-keys.ts";
 
@@ -411,6 +412,7 @@ export const agentKeys = {
   autopilot: { kind: "block", keys: autopilotKeys },
   plugin: { kind: "labelled", keys: pluginKeys },
   limits: { kind: "block", keys: limitsKeys },
+  mesh: { kind: "block", keys: meshKeys },
   snapshots: { kind: "block", keys: snapshotKeys },
   audit: { kind: "block", keys: auditKeys },
   reporting: { kind: "block", keys: reportingKeys },

@@ -29,7 +29,7 @@ export interface CertificateRequest {
   readonly days: number;
   readonly isAuthority?: boolean;
   readonly keyKind: Signature["algorithm"];
-  /** The private key that the certificate is for. Without it, a new key is created. */
+  /** The key that the certificate is for. With an `authority`, the public key is enough. Without a key, one is created. */
   readonly keyPem?: string;
   /** The certificate authority that signs the certificate. Without it, the certificate is self-signed. */
   readonly authority?: Certificate;

@@ -13,6 +13,7 @@ import type { LeaderRoute } from "#server/forwarding";
 import type { AdmissionPolicies, Deployments, Jobs, Maintenance, Namespaces, Quotas, Services } from "#server/jobs";
 import type { Identities, Keyring } from "#server/keyring";
 import type { Membership } from "#server/membership";
+import type { Mesh } from "#server/mesh";
 import type { NodeChanges, NodePools } from "#server/nodes";
 import type { SignIn } from "#server/sign-in";
 import type { Tokens } from "#server/tokens";
@@ -87,6 +88,7 @@ export interface HttpPorts {
   readonly isTemporary: boolean;
   readonly keyring: Keyring;
   readonly membership: Membership;
+  readonly mesh: Mesh;
   readonly identities: Identities;
   readonly deployments: Deployments;
   readonly nodes: NodeChanges;

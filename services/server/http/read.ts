@@ -15,6 +15,8 @@ export interface Found {
    */
   readonly json: string | ((index: number) => Promise<Result<string | EncodedList>>) | undefined;
   readonly missing?: string;
+  /** Says whether the caller lacks this result, for a query that does not decide that by the index. */
+  readonly isNew?: boolean;
 }
 
 /** A query of the state, with the keys whose changes may change its answer. */
@@ -28,7 +30,7 @@ export async function answer(query: Query, request: ApiRequest, ports: HttpPorts
   const { minIndex, waitMs } = request.options;
   const found = findVisible(query, request, ports);
   if (!found.ok) return failed(found.failure);
-  if (minIndex === 0 || found.value.index > minIndex) return reply(found.value, ports);
+  if (minIndex === 0 || (found.value.isNew ?? found.value.index > minIndex)) return reply(found.value, ports);
   if (!ports.parked.take(request.address)) return failed(tooManyParked(ports.parked.each));
   const timeout = new Timeout(jittered(waitMs, request), ports);
   // End the wait when this server stops leading, so that the caller asks again. A former leader may be cut off and see
@@ -48,7 +50,7 @@ async function answerLater(query: Query, timeout: Timeout, request: ApiRequest, 
     await changeOf(query.watch, timeout, request, ports);
     const found = findVisible(query, request, ports);
     if (!found.ok) return failed(found.failure);
-    const isNew = found.value.index > request.options.minIndex;
+    const isNew = found.value.isNew ?? found.value.index > request.options.minIndex;
     if (isNew || timeout.isOver || request.signal.aborted) return reply(found.value, ports);
   }
 }

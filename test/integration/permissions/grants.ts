@@ -18,7 +18,8 @@ export const CAPABILITIES = WRITE.concat(
   words(`alloc-node-exec sentinel-override csi-register-plugin host-volume-register
   host-volume-write host-volume-delete register-job revert-job deregister-job purge-job evaluate-job plan-job tag-job-version
   stable-job fail-deployment pause-deployment promote-deployment unblock-deployment cancel-deployment
-  set-alloc-health-deployment gc-allocation pause-allocation force-periodic-job delete-service-registration read-services`),
+  set-alloc-health-deployment gc-allocation pause-allocation force-periodic-job delete-service-registration read-services
+  read-mesh write-mesh`),
 );
 export const IN_NAMESPACE = CAPABILITIES.concat(
   words("variables:list variables:read variables:write variables:destroy"),
@@ -34,6 +35,7 @@ const implied = new Map([
   ["host-volume-write", "host-volume-register host-volume-delete"],
   ["host-volume-register", "host-volume-create"],
   ["host-volume-create", "host-volume-read"],
+  ["write-mesh", "read-mesh"],
   ["variables:read", "variables:list"],
   ["node:write", "node:read"],
   ["agent:write", "agent:read"],

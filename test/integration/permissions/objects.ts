@@ -71,6 +71,8 @@ async function createNamedObjects(region: Region): Promise<void> {
   for (const name of ["attached", "unused"]) await region.put("/v1/quota", quota(name));
   await region.put("/v1/namespace", { Name: "team", Quota: "attached" });
   await region.put("/v1/admission/policy/fixed", admissionPolicy(""));
+  await region.put("/v1/mesh/config?namespace=team", { Kind: "service-defaults", Name: "fixed" });
+  await region.put("/v1/mesh/intention?namespace=team&source=web&destination=fixed", { Action: "allow" });
   for (const path of ["app/fixed", "nomad/jobs/placed"])
     await region.put(`/v1/var/${path}?namespace=team`, { Items: { key: "value" } });
   const batch = (id: string, job: object) => teamJob(id, { job: { Type: "batch", ...job } });
@@ -165,6 +167,8 @@ const makers = new Map(
     newNamespace: named("/v1/namespace", (Name) => ({ Name })),
     newQuota: named("/v1/quota", quota),
     newAdmissionPolicy: named("/v1/admission/policy/NAME", admissionPolicy),
+    newEntry: named("/v1/mesh/config?namespace=team", (Name) => ({ Kind: "service-defaults", Name })),
+    newIntention: named("/v1/mesh/intention?namespace=team&source=web&destination=NAME", () => ({ Action: "allow" })),
     newVariable: named("/v1/var/app/NAME?namespace=team", () => ({ Items: { key: "value" } })),
     newLock: async (region, name) => {
       const path = `/v1/var/app/${name}?namespace=team&lock-acquire`;

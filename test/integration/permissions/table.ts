@@ -329,6 +329,23 @@ const eventsAndSearches = [
   row("WRITE /v1/search/fuzzy?namespace=*", "read-job", { body: { Context: "all", Text: "shop" }, shows: "shop" }),
 ];
 
+const [READ_MESH, WRITE_MESH] = ["read-job read-mesh", "submit-job write-mesh"];
+const mesh = [
+  ...list("GET /v1/mesh/config", READ_MESH, '"fixed"'),
+  ...list("GET /v1/mesh/intentions", READ_MESH, '"fixed"'),
+  ...["config/service-defaults/fixed", "chain/fixed", "proxies/fixed", "intentions/check?source=a&destination=b"].map(
+    (path) => row(`GET /v1/mesh/${path}`, READ_MESH),
+  ),
+  row("WRITE /v1/mesh/config", WRITE_MESH, { body: { Kind: "service-defaults", Name: "<newName>" } }),
+  row("DELETE /v1/mesh/config/service-defaults/<newEntry>", WRITE_MESH),
+  row("WRITE /v1/mesh/intention?source=web&destination=<newName>", WRITE_MESH, { body: { Action: "deny" } }),
+  row("DELETE /v1/mesh/intention?source=web&destination=<newIntention>", WRITE_MESH),
+  row("GET /v1/mesh/ca/roots", "is:valid"),
+  row("WRITE /v1/mesh/ca/rotate?revoke=true", "operator:keyring-rotate", { answers: /^(200|409) / }),
+  // Only nodes may use these endpoints, so even a management token is refused.
+  ...["ca/sign", "watch"].map((path) => row(`POST /v1/mesh/${path}`, NOTHING, { body: {}, answers: /^403 / })),
+];
+
 const operators = [
   row("GET /v1/operator/scheduler/configuration", "operator:read"),
   row("WRITE /v1/operator/scheduler/configuration", "operator:write", { body: { SchedulerAlgorithm: "binpack" } }),
@@ -365,6 +382,7 @@ export const rows = [
   nodes,
   servicesAndVariables,
   volumes,
+  mesh,
   teams,
   aclRows,
   agents,

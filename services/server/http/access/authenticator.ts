@@ -45,11 +45,8 @@ export class Authenticator {
     if (token !== "" && nodeCredentials !== undefined) return refuse("send either a token or the secret of a node");
     if (token !== "") return token.includes(".") ? this.#ofIdentity(store, token) : this.#ofSecret(store, token);
     if (nodeCredentials === undefined) return ok(this.#callers.anonymous(store));
-    const [nodeId = "", secret = ""] = nodeCredentials.split(":");
-    const node = store.nodes.get(nodeId);
-    // Hashes are compared, so that the time of the comparison reveals nothing about the secret.
-    if (!node || hashSecret(node.secretId.reveal("authenticate")) !== hashSecret(secret))
-      return refuse("node secret ID does not match");
+    const node = nodeWith(store, nodeCredentials);
+    if (!node) return refuse("node secret ID does not match");
     return query("for_task") === undefined ? ok(this.#callers.ofNode(store, node)) : this.#ofTaskOn(store, node, query);
   }
 
@@ -95,6 +92,14 @@ export class Authenticator {
     });
     return slot === undefined ? refuse("the node does not run this task") : ok(this.#callers.ofTask(store, slot, task));
   }
+}
+
+/** Finds the node that has these credentials: its id and its secret, separated by a colon. */
+export function nodeWith(store: Store, credentials: string): Node | undefined {
+  const [nodeId = "", secret = ""] = credentials.split(":");
+  const node = store.nodes.get(nodeId);
+  // Hashes are compared, so that the time of the comparison reveals nothing about the secret.
+  return node && hashSecret(node.secretId.reveal("authenticate")) === hashSecret(secret) ? node : undefined;
 }
 
 function refuse(hint: string): Result<never> {

@@ -25,6 +25,8 @@ import { keyringHandlers } from "./keyring.ts";
 import { nodePools } from "./node-pools.ts";
 import { nodeWrites } from "./node-writes.ts";
 import { maintenanceHandlers } from "./maintenance.ts";
+import { meshEntryHandlers } from "./mesh-entries.ts";
+import { meshProxyHandlers } from "./mesh-proxies.ts";
 import { namespaceHandlers } from "./namespaces.ts";
 import { nodeReads } from "./nodes.ts";
 import { notBuiltHandlers } from "./not-built.ts";
@@ -73,6 +75,8 @@ export const handlers: Handlers = {
   ...namespaceHandlers,
   ...quotaHandlers,
   ...maintenanceHandlers,
+  ...meshEntryHandlers,
+  ...meshProxyHandlers,
   ...keyringHandlers,
   ...gossipKeyHandlers,
   ...operatorHandlers,

@@ -1,0 +1,73 @@
+/** The handlers for what the proxies of the native mesh need: certificates, discovery chains and instances. */
+import { permissionDenied } from "#core/acl";
+import { parseBool } from "#core/api";
+import { err, ok, type Result } from "#core/base";
+import { MESH_SUBJECTS_MAX, MeshCertificate, MeshSignRequest, type MeshTopic, MeshWatch } from "#core/model";
+import { readSubject } from "#core/native-mesh";
+import { type Store, type TableName, type WatchKey, watchKey } from "#core/store";
+import { encodeJson } from "#core/wire";
+import { nodeWith } from "../access/authenticator.ts";
+import type { HttpPorts } from "../ports.ts";
+import { answer, type Found } from "../read.ts";
+import { acknowledged, failed, json, type Reply } from "../reply.ts";
+import { type ApiRequest, decodeBody } from "../request.ts";
+import type { Handler, Handlers } from "./handler.ts";
+
+function show(topic: MeshTopic, ...tables: TableName[]): Handler {
+  return (request, ports) => {
+    const detail = topic === "proxies" ? request.options.filter : "";
+    const subject = { topic, namespace: request.namespace, name: request.params["name"] ?? "", detail };
+    const find = (store: Store): Result<Found> => {
+      const read = readSubject(store, subject, ports.region);
+      return read.ok ? ok({ index: store.tableIndex(...tables) || 1, json: read.value.value }) : read;
+    };
+    return answer({ watch: tables.map(watchKey.table), find }, request, ports);
+  };
+}
+
+/** Creates a handler that only nodes may call. Their secret is checked even while access control is off. */
+function forNodes(run: (nodeId: string, request: ApiRequest, ports: HttpPorts) => Promise<Reply>): Handler {
+  return (request, ports) => {
+    const node = nodeWith(ports.state.store(), request.nodeCredentials ?? "");
+    return node ? run(node.id, request, ports) : failed(permissionDenied("only nodes may use this endpoint"));
+  };
+}
+
+const sign = forNodes(async (nodeId, request, ports) => {
+  const body = decodeBody(MeshSignRequest, request.body);
+  const signed = body.ok ? await ports.mesh.authority.sign(nodeId, body.value) : body;
+  return signed.ok ? json(encodeJson(MeshCertificate, signed.value)) : failed(signed.failure);
+});
+
+const watch = forNodes(async (nodeId, request, ports) => {
+  const body = decodeBody(MeshWatch, request.body);
+  if (!body.ok) return failed(body.failure);
+  const subjects = body.value.subjects ?? [];
+  if (subjects.length > MESH_SUBJECTS_MAX)
+    return failed(
+      err("too_large", `a node can follow at most ${MESH_SUBJECTS_MAX} subjects`, {
+        hint: "give its services fewer upstreams",
+      }).failure,
+    );
+  const query = {
+    watch: [] as readonly WatchKey[],
+    find(store: Store): Result<Found> {
+      const news = ports.mesh.subjects.newsFor(nodeId, subjects);
+      query.watch = news.watch;
+      return ok({ index: store.lastIndex, isNew: news.items.length > 0, json: `[${news.items.join(",")}]` });
+    },
+  };
+  return answer(query, request, ports);
+});
+
+const rotate: Handler = async ({ query }, ports) =>
+  acknowledged(await ports.mesh.authority.rotate(parseBool(query("revoke") ?? "") === true));
+
+export const meshProxyHandlers = {
+  "mesh.chain.read": show("chain", "mesh_entries"),
+  "mesh.proxies.list": show("proxies", "mesh_entries", "service_registrations"),
+  "mesh.roots.list": show("roots", "mesh_authority"),
+  "mesh.roots.rotate": rotate,
+  "mesh.certificate.sign": sign,
+  "mesh.watch": watch,
+} satisfies Partial<Handlers>;

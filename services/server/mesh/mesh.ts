@@ -1,0 +1,34 @@
+import type { Result } from "#core/base";
+import { parseEntry, type SourceChange } from "#core/native-mesh";
+import { Authority } from "./authority.ts";
+import type { MeshPorts, Written } from "./ports.ts";
+import { Subjects } from "./subjects.ts";
+
+/** The native service mesh of the region, as the HTTP API uses it. */
+export class Mesh {
+  readonly authority: Authority;
+  readonly subjects: Subjects;
+  readonly #ports: MeshPorts;
+
+  constructor(ports: MeshPorts) {
+    this.#ports = ports;
+    this.authority = new Authority(ports);
+    this.subjects = new Subjects(ports);
+  }
+
+  async putEntry(namespace: string, text: string, checkIndex: number | null): Promise<Result<Written>> {
+    const entry = parseEntry(text, namespace);
+    if (!entry.ok) return entry;
+    const payload = { namespace, json: JSON.stringify(entry.value), checkIndex };
+    return this.#ports.diskRefusal() ?? this.#ports.propose({ name: "meshEntryPut", payload });
+  }
+
+  deleteEntry(namespace: string, kind: string, name: string, checkIndex: number | null): Promise<Result<Written>> {
+    return this.#ports.propose({ name: "meshEntryDelete", payload: { namespace, kind, name, checkIndex } });
+  }
+
+  /** This works on a full disk too, because an operator may have to deny calls urgently. */
+  changeIntention(payload: SourceChange): Promise<Result<Written>> {
+    return this.#ports.propose({ name: "meshIntentionChange", payload });
+  }
+}

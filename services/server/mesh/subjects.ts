@@ -1,0 +1,90 @@
+import { createHash } from "node:crypto";
+import type { MeshSubject } from "#core/model";
+import { NodeRights, readSubject, subjectKey, type SubjectName } from "#core/native-mesh";
+import type { WatchKey } from "#core/store";
+import type { MeshPorts } from "./ports.ts";
+
+/** The limit of the cache, in characters. Each subject counts `OVERHEAD` more than its text. */
+const CACHED_LENGTH_MAX = 64 * 1024 * 1024;
+const OVERHEAD = 1024;
+/** An answer takes no further subjects once it has this length. The node gets the rest with its next request. */
+const ANSWER_LENGTH = 4 * 1024 * 1024;
+
+interface Content {
+  /** A hash of the content, which stays valid after a change of leader or a restore. */
+  readonly version: string;
+  /** The JSON member `Value` or `Error`. */
+  readonly member: string;
+  readonly watch: readonly WatchKey[];
+}
+
+/** The subjects for which a node has an old version, and the keys whose changes may make others old. */
+export interface News {
+  readonly items: readonly string[];
+  readonly watch: readonly WatchKey[];
+}
+
+/** Tells nodes what has changed for their proxies. A subject is computed once after a change, for all nodes together. */
+export class Subjects {
+  readonly #ports: MeshPorts;
+  readonly #cache = new Map<string, Content & { readonly forget: () => void }>();
+  #cachedLength = 0;
+
+  constructor(ports: MeshPorts) {
+    this.#ports = ports;
+  }
+
+  newsFor(nodeId: string, subjects: readonly MeshSubject[]): News {
+    const rights = new NodeRights(this.#ports.store(), nodeId);
+    const items: string[] = [];
+    const watch = new Set<WatchKey>();
+    let length = 0;
+    for (const [position, subject] of subjects.entries()) {
+      if (length > ANSWER_LENGTH) break;
+      const content = rights.mayRead(subject)
+        ? this.#contentOf(subject)
+        : failed(`no service of this node uses the namespace ${JSON.stringify(subject.namespace)}`);
+      for (const key of content.watch) watch.add(key);
+      if (content.version === subject.version) continue;
+      items.push(`{"Position":${position},"Version":"${content.version}",${content.member}}`);
+      length += content.member.length;
+    }
+    return { items, watch: [...watch] };
+  }
+
+  #contentOf(subject: SubjectName): Content {
+    const { store, region } = this.#ports;
+    const key = subjectKey(subject);
+    const cached = this.#cache.get(key);
+    if (cached) return cached;
+    const read = readSubject(store(), subject, region);
+    if (!read.ok) return failed(read.failure.message);
+    const content = contentWith(`"Value":${read.value.value}`, read.value.watch);
+    this.#remember(key, content);
+    return content;
+  }
+
+  #remember(key: string, content: Content): void {
+    const length = OVERHEAD + key.length + content.member.length;
+    for (const oldest of this.#cache.values()) {
+      if (this.#cachedLength + length <= CACHED_LENGTH_MAX) break;
+      oldest.forget();
+    }
+    const leave = this.#ports.watches.park(content.watch, () => forget());
+    const forget = (): void => {
+      leave();
+      this.#cache.delete(key);
+      this.#cachedLength -= length;
+    };
+    this.#cache.set(key, { ...content, forget });
+    this.#cachedLength += length;
+  }
+}
+
+function failed(message: string): Content {
+  return contentWith(`"Error":${JSON.stringify(message)}`, []);
+}
+
+function contentWith(member: string, watch: readonly WatchKey[]): Content {
+  return { version: createHash("sha256").update(member).digest("base64url").slice(0, 22), member, watch };
+}
