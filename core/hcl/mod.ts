@@ -12,7 +12,7 @@
  *
  * `source.range(node)` returns the position of an argument, block, label or expression.
  */
-export type { Attribute, Block, Body, Expression, Label } from "./ast.ts";
+export type { Attribute, Block, Body, Expression, JsonNode, Label } from "./ast.ts";
 export { attributesOf, type BodyContent, type BodyContext, type BodySchema, contentOf } from "./body.ts";
 export { Budget, BudgetFault } from "./budget.ts";
 export { ConversionFault, convert } from "./convert.ts";
