@@ -7,6 +7,7 @@ import { TaskApi } from "#client/http";
 import type { ServerLink } from "#client/link";
 import { type ClientConfig, ClientNode, defaultGarbage, type LeaveOptions, stopTasks } from "#client/node";
 import type { ReadApi } from "#client/template";
+import type { ServerAccess } from "#mesh/native";
 import { joinAddress } from "#server/peers";
 import type { DataDirectory } from "./data-directory.ts";
 import { artifactSettings, templateSettings } from "./hook-settings.ts";
@@ -19,6 +20,7 @@ import { vaultClusters } from "./vault-settings.ts";
 
 const DEFAULT_MAX_KILL_TIMEOUT_MS = 30_000;
 const DEV_KILL_TIMEOUT_MS = 3000;
+const MESH_ANSWER_BYTES_MAX = 64 * 1024 * 1024;
 const LEAVE_DEADLINE_MS = 5000;
 
 export async function openClient(
@@ -34,7 +36,7 @@ export async function openClient(
   if (!vault.ok) return vault;
   const taskApi = new TaskApi(ownApi);
   const serveTask = taskApi.serve.bind(taskApi);
-  return ClientNode.open({
+  const opened: Promise<Result<ClientNode>> = ClientNode.open({
     config,
     vaultClusters: vault.value,
     clock,
@@ -44,17 +46,29 @@ export async function openClient(
     link,
     readApi,
     serveTask,
-    serveProxy: lazyMesh(machine),
+    serveProxy: lazyMesh(machine, { region: options.region, post: poster(readApi, () => opened) }),
     outages,
     consul,
   });
+  return opened;
+}
+
+/** Sends the requests of the native mesh to the servers, with the credentials of the node. */
+function poster(readApi: ReadApi, opened: () => Promise<Result<ClientNode>>): ServerAccess["post"] {
+  return async (path, body, signal) => {
+    const client = await opened();
+    if (!client.ok) return client;
+    const { id, secretId } = client.value.node;
+    const answer = await readApi(path, MESH_ANSWER_BYTES_MAX, signal, `${id}:${secretId.reveal("authenticate")}`, body);
+    return answer.ok ? ok(answer.value.text) : answer;
+  };
 }
 
 /** Loads the mesh when the first proxy starts, because Envoy's message types would delay the start of every agent. */
-function lazyMesh(machine: Machine): ServeProxy {
+function lazyMesh(machine: Machine, servers: ServerAccess): ServeProxy {
   let loaded: Promise<ServeProxy> | undefined;
   return async (request) =>
-    (await (loaded ??= import("./mesh-part.ts").then(({ openMesh }) => openMesh(machine))))(request);
+    (await (loaded ??= import("./mesh-part.ts").then(({ openMesh }) => openMesh(machine, servers))))(request);
 }
 
 /**

@@ -2,22 +2,24 @@ import { ok, type Result } from "#core/base";
 import { consulClusterOf } from "#core/model";
 import type { ProxyRequest, ServeProxy } from "#client/alloc";
 import { Encoder } from "#integrations/envoy";
+import { NativeMesh, type ServerAccess } from "#mesh/native";
 import type { MeshSource } from "#mesh/source";
 import { WorkloadProxy } from "#mesh/workload";
 import { consulMeshSource } from "./consul-mesh.ts";
 import type { Machine } from "./machine.ts";
 
 /** Connects the proxies of a client's allocations with the mesh. This file is loaded when the first proxy starts. */
-export function openMesh(machine: Machine): ServeProxy {
+export function openMesh(machine: Machine, servers: ServerAccess): ServeProxy {
+  const native = new NativeMesh({ ...machine, ...servers });
   const ports = { ...machine, encoder: new Encoder(), logger: machine.logger.child("mesh") };
   return (request) => {
-    const source = sourceOf(request, machine);
+    const isNative = request.service.provider === "nomad";
+    const source = isNative ? ok(native.sourceFor(request.allocation.namespace)) : consulSourceOf(request, machine);
     return Promise.resolve(source.ok ? ok(new WorkloadProxy(request, source.value, ports)) : source);
   };
 }
 
-/** Chooses the provider of a proxy. */
-function sourceOf({ allocation, group, service, proxy }: ProxyRequest, machine: Machine): Result<MeshSource> {
+function consulSourceOf({ allocation, group, service, proxy }: ProxyRequest, machine: Machine): Result<MeshSource> {
   const cluster = machine.consul.cluster(consulClusterOf(group, undefined, service));
   if (!cluster.ok) return cluster;
   const workload = { allocId: allocation.id, task: "", service: proxy.service };

@@ -7,10 +7,10 @@ const HAS_ROOM = Symbol("the reader of a socket has room for more data");
 
 /** Reads from the HTTP API of a server. `connect` returns undefined if there is no server. */
 export function apiReader(connect: () => Duplex | undefined): ReadApi {
-  return async (path, bytesMax, signal, nodeCredentials) => {
+  return async (path, bytesMax, signal, nodeCredentials, body) => {
     const socket = connect();
     if (!socket) return err("no_path", "no server is known");
-    return get(socket, path, bytesMax, signal, nodeCredentials).finally(() => socket.destroy());
+    return send(socket, { path, node: nodeCredentials, body }, bytesMax, signal).finally(() => socket.destroy());
   };
 }
 
@@ -41,17 +41,17 @@ function socketTo(peer: () => Duplex): Duplex {
   return socket.once("close", () => socket.emit(HAS_ROOM));
 }
 
-function get(
+function send(
   socket: Duplex,
-  path: string,
+  { path, node, body }: { readonly path: string; readonly node: string | undefined; readonly body: string | undefined },
   bytesMax: number,
   signal: AbortSignal,
-  node?: string,
 ): Promise<Result<ApiAnswer>> {
   return new Promise((resolve) => {
     const fail = (error: Error): void => resolve(err("unavailable", error.message));
     const headers = { host: "localhost", connection: "close", ...(node !== undefined && { "x-drover-node": node }) };
-    const sent = request({ createConnection: () => socket, path, headers, signal }, (answer) => {
+    const method = body === undefined ? "GET" : "POST";
+    const sent = request({ createConnection: () => socket, method, path, headers, signal }, (answer) => {
       const index = Number(answer.headers["x-nomad-index"] ?? 0);
       let text = "";
       answer.setEncoding("utf8");
@@ -63,7 +63,7 @@ function get(
       answer.on("end", () => resolve(resultOf(answer, text, index)));
     });
     sent.on("error", fail);
-    sent.end();
+    sent.end(body);
   });
 }
 
@@ -75,5 +75,5 @@ function resultOf({ statusCode: status, headers }: IncomingMessage, text: string
   if (status === 404 && index > 0) return ok({ text: "null", index });
   const hint = headers["x-drover-hint"]?.toString();
   if (status === 403 && hint !== undefined) return err("denied", `${text}: ${hint}`);
-  return status === 200 ? ok({ text, index }) : err("unavailable", text);
+  return status === 200 ? ok({ text, index }) : err("unavailable", text, { hint });
 }

@@ -46,3 +46,4 @@ export { hashOfServer, hashOfSnapshot, restoreSnapshot, saveSnapshot } from "./s
 export { DatabaseJob } from "./database-job.ts";
 export { recordingTask, SecretsJob } from "./secrets-job.ts";
 export { SecretsWorld } from "./secrets-world.ts";
+export { NativeRegion, sampleSidecar } from "./native-region.ts";

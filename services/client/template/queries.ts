@@ -18,12 +18,16 @@ export interface ApiAnswer {
   readonly index: number;
 }
 
-/** Sends a GET request to the HTTP API of a server. If the object does not exist, the answer is the JSON text `null`. */
+/**
+ * Sends a GET request to the HTTP API of a server, or a POST request if there is a body. If the object does not exist,
+ * the answer is the JSON text `null`.
+ */
 export type ReadApi = (
   path: string,
   bytesMax: number,
   signal: AbortSignal,
   nodeCredentials?: string,
+  body?: string,
 ) => Promise<Result<ApiAnswer>>;
 
 export interface QueryOptions {

@@ -1,0 +1,205 @@
+import type {
+  ChainTarget,
+  DiscoveryChain,
+  GatewayDefinition,
+  HealthRow,
+  Intention,
+  ProxyDefinition,
+  SidecarDefinition,
+} from "#core/mesh";
+import type { MeshTopic } from "#core/model";
+import type { EntryKind, EntryOf, ServedService, SubjectName } from "#core/native-mesh";
+import type { Certificate, MeshSnapshot, TerminatedService } from "#integrations/envoy";
+import {
+  type Called,
+  chainKey,
+  type Chains,
+  ingressListeners,
+  settingsOf,
+  snapshotOf,
+  withGatewayMode,
+} from "#mesh/source";
+import { ROOTS, type Roots } from "./leaves.ts";
+
+/** The content of a subject, by its topic. */
+export interface Contents {
+  readonly roots: Roots;
+  readonly entry: object | null;
+  readonly intentions: readonly Intention[];
+  readonly chain: DiscoveryChain;
+  readonly proxies: readonly HealthRow[];
+  readonly instances: readonly HealthRow[];
+  readonly "gateway-services": readonly ServedService[];
+  readonly destinations: readonly string[];
+}
+
+/** Reads the state of the mesh for one proxy. A value is undefined until it has arrived. */
+export interface MeshReader {
+  readonly namespace: string;
+  readonly region: string;
+  read<T extends MeshTopic>(subject: SubjectName & { readonly topic: T }): Contents[T] | undefined;
+  leaf(service: string): Certificate | undefined;
+}
+
+/**
+ * Builds the snapshot of a proxy, or returns undefined while data is missing. It reads as much as it can before it
+ * gives up, so that the missing values are requested together.
+ */
+export function nativeSnapshot(proxy: ProxyDefinition, reader: MeshReader): MeshSnapshot | undefined {
+  switch (proxy.kind) {
+    case "connect-proxy":
+      return sidecarSnapshot(proxy, reader);
+    case "ingress-gateway":
+      return ingressSnapshot(proxy, reader);
+    case "terminating-gateway":
+      return terminatingSnapshot(proxy, reader);
+    case "mesh-gateway":
+      // Jobs with such a gateway are refused, because the native mesh does not connect regions.
+      return undefined;
+  }
+}
+
+function sidecarSnapshot(proxy: SidecarDefinition, reader: MeshReader): MeshSnapshot | undefined {
+  const [roots, own] = [rootsOf(reader), serviceFacts(proxy.service, reader)];
+  const destinations = proxy.outboundPort === undefined ? [] : readOwn(reader, "destinations", proxy.service);
+  const chains = chainsOf([...(destinations ?? []).map(inRegion), ...proxy.upstreams], reader);
+  if (!roots || !own || !destinations || !chains) return undefined;
+  const facts = { ...own, roots, chains, destinations, defaultPolicy: undefined };
+  return { kind: "connect-proxy", ...snapshotOf(proxy, facts, { datacenter: reader.region, defaultAllow: false }) };
+}
+
+function ingressSnapshot(
+  { kind, service, bindAddress }: GatewayDefinition,
+  reader: MeshReader,
+): MeshSnapshot | undefined {
+  const [common, leaf] = [gatewayCommon(reader), reader.leaf(service)];
+  const rows = readOwn(reader, "gateway-services", service, kind);
+  const chains = chainsOf(
+    (rows ?? []).map((row) => inRegion(row.Service.Name)),
+    reader,
+  );
+  if (!common || !leaf || !rows || !chains) return undefined;
+  const listeners = ingressListeners(rows, chains, bindAddress);
+  return { kind: "ingress-gateway", ...common, service, leaf, address: bindAddress, listeners };
+}
+
+function terminatingSnapshot(
+  { kind, service, bindAddress, port }: GatewayDefinition,
+  reader: MeshReader,
+): MeshSnapshot | undefined {
+  const common = gatewayCommon(reader);
+  const rows = readOwn(reader, "gateway-services", service, kind);
+  const services = rows && complete(rows.map((row) => terminatedService(row, reader)));
+  if (!common || !services) return undefined;
+  const { namespace } = reader;
+  return {
+    kind: "terminating-gateway",
+    ...common,
+    namespace,
+    address: bindAddress,
+    port,
+    defaultAllow: false,
+    services,
+  };
+}
+
+function terminatedService(row: ServedService, reader: MeshReader): TerminatedService | undefined {
+  const {
+    Service: { Name: name },
+    CAFile: caFile,
+    CertFile: certFile = "",
+    KeyFile: keyFile = "",
+    SNI: sni = "",
+  } = row;
+  const [own, resolver] = [serviceFacts(name, reader), entryOf(reader, "service-resolver", name)];
+  const subsets = Object.entries({ "": { Filter: "" }, ...resolver?.Subsets });
+  const instances = complete(
+    subsets.map(([subset, { Filter: filter }]) => pair(subset, readOwn(reader, "instances", name, filter))),
+  );
+  if (!own || resolver === undefined || !instances) return undefined;
+  return {
+    name,
+    protocol: settingsOf(own.proxyDefaults?.Config, own.serviceDefaults?.Protocol, {}).protocol,
+    leaf: own.leaf,
+    intentions: own.intentions,
+    instances: new Map(instances),
+    tls: caFile === undefined ? undefined : { caFile, certFile, keyFile, sni },
+  };
+}
+
+function serviceFacts(service: string, reader: MeshReader) {
+  const [leaf, intentions] = [reader.leaf(service), readOwn(reader, "intentions", service)];
+  const proxyDefaults = entryOf(reader, "proxy-defaults", "global");
+  const serviceDefaults = entryOf(reader, "service-defaults", service);
+  if (!leaf || !intentions || proxyDefaults === undefined || serviceDefaults === undefined) return undefined;
+  return { leaf, intentions, proxyDefaults, serviceDefaults };
+}
+
+/** Waits for the instances of all targets too, because Envoy would answer a route without them with status 503. */
+function chainsOf(called: readonly Called[], reader: MeshReader): Chains | undefined {
+  const found = complete(called.map((each) => pair(chainKey(each), chainOf(each, reader))));
+  if (!found) return undefined;
+  const byKey = new Map(found);
+  return {
+    chain: (key) => byKey.get(key)?.chain,
+    instances: (key) => byKey.get(key)?.instances ?? new Map(),
+    mirror: () => undefined,
+    gateways: new Map(),
+  };
+}
+
+function chainOf({ service, namespace: named, datacenter = "", meshGateway }: Called, reader: MeshReader) {
+  const namespace = named ?? reader.namespace;
+  const chain = reader.read({ topic: "chain", namespace, name: service, detail: datacenter });
+  const instancesOf = ({
+    Service: name,
+    Subset: subset,
+    Datacenter: region,
+  }: ChainTarget): readonly HealthRow[] | undefined =>
+    region === reader.region ? reader.read({ topic: "proxies", namespace, name, detail: subset?.Filter ?? "" }) : [];
+  const instances =
+    chain && complete(Object.values(chain.Targets).map((target) => pair(target.ID, instancesOf(target))));
+  return chain && instances && { chain: withGatewayMode(chain, meshGateway), instances: new Map(instances) };
+}
+
+function gatewayCommon(reader: MeshReader) {
+  const roots = rootsOf(reader);
+  return (
+    roots && {
+      datacenter: reader.region,
+      trustDomain: roots.TrustDomain,
+      roots: roots.Roots.map((root) => root.RootCert),
+    }
+  );
+}
+
+/** There are no roots until the first certificate has been signed. */
+function rootsOf(reader: MeshReader): Roots | undefined {
+  const roots = reader.read(ROOTS);
+  return roots?.Roots.length ? roots : undefined;
+}
+
+function entryOf<K extends EntryKind>(reader: MeshReader, kind: K, name: string): EntryOf<K> | null | undefined {
+  return readOwn(reader, "entry", name, kind) as EntryOf<K> | null | undefined;
+}
+
+function readOwn<T extends MeshTopic>(
+  reader: MeshReader,
+  topic: T,
+  name: string,
+  detail = "",
+): Contents[T] | undefined {
+  return reader.read({ topic, namespace: reader.namespace, name, detail });
+}
+
+function inRegion(service: string): Called {
+  return { service, datacenter: undefined };
+}
+
+function pair<T>(key: string, value: T | undefined): [string, T] | undefined {
+  return value === undefined ? undefined : [key, value];
+}
+
+function complete<T>(values: readonly (T | undefined)[]): T[] | undefined {
+  return values.includes(undefined) ? undefined : (values as T[]);
+}

@@ -1,0 +1,171 @@
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { err, type Logger, ok, orThrow, Prng, type Result } from "#core/base";
+import { offeredServices } from "#core/discovery";
+import type { Command } from "#core/fsm";
+import type { ProxyDefinition, SidecarDefinition } from "#core/mesh";
+import {
+  ConsulConnect,
+  ConsulSidecarService,
+  MeshCertificate,
+  MeshSignRequest,
+  MeshWatch,
+  Namespace,
+  Service,
+} from "#core/model";
+import { empty } from "#core/schema";
+import { readAllocation, Watches } from "#core/store";
+import { decodeJson, encodeJson } from "#core/wire";
+import type { MeshSnapshot } from "#integrations/envoy";
+import { NativeMesh } from "#mesh/native";
+import { FileWrapper, Keyring } from "#server/keyring";
+import { Mesh } from "#server/mesh";
+import { ManualTime } from "#test/clients";
+import { regionBook } from "./region-book.ts";
+import { sampleGroup, sampleJob, sampleNode } from "./samples.ts";
+
+const logger: Logger = { log: () => undefined, child: () => logger };
+
+/** The server's and the node's parts of the native mesh in one process, with one node and a manual clock. */
+export class NativeRegion implements Disposable {
+  readonly book = regionBook([sampleNode(1)]);
+  readonly time = new ManualTime();
+  readonly keyring: Keyring;
+  readonly mesh: Mesh;
+  readonly node: NativeMesh;
+  /** The answers that the node has received to its blocking requests. */
+  readonly answers: string[] = [];
+  readonly problems: string[] = [];
+  isReachable = true;
+  readonly #watches = new Watches();
+  readonly #folder = mkdtempSync(join(tmpdir(), "drover-native-mesh-"));
+  #signing: Promise<unknown> | undefined;
+
+  constructor(region = "global") {
+    const { machine, store } = this.book;
+    const apply = machine.apply.bind(machine);
+    machine.apply = (index, bytes) => {
+      const applied = apply(index, bytes);
+      this.#watches.notify(applied.changes, store);
+      return applied;
+    };
+    this.time.adjust(Date.now());
+    const common = { clock: this.time, timers: this.time, random: new Prng(1), region };
+    const ports = {
+      ...common,
+      store: () => store,
+      propose: (command: Command) => Promise.resolve(this.#propose(command)),
+    };
+    const rules = { intervalMs: 1e12, garbageAgeMs: 1e12, rotationAgeMs: 1e12 };
+    this.keyring = new Keyring({ ...ports, wrapper: new FileWrapper(this.#folder), logger }, rules);
+    this.mesh = new Mesh({
+      ...ports,
+      watches: this.#watches,
+      cipher: this.keyring,
+      diskRefusal: () => undefined,
+      certificateLifeMs: 3_600_000,
+    });
+    this.keyring.addUser(this.mesh.authority);
+    this.node = new NativeMesh({ ...common, post: (path, body, signal) => this.#post(path, body, signal) });
+  }
+
+  /** Runs a job with one allocation that offers a service, by default with a sidecar on the service's port. */
+  run(id: string, known: Partial<Service>, namespace = "default"): void {
+    const { book } = this;
+    const { portLabel = "9000" } = known;
+    const connect = empty(ConsulConnect, { sidecarService: empty(ConsulSidecarService, { port: portLabel }) });
+    const service = empty(Service, { provider: "nomad", portLabel, connect, ...known });
+    const group = sampleGroup({ count: 1, services: [service] });
+    this.#propose({ name: "namespacePut", payload: { namespace: empty(Namespace, { name: namespace }) } });
+    book.register(sampleJob({ id, namespace, taskGroups: [group] }));
+    book.run({ jobId: id, namespace });
+    for (const slot of book.store.allocations.ofJob(namespace, id)) {
+      const from = { allocation: readAllocation(book.store, slot).alloc, group, nodeAddress: "10.0.0.1" };
+      book.report(
+        "running",
+        [slot],
+        offeredServices({ ...from, serving: { group: true, tasks: [] }, resolve: (text) => text }),
+      );
+    }
+  }
+
+  async write(entry: object, namespace = "default"): Promise<void> {
+    orThrow(await this.mesh.putEntry(namespace, JSON.stringify(entry), null));
+  }
+
+  /** Returns the list to which the snapshots of a proxy are added. */
+  watch(proxy: ProxyDefinition, namespace = "default"): MeshSnapshot[] & Disposable {
+    const snapshots: MeshSnapshot[] = [];
+    const watch = this.node.sourceFor(namespace).watch(proxy, {
+      changed: (snapshot) => snapshots.push(snapshot),
+      degraded: (reason) => this.problems.push(reason.message),
+      recovered: () => this.problems.push("recovered"),
+    });
+    return Object.assign(snapshots, { [Symbol.dispose]: () => watch[Symbol.dispose]() });
+  }
+
+  /** Advances the clock in steps. It waits for signatures in between, because they need the real disk. */
+  async pass(ms: number): Promise<void> {
+    for (let step = 0; step < 20; step++) {
+      await this.time.pass(ms / 20);
+      await this.#signing;
+    }
+  }
+
+  [Symbol.dispose](): void {
+    rmSync(this.#folder, { recursive: true });
+  }
+
+  #propose(command: Command): Result<{ index: number }> {
+    const { changes, outcome } = this.book.apply(command);
+    return outcome.ok ? ok({ index: changes.index }) : outcome;
+  }
+
+  async #post(path: string, body: string, signal: AbortSignal): Promise<Result<string>> {
+    const nodeId = sampleNode(1).id;
+    if (this.isReachable && path.endsWith("/sign")) {
+      const signed = await (this.#signing = this.mesh.authority.sign(
+        nodeId,
+        orThrow(decodeJson(MeshSignRequest, JSON.parse(body))),
+      ));
+      return signed.ok ? ok(encodeJson(MeshCertificate, signed.value)) : signed;
+    }
+    while (this.isReachable && !signal.aborted) {
+      const { items, watch } = this.mesh.subjects.newsFor(
+        nodeId,
+        orThrow(decodeJson(MeshWatch, JSON.parse(body))).subjects ?? [],
+      );
+      const answer = `[${items.join()}]`;
+      if (items.length > 0) this.answers.push(answer);
+      if (items.length > 0 || path.includes("index=0")) return ok(answer);
+      const isOver = await new Promise<boolean>((resolve) => {
+        this.#watches.park(watch, () => resolve(false));
+        this.time.after(60_000, () => resolve(true));
+      });
+      if (isOver) return ok(answer);
+    }
+    return err("unavailable", "no server answers");
+  }
+}
+
+export function sampleSidecar(service: string, ...upstreams: string[]): SidecarDefinition {
+  return {
+    kind: "connect-proxy",
+    id: `${service}-sidecar-proxy`,
+    service,
+    bindAddress: "0.0.0.0",
+    port: 21_000,
+    localAddress: "127.0.0.1",
+    localPort: 8080,
+    upstreams: upstreams.map((name, at) => ({
+      service: name,
+      datacenter: undefined,
+      bindAddress: "127.0.0.1",
+      bindPort: 9191 + at,
+    })),
+    config: {},
+    exposedPaths: [],
+    gatewayService: "mesh-gateway",
+  };
+}
