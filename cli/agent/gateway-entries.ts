@@ -1,5 +1,6 @@
 import { err, ok, type Result } from "#core/base";
 import { type GatewayEntry, gatewayEntries } from "#core/connect";
+import type { Command } from "#core/fsm";
 import { isServiceName, type Job } from "#core/model";
 import type { AgentConsul } from "#client/consul";
 
@@ -7,13 +8,25 @@ import type { AgentConsul } from "#client/consul";
 const ENTRIES_MAX = 32;
 
 /**
- * Writes the configuration entries of a job's gateways, with the token of this server. The entries are never deleted,
+ * Writes the configuration entries of a job's gateways, to the native mesh or, with the token of this server, to
+ * Consul. The entries are never deleted,
  * because other jobs and regions may share them.
  */
-export async function writeGatewayEntries(job: Job, consul: AgentConsul): Promise<Result<void>> {
+export async function writeGatewayEntries(
+  job: Job,
+  consul: AgentConsul,
+  propose: (command: Command) => Promise<Result<unknown>>,
+): Promise<Result<void>> {
   const entries = gatewayEntries(job);
   if (entries.length > ENTRIES_MAX) return err("invalid", `a job can have at most ${ENTRIES_MAX} gateways`);
-  for (const each of entries) {
+  for (const { entry } of entries.filter(({ isNative }) => isNative)) {
+    const payload = { namespace: job.namespace, json: JSON.stringify(entry), checkIndex: null };
+    const written = await propose({ name: "meshEntryPut", payload });
+    if (written.ok) continue;
+    const { code, message, hint } = written.failure;
+    return err(code, `cannot write the entry ${entry.Kind}/${entry.Name}: ${message}`, { hint });
+  }
+  for (const each of entries.filter(({ isNative }) => !isNative)) {
     const written = await write(each, consul);
     if (written.ok) continue;
     const { message, hint = "the server needs a consul block, and its token needs operator:write" } = written.failure;

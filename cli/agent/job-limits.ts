@@ -5,12 +5,13 @@ import type { JobLimits } from "#server/jobs";
 
 const CONFIGURED_PRIORITY_MAX = 32_766;
 
-export function jobLimits({ server }: AgentSettings): JobLimits {
+export function jobLimits({ server, mesh }: AgentSettings): JobLimits {
   return {
     // Existing configurations may use 0 for no limit, or a higher limit than Drover supports.
     countMax: Math.min(server?.job_max_count || JOB_COUNT_MAX, JOB_COUNT_MAX),
     priorityMax: server?.job_max_priority ?? PRIORITY_MAX,
     priorityDefault: server?.job_default_priority ?? PRIORITY_DEFAULT,
+    prefersNativeMesh: mesh?.provider === "native",
   };
 }
 

@@ -73,7 +73,7 @@ export function createUserServices(
       nextTurn: () => new Promise((resolve) => setImmediate(resolve)),
       maxSourceBytes,
       limits: jobLimits(settings),
-      ...(consul && { writeGateways: (job) => writeGatewayEntries(job, consul) }),
+      ...(consul && { writeGateways: (job) => writeGatewayEntries(job, consul, proposeUnlessFull) }),
     }),
     deployments: new Deployments(common),
     // Changes to nodes are allowed on a full disk too, because they may move work away from this machine.

@@ -62,6 +62,7 @@ function bindAddressOf(service: Service, { allocation, group, nodeAddress }: Con
 export function upstreamsOf(service: Service, from: PortsFrom & Pick<ConnectFrom, "text">): UpstreamOption[] {
   return (proxyBlockOf(service).upstreams ?? []).map((upstream, index) => ({
     service: from.text(upstream.destinationName),
+    ...(service.provider === "nomad" && upstream.destinationNamespace && { namespace: upstream.destinationNamespace }),
     datacenter: from.text(upstream.datacenter) || undefined,
     bindAddress: from.text(upstream.localBindAddress) || LOOPBACK,
     bindPort: upstream.localBindPort || (innerPort(upstreamPortLabel(service, index), from) ?? 0),

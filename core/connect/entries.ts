@@ -2,6 +2,8 @@ import { consulClusterOf, type ConsulGateway, type Job } from "#core/model";
 
 /** The configuration entry of a gateway, with the field names of Consul's API. */
 export interface GatewayEntry {
+  /** Whether the gateway belongs to the native mesh, so that the cluster and the namespace of Consul do not apply. */
+  readonly isNative: boolean;
   readonly cluster: string;
   readonly namespace: string;
   readonly entry: { readonly Kind: string; readonly Name: string };
@@ -14,7 +16,7 @@ export function gatewayEntries(job: Job): GatewayEntry[] {
       const settings = service.connect?.gateway && settingsOf(service.connect.gateway);
       if (!settings) return [];
       const place = { cluster: consulClusterOf(group, undefined, service), namespace: group.consul?.namespace ?? "" };
-      return [{ ...place, entry: { ...settings, Name: service.name } }];
+      return [{ ...place, isNative: service.provider === "nomad", entry: { ...settings, Name: service.name } }];
     }),
   );
 }

@@ -1,4 +1,4 @@
-import type { ConsulGatewayProxy, ConsulIngressConfigEntry, ConsulProxy, ConsulUpstream } from "#core/model";
+import type { ConsulGatewayProxy, ConsulIngressConfigEntry, ConsulProxy, ConsulUpstream, Service } from "#core/model";
 
 const PROXY = "services.connect.sidecarService.proxy";
 const DEFAULT_CONNECT_NS = 5e9;
@@ -12,11 +12,18 @@ const usedSettings = new Set([
 ]);
 
 function isBeyondPorts(upstream: ConsulUpstream): boolean {
-  const { destinationNamespace: namespace, destinationPartition: partition, destinationType: type } = upstream;
-  const isElsewhere = [namespace, partition].some((name) => name !== "" && name !== "default");
+  const { destinationPartition: partition, destinationType: type, destinationPeer: peer } = upstream;
   return (
-    isElsewhere || !["", "service"].includes(type) || upstream.destinationPeer + upstream.localBindSocketPath !== ""
+    !["", "default"].includes(partition) ||
+    !["", "service"].includes(type) ||
+    peer + upstream.localBindSocketPath !== ""
   );
+}
+
+/** A service without a provider passes, because the servers may choose the native mesh for it. */
+function callsConsulNamespace({ provider, connect }: Service): boolean {
+  const upstreams = provider === "consul" ? connect?.sidecarService?.proxy?.upstreams : null;
+  return upstreams?.some(({ destinationNamespace: name }) => name !== "" && name !== "default") ?? false;
 }
 
 function isBeyondRouting({ tls, listeners }: ConsulIngressConfigEntry): boolean {
@@ -34,7 +41,15 @@ export const connectRows = [
     effect: "fails",
     isWanted: isBeyondPorts,
     explanation:
-      "has no upstreams with a Unix socket, a prepared query, a peer, a partition or a namespace. Use destination_name and local_bind_port",
+      "has no upstreams with a Unix socket, a prepared query, a peer or a partition. Use destination_name and local_bind_port",
+  },
+  {
+    in: "group",
+    block: "service.connect.sidecar_service.proxy.upstreams.destination_namespace",
+    path: "services",
+    effect: "fails",
+    isWanted: callsConsulNamespace,
+    explanation: "has upstreams in other namespaces only in the native mesh. Remove destination_namespace",
   },
   {
     in: "group",

@@ -20,3 +20,4 @@ export { job as jobBlock } from "./schema-job.ts";
 export { type JobValidation, validateJob, type ValidateOptions } from "./validate.ts";
 export { warningText } from "./warnings.ts";
 export { csiNotBuilt, parseVolumeFile, volumeSpecFaults } from "./volume-spec.ts";
+export { preferNativeMesh } from "./mesh-provider.ts";

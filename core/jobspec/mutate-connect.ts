@@ -144,6 +144,10 @@ function proxyTask(group: TaskGroup, service: Service, name: string, kind: strin
   const image = service.connect?.gateway ? "gateway_image" : "sidecar_image";
   const cluster = consulClusterOf(group, undefined, service);
   const consul = cluster === "default" ? "attr.consul" : `attr.consul.${cluster}`;
+  const needsConsul = [
+    { lTarget: `\${${consul}.version}`, rTarget: ">= 1.8.0", operand: "semver" },
+    { lTarget: `\${${consul}.grpc}`, rTarget: "0", operand: ">" },
+  ];
   return empty(TaskNoun, {
     name,
     kind,
@@ -152,10 +156,7 @@ function proxyTask(group: TaskGroup, service: Service, name: string, kind: strin
       image: `\${meta.connect.${image}}`,
       args: envoyArguments,
     },
-    constraints: [
-      { lTarget: `\${${consul}.version}`, rTarget: ">= 1.8.0", operand: "semver" },
-      { lTarget: `\${${consul}.grpc}`, rTarget: "0", operand: ">" },
-    ],
+    constraints: service.provider === "nomad" ? null : needsConsul,
     identity: {
       name: "default",
       audience: ["nomadproject.io"],

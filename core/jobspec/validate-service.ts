@@ -186,12 +186,17 @@ function identityFaultsOf(identity: WorkloadIdentity | null): Problems {
   ]);
 }
 
-/** Checks a service that Drover itself registers. Such services have tcp and http checks, but no Connect. */
+/** Checks a service that Drover itself registers. Such services have tcp and http checks, and use the native mesh. */
 function nativeFaults(service: Service): Problems {
   return [
     ...(service.checks ?? []).flatMap((check) => nativeCheckFaults(check, service)),
+    ...connectProblems(service),
     ...when(
-      [service.connect !== null, "Service with provider nomad cannot include Connect blocks"],
+      [
+        service.connect?.native === true,
+        'Connect Native needs Consul; use a sidecar_service, or set provider = "consul"',
+      ],
+      [Boolean(service.connect?.gateway?.mesh), 'A mesh gateway needs Consul; set provider = "consul"'],
       [service.enableTagOverride, "Service with provider nomad cannot enable tag override"],
     ),
   ];
@@ -204,7 +209,7 @@ function nativeCheckFaults(check: ServiceCheck, service: Service): Problems {
       check.type !== "tcp" && check.type !== "http",
       `invalid check type (${quoted(check.type)}), must be one of tcp, http`,
     ],
-    [check.expose, "expose may only be set for Consul service checks"],
+    [check.expose && !service.connect?.sidecarService, "expose may only be set for Consul service checks"],
     [check.addressMode === "driver", "address_mode = driver may only be set for Consul service checks"],
     [check.onUpdate === "ignore_warnings", "on_update may only be set to ignore_warnings for Consul service checks"],
     [check.successBeforePassing !== 0, "success_before_passing may only be set for Consul service checks"],

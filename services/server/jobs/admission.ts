@@ -1,6 +1,6 @@
 import { err, ok, type Result } from "#core/base";
 import { explainMissing, missingFeatures } from "#core/features";
-import { type JobValidation, validateJob, type ValidateOptions } from "#core/jobspec";
+import { type JobValidation, preferNativeMesh, validateJob, type ValidateOptions } from "#core/jobspec";
 import { Job, type JobDraft, type Namespace, usedClusters } from "#core/model";
 import { jsonReader } from "#core/wire";
 import { forbiddenUses } from "./namespace-rules.ts";
@@ -20,6 +20,8 @@ export interface JobLimits {
   readonly countMax: number;
   readonly priorityMax: number;
   readonly priorityDefault: number;
+  /** Whether `mesh.provider` is `native`. */
+  readonly prefersNativeMesh?: boolean;
 }
 
 export interface AdmissionContext extends KnownClusters {
@@ -57,7 +59,13 @@ export function check(
   const { limits } = context;
   const priority = draft.value.priority || (limits?.priorityDefault ?? null);
   const checked = validateJob(
-    { ...draft.value, region: context.region, namespace, nodePool, priority },
+    {
+      ...(limits?.prefersNativeMesh ? preferNativeMesh(draft.value) : draft.value),
+      region: context.region,
+      namespace,
+      nodePool,
+      priority,
+    },
     {
       ...(limits && { jobMaxCount: limits.countMax, jobMaxPriority: limits.priorityMax }),
       newId: known.newId,

@@ -57,5 +57,5 @@ export const apiTexts: Readonly<Record<string, { readonly why: string; readonly 
 /** The recorded server refused these jobs because Vault namespaces need a licence there. Drover must accept them. */
 export const acceptedWithoutLicence: readonly string[] = ["vault-full", "vault-namespace-enterprise"];
 
-/** Jobs that the recorded server refuses because it lacks a feature that Drover has: sidecars in host mode. */
-export const acceptedOnlyHere: readonly string[] = ["connect-in-host-network"];
+/** Jobs that the recorded server refuses because it lacks a feature: sidecars in host mode, or the native mesh. */
+export const acceptedOnlyHere: readonly string[] = ["connect-in-host-network", "connect-nomad-provider"];
