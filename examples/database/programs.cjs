@@ -1,5 +1,5 @@
 "use strict";
-// Starts and stops the programs of the demo, which keep their files in one temporary folder.
+// Starts and stops the programs of a demo, which keep their files in one temporary folder.
 const { spawn } = require("node:child_process");
 const { once } = require("node:events");
 const { chmodSync, existsSync, mkdtempSync, readdirSync, rmSync } = require("node:fs");
@@ -38,7 +38,7 @@ async function freePorts(...names) {
 }
 
 class Programs {
-  folder = mkdtempSync(join(tmpdir(), "drover-database-demo-"));
+  folder = mkdtempSync(join(tmpdir(), "drover-demo-"));
   /** The programs get none of the user's variables, because those may point to a real cluster. */
   env = { PATH: searched.join(delimiter), HOME: this.folder };
   #running = new Set();
