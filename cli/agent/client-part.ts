@@ -2,11 +2,13 @@ import { join, resolve } from "node:path";
 import type { Duplex } from "node:stream";
 import { err, type Logger, ok, type Result, shellWord } from "#core/base";
 import type { AgentSettings } from "#core/config";
+import type { ServeProxy } from "#client/alloc";
 import { TaskApi } from "#client/http";
 import type { ServerLink } from "#client/link";
 import { type ClientConfig, ClientNode, defaultGarbage, type LeaveOptions, stopTasks } from "#client/node";
 import { NodeMeter } from "#client/telemetry";
 import type { ReadApi } from "#client/template";
+import type { ServerAccess } from "#mesh/native";
 import type { DataDirectory } from "./data-directory.ts";
 import { artifactSettings, templateSettings } from "./hook-settings.ts";
 import { leftoversIn } from "./leftovers.ts";
@@ -18,6 +20,7 @@ import { vaultClusters } from "./vault-settings.ts";
 
 const DEFAULT_MAX_KILL_TIMEOUT_MS = 30_000;
 const DEV_KILL_TIMEOUT_MS = 3000;
+const MESH_ANSWER_BYTES_MAX = 64 * 1024 * 1024;
 const LEAVE_DEADLINE_MS = 5000;
 
 export async function openClient(
@@ -25,15 +28,16 @@ export async function openClient(
   directory: DataDirectory,
   link: ServerLink,
   { readApi, ownApi }: { readonly readApi: ReadApi; readonly ownApi: () => Duplex },
-  { clock, timers, random, logger, outages, consul, diagnose, telemetry, every }: Machine,
+  machine: Machine,
 ): Promise<Result<ClientNode>> {
+  const { clock, timers, random, logger, outages, consul } = machine;
   const config = clientConfig(options, directory);
   const vault = await vaultClusters(options.settings);
   if (!vault.ok) return vault;
   const taskApi = new TaskApi(ownApi);
   const serveTask = taskApi.serve.bind(taskApi);
-  const observer = new NodeMeter(telemetry);
-  const client = await ClientNode.open({
+  const observer = new NodeMeter(machine.telemetry);
+  const opened: Promise<Result<ClientNode>> = ClientNode.open({
     observer,
     config,
     vaultClusters: vault.value,
@@ -44,12 +48,33 @@ export async function openClient(
     link,
     readApi,
     serveTask,
-    diagnose,
+    diagnose: machine.diagnose,
+    serveProxy: lazyMesh(machine, { region: options.region, post: poster(readApi, () => opened) }),
     outages,
     consul,
   });
-  if (client.ok) every(telemetry.settings.collection_interval, observer.attach(client.value, config.allocDirectory));
+  const client = await opened;
+  if (client.ok)
+    machine.every(machine.telemetry.settings.collection_interval, observer.attach(client.value, config.allocDirectory));
   return client;
+}
+
+/** Sends the requests of the native mesh to the servers, with the credentials of the node. */
+function poster(readApi: ReadApi, opened: () => Promise<Result<ClientNode>>): ServerAccess["post"] {
+  return async (path, body, signal) => {
+    const client = await opened();
+    if (!client.ok) return client;
+    const { id, secretId } = client.value.node;
+    const answer = await readApi(path, MESH_ANSWER_BYTES_MAX, signal, `${id}:${secretId.reveal("authenticate")}`, body);
+    return answer.ok ? ok(answer.value.text) : answer;
+  };
+}
+
+/** Loads the mesh when the first proxy starts, because Envoy's message types would delay the start of every agent. */
+function lazyMesh(machine: Machine, servers: ServerAccess): ServeProxy {
+  let loaded: Promise<ServeProxy> | undefined;
+  return async (request) =>
+    (await (loaded ??= import("./mesh-part.ts").then(({ openMesh }) => openMesh(machine, servers))))(request);
 }
 
 /**

@@ -41,6 +41,7 @@ export function httpPorts(
     keyring: server.keyring,
     membership: server.membership,
     sharedRules: server.sharedRules,
+    mesh: server.mesh,
     signIn: server.signIn,
     identities: server.identities,
     deployments,
@@ -90,6 +91,11 @@ export function httpPorts(
 
 function uiPort({ nodeName, region, settings }: AgentOptions, consensus: Consensus): HttpPorts["uiPage"] {
   return (file) => uiPage(file, { nodeName, region, store: settings.acl?.enabled ? undefined : consensus.store });
+}
+
+async function collectGarbage({ tokens, leader }: ServerPart): Promise<Result<unknown>> {
+  const collected = await tokens.collector.collect(0);
+  return collected.ok ? leader.collectGarbage() : collected;
 }
 
 function statePort({ consensus, watches }: ServerPart, machine: Machine): HttpPorts["state"] {

@@ -34,9 +34,11 @@ export function openRollouts(
     ...common,
     regions,
     // A full disk refuses new jobs. It must not hold up a stop, or a rollout that other regions have accepted.
-    propose: async (command) =>
-      (command.name === "rolloutPrepare" && command.payload.claim.job ? disk.refusal : undefined) ??
-      consensus.propose(command),
+    async propose(command) {
+      const job = command.name === "rolloutPrepare" ? command.payload.claim.job : null;
+      const refusal = job ? (disk.refusal ?? (await jobs.prepareGateways(job))) : undefined;
+      return refusal ?? consensus.propose(command);
+    },
     vet: (wish) => regionalJobs.vetForeign(wish),
     trackedVersions: server?.job_tracked_versions ?? 6,
     garbageAgeMs: server?.deployment_gc_threshold ?? defaultGarbageRules.deploymentAgeMs,

@@ -8,11 +8,15 @@ export { healthOf, isAgentRestarted, PROXY_WELL, untilReported } from "./health.
 export {
   ANY_SOURCE,
   type Call,
+  coversSource,
   decide,
   hasPathRule,
   hasPermissions,
   type Intention,
   type IntentionPermission,
+  type IntentionSource,
   type IntentionVerdict,
 } from "./intention.ts";
 export { parseShares, type Share, subsetFilter } from "./split.ts";
+export * from "./proxy.ts";
+export { checkEnvoyVersion } from "./envoy-version.ts";

@@ -41,17 +41,7 @@ export {
 } from "./service.ts";
 export { TemplateSource, TemplateStatus } from "./template-status.ts";
 export { CheckResult } from "./check-result.ts";
-export {
-  AllocationServices,
-  NamespaceServices,
-  OfferedService,
-  type RegisteredService,
-  FAILING_CHECK_DETAIL,
-  isServiceName,
-  SERVICES_PER_GROUP_MAX,
-  ServiceRegistration,
-  ServiceStub,
-} from "./service-registration.ts";
+export * from "./service-registration.ts";
 export {
   ConsulConnect,
   ConsulExposeConfig,
@@ -493,3 +483,5 @@ export { consulClusterOf, consulServicesOf, usedClusters } from "./used-clusters
 export { JOB_COUNT_MAX, PRIORITY_DEFAULT, PRIORITY_MAX } from "./job-limits.ts";
 export { failureText, lastFailure, lastTrouble } from "./task-failures.ts";
 export { type LogTail, Timeline, type TimelineEvent } from "./timeline.ts";
+export * from "./proxy-task.ts";
+export * from "./mesh.ts";

@@ -86,6 +86,7 @@ const openRequestFields = {
   templates: ref(40, () => TaskRequest, { nullable: true }),
   renderTemplates: ref(41, () => TaskRequest, { nullable: true }),
   diagnosis: ref(130, () => DiagnosisRequest, { nullable: true }),
+  proxies: ref(170, () => TaskRequest, { nullable: true }),
 };
 /**
  * Asks a node to carry out a request. A server cannot connect to a node, so the node opens a call on its second

@@ -36,6 +36,8 @@ export const tableNames = [
   "rollouts",
   "rollout_removals",
   "timelines",
+  "mesh_entries",
+  "mesh_authority",
 ] as const;
 
 export type TableName = (typeof tableNames)[number];

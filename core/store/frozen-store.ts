@@ -10,6 +10,7 @@ import type {
   JobScalingEvents,
   JobSubmission,
   JobSummary,
+  MeshAuthority,
   Namespace,
   Node,
   NodePool,
@@ -20,6 +21,7 @@ import type {
   SharedRow,
   SharingState,
   StoredAclToken,
+  StoredMeshEntry,
   StoredQuota,
   StoredAuthMethod,
   StoredVariable,
@@ -31,6 +33,7 @@ import type { TableName } from "./change.ts";
 import type { Column, FrozenColumn } from "./column.ts";
 import type { NodeTable } from "./node-table.ts";
 import type { RowTable } from "./row-table.ts";
+import type { Store } from "./store.ts";
 import type { VolumeRows } from "./volume-table.ts";
 
 /** The columns of the allocations as they were when the view was taken. */
@@ -64,6 +67,8 @@ export interface FrozenStore extends Disposable {
   readonly deployments: RowTable<Deployment>;
   readonly timelines: RowTable<Timeline>;
   readonly admissionPolicies: RowTable<AdmissionPolicy>;
+  readonly meshEntries: RowTable<StoredMeshEntry>;
+  readonly meshAuthority: MeshAuthority | undefined;
   readonly nodePools: RowTable<NodePool>;
   readonly namespaces: RowTable<Namespace>;
   readonly quotas: RowTable<StoredQuota>;
@@ -84,7 +89,46 @@ export interface FrozenStore extends Disposable {
   readonly allocations: FrozenAllocations;
 }
 
-export function freezeAllocations(table: AllocationTable): FrozenAllocations {
+export function freeze(store: Store): FrozenStore {
+    return {
+      ...store.hold(),
+      lastIndex: store.lastIndex,
+      regionId: store.regionId,
+      tableIndexes: store.tableIndexes(),
+      nodes: [...store.nodes.values()],
+      nodeTable: store.nodes,
+      jobs: store.jobs.clone(),
+      jobVersions: store.jobVersions.clone(),
+      summaries: store.summaries.clone(),
+      submissions: store.submissions.clone(),
+      evaluations: store.evaluations.clone(),
+      deployments: store.deployments.clone(),
+      admissionPolicies: store.admissionPolicies.rows.clone(),
+      meshEntries: store.mesh.entries.clone(),
+      meshAuthority: store.mesh.authority.row,
+      nodePools: store.nodePools.clone(),
+      namespaces: store.namespaces.clone(),
+      quotas: store.quotas.rows.clone(),
+      rollouts: store.rollouts.rows.clone(),
+      rootKeys: store.rootKeys.all,
+      timelines: store.timelines.rows.clone(),
+      tokens: store.tokens.rows.clone(),
+      policies: store.policies.rows.clone(),
+      roles: store.roles.rows.clone(),
+      authMethods: store.signIn.methods.clone(),
+      bindingRules: store.signIn.rules.clone(),
+      sharing: { state: store.sharing.row, staged: store.sharing.staged.clone() },
+      periodicLaunches: store.periodicLaunches.clone(),
+      scalingEvents: store.scalingEvents.clone(),
+      variables: store.variables.rows.clone(),
+      volumes: store.volumes.freeze(),
+      schedulerConfiguration: store.schedulerConfiguration,
+      autopilot: store.autopilot.row,
+      allocations: freezeAllocations(store.allocations),
+    };
+}
+
+function freezeAllocations(table: AllocationTable): FrozenAllocations {
   const columns = Object.entries(table.columns).map(([name, column]) => [name, (column as Column).freeze()]);
   return {
     slotEnd: table.slotEnd,

@@ -23,8 +23,9 @@ import type { AllocationChange, AllocationEvent, ChangeSet, RowChange, TableName
 import { tableNames } from "./change.ts";
 import { DeploymentIndexes } from "./deployment-indexes.ts";
 import { EvaluationCounts } from "./evaluation-counts.ts";
-import { freezeAllocations, type FrozenStore } from "./frozen-store.ts";
+import { freeze, type FrozenStore } from "./frozen-store.ts";
 import { JobIndexes } from "./job-indexes.ts";
+import { MeshTables } from "./mesh-tables.ts";
 import { NodeTable } from "./node-table.ts";
 import { PolicyTable, RoleTable } from "./policy-tables.ts";
 import { Readers } from "./readers.ts";
@@ -64,6 +65,7 @@ export class Store {
   readonly evaluations = new SequencedTable<Evaluation>((row) => row.createIndex);
   readonly deployments = new SequencedTable<Deployment>((row) => row.createIndex);
   readonly admissionPolicies = new AdmissionTable((change) => this.#note(change));
+  readonly mesh = new MeshTables((change) => this.#note(change));
   readonly nodePools = new RowTable<NodePool>();
   readonly namespaces = new RowTable<Namespace>();
   readonly quotas: QuotaTable = new QuotaTable(this, (change) => this.#note(change));
@@ -137,40 +139,7 @@ export class Store {
 
   /** Returns a view of the state as it is now, which can be read later. */
   freeze(): FrozenStore {
-    return {
-      ...this.hold(),
-      lastIndex: this.#index,
-      regionId: this.#regionId,
-      tableIndexes: this.tableIndexes(),
-      nodes: [...this.nodes.values()],
-      nodeTable: this.nodes,
-      jobs: this.jobs.clone(),
-      jobVersions: this.jobVersions.clone(),
-      summaries: this.summaries.clone(),
-      submissions: this.submissions.clone(),
-      evaluations: this.evaluations.clone(),
-      deployments: this.deployments.clone(),
-      admissionPolicies: this.admissionPolicies.rows.clone(),
-      nodePools: this.nodePools.clone(),
-      namespaces: this.namespaces.clone(),
-      quotas: this.quotas.rows.clone(),
-      rollouts: this.rollouts.rows.clone(),
-      rootKeys: this.rootKeys.all,
-      timelines: this.timelines.rows.clone(),
-      tokens: this.tokens.rows.clone(),
-      policies: this.policies.rows.clone(),
-      roles: this.roles.rows.clone(),
-      authMethods: this.signIn.methods.clone(),
-      bindingRules: this.signIn.rules.clone(),
-      sharing: { state: this.sharing.row, staged: this.sharing.staged.clone() },
-      periodicLaunches: this.periodicLaunches.clone(),
-      scalingEvents: this.scalingEvents.clone(),
-      variables: this.variables.rows.clone(),
-      volumes: this.volumes.freeze(),
-      schedulerConfiguration: this.#scheduling.row,
-      autopilot: this.autopilot.row,
-      allocations: freezeAllocations(this.allocations),
-    };
+    return freeze(this);
   }
 
   job(namespace: string, id: string): Job | undefined {
@@ -461,6 +430,7 @@ export class Store {
   }
 
   deleteNamespace(name: string): void {
+    this.timelines.deleteNamespace(name);
     this.namespaces.delete(name);
     this.#note({ table: "namespaces", id: name, namespace: "", kind: "delete" });
   }

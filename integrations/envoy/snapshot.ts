@@ -1,7 +1,7 @@
 import type { Secret } from "#core/base";
-import type { DiscoveryChain, HealthRow, Intention } from "#core/mesh";
+import type { DiscoveryChain, ExposedPath, HealthRow, Intention, Protocol } from "#core/mesh";
 
-export type Protocol = "tcp" | "http" | "http2" | "grpc";
+export type { ExposedPath, Protocol };
 
 /** A certificate with its private key. */
 export interface Certificate {
@@ -22,6 +22,14 @@ export interface ProxySnapshot {
   readonly leaf: Certificate;
   readonly inbound: Inbound;
   readonly upstreams: readonly Upstream[];
+  readonly transparent?: Transparent | undefined;
+}
+
+/** The settings of a proxy to which all outgoing connections of its service are redirected. */
+export interface Transparent {
+  readonly port: number;
+  /** The services that are reached at virtual addresses. The local ports of these upstreams are not used. */
+  readonly destinations: readonly { readonly addresses: readonly [string, ...string[]]; readonly upstream: Upstream }[];
 }
 
 /** The settings for requests to the proxy's own service. */
@@ -40,17 +48,6 @@ export interface Inbound {
   readonly localRequestTimeoutMs: number | undefined;
   readonly maxConnections: number | undefined;
   readonly exposedPaths: readonly ExposedPath[];
-}
-
-/**
- * A path of the service that can be requested without TLS and without an identity, for health checks and monitoring
- * systems.
- */
-export interface ExposedPath {
-  readonly listenerPort: number;
-  readonly path: string;
-  readonly localPort: number;
-  readonly protocol: Protocol;
 }
 
 /** A service that the proxy's own service calls through a local port. */

@@ -47,3 +47,4 @@ export { DatabaseJob } from "./database-job.ts";
 export { recordingTask, SecretsJob } from "./secrets-job.ts";
 export { SecretsWorld } from "./secrets-world.ts";
 export { OtlpReceiver, type ReceivedSpan } from "./otlp-receiver.ts";
+export { NativeRegion, sampleSidecar } from "./native-region.ts";

@@ -25,7 +25,7 @@ export const coreLayers: Readonly<Record<string, readonly string[]>> = {
   tokens: [...nouns, "store"],
   "sign-in": [...nouns, "store", "filter", "tokens"],
   sharing: [...nounsOnWire, "store"],
-  fsm: [...nounsOnWire, "store", "diff", "keyring", "sharing", "sign-in", "tokens", "variables"],
+  fsm: [...nounsOnWire, "store", "diff", "keyring", "native-mesh", "sharing", "sign-in", "tokens", "variables"],
   hcl: ["base", "values"],
   jobspec: [...nounsOnWire, "hcl", "leases"],
   audit: ["base"],
@@ -35,6 +35,7 @@ export const coreLayers: Readonly<Record<string, readonly string[]>> = {
   telemetry: ["base", "values", "config"],
   template: ["base", "values"],
   mesh: ["base", "values"],
+  "native-mesh": [...nounsOnWire, "store", "filter", "keyring", "mesh"],
   scheduler: [...nounsOnWire, "store", "diff"],
   pipeline: [...nounsOnWire, "store", "fsm", "scheduler"],
   why: [...nounsOnWire, "store", "scheduler", "rollout"],
@@ -49,8 +50,9 @@ export const coreLayers: Readonly<Record<string, readonly string[]>> = {
   gossip: ["base"],
   membership: [...nouns, "raft"],
   runner: nouns,
-  consul: [...nouns, "store", "keyring", "discovery"],
-  discovery: [...nouns, "runner"],
+  connect: [...nouns, "mesh"],
+  consul: [...nouns, "store", "keyring", "discovery", "mesh", "connect"],
+  discovery: [...nouns, "runner", "connect"],
 };
 
 /** Core modules in which `async`, `await` and `Promise` may occur. */
@@ -70,11 +72,17 @@ export const surfaceModules: readonly string[] = [
   "diff",
   "template",
   "mesh",
+  "native-mesh",
   "leases",
   "log",
   "fsm",
   "config",
 ];
+
+/** The modules outside core that a service may import. A service without a row may import none. */
+export const serviceExtras: Readonly<Record<string, readonly string[]>> = {
+  "services/mesh": ["integrations/consul", "integrations/envoy", "integrations/envoy-admin", "services/client/process"],
+};
 
 /** The packages that a module may import. A module without a row may import none. */
 export const allowedPackages: Readonly<Record<string, readonly string[]>> = {

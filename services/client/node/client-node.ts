@@ -56,6 +56,7 @@ export interface ClientNodeOptions {
   /** Answers the requests about the process of the agent. */
   readonly diagnose?: (request: DiagnosisRequest, signal: AbortSignal) => Promise<Result<NodeAnswer>>;
   readonly observer?: AllocEnvironment["observer"];
+  readonly serveProxy?: AllocEnvironment["serveProxy"];
   readonly vaultClusters?: readonly VaultClusterConfig[];
   /** The built program of the supervisor. Only tests set it. */
   readonly supervisorEntry?: string | undefined;
@@ -376,6 +377,7 @@ export class ClientNode {
       signIdentity: (name, signal) => this.tokens.sign(name, signal),
       serveTask: this.#options.serveTask,
       observer: this.#options.observer,
+      serveProxy: this.#options.serveProxy,
       allocDirectory: config.allocDirectory,
       stateDirectory: config.stateDirectory,
       region: config.region,

@@ -30,6 +30,7 @@ import type { CheckedJob } from "./check-text.ts";
 import type { JobChecker } from "./checker.ts";
 import type { JobComparer } from "./comparer.ts";
 import { explain, type ExplainRequest } from "./explain.ts";
+import { type GatewayPorts, hasGateway, writeGateways } from "./gateways.ts";
 import { type Dispatch, dispatch, forceLaunch, type Launched, type StatePorts } from "./launch.ts";
 import { refuseForbidden } from "./namespace-rules.ts";
 import type { ParseOutcome } from "./parse-text.ts";
@@ -45,7 +46,7 @@ import { type Registered, scale, type Scaling } from "./scale.ts";
  */
 const LARGE_LENGTH = 50_000;
 
-export interface JobsPorts extends StatePorts {
+export interface JobsPorts extends StatePorts, GatewayPorts {
   readonly parser: JobParser;
   readonly checker: JobChecker;
   readonly comparer: JobComparer;
@@ -346,6 +347,11 @@ export class Jobs {
     return (plan && refuseOverQuota(plan)) ?? ok({ job, ...this.#keepSource(allowed.value) });
   }
 
+  /** Writes the entries of the gateways of a job that all its regions have accepted. Returns a failure or nothing. */
+  async prepareGateways(job: Job): Promise<Result<never> | undefined> {
+    return hasGateway(job) ? writeGateways({ job, enforceIndex: false, jobModifyIndex: 0 }, this.#ports) : undefined;
+  }
+
   #whenAllowed<T>(
     registration: Registration,
     operation: Operation,
@@ -367,6 +373,8 @@ export class Jobs {
 
   async #register(registration: Registration): Promise<Result<Registered>> {
     const { job } = registration;
+    const refusal = hasGateway(job) && (await writeGateways(registration, this.#ports));
+    if (refusal) return refusal;
     const { submission, warnings } = this.#keepSource(registration);
     const evaluation = isParent(job) ? null : this.#evaluation(job, "job-register", registration.evalPriority);
     const { enforceIndex, jobModifyIndex, preserveCounts, preserveResources } = registration;

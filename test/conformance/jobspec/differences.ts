@@ -60,3 +60,6 @@ export const acceptedWithoutLicence: readonly string[] = [
   "vault-namespace-enterprise",
   "job-multiregion-unlicensed",
 ];
+
+/** Jobs that the recorded server refuses because it lacks a feature: sidecars in host mode, or the native mesh. */
+export const acceptedOnlyHere: readonly string[] = ["connect-in-host-network", "connect-nomad-provider"];

@@ -104,7 +104,9 @@ function needsAuthority(request: ApiRequest, { tokens, signIn }: Store): boolean
     return signIn.methods.get(namesIn(request)?.authMethodName ?? "")?.tokenLocality === "global";
   if (!tokenWrites.has(endpoint)) return sharedWrites.has(endpoint);
   const accessorId = params["id"] || namesIn(request)?.accessorId;
-  return accessorId ? tokens.get(accessorId)?.global !== false : namesIn(request)?.global === true;
+  // A new token may bring its own accessor, which no region knows yet.
+  return accessorId && endpoint !== "acl.token.create"
+    ? tokens.get(accessorId)?.global !== false : namesIn(request)?.global === true;
 }
 
 /** Says whether a request names a shared rule that this region lacks, and that the authority may just have created. */
