@@ -31,7 +31,7 @@ import {
   Timeline,
 } from "#core/model";
 import type { Struct } from "#core/schema";
-import { type FrozenStore, noRestoration, type Restoration, Store, type TableName } from "#core/store";
+import { freeze, type FrozenStore, noRestoration, type Restoration, Store, type TableName } from "#core/store";
 import { ByteReader, ByteWriter, encodeBinary, readBinary, writeBinary } from "#core/wire";
 import { AllocationDecoder, allocationBlocks } from "./allocation-rows.ts";
 import { JobRowReader, JobRowWriter } from "./job-rows.ts";
@@ -282,7 +282,7 @@ export function persistForBackup(store: Store): PersistedState {
 }
 
 function persistWith(store: Store, restoration: Restoration): PersistedState {
-  const frozen = store.freeze();
+  const frozen = freeze(store);
   return {
     [Symbol.iterator]: () => pieces(frozen, restoration),
     [Symbol.dispose]: () => frozen[Symbol.dispose](),

@@ -1,5 +1,5 @@
 import { crc32c } from "#core/base";
-import type { Store } from "#core/store";
+import { freeze, type Store } from "#core/store";
 import { ByteWriter } from "#core/wire";
 import { rowsOfSections } from "./snapshot.ts";
 
@@ -12,7 +12,7 @@ export function stateHash(store: Store): number {
   const add = (bytes: Uint8Array, seed: number): void => {
     sum = (sum + crc32c(bytes, seed)) % Number.MAX_SAFE_INTEGER;
   };
-  using state = store.freeze();
+  using state = freeze(store);
   for (const { section, row } of rowsOfSections(state)) add(row, section);
   const { slotEnd, columns } = store.allocations;
   for (let slot = 0; slot < slotEnd; slot++)

@@ -23,7 +23,6 @@ import type { AllocationChange, AllocationEvent, ChangeSet, RowChange, TableName
 import { tableNames } from "./change.ts";
 import { DeploymentIndexes } from "./deployment-indexes.ts";
 import { EvaluationCounts } from "./evaluation-counts.ts";
-import { freeze, type FrozenStore } from "./frozen-store.ts";
 import { JobIndexes } from "./job-indexes.ts";
 import { MeshTables } from "./mesh-tables.ts";
 import { NodeTable } from "./node-table.ts";
@@ -135,11 +134,6 @@ export class Store {
    */
   hold(): Disposable {
     return this.#readers.hold();
-  }
-
-  /** Returns a view of the state as it is now, which can be read later. */
-  freeze(): FrozenStore {
-    return freeze(this);
   }
 
   job(namespace: string, id: string): Job | undefined {

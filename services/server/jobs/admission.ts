@@ -1,6 +1,13 @@
 import { err, ok, type Result } from "#core/base";
 import { explainMissing, missingFeatures } from "#core/features";
-import { type JobValidation, preferNativeMesh, regionalDraft, sharedValuesOf, validateJob, type ValidateOptions } from "#core/jobspec";
+import {
+  type JobValidation,
+  preferNativeMesh,
+  regionalDraft,
+  sharedValuesOf,
+  validateJob,
+  type ValidateOptions,
+} from "#core/jobspec";
 import { Job, type JobDraft, type Namespace, usedClusters } from "#core/model";
 import { jsonReader } from "#core/wire";
 import { forbiddenUses } from "./namespace-rules.ts";

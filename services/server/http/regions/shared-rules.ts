@@ -104,9 +104,10 @@ function needsAuthority(request: ApiRequest, { tokens, signIn }: Store): boolean
     return signIn.methods.get(namesIn(request)?.authMethodName ?? "")?.tokenLocality === "global";
   if (!tokenWrites.has(endpoint)) return sharedWrites.has(endpoint);
   const accessorId = params["id"] || namesIn(request)?.accessorId;
-  // A new token may bring its own accessor, which no region knows yet.
-  return accessorId && endpoint !== "acl.token.create"
-    ? tokens.get(accessorId)?.global !== false : namesIn(request)?.global === true;
+  const known = accessorId ? tokens.get(accessorId) : undefined;
+  if (known) return known.global;
+  // A new token may bring its own accessor. Any other unknown token may be a global one that has not arrived yet.
+  return accessorId && endpoint !== "acl.token.create" ? true : namesIn(request)?.global === true;
 }
 
 /** Says whether a request names a shared rule that this region lacks, and that the authority may just have created. */
