@@ -50,4 +50,5 @@ export { Prng } from "./prng.ts";
 export { Secret } from "./secret.ts";
 export { Semaphore } from "./semaphore.ts";
 export { slicesOf, slicesWithin } from "./slices.ts";
+export { sortedLazily } from "./sorted-lazily.ts";
 export { shellWord } from "./shell-word.ts";

@@ -217,7 +217,9 @@ const sharedNumbers: ReadonlyMap<number, number> = new Map([
 
 const JOB_VERSIONS = 2;
 const HEAD = 63;
-const ALLOCATIONS = 64;
+/** Older snapshots have their allocations in this section. Older versions of Drover cannot read the newer one. */
+const FULL_ALLOCATIONS = 64;
+const ALLOCATIONS = 145;
 const INDEXES = 65;
 const RESTORATION = 66;
 const RESTORE_PART = 67;
@@ -378,7 +380,7 @@ export class SnapshotReader {
     if (number === HEAD) return readHead(store, reader);
     if (number === INDEXES) return restoreIndexes(store, reader);
     if (number === RESTORATION || number === RESTORE_PART) return readRestoration(store, number, reader);
-    if (number !== ALLOCATIONS) return restoreRows(store, number, reader, this.#jobs);
+    if (number !== ALLOCATIONS && number !== FULL_ALLOCATIONS) return restoreRows(store, number, reader, this.#jobs);
     const before = store.allocations.slotEnd;
     this.#allocations.readBlock(reader);
     return ["Allocation", store.allocations.slotEnd - before];

@@ -62,8 +62,9 @@ export function* findGarbage(store: Store, rules: GarbageRules, nowMs: number): 
     jobs.push({ namespace: job.namespace, id: job.id, modifyIndex: job.modifyIndex });
     gone.add(rowKey(job.namespace, job.id));
   }
-  const evaluationIds: string[] = [];
-  const allocationIds = new Set<string>();
+  const evaluationIds = new Set<string>();
+  // A set of a million ids would block the server each time that it grows.
+  const allocationIds: string[] = [];
   const surplusAfter = surplusFinder(store, nowMs);
   let slots: readonly number[] = [];
   for (const evaluation of store.evaluations.clone().values()) {
@@ -73,8 +74,8 @@ export function* findGarbage(store: Store, rules: GarbageRules, nowMs: number): 
     const isOld = belongsToGone || isCollectableEvaluation(store, evaluation, slots, rules, nowMs);
     const garbage = isOld ? evaluation : surplusAfter(evaluation, slots);
     if (!garbage) continue;
-    evaluationIds.push(garbage.id);
-    for (const slot of allocations.ofEvaluation(garbage.id)) allocationIds.add(allocations.idAt(slot));
+    evaluationIds.add(garbage.id);
+    for (const slot of allocations.ofEvaluation(garbage.id)) allocationIds.push(allocations.idAt(slot));
   }
   const deploymentIds: string[] = [];
   for (const deployment of store.deployments.clone().values()) {
@@ -85,15 +86,9 @@ export function* findGarbage(store: Store, rules: GarbageRules, nowMs: number): 
   const nodeIds: string[] = [];
   for (const node of store.nodes.values()) {
     if (isStepOver(1 + (node.status === "down" ? allocations.ofNode(store.nodes.slotOf(node.id)).length : 0))) yield;
-    if (isCollectableNode(store, node, rules, nowMs, allocationIds)) nodeIds.push(node.id);
+    if (isCollectableNode(store, node, rules, nowMs, evaluationIds)) nodeIds.push(node.id);
   }
-  return {
-    jobs,
-    evaluationIds,
-    allocationIds: [...allocationIds],
-    nodeIds,
-    deploymentIds,
-  };
+  return { jobs, evaluationIds: [...evaluationIds], allocationIds, nodeIds, deploymentIds };
 }
 
 /**
@@ -196,9 +191,9 @@ function isCollectableDeployment(store: Store, deployment: Deployment, rules: Ga
 }
 
 /**
- * A node may be removed if no allocations on it would remain after those in `leaving` are gone. Completed sysbatch
- * allocations do not count: they are kept as long as their job exists, so no node on which that job ever ran could be
- * removed.
+ * A node may be removed if no allocations on it would remain after the evaluations in `leaving` are gone.
+ * Completed sysbatch allocations do not count: they are kept as long as their job exists, so no node on which that job
+ * ever ran could be removed.
  */
 function isCollectableNode(
   store: Store,
@@ -212,5 +207,5 @@ function isCollectableNode(
   const isPassed = (slot: number): boolean =>
     allocations.jobAt(slot).type === "sysbatch" && allocations.clientAt(slot) === "complete";
   const slots = allocations.ofNode(store.nodes.slotOf(node.id));
-  return slots.every((slot) => leaving.has(allocations.idAt(slot)) || isPassed(slot));
+  return slots.every((slot) => leaving.has(allocations.evaluationAt(slot)) || isPassed(slot));
 }

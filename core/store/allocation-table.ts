@@ -17,6 +17,7 @@ import { Links } from "./links.ts";
 import { NumberPool } from "./number-pool.ts";
 import { hostPorts, type Usage, withCores, withVolumes } from "./usage.ts";
 import { placementOf } from "./placement-batch.ts";
+import type { RestoredColumns } from "./restored-columns.ts";
 import { rowKey } from "./row-table.ts";
 import { SharedValues } from "./shared-values.ts";
 import { UuidIndex, type UuidWords } from "./uuid-index.ts";
@@ -218,28 +219,15 @@ export class AllocationTable {
 
   /** Adds a row that the log entry at `index` creates. */
   insert(row: NewAllocation, index: number): number {
-    const slot = this.#slots.take();
+    const slot = this.#add(row, index);
     const { columns } = this;
-    if (slot >= this.#reserved) this.#reserve();
-    this.ids.insert(row.id, slot);
-    columns.nameIndex.set(slot, row.nameIndex);
-    columns.node.set(slot, row.node);
-    columns.version.set(slot, row.version);
-    columns.evaluation.set(slot, row.evaluation);
-    columns.deployment.set(slot, row.deployment);
-    columns.metric.set(slot, row.metric);
     columns.desired.set(slot, 0);
     columns.client.set(slot, 0);
     columns.health.set(slot, 0);
     columns.isReplaced.set(slot, 0);
     columns.control.set(slot, 0);
     columns.details.set(slot, 0);
-    columns.services.set(slot, 0);
     columns.own.set(slot, this.bytes.put(row.own));
-    columns.createIndex.set(slot, index);
-    columns.createTimeMs.set(slot, row.timeMs);
-    this.created.add(slot);
-    this.#link(slot);
     this.#count(slot, 1);
     return slot;
   }
@@ -261,11 +249,22 @@ export class AllocationTable {
     this.#slots.giveBack(slot);
   }
 
-  /** Overwrites the create index of a row. This is needed only to restore a snapshot. */
-  setCreateIndex(slot: number, index: number): void {
-    this.created.remove(slot);
-    this.columns.createIndex.set(slot, index);
-    this.created.add(slot);
+  /** Adds a row with the values that a snapshot contains. */
+  restore(row: NewAllocation, restored: RestoredColumns): number {
+    const slot = this.#add(row, restored.createIndex);
+    const { columns } = this;
+    columns.desired.set(slot, restored.desired);
+    columns.client.set(slot, restored.client);
+    columns.health.set(slot, restored.health);
+    columns.isReplaced.set(slot, restored.isReplaced);
+    columns.modifyIndex.set(slot, restored.modifyIndex);
+    columns.allocModifyIndex.set(slot, restored.allocModifyIndex);
+    columns.modifyTimeMs.set(slot, restored.modifyTimeMs);
+    columns.own.set(slot, restored.own);
+    columns.control.set(slot, restored.control);
+    columns.details.set(slot, restored.details);
+    this.#count(slot, 1);
+    return slot;
   }
 
   setStatuses(slot: number, desired: DesiredStatus, client: ClientStatus): void {
@@ -303,6 +302,25 @@ export class AllocationTable {
     this.#slots.recycle();
     this.bytes.recycle();
     for (const values of [this.versions, this.jobs, this.evaluations, this.deployments, this.metrics]) values.recycle();
+  }
+
+  #add(row: NewAllocation, index: number): number {
+    const slot = this.#slots.take();
+    const { columns } = this;
+    if (slot >= this.#reserved) this.#reserve();
+    this.ids.insert(row.id, slot);
+    columns.nameIndex.set(slot, row.nameIndex);
+    columns.node.set(slot, row.node);
+    columns.version.set(slot, row.version);
+    columns.evaluation.set(slot, row.evaluation);
+    columns.deployment.set(slot, row.deployment);
+    columns.metric.set(slot, row.metric);
+    columns.services.set(slot, 0);
+    columns.createIndex.set(slot, index);
+    columns.createTimeMs.set(slot, row.timeMs);
+    this.created.add(slot, this.jobAt(slot).namespace);
+    this.#link(slot);
+    return slot;
   }
 
   #reserve(): void {

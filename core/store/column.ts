@@ -10,6 +10,8 @@ type Cells = Float64Array | Int32Array | Uint8Array;
 /** A frozen view of a column, with the values as they were when it was taken. */
 export interface FrozenColumn {
   get(slot: number): number;
+  /** Returns the values from a slot on. They must lie within one chunk. */
+  range(slot: number, length: number): ArrayLike<number>;
 }
 
 /**
@@ -62,7 +64,10 @@ export class Column {
   freeze(): FrozenColumn {
     const chunks = this.#chunks.slice();
     this.#epoch++;
-    return { get: (slot) => (chunks[slot >> SHIFT] as Cells)[slot & MASK] as number };
+    return {
+      get: (slot) => (chunks[slot >> SHIFT] as Cells)[slot & MASK] as number,
+      range: (slot, length) => (chunks[slot >> SHIFT] as Cells).subarray(slot & MASK, (slot & MASK) + length),
+    };
   }
 
   #writable(at: number): Cells {

@@ -19,7 +19,7 @@ class Rows {
       const slot = this.#next++;
       this.#createIndex.set(slot, 1 + this.#random.below(indexes));
       this.#ids.insert(uuidWordsAt(this.#random.bytes(16), 0), slot);
-      this.order.add(slot);
+      this.order.add(slot, "default");
       this.slots.push(slot);
     }
     this.slots.sort((left, right) => (this.tokenOf(left) < this.tokenOf(right) ? -1 : 1));
@@ -78,4 +78,22 @@ describe("the order of creation", () => {
     expect(rows.slots.filter((slot) => !seen.includes(slot))).toEqual([]);
     expect(seen.filter((slot) => !before.has(slot))).toEqual([]);
   });
+});
+
+test("a walk through one namespace finds its slots, and skips most of the others", () => {
+  const [createIndex, ids, random] = [Column.float64(), new UuidIndex(), new Prng(3)];
+  const order = new CreationOrder(createIndex, ids);
+  const isRare = (slot: number): boolean => slot % 20_000 === 7000;
+  createIndex.reserve(60_000);
+  for (let slot = 0; slot < 60_000; slot++) {
+    createIndex.set(slot, 1 + Math.floor(slot / 1000));
+    ids.insert(uuidWordsAt(random.bytes(16), 0), slot);
+    order.add(slot, isRare(slot) ? "rare" : "default");
+  }
+  for (const isReversed of [false, true]) {
+    const walked = [...order.slots({ isReversed }, "rare")];
+    expect(walked.filter(isRare)).toEqual(isReversed ? [47_000, 27_000, 7000] : [7000, 27_000, 47_000]);
+    expect(walked.length).toBeLessThan(6000);
+  }
+  expect([...order.slots({}, "none")]).toEqual([]);
 });

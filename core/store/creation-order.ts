@@ -1,4 +1,4 @@
-import { assert } from "#core/base";
+import { assert, sortedLazily } from "#core/base";
 import type { Column } from "./column.ts";
 import { type UuidIndex, type UuidWords, uuidWords } from "./uuid-index.ts";
 import type { Walk } from "./walk.ts";
@@ -9,6 +9,8 @@ const PART_SLOTS = 512;
 interface Part {
   readonly slots: Int32Array;
   length: number;
+  /** The namespaces of all slots that the part has ever had. A list of one namespace skips the other parts. */
+  readonly namespaces: Set<string>;
 }
 
 /** The sort key of a slot. It is a copy, because the columns lose these values when the row is removed. */
@@ -38,11 +40,11 @@ export class CreationOrder {
     this.#ids = ids;
   }
 
-  add(slot: number): void {
+  add(slot: number, namespace: string): void {
     const last = this.#parts.at(-1);
     const isLast = last === undefined || this.compare(last.slots[last.length - 1] as number, slot) < 0;
     const { part, at } = isLast ? this.#end() : this.#find((other) => this.compare(other, slot) < 0);
-    this.#insert(slot, part, at);
+    this.#insert(slot, part, at).namespaces.add(namespace);
   }
 
   /** Removes a slot. Its row must still have the values with which it was added. */
@@ -56,14 +58,15 @@ export class CreationOrder {
 
   /**
    * Returns the slots in order. `from` has the form `createIndex.id`. The state may change during the iteration. The
-   * caller may then get slots that have been removed in the meantime, but never slots that have been added.
+   * caller may then get slots that have been removed in the meantime, but never slots that have been added. With
+   * `namespace`, most slots of other namespaces are left out.
    */
-  *slots({ from, isReversed = false }: Walk = {}): Generator<number> {
+  *slots({ from, isReversed = false }: Walk = {}, namespace?: string): Generator<number> {
     const end = this.#parts.at(-1);
     const lastIndex = end === undefined ? 0 : this.#createIndex.get(end.slots[end.length - 1] as number);
     let key = from === undefined ? undefined : keyOf(from);
     for (let isIncluded = true; ; isIncluded = false) {
-      const slots = isReversed ? this.#before(key, isIncluded) : this.#after(key, isIncluded);
+      const slots = isReversed ? this.#before(key, isIncluded, namespace) : this.#after(key, isIncluded, namespace);
       const last = slots.at(-1);
       if (last === undefined) return;
       key = { createIndex: this.#createIndex.get(last), id: this.#ids.wordsAt(last) };
@@ -74,28 +77,46 @@ export class CreationOrder {
     }
   }
 
+  /** Works like `slots`, but returns only these slots. */
+  among(slots: readonly number[], { from, isReversed = false }: Walk): Iterable<number> {
+    const [key, sign] = [from === undefined ? undefined : keyOf(from), isReversed ? -1 : 1];
+    const wanted = key ? slots.filter((slot) => this.#compareWith(slot, key) * sign >= 0) : slots;
+    return sortedLazily(wanted, (left, right) => this.compare(left, right) * sign);
+  }
+
   compare(left: number, right: number): number {
     return this.#createIndex.get(left) - this.#createIndex.get(right) || this.#ids.compareSlots(left, right);
   }
 
+  #compareWith(slot: number, { createIndex, id }: Key): number {
+    return this.#createIndex.get(slot) - createIndex || this.#ids.compare(slot, id);
+  }
+
   /** Returns the next batch of slots after `key`, or the first batch if there is no key. */
-  #after(key: Key | undefined, isIncluded: boolean): Int32Array {
+  #after(key: Key | undefined, isIncluded: boolean, namespace: string | undefined): Int32Array {
     const { part, at } = key ? this.#placeOf(key, !isIncluded) : { part: 0, at: 0 };
-    const found = this.#parts[part];
-    return found ? found.slots.slice(at, found.length) : new Int32Array(0);
+    const found = this.#nearest(part, 1, namespace);
+    return found ? found.slots.slice(found === this.#parts[part] ? at : 0, found.length) : new Int32Array(0);
   }
 
   /** Returns the batch of slots before `key`, or the last batch if there is no key. The batch is reversed. */
-  #before(key: Key | undefined, isIncluded: boolean): Int32Array {
+  #before(key: Key | undefined, isIncluded: boolean, namespace: string | undefined): Int32Array {
     const { part, at } = key ? this.#placeOf(key, isIncluded) : { part: this.#parts.length, at: 0 };
-    const found = at > 0 ? this.#parts[part] : this.#parts[part - 1];
-    return found ? found.slots.slice(0, at || found.length).reverse() : new Int32Array(0);
+    const found = this.#nearest(at > 0 ? part : part - 1, -1, namespace);
+    return found ? found.slots.slice(0, found === this.#parts[part] ? at : found.length).reverse() : new Int32Array(0);
+  }
+
+  /** Returns the first part in a direction that may have slots of the namespace. */
+  #nearest(first: number, step: 1 | -1, namespace: string | undefined): Part | undefined {
+    let part = first;
+    while (namespace !== undefined && this.#parts[part]?.namespaces.has(namespace) === false) part += step;
+    return this.#parts[part];
   }
 
   /** Returns the position before the slot with this key, or after that slot if `isBehind` is true. */
-  #placeOf({ createIndex, id }: Key, isBehind: boolean): Place {
+  #placeOf(key: Key, isBehind: boolean): Place {
     return this.#find((slot) => {
-      const difference = this.#createIndex.get(slot) - createIndex || this.#ids.compare(slot, id);
+      const difference = this.#compareWith(slot, key);
       return difference < 0 || (isBehind && difference === 0);
     });
   }
@@ -120,22 +141,20 @@ export class CreationOrder {
       : { part: this.#parts.length - 1, at: last.length };
   }
 
-  #insert(slot: number, part: number, at: number): void {
-    const found = this.#parts[part];
-    if (found === undefined) {
-      this.#parts.push({ slots: new Int32Array(PART_SLOTS).fill(slot, 0, 1), length: 1 });
-    } else if (found.length === PART_SLOTS) {
-      const half = PART_SLOTS / 2;
-      const slots = new Int32Array(PART_SLOTS);
-      slots.set(found.slots.subarray(half));
-      found.length = half;
-      this.#parts.splice(part + 1, 0, { slots, length: half });
-      if (at > half) this.#insert(slot, part + 1, at - half);
-      else this.#insert(slot, part, at);
-    } else {
+  /** Returns the part that has received the slot. */
+  #insert(slot: number, part: number, at: number): Part {
+    const found = (this.#parts[part] ??= { slots: new Int32Array(PART_SLOTS), length: 0, namespaces: new Set() });
+    if (found.length < PART_SLOTS) {
       found.slots.copyWithin(at + 1, at, found.length++);
       found.slots[at] = slot;
+      return found;
     }
+    const half = PART_SLOTS / 2;
+    const slots = new Int32Array(PART_SLOTS);
+    slots.set(found.slots.subarray(half));
+    found.length = half;
+    this.#parts.splice(part + 1, 0, { slots, length: half, namespaces: new Set(found.namespaces) });
+    return at > half ? this.#insert(slot, part + 1, at - half) : this.#insert(slot, part, at);
   }
 }
 

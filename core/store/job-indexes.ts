@@ -1,5 +1,8 @@
-import { isParent, isScheduled, isSystemJob, type Job } from "#core/model";
-import { rowKey } from "./row-table.ts";
+import { isParent, isScheduled, isSystemJob, type Job, type ScalingPolicy } from "#core/model";
+import { rowKey, RowTable } from "./row-table.ts";
+
+/** A scaling policy with the namespace and the indexes of its job. */
+export type JobScalingPolicy = ScalingPolicy & { readonly namespace: string };
 
 /** Secondary indexes of the jobs, for lookups without an id. They are derived from the job table. */
 export class JobIndexes {
@@ -7,29 +10,46 @@ export class JobIndexes {
   readonly system = new Set<string>();
   /** The periodic jobs that are launched by their schedules. */
   readonly scheduled = new Set<string>();
-  /** The jobs that have a scaling policy and are not stopped. The policies of a child belong to its parent. */
-  readonly scaling = new Set<string>();
+  /** The scaling policies of the jobs that are not stopped, by id. The policies of a child belong to its parent. */
+  readonly scaling = new RowTable<JobScalingPolicy>();
+  readonly #scalingKeysOfJob = new Map<string, readonly string[]>();
   /** The keys of dispatched jobs, by namespace, parent job and idempotency token. */
   readonly #dispatched = new Map<string, string>();
 
   put(job: Job): void {
-    const { namespace, id, stop, parentId, taskGroups } = job;
+    const { namespace, id, stop, parentId } = job;
     const key = rowKey(namespace, id);
     include(this.system, key, isSystemJob(job) && !stop && !isParent(job));
     include(this.scheduled, key, isScheduled(job));
-    include(this.scaling, key, !stop && parentId === "" && (taskGroups ?? []).some(({ scaling }) => scaling !== null));
+    this.#setScaling(key, !stop && parentId === "" ? policiesOf(job) : []);
     if (job.dispatchIdempotencyToken !== "")
       this.#dispatched.set(rowKey(namespace, parentId, job.dispatchIdempotencyToken), key);
   }
 
   delete({ namespace, id, parentId, dispatchIdempotencyToken }: Job): void {
-    for (const keys of [this.system, this.scheduled, this.scaling]) keys.delete(rowKey(namespace, id));
+    for (const keys of [this.system, this.scheduled]) keys.delete(rowKey(namespace, id));
+    this.#setScaling(rowKey(namespace, id), []);
     if (dispatchIdempotencyToken !== "") this.#dispatched.delete(rowKey(namespace, parentId, dispatchIdempotencyToken));
   }
 
   dispatched(namespace: string, parentId: string, token: string): string | undefined {
     return this.#dispatched.get(rowKey(namespace, parentId, token));
   }
+
+  /** The keys also contain the job, because a job that was copied may have brought the id of a policy with it. */
+  #setScaling(jobKey: string, policies: readonly JobScalingPolicy[]): void {
+    for (const key of this.#scalingKeysOfJob.get(jobKey) ?? []) this.scaling.delete(key);
+    const keys = policies.map(({ id }, at) => rowKey(id, jobKey, String(at)));
+    for (const [at, policy] of policies.entries()) this.scaling.set(keys[at] as string, policy);
+    if (keys.length > 0) this.#scalingKeysOfJob.set(jobKey, keys);
+    else this.#scalingKeysOfJob.delete(jobKey);
+  }
+}
+
+function policiesOf({ namespace, createIndex, jobModifyIndex: modifyIndex, taskGroups }: Job): JobScalingPolicy[] {
+  return (taskGroups ?? []).flatMap(({ scaling }) =>
+    scaling ? { ...scaling, namespace, createIndex, modifyIndex } : [],
+  );
 }
 
 function include(keys: Set<string>, key: string, isIncluded: boolean): void {

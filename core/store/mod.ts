@@ -5,10 +5,11 @@
  */
 export { absenceEndMs, absenceRules } from "./absence.ts";
 export { type SharedMetric } from "./allocation-table.ts";
-export { RECORD_BYTES_MAX } from "./byte-store.ts";
+export { BASE_BYTES_MAX, RECORD_BYTES_MAX } from "./byte-store.ts";
 export { type ChangeSet, type TableName } from "./change.ts";
 export type { FrozenStore } from "./frozen-store.ts";
 export type { JobCounts } from "./job-counts.ts";
+export type { JobScalingPolicy } from "./job-indexes.ts";
 export { groupOf, type GroupVersion } from "./group-version.ts";
 export {
   type NodeScores,

@@ -1,3 +1,4 @@
+import { sortedLazily } from "#core/base";
 import type { RegisteredService, ServiceRegistration } from "#core/model";
 import { servicesAt } from "./service-table.ts";
 import type { Store } from "./store.ts";
@@ -45,10 +46,8 @@ export function* serviceInstances(
   const { ids } = allocations;
   const first = from === undefined ? undefined : uuidWords(partsOfServiceId(from).allocId);
   const sign = isReversed ? -1 : 1;
-  const ordered = [...slots]
-    .filter((slot) => first === undefined || ids.compare(slot, first) * sign >= 0)
-    .sort((left, right) => ids.compareSlots(left, right) * sign);
-  for (const slot of ordered) {
+  const remaining = [...slots].filter((slot) => first === undefined || ids.compare(slot, first) * sign >= 0);
+  for (const slot of sortedLazily(remaining, (left, right) => ids.compareSlots(left, right) * sign)) {
     const rows = allocations.isUsedAt(slot) ? readServices(store, slot) : [];
     const wanted = rows.filter(
       (row) =>

@@ -1,17 +1,15 @@
-import type { ClientStatus, DesiredStatus } from "#core/model";
-
-/** The values in a snapshot that may have changed since the allocation was placed. */
+/** The columns of an allocation that a snapshot contains as plain numbers. */
 export interface RestoredColumns {
-  readonly desired: DesiredStatus;
-  readonly client: ClientStatus;
-  readonly control: Uint8Array;
-  readonly details: Uint8Array;
-  readonly services: Uint8Array;
+  readonly desired: number;
+  readonly client: number;
   readonly health: number;
   readonly isReplaced: number;
   readonly createIndex: number;
   readonly modifyIndex: number;
   readonly allocModifyIndex: number;
-  readonly createTimeMs: number;
   readonly modifyTimeMs: number;
+  /** This column and the next two contain the addresses of records that are already stored. */
+  readonly own: number;
+  readonly control: number;
+  readonly details: number;
 }

@@ -74,11 +74,10 @@ export class ServiceTable {
     if (bytes.length <= RECORD_BYTES_MAX) this.#write(slot, { before, services, bytes }, index);
   }
 
-  /** Sets the services of an allocation in the form in which a snapshot contains them. */
-  restore(slot: number, bytes: Uint8Array): void {
-    const stored = decodeBinary(AllocationServices, bytes);
-    const services = stored.ok ? (stored.value.services ?? []) : [];
-    if (services.length > 0) this.#write(slot, { before: [], services, bytes }, 0);
+  /** Counts the services of an allocation that was restored from a snapshot. */
+  restore(slot: number): void {
+    if (this.#allocations.columns.services.get(slot) === 0) return;
+    this.#replace(this.#allocations.jobAt(slot).namespace, slot, [], servicesAt(this.#allocations, slot), 0);
   }
 
   #write(slot: number, { before, services, bytes }: Change, index: number): void {

@@ -24,7 +24,7 @@ import { tableNames } from "./change.ts";
 import { DeploymentIndexes } from "./deployment-indexes.ts";
 import { EvaluationCounts } from "./evaluation-counts.ts";
 import { freezeAllocations, type FrozenStore } from "./frozen-store.ts";
-import { JobIndexes } from "./job-indexes.ts";
+import { JobIndexes, type JobScalingPolicy } from "./job-indexes.ts";
 import { NodeTable } from "./node-table.ts";
 import { PolicyTable, RoleTable } from "./policy-tables.ts";
 import { Readers } from "./readers.ts";
@@ -231,9 +231,9 @@ export class Store {
     return this.#jobsAt(this.#jobIndexes.scheduled);
   }
 
-  /** Returns the jobs that have a scaling policy and are not stopped. */
-  scalingJobs(): Job[] {
-    return this.#jobsAt(this.#jobIndexes.scaling);
+  /** The scaling policies of the jobs that are not stopped. Each key begins with the id of a policy and a separator. */
+  get scalingPolicies(): Pick<RowTable<JobScalingPolicy>, "values" | "clone"> {
+    return this.#jobIndexes.scaling;
   }
 
   #jobsAt(keys: Iterable<string>): Job[] {
@@ -401,17 +401,11 @@ export class Store {
   }
 
   /** Writes an allocation with the values that a snapshot contains. */
-  restoreAllocation(row: NewAllocation, restored: RestoredColumns): void {
-    const slot = this.placeAllocation(row);
-    const { columns } = this.allocations;
-    const { desired, client, control, details, services, createIndex, ...rest } = restored;
-    this.allocations.setCreateIndex(slot, createIndex);
-    if (desired !== "run" || client !== "pending")
-      this.setAllocationStatuses(slot, "client", { desired, client, timeMs: row.timeMs });
-    this.allocations.setPart("control", slot, control);
-    this.allocations.setPart("details", slot, details);
-    this.services.restore(slot, services);
-    for (const [name, value] of Object.entries(rest)) columns[name as keyof typeof rest].set(slot, value);
+  restoreAllocation(row: NewAllocation, restored: RestoredColumns): number {
+    const slot = this.allocations.restore(row, restored);
+    this.nodes.countAllocation(row.node, 1);
+    if (this.allocations.isLiveAt(slot)) this.#account(slot, 1);
+    return slot;
   }
 
   deleteAllocation(slot: number): void {

@@ -9,9 +9,13 @@ import { rowKey, SEPARATOR } from "./row-table.ts";
  */
 export type WatchKey = string;
 
+/** The rows of these tables are read by id alone, so a query may not know their namespace. */
+const tablesById = new Set(["allocs", "evals", "deployments"]);
+
 export const watchKey = {
   table: (table: string): WatchKey => table,
-  row: (table: string, id: string, namespace = ""): WatchKey => rowKey(table, namespace, id),
+  row: (table: string, id: string, namespace = ""): WatchKey =>
+    rowKey(table, tablesById.has(table) ? "" : namespace, id),
   allocsOfJob: (namespace: string, jobId: string): WatchKey => rowKey("allocs/job", namespace, jobId),
   allocsOfNode: (nodeId: string): WatchKey => rowKey("allocs/node", nodeId),
   allocsOfEvaluation: (evalId: string): WatchKey => rowKey("allocs/eval", evalId),
@@ -48,7 +52,7 @@ const allocationKeys: readonly AllocationKeys[] = [
   {
     kind: "allocs",
     numberOf: (_tables, slot) => slot,
-    keyOf: ({ allocations }, slot) => watchKey.row("allocs", allocations.idAt(slot), allocations.jobAt(slot).namespace),
+    keyOf: ({ allocations }, slot) => watchKey.row("allocs", allocations.idAt(slot)),
   },
   {
     kind: "allocs/job",

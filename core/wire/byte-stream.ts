@@ -104,6 +104,18 @@ export class ByteWriter {
     this.#buffer[this.#length++] = rest;
   }
 
+  /** Writes 32 bits, the highest first. */
+  uint32(value: number): void {
+    this.#reserve(4);
+    const buffer = this.#buffer;
+    const at = this.#length;
+    buffer[at] = value >>> 24;
+    buffer[at + 1] = value >>> 16;
+    buffer[at + 2] = value >>> 8;
+    buffer[at + 3] = value;
+    this.#length = at + 4;
+  }
+
   /** Writes a signed whole number. The lowest bit of the first byte is the sign. */
   int(value: number): void {
     // Durations may exceed 2^53. The arithmetic stays exact, because it only divides by powers of two.
@@ -131,6 +143,15 @@ export class ByteWriter {
     this.#reserve(value.length);
     this.#buffer.set(value, this.#length);
     this.#length += value.length;
+  }
+
+  /** Works like `raw` for a few bytes of a large array. A loop copies them faster than a view of them can be made. */
+  range(source: Uint8Array, from: number, length: number): void {
+    this.#reserve(length);
+    const buffer = this.#buffer;
+    const to = this.#length;
+    for (let at = 0; at < length; at++) buffer[to + at] = source[from + at] as number;
+    this.#length = to + length;
   }
 
   text(value: string): void {
