@@ -4,7 +4,7 @@ import { err, noLeader, ok, type Result, type Timers } from "#core/base";
 import { EventBroker } from "#core/events";
 import { answerRequest, type ClientNode } from "#client/node";
 import type { Consensus } from "#server/consensus";
-import { type ClientsPort, type HttpPorts, listLengthQuota, YieldQueue } from "#server/http";
+import { type ClientsPort, type HttpPorts, listLengthQuota, Wakeups, YieldQueue } from "#server/http";
 import type { NodeStreams } from "#server/rpc";
 import type { AgentOptions } from "./options.ts";
 import type { SelfReport } from "./self.ts";
@@ -69,6 +69,7 @@ export function httpPorts(
     parked: new CallerQuota(parkedPerAddress(options.connectionsPerAddress)),
     listLengths: listLengthQuota(),
     yieldQueue: new YieldQueue(),
+    wakeups: new Wakeups(),
     aclEnabled: options.settings.acl?.enabled ?? false,
     allowsDebugging: options.settings.enable_debug ?? options.isDev,
     clock: machine.clock,

@@ -43,4 +43,9 @@ export type Access =
   | { readonly scope: "node_pool"; readonly capability: PoolCapability }
   | { readonly scope: "variable"; readonly capability: VariableCapability }
   | { readonly scope: "all"; readonly of: readonly Access[] }
-  | { readonly scope: "by-query"; readonly choose: (query: QueryText) => Access };
+  | {
+      readonly scope: "by-query";
+      readonly choose: (query: QueryText) => Access;
+      /** The results that `choose` can have: the usual one, and the one for a special query. */
+      readonly choices: readonly [usual: Access, special: Access];
+    };

@@ -89,6 +89,7 @@ export const clusterEndpoints = {
     kind: "write",
     access: { scope: "management" },
     streamsBody: true,
+    bodyBytesMax: 2 * 1024 ** 3,
     query: {
       force: { type: "bool", help: "accept a snapshot of another region, without tokens, or with unreadable keys" },
     },

@@ -65,5 +65,5 @@ export function allOf(...of: readonly Access[]): Access {
 }
 
 export function byQuery(isMet: (query: QueryText) => boolean, ifMet: Access, otherwise: Access): Access {
-  return { scope: "by-query", choose: (query) => (isMet(query) ? ifMet : otherwise) };
+  return { scope: "by-query", choose: (query) => (isMet(query) ? ifMet : otherwise), choices: [otherwise, ifMet] };
 }

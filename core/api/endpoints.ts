@@ -451,6 +451,7 @@ export const endpoints = {
     access: open,
     help: "OpenID Connect discovery",
   },
+  "openapi.read": { methods: READ, path: "/v1/openapi.json", kind: "local", access: open, help: "describes this API" },
   "ui.root": { methods: READ, path: "/", kind: "local", access: open, help: "redirects to the web UI" },
   "ui.page": { methods: READ, path: "/ui/", kind: "local", access: open, help: "the web UI" },
   "ui.file": { methods: READ, path: "/ui/:file+", kind: "local", access: open, help: "a page of the web UI" },

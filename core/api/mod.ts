@@ -3,6 +3,7 @@ export type { Access, NamespaceAccess, OwnedKind } from "./access.ts";
 export { type CallerHeaders, callerHeaders, type HostNames, refuseCaller } from "./caller.ts";
 export { CallerQuota } from "./caller-quota.ts";
 export { callerOf, Connections } from "./connections.ts";
+export type { Endpoint } from "./endpoint.ts";
 export { bodyBytesMax, type EndpointName, endpoints } from "./endpoints.ts";
 export { notBuiltEndpoints } from "./not-built-endpoints.ts";
 export { parseBool, parseQueryOptions, parseUnsigned, queryBool, type QueryOptions, type QueryText } from "./query.ts";

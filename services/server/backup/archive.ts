@@ -4,6 +4,7 @@ import { text } from "node:stream/consumers";
 import { pipeline } from "node:stream/promises";
 import { createGunzip, createGzip } from "node:zlib";
 import type { Extract } from "tar-stream";
+import { bodyBytesMax } from "#core/api";
 import { err, failure, FailureError, failureOf, ok, orThrow, type Result } from "#core/base";
 import { SnapshotReader } from "#core/fsm";
 import type { Store } from "#core/store";
@@ -11,7 +12,7 @@ import type { Pieces, ScratchFile } from "./scratch-file.ts";
 
 export const ARCHIVE_VERSION = 1;
 /** The maximum size of the state in a snapshot. Each server holds the state in memory during a restore. */
-export const STATE_BYTES_MAX = 2 * 1024 * 1024 * 1024;
+export const STATE_BYTES_MAX = bodyBytesMax("operator.restore");
 /** The maximum size of meta.json and of SHA256SUMS. */
 const TEXT_BYTES_MAX = 64 * 1024;
 const FASTEST_LEVEL = 1;

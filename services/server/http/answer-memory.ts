@@ -7,6 +7,9 @@ import { CallerQuota } from "#core/api";
 const CALLER_LENGTH_MAX = 256 * 1024 * 1024;
 const TOTAL_LENGTH_MAX = 512 * 1024 * 1024;
 
+/** Short lists do not count, so that slow readers of long lists cannot keep other callers from getting a page. */
+const FREE_LENGTH = 64 * 1024;
+
 export function listLengthQuota(): CallerQuota {
   return new CallerQuota(CALLER_LENGTH_MAX, TOTAL_LENGTH_MAX);
 }
@@ -28,7 +31,8 @@ export class AnswerMemory {
 
   /** Reserves `length` more characters. Returns false if the quota is used up, or if the caller has hung up. */
   take(length: number): boolean {
-    if (this.#isClosed || !this.#quota.take(this.#caller, length)) return false;
+    const counted = countedOf(this.#length + length) - countedOf(this.#length);
+    if (this.#isClosed || (counted > 0 && !this.#quota.take(this.#caller, counted))) return false;
     this.#length += length;
     return true;
   }
@@ -36,6 +40,10 @@ export class AnswerMemory {
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    this.#quota.release(this.#caller, this.#length);
+    this.#quota.release(this.#caller, countedOf(this.#length));
   }
+}
+
+function countedOf(length: number): number {
+  return length > FREE_LENGTH ? length : 0;
 }

@@ -54,6 +54,20 @@ describe("the body of a request", () => {
     expect(await read).toMatchObject({ status: 408, text: "the body of this request did not arrive within 30 s" });
   });
 
+  it("is accepted in one piece although slow bodies use all memory", async () => {
+    const bodies = new Bodies(new HeldTimers());
+    const slow = Array.from({ length: 16 }, () => bodyOf());
+    for (const [at, body] of slow.entries()) {
+      body.write(Buffer.alloc(8 * MIB));
+      void bodies.read(body, `caller ${at}`, 8 * MIB);
+    }
+    const [partial, whole] = [bodyOf(10), bodyOf(5)];
+    partial.write("hello");
+    whole.end("hello");
+    expect(await bodies.read(partial, "a", 10)).toMatchObject({ status: 429 });
+    expect(await bodies.read(whole, "a", 10)).toHaveLength(5);
+  });
+
   it("is refused when its caller already uses too much memory for bodies", async () => {
     const bodies = new Bodies(new HeldTimers());
     const reads = ["a", "a", "a", "b"].map((caller) => {

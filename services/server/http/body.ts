@@ -20,8 +20,8 @@ export class Bodies {
 
   /** Resolves with the complete body, or with the answer that refuses it. The rest of a refused body is discarded. */
   read(stream: IncomingMessage, caller: string, bytesMax: number): Promise<Buffer | Reply> {
-    const tooLarge = text(`the body of this request may have at most ${bytesMax} bytes`, 413);
-    if (Number(stream.headers["content-length"] ?? 0) > bytesMax) return Promise.resolve(tooLarge);
+    const declared = declaredBytes(stream);
+    if (declared > bytesMax) return Promise.resolve(tooLarge(bytesMax));
     return new Promise((resolve) => {
       const chunks: Buffer[] = [];
       let bytes = 0;
@@ -32,7 +32,9 @@ export class Bodies {
         resolve(outcome);
       };
       const take = (chunk: Buffer): void => {
-        if (bytes + chunk.length > bytesMax) return finish(tooLarge);
+        if (bytes + chunk.length > bytesMax) return finish(tooLarge(bytesMax));
+        // The last piece is not kept waiting. A short body therefore gets through while slow ones use up the quota.
+        if (bytes + chunk.length === declared) return void chunks.push(chunk);
         if (!this.#quota.take(caller, chunk.length))
           return finish(text("this server is receiving too many request bodies; try again in a second", 429));
         bytes += chunk.length;
@@ -46,4 +48,17 @@ export class Bodies {
       stream.on("data", take).on("end", end).on("close", broken);
     });
   }
+}
+
+/** Returns the refusal of a body that its handler would read as a stream, if its declared length is too large. */
+export function refuseUpload(stream: IncomingMessage, bytesMax: number): Reply | undefined {
+  return declaredBytes(stream) > bytesMax ? tooLarge(bytesMax) : undefined;
+}
+
+function declaredBytes({ headers }: IncomingMessage): number {
+  return Number(headers["content-length"] ?? 0);
+}
+
+function tooLarge(bytesMax: number): Reply {
+  return text(`the body of this request may have at most ${bytesMax} bytes`, 413);
 }

@@ -2,7 +2,7 @@ import { err, ok, type Result } from "#core/base";
 import type { AnswerMemory } from "./answer-memory.ts";
 
 /** The time for which a list is encoded before other requests get their turn. */
-const SLICE_MS = 10;
+const SLICE_MS = 3;
 /** The maximum length of a list in one answer, in characters. */
 const LENGTH_MAX = 256 * 1024 * 1024;
 

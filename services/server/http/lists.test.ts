@@ -10,6 +10,7 @@ import { regionBook, sampleJob, sampleNode } from "#test/support";
 import { YieldQueue } from "./json-list.ts";
 import type { HttpPorts } from "./ports.ts";
 import { HttpServer } from "./server.ts";
+import { Wakeups } from "./wakeups.ts";
 
 const ALLOCATIONS = 100_000;
 /** The number of allocations that one log entry creates. */
@@ -65,6 +66,7 @@ const server = new HttpServer({
   parked: new CallerQuota(10),
   listLengths: lengths,
   yieldQueue: new YieldQueue(),
+  wakeups: new Wakeups(),
   timers: realTimers,
   responseHeaders: {},
 } as unknown as HttpPorts);

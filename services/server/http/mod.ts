@@ -1,6 +1,9 @@
 /** The HTTP API: answers the endpoints that `core/api` declares, with the state and the services that it is given. */
 export { listLengthQuota } from "./answer-memory.ts";
 export { textOf } from "./ask-node.ts";
+export { loadOpenApi } from "./handlers/openapi.ts";
 export { YieldQueue } from "./json-list.ts";
+export type { JsonSchema, OpenApiDocument, Operation } from "./openapi/types.ts";
 export type { ClientsPort, HttpPorts } from "./ports.ts";
 export { HttpServer } from "./server.ts";
+export { Wakeups } from "./wakeups.ts";

@@ -1,4 +1,4 @@
-import { err, ok, type Result } from "#core/base";
+import { err, ok, type Result, sortedLazily } from "#core/base";
 import { rowKey, type RowTable, type SequencedTable } from "#core/store";
 import { ALL_NAMESPACES, type ApiRequest } from "./request.ts";
 
@@ -41,6 +41,26 @@ export function fromToken<T>(rows: readonly T[], tokenOf: (row: T) => string, { 
   return ordered.filter((row) => compareTokens(tokenOf(row), nextToken) * (reverse ? -1 : 1) >= 0);
 }
 
+/** Returns the rows of a table that is ordered by name, from `next_token` on. */
+export function namedRows<T>(table: Pick<RowTable<T>, "clone">, { options }: ApiRequest): Result<Iterable<T>> {
+  return ok(table.clone().values(options.prefix, { from: options.nextToken, isReversed: options.reverse }));
+}
+
+/** Reads the start of a list about one job, node or evaluation. Such a list is always ordered by creation. */
+export function startInPart({ options }: ApiRequest): Result<Start> {
+  return startOf(options, CREATION_TOKEN);
+}
+
+/** Orders the rows of a job by creation, and returns those from `next_token` on. */
+export function createdRows<T extends Created>(rows: readonly T[], request: ApiRequest): Result<Iterable<T>> {
+  const start = startInPart(request);
+  if (!start.ok) return start;
+  const [index, id = ""] = start.value.from?.split(".") ?? [];
+  const [first, sign] = [{ createIndex: Number(index), id }, start.value.isReversed ? -1 : 1];
+  const remaining = index === undefined ? rows : rows.filter((row) => compareCreation(row, first) * sign >= 0);
+  return ok(sortedLazily(remaining, (left, right) => compareCreation(left, right) * sign));
+}
+
 /** Compares tokens by the index at their beginning, or as strings if they have none. */
 function compareTokens(left: string, right: string): number {
   const [a, b] = [/^(\d+)\./.exec(left), /^(\d+)\./.exec(right)];
@@ -54,10 +74,15 @@ interface Created {
 }
 
 /** Walks through a table by id if there is a prefix, and otherwise by creation. */
-export function rowsFrom<T>(table: SequencedTable<T>, prefix: string, request: ApiRequest): Result<Iterable<T>> {
+export function rowsFrom<T>(
+  table: SequencedTable<T>,
+  prefix: string,
+  request: ApiRequest,
+  namespace?: string,
+): Result<Iterable<T>> {
   const start = startByCreation(request);
   if (!start.ok) return start;
-  return ok(prefix === "" ? table.sequence(start.value) : table.clone().values(prefix, start.value));
+  return ok(prefix === "" ? table.sequence(start.value, namespace) : table.clone().values(prefix, start.value));
 }
 
 /**
@@ -87,7 +112,11 @@ export function creationToken(row: Created): string {
 }
 
 export function byCreation<T extends Created>(rows: readonly T[]): T[] {
-  return rows.toSorted((left, right) => left.createIndex - right.createIndex || (left.id < right.id ? -1 : 1));
+  return rows.toSorted(compareCreation);
+}
+
+function compareCreation(left: Created, right: Created): number {
+  return left.createIndex - right.createIndex || (left.id < right.id ? -1 : left.id > right.id ? 1 : 0);
 }
 
 /** Refuses a string that is not the beginning of a UUID, with the same error messages as Nomad. */
@@ -117,4 +146,9 @@ export function checkId(id: string, what: string): Result<string> {
 /** Returns a test for rows in the namespace of the request, or in any if it wants all. */
 export function isInNamespace({ namespace }: ApiRequest): (row: { readonly namespace: string }) => boolean {
   return namespace === ALL_NAMESPACES ? () => true : (row) => row.namespace === namespace;
+}
+
+/** Returns the namespace of the request, or undefined if it wants all. */
+export function wantedNamespace({ namespace }: ApiRequest): string | undefined {
+  return namespace === ALL_NAMESPACES ? undefined : namespace;
 }

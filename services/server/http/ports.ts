@@ -19,6 +19,7 @@ import type { Tokens } from "#server/tokens";
 import type { Variables } from "#server/variables";
 import type { HostVolumes } from "#server/volumes";
 import type { YieldQueue } from "./json-list.ts";
+import type { Wakeups } from "./wakeups.ts";
 
 /** Sends requests to the clients on the nodes. */
 export interface ClientsPort {
@@ -125,6 +126,7 @@ export interface HttpPorts {
   readonly listLengths: CallerQuota;
   /** Shares the time of the event loop between long lists. */
   readonly yieldQueue: YieldQueue;
+  readonly wakeups: Wakeups;
   readonly responseHeaders: Readonly<Record<string, string>>;
   /** Returns a file of the web UI. */
   readonly uiPage: (file: string) => { readonly contentType: string; readonly body: string } | undefined;

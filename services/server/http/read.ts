@@ -1,9 +1,12 @@
-import { type Failure, failure, ok, type Result } from "#core/base";
-import { type Store, watchedTable, type WatchKey } from "#core/store";
+import { type Failure, failure, ok, type Result, type TimerHandle } from "#core/base";
+import { type Store, watchedTable, type Watches, type WatchKey } from "#core/store";
 import type { EncodedList } from "./json-list.ts";
 import type { HttpPorts } from "./ports.ts";
 import { failed, type Headers, json, type Reply, text } from "./reply.ts";
 import type { ApiRequest } from "./request.ts";
+import type { Audience } from "./wakeups.ts";
+
+type Body = Result<string | EncodedList>;
 
 /** The result of a query, and its index. */
 export interface Found {
@@ -13,7 +16,7 @@ export interface Found {
    * function builds the body only when the answer is about to be sent. It must begin to read the state before its first
    * `await`.
    */
-  readonly json: string | ((index: number) => Promise<Result<string | EncodedList>>) | undefined;
+  readonly json: string | ((index: number) => Body | Promise<Body>) | undefined;
   readonly missing?: string;
 }
 
@@ -21,36 +24,58 @@ export interface Found {
 export interface Query {
   readonly watch: readonly WatchKey[];
   find(store: Store): Result<Found>;
+  /** Whether all callers who may ask get the same body for the same index. */
+  readonly isSameForAll?: boolean | undefined;
 }
 
 /** Answers a query. If the request names an index, waits until the answer has a higher one or the waiting time is over. */
 export async function answer(query: Query, request: ApiRequest, ports: HttpPorts): Promise<Reply> {
-  const { minIndex, waitMs } = request.options;
+  const { minIndex } = request.options;
   const found = findVisible(query, request, ports);
   if (!found.ok) return failed(found.failure);
   if (minIndex === 0 || found.value.index > minIndex) return reply(found.value, ports);
   if (!ports.parked.take(request.address)) return failed(tooManyParked(ports.parked.each));
-  const timeout = new Timeout(jittered(waitMs, request), ports);
-  // End the wait when this server stops leading, so that the caller asks again. A former leader may be cut off and see
-  // no more changes.
-  const forgetTerm = request.options.allowStale ? undefined : ports.route.atEndOfTerm(() => timeout.end());
+  return answerLater(query, request, ports);
+}
+
+async function answerLater(query: Query, request: ApiRequest, ports: HttpPorts): Promise<Reply> {
+  const wait = new Wait(request, ports);
   try {
-    return await answerLater(query, timeout, request, ports);
+    for (;;) {
+      await wait.forChange(query.watch);
+      const audience = await ports.wakeups.turnOf(request, query.isSameForAll);
+      const found = findVisible(query, request, ports);
+      if (!found.ok) return failed(found.failure);
+      if (found.value.index > request.options.minIndex || wait.isOver)
+        return await sharedReply(audience, found.value, query, request, ports);
+    }
   } finally {
-    forgetTerm?.();
-    timeout.stop();
+    wait.stop();
     ports.parked.release(request.address);
   }
 }
 
-async function answerLater(query: Query, timeout: Timeout, request: ApiRequest, ports: HttpPorts): Promise<Reply> {
-  for (;;) {
-    await changeOf(query.watch, timeout, request, ports);
-    const found = findVisible(query, request, ports);
-    if (!found.ok) return failed(found.failure);
-    const isNew = found.value.index > request.options.minIndex;
-    if (isNew || timeout.isOver || request.signal.aborted) return reply(found.value, ports);
+/** Returns the answer that another query has encoded for this index, or else encodes one for the others. */
+async function sharedReply(
+  audience: Audience,
+  found: Found,
+  query: Query,
+  request: ApiRequest,
+  ports: HttpPorts,
+): Promise<Reply> {
+  if (audience.answer?.index !== found.index) {
+    audience.answer = {
+      index: found.index,
+      reply: reply(found, ports).then((made) => ({ ...made, bodies: new Map() })),
+    };
+    return audience.answer.reply;
   }
+  const shared = await audience.answer.reply;
+  const length = shared.kind === "list" ? shared.items.reduce((sum, item) => sum + item.length, 0) : 0;
+  if (shared.kind !== "text" && request.memory.take(length)) return shared;
+  // The other query may have failed for a reason of its own, for example because its caller has hung up.
+  const own = findVisible(query, request, ports);
+  return own.ok ? reply(own.value, ports) : failed(own.failure);
 }
 
 /**
@@ -78,43 +103,47 @@ function jittered(waitMs: number, request: ApiRequest): number {
   return waitMs + (request.options.minIndex % 16) * (waitMs / 256);
 }
 
-class Timeout {
-  isOver = false;
+/** The wait of a blocking query. It is over when its time has passed or its caller has hung up. */
+class Wait {
+  isOver: boolean;
+  readonly #signal: AbortSignal;
+  readonly #watches: Watches;
+  readonly #timer: TimerHandle;
+  readonly #forgetTerm: (() => void) | undefined;
   #wake: (() => void) | undefined;
-  readonly #stop: () => void;
+  #leave: (() => void) | undefined;
 
-  constructor(delayMs: number, ports: HttpPorts) {
-    const handle = ports.timers.after(delayMs, () => this.end());
-    this.#stop = () => handle.cancel();
+  constructor(request: ApiRequest, { state, timers, route }: HttpPorts) {
+    this.#signal = request.signal;
+    this.#watches = state.watches;
+    this.isOver = request.signal.aborted;
+    this.#timer = timers.after(jittered(request.options.waitMs, request), this.#end);
+    // End the wait when this server stops leading, so that the caller asks again. A former leader may be cut off and
+    // see no more changes.
+    this.#forgetTerm = request.options.allowStale ? undefined : route.atEndOfTerm(this.#end);
+    request.signal.addEventListener("abort", this.#end);
   }
 
-  end(): void {
-    this.isOver = true;
-    this.#wake?.();
-  }
-
-  onOver(wake: () => void): void {
-    this.#wake = wake;
-    if (this.isOver) wake();
+  /** Resolves when one of the keys changes or the wait is over. */
+  forChange(watch: readonly WatchKey[]): Promise<void> {
+    return new Promise((resolve) => {
+      this.#wake = resolve;
+      if (this.isOver) resolve();
+      else this.#leave = this.#watches.park(watch, resolve);
+    });
   }
 
   stop(): void {
-    this.#stop();
+    this.#timer.cancel();
+    this.#forgetTerm?.();
+    this.#signal.removeEventListener("abort", this.#end);
   }
-}
 
-/** Resolves when one of the watched keys changes, the time is over, or the caller hangs up. */
-function changeOf(watch: readonly WatchKey[], timeout: Timeout, request: ApiRequest, ports: HttpPorts): Promise<void> {
-  return new Promise((resolve) => {
-    const leave = ports.state.watches.park(watch, () => done());
-    const done = (): void => {
-      leave();
-      request.signal.removeEventListener("abort", done);
-      resolve();
-    };
-    request.signal.addEventListener("abort", done, { once: true });
-    timeout.onOver(done);
-  });
+  readonly #end = (): void => {
+    this.isOver = true;
+    this.#leave?.();
+    this.#wake?.();
+  };
 }
 
 async function reply(found: Found, ports: HttpPorts): Promise<Reply> {

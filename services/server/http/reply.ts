@@ -2,7 +2,12 @@ import type { WebSocket } from "ws";
 import { type Failure, httpStatus, type Result } from "#core/base";
 
 /** The answer of a handler, before the server turns it into headers and bytes. */
-export type Reply =
+export type Reply = ReplyContent & {
+  /** A reply to many callers keeps its bytes here, for each combination of indentation and compression. */
+  readonly bodies?: Map<string, Promise<Buffer>> | undefined;
+};
+
+type ReplyContent =
   | { readonly kind: "json"; readonly json: string; readonly status?: number; readonly headers?: Headers }
   /** A list whose items are JSON. */
   | { readonly kind: "list"; readonly items: readonly string[]; readonly headers?: Headers }
@@ -34,13 +39,15 @@ export function text(message: string, status: number, headers?: Headers): Reply 
 
 /**
  * Answers with a failure. As in Nomad, the body is only the message. The location of the error and the hint are in the
- * header `X-Drover-Hint`.
+ * header `X-Drover-Hint`. Many mistakes of callers have the status 500, so `X-Drover-Error` tells them from faults of
+ * the server.
  */
 export function failed(reason: Failure): Reply {
   const place = reason.place ? `${reason.place.file}:${reason.place.line}:${reason.place.column}` : reason.field;
   const advice = [place && `at ${place}`, reason.hint].filter((part) => part !== undefined && part !== "").join("; ");
-  const headers = advice === "" ? undefined : { "X-Drover-Hint": headerText(advice) };
-  return text(reason.message, httpStatus(reason.code), headers);
+  const status = httpStatus(reason.code);
+  const hint = advice === "" ? undefined : { "X-Drover-Hint": headerText(advice) };
+  return text(reason.message, status, status < 500 ? hint : { ...hint, "X-Drover-Error": reason.code });
 }
 
 /** Answers a write whose only result is its index. */

@@ -13,6 +13,8 @@ export interface ApiRequest {
   readonly method: string;
   readonly params: PathParams;
   readonly query: QueryText;
+  /** The query as it was sent, with its question mark. */
+  readonly search: string;
   /** Returns all values of a parameter that may be repeated. */
   readonly queryAll: (name: string) => readonly string[];
   readonly options: QueryOptions;

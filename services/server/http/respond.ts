@@ -5,6 +5,7 @@ import { indentJson } from "#core/wire";
 import type { Reply } from "./reply.ts";
 
 const TEXT = "text/plain; charset=utf-8";
+const HTML = "text/html; charset=utf-8";
 
 /** A reply in the form in which it is sent. */
 export interface Outgoing {
@@ -31,17 +32,22 @@ export async function respond(reply: Reply, options: RespondOptions): Promise<Ou
   const common = { Vary: "Accept-Encoding", ...options.extraHeaders, ...reply.headers };
   if (reply.kind === "stream")
     return { status: 200, headers: { ...common, "Content-Type": reply.contentType }, body: reply.chunks };
-  if (reply.kind === "list") return respondList(reply.items, common, options);
+  if (reply.kind === "list") return respondList(reply, common, options);
   if (reply.kind === "empty") return { status: reply.status, headers: common, body: Buffer.alloc(0) };
-  const [contentType, text] = content(reply, options.pretty);
-  const headers = { "Content-Type": contentType, ...common };
-  const body = Buffer.from(text);
-  if (!options.gzip) return { status: reply.status ?? 200, headers, body };
-  return {
-    status: reply.status ?? 200,
-    headers: { ...headers, "Content-Encoding": "gzip" },
-    body: await compressed(body),
-  };
+  const contentType = reply.kind === "json" ? "application/json" : reply.kind === "html" ? HTML : TEXT;
+  const headers = { "Content-Type": contentType, ...common, ...(options.gzip && { "Content-Encoding": "gzip" }) };
+  const form = `${options.pretty} ${options.gzip}`;
+  const body = reply.bodies?.get(form) ?? bytesOf(reply, options);
+  reply.bodies?.set(form, body);
+  return { status: reply.status ?? 200, headers, body: await body };
+}
+
+async function bytesOf(
+  reply: Exclude<Reply, { kind: "stream" | "empty" | "list" }>,
+  options: RespondOptions,
+): Promise<Buffer> {
+  const text = reply.kind !== "json" ? reply.text : options.pretty ? `${indentJson(reply.json)}\n` : reply.json;
+  return options.gzip ? compressed(Buffer.from(text)) : Buffer.from(text);
 }
 
 /**
@@ -49,14 +55,16 @@ export async function respond(reply: Reply, options: RespondOptions): Promise<Ou
  * the event loop.
  */
 function respondList(
-  items: readonly string[],
+  { items, bodies }: Extract<Reply, { kind: "list" }>,
   headers: Readonly<Record<string, string>>,
   options: RespondOptions,
 ): Promise<Outgoing> | Outgoing {
   const parts = partsOf(items, options.pretty);
   const first = parts.next().value ?? "";
   const second = parts.next();
-  if (second.done) return respond({ kind: "json", json: first, headers }, { ...options, pretty: false });
+  // The bytes are not indented again, so they cannot be kept under the same name as those without indentation.
+  const short = { kind: "json", json: first, headers, bodies: options.pretty ? undefined : bodies } as const;
+  if (second.done) return respond(short, { ...options, pretty: false });
   const body = Readable.from(joined([first, second.value], parts), { objectMode: false });
   const common = { "Content-Type": "application/json", ...headers };
   if (!options.gzip) return { status: 200, headers: common, body };
@@ -83,12 +91,4 @@ function* partsOf(items: readonly string[], pretty: boolean): Generator<string, 
     part = "";
   }
   yield part + end;
-}
-
-function content(
-  reply: Exclude<Reply, { kind: "stream" | "empty" | "list" }>,
-  pretty: boolean,
-): [contentType: string, text: string] {
-  if (reply.kind === "json") return ["application/json", pretty ? `${indentJson(reply.json)}\n` : reply.json];
-  return [reply.kind === "html" ? "text/html; charset=utf-8" : TEXT, reply.text];
 }

@@ -1,5 +1,6 @@
 import type { EventEmitter } from "node:events";
 import { IncomingMessage, type Server } from "node:http";
+import type { Socket } from "node:net";
 import { type Duplex, Readable } from "node:stream";
 import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from "fastify";
 import { unknownCaller } from "#core/acl";
@@ -22,7 +23,7 @@ import { Turns } from "#server/forwarding";
 import { credentialsOf } from "./access/authenticator.ts";
 import { Guard } from "./access/guard.ts";
 import { AnswerMemory } from "./answer-memory.ts";
-import { Bodies } from "./body.ts";
+import { Bodies, refuseUpload } from "./body.ts";
 import { AGENT_NODE_HEADER, bringToLeader, type Exchange, needsLeader } from "./forward.ts";
 import { redirect } from "./handlers/agent.ts";
 import type { HttpPorts } from "./ports.ts";
@@ -38,7 +39,9 @@ import { WebSockets } from "./websockets.ts";
 const HEADER_TIMEOUT_MS = 5000;
 const REQUEST_TIMEOUT_MS = 60_000;
 const KEEP_ALIVE_MS = 72_000;
-const CONNECTIONS_MAX = 4096;
+const CONNECTIONS_MAX = 16_384;
+/** A caller that reads nothing of a long list for this time is cut off, because the list holds shared memory. */
+const STALLED_READER_MS = 60_000;
 /** The maximum time that a request waits for a server that is still starting. */
 const STARTING_MS = 5000;
 const NO_SENTINEL = failure("enterprise_only", "Nomad Enterprise only endpoint", {
@@ -150,7 +153,8 @@ export class HttpServer {
     app.removeAllContentTypeParsers();
     app.addContentTypeParser("*", (request: FastifyRequest, payload: IncomingMessage) => {
       const endpoint = targetOf(request)?.endpoint;
-      if (endpoint && "streamsBody" in endpoints[endpoint]) return Promise.resolve(undefined);
+      if (endpoint && "streamsBody" in endpoints[endpoint])
+        return Promise.resolve(refuseUpload(payload, bodyBytesMax(endpoint)));
       return this.#bodies.read(
         payload,
         callerOf(request.raw.socket),
@@ -175,7 +179,7 @@ export class HttpServer {
     const status = (error as { readonly statusCode?: number }).statusCode ?? 500;
     if (status < 500) return text(failureOf(error).message, status);
     this.#ports.report(failureOf(error));
-    return text("internal error: see the agent's log", 500);
+    return failed(failure("internal", "internal error: see the agent's log"));
   }
 
   /**
@@ -219,6 +223,7 @@ export class HttpServer {
       method: request.method,
       params,
       query: (name) => url.query.get(name) ?? undefined,
+      search: url.search,
       queryAll: (name) => url.query.getAll(name),
       body: body.toString("utf8"),
       bodyBytes: body,
@@ -307,7 +312,7 @@ export class HttpServer {
 
   async #upgrade(request: FastifyRequest, reply: FastifyReply, upgrade: Upgrade): Promise<FastifyReply | undefined> {
     if (!this.#webSockets.isAskedBy(request.raw))
-      return this.#send(request, reply, text("websocket connection not found in context", 500));
+      return this.#send(request, reply, failed(failure("invalid", "websocket connection not found in context")));
     reply.hijack();
     await this.#webSockets.accept(request.raw, upgrade);
     return undefined;
@@ -324,6 +329,8 @@ export class HttpServer {
     });
     reply.code(outgoing.status).headers(outgoing.headers);
     if (outgoing.body instanceof Buffer) return reply.send(outgoing.body);
+    // Connections inside the process have no timeouts.
+    if (answer.kind === "list") (request.raw.socket as Partial<Socket>).setTimeout?.(STALLED_READER_MS);
     return reply.send(Readable.from(outgoing.body, { objectMode: false }));
   }
 }

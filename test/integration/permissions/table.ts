@@ -333,6 +333,7 @@ const operators = [
   row("GET /v1/operator/keyring/keys", "operator:keyring-read"),
   row("WRITE /v1/operator/keyring/rotate", "operator:keyring-rotate"),
   row("DELETE /v1/operator/keyring/key/<newRootKey>", "operator:keyring-delete"),
+  row("GET /v1/openapi.json", NOTHING),
   // Drover has no licence key, and says so to everybody.
   row("GET /v1/operator/license", NOTHING, { answers: /^204 $/ }),
   notBuilt("WRITE /v1/operator/license", NOTHING),

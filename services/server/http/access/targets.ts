@@ -1,7 +1,7 @@
 /** Finds the namespace, the pool or the task that a request is about. */
 import type { EndpointName, OwnedKind } from "#core/api";
 import { ref, struct, text } from "#core/schema";
-import type { Store } from "#core/store";
+import { rowKey, type Store } from "#core/store";
 import { type ApiRequest, decodeBody, decodeSharedBody } from "../request.ts";
 
 /**
@@ -48,10 +48,7 @@ export function ownerOf(kind: OwnedKind, request: ApiRequest, store: Store): str
   if (kind === "evaluation") return store.evaluations.get(id)?.namespace;
   if (kind === "deployment") return store.deployments.get(id)?.namespace;
   if (kind === "scaling-policy")
-    return store
-      .scalingJobs()
-      .find(({ taskGroups }) => taskGroups?.some(({ scaling }) => scaling && scaling.id === request.params["id"]))
-      ?.namespace;
+    return [...store.scalingPolicies.values(rowKey(request.params["id"] ?? "", ""))][0]?.namespace;
   const slot = store.allocations.slotOf(id);
   return slot === undefined ? undefined : store.allocations.jobAt(slot).namespace;
 }

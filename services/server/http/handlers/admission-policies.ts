@@ -1,7 +1,7 @@
 import { err, ok } from "#core/base";
 import { AdmissionPolicy, AdmissionPolicyStub } from "#core/model";
 import { type Store, watchKey } from "#core/store";
-import { fromToken } from "../pages.ts";
+import { namedRows } from "../pages.ts";
 import { acknowledged, failed } from "../reply.ts";
 import { type ApiRequest, decodeBody } from "../request.ts";
 import { type Handler, type Handlers, readList, readOne } from "./handler.ts";
@@ -15,7 +15,7 @@ const list: Handler = (request, ports) =>
     {
       noun: AdmissionPolicyStub,
       watch: () => [watchKey.table("admission_policies")],
-      rows: (store) => ok(fromToken([...store.admissionPolicies.rows.values(request.options.prefix)], token, request)),
+      rows: (store) => namedRows(store.admissionPolicies.rows, request),
       token,
       stub: (policy: AdmissionPolicy): AdmissionPolicyStub => policy,
       index,

@@ -6,9 +6,9 @@ import { failed, json, writeHeaders } from "../reply.ts";
 import { decodeBody } from "../request.ts";
 import type { Handler, Handlers } from "./handler.ts";
 
-const RestartBody = struct("AllocationRestartRequest", { taskName: text(1), allTasks: bool(2) });
-const SignalBody = struct("AllocationSignalRequest", { task: text(1), signal: text(2) });
-const PauseBody = struct("AllocationPauseRequest", { task: text(1), scheduleState: text(2) });
+export const RestartBody = struct("AllocationRestartRequest", { taskName: text(1), allTasks: bool(2) });
+export const SignalBody = struct("AllocationSignalRequest", { task: text(1), signal: text(2) });
+export const PauseBody = struct("AllocationPauseRequest", { task: text(1), scheduleState: text(2) });
 /**
  * The reply to an action that a node has carried out. Such actions are not written to the Raft log, so the index is 0.
  */

@@ -7,10 +7,11 @@ import {
   checkIdPrefix,
   createdTokenOf,
   creationToken,
-  fromToken,
   isInNamespace,
   rowsFrom,
   startByCreation,
+  startInPart,
+  wantedNamespace,
 } from "../pages.ts";
 import { ALL_NAMESPACES, type ApiRequest } from "../request.ts";
 import { namespaceAt, withJob } from "../stubs.ts";
@@ -36,7 +37,7 @@ function slotsOf({ allocations }: Store, request: ApiRequest): Result<Iterable<n
   if (!start.ok) return start;
   return ok(
     prefix.value === ""
-      ? allocations.created.slots(start.value)
+      ? allocations.created.slots(start.value, wantedNamespace(request))
       : allocations.ids.withPrefix(prefix.value, start.value),
   );
 }
@@ -45,10 +46,10 @@ export function tokenOf({ allocations }: Store, slot: number): string {
   return creationToken({ createIndex: allocations.columns.createIndex.get(slot), id: allocations.idAt(slot) });
 }
 
-/** Orders a few allocations by creation, and returns those from `next_token` on. */
-export function slotsFromToken(store: Store, slots: readonly number[], request: ApiRequest): readonly number[] {
-  const ordered = slots.toSorted((left, right) => store.allocations.created.compare(left, right));
-  return fromToken(ordered, (slot) => tokenOf(store, slot), request);
+/** Orders the allocations of a job, a node or an evaluation by creation, and returns those from `next_token` on. */
+export function slotsFromToken(store: Store, slots: readonly number[], request: ApiRequest): Result<Iterable<number>> {
+  const start = startInPart(request);
+  return start.ok ? ok(store.allocations.created.among(slots, start.value)) : start;
 }
 
 /**
@@ -82,7 +83,7 @@ const list = withFlags(flagsOf, (request, ports, flags) =>
 const read = readOne(
   Allocation,
   "alloc not found",
-  (request) => [watchKey.row("allocs", request.params["id"] ?? "", request.namespace)],
+  (request) => [watchKey.row("allocs", request.params["id"] ?? "")],
   (store, request) => {
     const id = checkId(request.params["id"] ?? "", "alloc");
     if (!id.ok) return id;
@@ -94,15 +95,15 @@ const read = readOne(
 
 /** Creates a handler that lists the allocations that `slots` selects. */
 export function allocationList(
-  watch: (request: ApiRequest) => WatchKey,
+  watch: (request: ApiRequest, store: Store) => WatchKey,
   slots: (store: Store, request: ApiRequest) => readonly number[],
 ): Handler {
   return (request, ports) =>
     readList(
       {
         noun: AllocListStub,
-        watch: () => [watch(request)],
-        rows: (store) => ok(slotsFromToken(store, slots(store, request), request)),
+        watch: () => [watch(request, ports.state.store())],
+        rows: (store) => slotsFromToken(store, slots(store, request), request),
         isShown: (slot, store) => store.allocations.isUsedAt(slot),
         namespaceOf: namespaceAt,
         filter,
@@ -127,7 +128,7 @@ const deployments: Handler = (request, ports) =>
       watch: () => [watchKey.table("deployments")],
       rows: (store) => {
         const prefix = checkIdPrefix(request.options.prefix);
-        return prefix.ok ? rowsFrom(store.deployments, prefix.value, request) : prefix;
+        return prefix.ok ? rowsFrom(store.deployments, prefix.value, request, wantedNamespace(request)) : prefix;
       },
       isShown: isInNamespace(request),
       token: createdTokenOf(request),
@@ -141,7 +142,7 @@ const deployments: Handler = (request, ports) =>
 const deployment = readOne(
   Deployment,
   "deployment not found",
-  () => [watchKey.table("deployments")],
+  ({ params }) => [watchKey.row("deployments", (params["id"] ?? "").toLowerCase())],
   (store, request) => {
     const id = checkId(request.params["id"] ?? "", "deployment");
     return id.ok ? ok(store.deployments.get(id.value)) : id;
@@ -150,7 +151,10 @@ const deployment = readOne(
 );
 
 const ofDeployment = allocationList(
-  () => watchKey.table("allocs"),
+  ({ params }, { deployments: rows }) => {
+    const known = rows.get(params["id"] ?? "");
+    return known ? watchKey.allocsOfJob(known.namespace, known.jobId) : watchKey.row("deployments", params["id"] ?? "");
+  },
   (store, { params }) => slotsOfDeployment(store, params["id"] ?? ""),
 );
 

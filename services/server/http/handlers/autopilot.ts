@@ -8,7 +8,7 @@ import { failed, json, text } from "../reply.ts";
 import { decodeBody } from "../request.ts";
 import type { Handler, Handlers } from "./handler.ts";
 
-const SentRules = struct("AutopilotRequest", {
+export const SentRules = struct("AutopilotRequest", {
   cleanupDeadServers: bool(1),
   lastContactThreshold: textField(2),
   maxTrailingLogs: int(3),

@@ -8,8 +8,8 @@ import { failed, json, text } from "../reply.ts";
 import { type ApiRequest, decodeBody } from "../request.ts";
 import type { Handler, Handlers } from "./handler.ts";
 
-const MetaBody = struct("NodeMetaApplyRequest", { nodeId: textField(1), meta: map(2, any) });
-const RenewBody = struct("NodeIdentityRenewRequest", { nodeId: textField(1) });
+export const MetaBody = struct("NodeMetaApplyRequest", { nodeId: textField(1), meta: map(2, any) });
+export const RenewBody = struct("NodeIdentityRenewRequest", { nodeId: textField(1) });
 /** Jobs refer to metadata as `${meta.KEY}`, so every part of a key must be an identifier of HCL. */
 const IDENTIFIER = /^[\p{ID_Start}_][\p{ID_Continue}-]*$/u;
 const NO_CLIENT = text("this agent runs no client", 501);

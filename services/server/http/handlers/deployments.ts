@@ -9,7 +9,7 @@ import { type ApiRequest, decodeBody } from "../request.ts";
 import type { Handler, Handlers } from "./handler.ts";
 
 /** The bodies of all actions on deployments. Each action reads its own fields. */
-const ActionBody = struct("DeploymentActionRequest", {
+export const ActionBody = struct("DeploymentActionRequest", {
   deploymentId: textField(1),
   pause: bool(2),
   all: bool(3),

@@ -4,14 +4,13 @@ import { Evaluation, EvaluationStub } from "#core/model";
 import { type Store, watchKey } from "#core/store";
 import { encodeJson } from "#core/wire";
 import {
-  byCreation,
   checkId,
   checkIdPrefix,
+  createdRows,
   createdTokenOf,
-  creationToken,
-  fromToken,
   isInNamespace,
   rowsFrom,
+  wantedNamespace,
 } from "../pages.ts";
 import { answer } from "../read.ts";
 import { ALL_NAMESPACES, type ApiRequest } from "../request.ts";
@@ -26,8 +25,8 @@ function rowsOf(store: Store, request: ApiRequest): Result<Iterable<Evaluation>>
   const prefix = checkIdPrefix(request.options.prefix, "eval");
   if (!prefix.ok) return prefix;
   if (job === "" || request.namespace === ALL_NAMESPACES || prefix.value !== "")
-    return rowsFrom(store.evaluations, prefix.value, request);
-  return ok(fromToken(byCreation(store.evaluationsOf(request.namespace, job)), creationToken, request));
+    return rowsFrom(store.evaluations, prefix.value, request, wantedNamespace(request));
+  return createdRows(store.evaluationsOf(request.namespace, job), request);
 }
 
 function listing(request: ApiRequest): Listing<Evaluation, Evaluation> {
@@ -54,14 +53,14 @@ const read = withFlags(
   (request, ports, related) =>
     answer(
       {
-        watch: [watchKey.row("evals", request.params["id"] ?? "", request.namespace)],
+        watch: [watchKey.row("evals", request.params["id"] ?? "")],
         find: (store) => {
           const id = checkId(request.params["id"] ?? "", "failed to lookup eval: eval");
           if (!id.ok) return id;
           const found = store.evaluations.get(id.value);
           if (!found) return ok({ index: store.tableIndex("evals"), json: undefined, missing: "eval not found" });
-          const shown = related ? { ...found, relatedEvals: relatedOf(store, found) } : found;
-          return ok({ index: found.modifyIndex, json: encodeJson(Evaluation, shown) });
+          const shown = (): Evaluation => (related ? { ...found, relatedEvals: relatedOf(store, found) } : found);
+          return ok({ index: found.modifyIndex, json: () => ok(encodeJson(Evaluation, shown())) });
         },
       },
       request,

@@ -4,7 +4,7 @@ import { failed, json, type Reply } from "../reply.ts";
 import { decodeBody } from "../request.ts";
 import type { Handler, Handlers } from "./handler.ts";
 
-const KeyBody = struct("KeyringRequest", { key: text(1) });
+export const KeyBody = struct("KeyringRequest", { key: text(1) });
 
 /** Counts the servers that have each key. */
 function report(keysOfServers: readonly (readonly string[])[]): Reply {

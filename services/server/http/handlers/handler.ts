@@ -6,7 +6,7 @@ import type { Store, WatchKey } from "#core/store";
 import { encodeJson, encodeValue } from "#core/wire";
 import { type EncodedList, encodeList } from "../json-list.ts";
 import type { HttpPorts } from "../ports.ts";
-import { answer, type Found } from "../read.ts";
+import { answer, type Found, type Query } from "../read.ts";
 import { failed, type Reply, type Upgrade } from "../reply.ts";
 import type { ApiRequest } from "../request.ts";
 
@@ -34,8 +34,9 @@ export function readOne<T extends { readonly modifyIndex: number }>(
     const lookUp = (store: Store): Result<Found> => {
       const found = find(store, request);
       if (!found.ok) return found;
-      if (!found.value) return ok({ index: tableIndex(store), json: undefined, missing });
-      return ok({ index: found.value.modifyIndex, json: encodeJson(noun, found.value) });
+      const { value } = found;
+      if (!value) return ok({ index: tableIndex(store), json: undefined, missing });
+      return ok({ index: value.modifyIndex, json: () => ok(encodeJson(noun, value)) });
     };
     return answer({ watch: watch(request), find: lookUp }, request, ports);
   };
@@ -58,6 +59,7 @@ export interface Listing<R, S> {
   readonly token: (row: R, store: Store) => string;
   readonly stub: (row: R, store: Store) => S;
   readonly index: (store: Store) => number;
+  readonly isSameForAll?: Query["isSameForAll"];
 }
 
 /** Compiles a filter expression into a test for rows. */
@@ -134,12 +136,19 @@ async function walk<R, S>(
       held[Symbol.dispose]();
     }
   };
+  let isChecked = false;
   const find = (store: Store): Result<Found> => {
-    const rows = listing.rows(store, request);
-    const index = listing.index(store);
-    return rows.ok ? ok({ index, json: (shownIndex) => encodePage(rows.value, store, shownIndex) }) : rows;
+    // The first search reports a wrong request at once. Later ones leave the rows to the query that encodes the answer.
+    const checked = isChecked ? undefined : listing.rows(store, request);
+    isChecked = true;
+    if (checked?.ok === false) return checked;
+    const json: Found["json"] = (shownIndex) => {
+      const rows = checked ?? listing.rows(store, request);
+      return rows.ok ? encodePage(rows.value, store, shownIndex) : rows;
+    };
+    return ok({ index: listing.index(store), json });
   };
-  return answer({ watch: listing.watch(request), find }, request, ports);
+  return answer({ watch: listing.watch(request), find, isSameForAll: listing.isSameForAll }, request, ports);
 }
 
 /** Creates a handler that first parses its flags, and refuses the request if that fails. */

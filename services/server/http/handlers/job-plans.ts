@@ -12,15 +12,19 @@ import { submitterOf } from "./submitter.ts";
 
 const BAD_REQUEST = 400;
 
-const ParseBody = struct("JobsParseRequest", {
+export const ParseBody = struct("JobsParseRequest", {
   jobHcl: textField(1),
   variables: textField(2),
   canonicalize: bool(3),
 });
 
-const ValidateBody = struct("JobValidateRequest", { job: any(1), region: textField(2), namespace: textField(3) });
+export const ValidateBody = struct("JobValidateRequest", {
+  job: any(1),
+  region: textField(2),
+  namespace: textField(3),
+});
 
-const PlanBody = struct("JobPlanRequest", {
+export const PlanBody = struct("JobPlanRequest", {
   job: any(1),
   diff: bool(2),
   policyOverride: bool(3),

@@ -3,13 +3,13 @@ import { err, ok, type Result } from "#core/base";
 import { type Deployment, isDeploymentActive, isParent, isTaskPaused, Job, JobStatusesJob } from "#core/model";
 import { bool, list, ref, struct, text as textField } from "#core/schema";
 import { readAllocationStub, rowKey, type Store, watchKey } from "#core/store";
-import { fromToken, isInNamespace, wrongToken } from "../pages.ts";
+import { fromToken, isInNamespace, wantedNamespace, wrongToken } from "../pages.ts";
 import { failed } from "../reply.ts";
 import { type ApiRequest, decodeBody } from "../request.ts";
 import { filterOn, type Handler, type Handlers, readList } from "./handler.ts";
 
 const JobNameBody = struct("NamespacedID", { id: textField(1), namespace: textField(2) });
-const StatusesBody = struct("JobStatusesRequest", {
+export const StatusesBody = struct("JobStatusesRequest", {
   jobs: list(
     1,
     ref.of(() => JobNameBody),
@@ -45,7 +45,7 @@ function rowsOf(store: Store, request: ApiRequest, { names, withChildren }: JobS
   if (nextToken !== "" && !parts) return wrongToken(nextToken);
   if (!names) {
     const from = parts ? `${parts[1]}.${rowKey(parts[2] as string, parts[3] as string)}` : undefined;
-    return ok(store.jobs.sequence({ from, isReversed: !reverse }));
+    return ok(store.jobs.sequence({ from, isReversed: !reverse }, wantedNamespace(request)));
   }
   // Remove duplicates first, because a caller may name a job thousands of times, and finding its children is slow.
   const named = new Set(names.map(({ id, namespace }) => store.job(namespace, id)).filter((job) => job !== undefined));

@@ -13,7 +13,7 @@ import { admitSent } from "./sent-job.ts";
 import { submitterOf } from "./submitter.ts";
 
 /** The body of a registration. The job stays undecoded here: `admitSent` decodes and checks it. */
-const RegisterBody = struct("JobRegisterRequest", {
+export const RegisterBody = struct("JobRegisterRequest", {
   job: any(1),
   submission: ref(2, () => JobSubmission, { nullable: true }),
   enforceIndex: bool(3),
@@ -112,7 +112,9 @@ function deregisterFlags(
 }
 
 const EvalOptions = struct("EvalOptions", { forceReschedule: bool(1) });
-const EvaluateBody = struct("JobEvaluateRequest", { evalOptions: ref(1, () => EvalOptions, { nullable: true }) });
+export const EvaluateBody = struct("JobEvaluateRequest", {
+  evalOptions: ref(1, () => EvalOptions, { nullable: true }),
+});
 
 const evaluate: Handler = async (request, ports) => {
   const body = decodeBody(EvaluateBody, request.body || "{}");

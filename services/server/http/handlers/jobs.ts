@@ -4,7 +4,7 @@ import { Deployment, Evaluation, Job, JobListStub, JobSubmission, JobSummary } f
 import { type Store, watchKey } from "#core/store";
 import { encodeJson } from "#core/wire";
 import { redactedJob } from "../access/redaction.ts";
-import { byCreation, creationToken, fromToken, namespacedRows } from "../pages.ts";
+import { byCreation, createdRows, creationToken, namespacedRows } from "../pages.ts";
 import { answer } from "../read.ts";
 import type { ApiRequest } from "../request.ts";
 import { jobStub } from "../stubs.ts";
@@ -68,16 +68,12 @@ const allocations = allocationList(
   },
 );
 
-function created<T extends Evaluation | Deployment>(rows: readonly T[], request: ApiRequest): Result<Iterable<T>> {
-  return ok(fromToken(byCreation(rows), creationToken, request));
-}
-
 const evaluations: Handler = (request, ports) =>
   readList(
     {
       noun: Evaluation,
       watch: () => [watchKey.evaluationsOfJob(request.namespace, idOf(request))],
-      rows: (store) => created(store.evaluationsOf(request.namespace, idOf(request)), request),
+      rows: (store) => createdRows(store.evaluationsOf(request.namespace, idOf(request)), request),
       token: creationToken,
       stub: (evaluation: Evaluation) => evaluation,
       index: (store) => store.tableIndex("evals"),
@@ -101,7 +97,7 @@ const deployments = withFlags(
       {
         noun: Deployment,
         watch: () => [watchKey.deploymentsOfJob(request.namespace, idOf(request))],
-        rows: (store) => created(deploymentsOf(store, request, all), request),
+        rows: (store) => createdRows(deploymentsOf(store, request, all), request),
         token: creationToken,
         stub: (deployment: Deployment) => deployment,
         index: (store) => store.tableIndex("deployments"),
@@ -118,7 +114,7 @@ const deployment: Handler = (request, ports) =>
       find: (store) => {
         const latest = deploymentsOf(store, request, false).at(-1);
         const index = latest?.modifyIndex ?? store.tableIndex("deployments");
-        return ok({ index, json: latest ? encodeJson(Deployment, latest) : "null" });
+        return ok({ index, json: () => ok(latest ? encodeJson(Deployment, latest) : "null") });
       },
     },
     request,

@@ -13,7 +13,7 @@ import type { Handler, Handlers } from "./handler.ts";
 
 /** The caching header of the public keys. Verifiers that honour it stop trusting a removed key within five minutes. */
 const KEY_SET_CACHING = { "Cache-Control": "max-age=300" };
-const IntroductionBody = struct("ClientIntroductionTokenRequest", {
+export const IntroductionBody = struct("ClientIntroductionTokenRequest", {
   ttl: any(1),
   nodeName: textField(2),
   nodePool: textField(3),

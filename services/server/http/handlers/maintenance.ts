@@ -9,7 +9,7 @@ import { failed, json, writeHeaders } from "../reply.ts";
 import { type ApiRequest, decodeBody } from "../request.ts";
 import type { Handler, Handlers } from "./handler.ts";
 
-const DeleteBody = struct("EvalDeleteRequest", { evalIds: list(1, textField), filter: textField(2) });
+export const DeleteBody = struct("EvalDeleteRequest", { evalIds: list(1, textField), filter: textField(2) });
 
 const deleteEvaluations: Handler = async (request, ports) => {
   const body = decodeBody(DeleteBody, request.body);

@@ -3,7 +3,7 @@ import { err, ok, type Result } from "#core/base";
 import { Job, JobListStub, Node, NodeListStub, NodePool } from "#core/model";
 import { type Store, watchKey } from "#core/store";
 import { redactedJob } from "../access/redaction.ts";
-import { fromToken, startById } from "../pages.ts";
+import { namedRows, startById } from "../pages.ts";
 import type { HttpPorts } from "../ports.ts";
 import { acknowledged, failed, type Reply } from "../reply.ts";
 import { type ApiRequest, decodeBody } from "../request.ts";
@@ -21,7 +21,7 @@ const list: Handler = (request, ports) =>
     {
       noun: NodePool,
       watch: () => [watchKey.table("node_pools")],
-      rows: (store) => ok(fromToken([...store.nodePools.values(request.options.prefix)], ({ name }) => name, request)),
+      rows: (store) => namedRows(store.nodePools, request),
       isShown: ({ name }) => request.caller.permissions.onNodePool(name, "read"),
       token: ({ name }: NodePool) => name,
       stub: (pool: NodePool) => pool,

@@ -63,7 +63,8 @@ const read: Handler = (request, ports) =>
         const node = findNode(store, request);
         if (!node.ok) return node;
         if (!node.value) return ok({ index: store.tableIndex("nodes"), json: undefined, missing: "node not found" });
-        return ok({ index: node.value.modifyIndex, json: shown(node.value) });
+        const { value } = node;
+        return ok({ index: value.modifyIndex, json: () => ok(shown(value)) });
       },
     },
     request,
@@ -84,7 +85,7 @@ const allocations: Handler = (request, ports) =>
       rows: (store) => {
         const node = findNode(store, request);
         if (!node.ok) return node;
-        return ok(slotsFromToken(store, store.allocations.ofNode(store.nodes.slotOf(idOf(request))), request));
+        return slotsFromToken(store, store.allocations.ofNode(store.nodes.slotOf(idOf(request))), request);
       },
       isShown: (slot, store) => store.allocations.isUsedAt(slot),
       namespaceOf: namespaceAt,

@@ -7,12 +7,12 @@ import {
   ScalingRequest,
   type TaskGroupScaleStatus,
 } from "#core/model";
-import { type Store, watchKey } from "#core/store";
+import { type JobScalingPolicy, rowKey, type Store, watchKey } from "#core/store";
 import { encodeJson } from "#core/wire";
-import { fromToken } from "../pages.ts";
+import { isInNamespace } from "../pages.ts";
 import { answer } from "../read.ts";
 import { failed } from "../reply.ts";
-import { ALL_NAMESPACES, type ApiRequest, decodeBody } from "../request.ts";
+import { type ApiRequest, decodeBody } from "../request.ts";
 import { type Handler, type Handlers, readList, readOne } from "./handler.ts";
 import { registerReply } from "./job-writes.ts";
 import { submitterOf } from "./submitter.ts";
@@ -66,7 +66,7 @@ const status: Handler = (request, ports) => {
         const changes = store.allocations.ofJob(namespace, id).map((slot) => columns.modifyIndex.get(slot));
         const eventsIndex = store.scalingEventsOf(namespace, id)?.modifyIndex ?? 0;
         const index = changes.reduce((latest, each) => Math.max(latest, each), Math.max(job.modifyIndex, eventsIndex));
-        return ok({ index, json: encodeJson(JobScaleStatus, scaleStatus(store, job)) });
+        return ok({ index, json: () => ok(encodeJson(JobScaleStatus, scaleStatus(store, job))) });
       },
     },
     request,
@@ -101,36 +101,22 @@ function scaleStatus(store: Store, job: Job): JobScaleStatus {
   };
 }
 
-/** Returns the scaling policies in one namespace or in all. Each policy has the indexes of its job. */
-function policiesIn(store: Store, namespace: string): ScalingPolicy[] {
-  const jobs = store.scalingJobs().filter((job) => namespace === ALL_NAMESPACES || job.namespace === namespace);
-  return jobs.flatMap(({ createIndex, jobModifyIndex: modifyIndex, taskGroups }) =>
-    (taskGroups ?? []).flatMap(({ scaling }) => (scaling ? [{ ...scaling, createIndex, modifyIndex }] : [])),
-  );
-}
-
 const policies: Handler = (request, ports) => {
   const [job, type] = [request.query("job") ?? "", request.query("type") ?? ""];
-  const isWanted = (policy: ScalingPolicy): boolean =>
-    policy.id.startsWith(request.options.prefix) &&
-    (job === "" || policy.target?.["Job"] === job) &&
-    policy.type.startsWith(type);
+  const { prefix, nextToken, reverse: isReversed } = request.options;
+  const from = nextToken !== "" && isReversed ? rowKey(nextToken, "\uffff") : nextToken;
+  const isOfNamespace = isInNamespace(request);
+  const isWanted = (policy: JobScalingPolicy): boolean =>
+    isOfNamespace(policy) && (job === "" || policy.target?.["Job"] === job) && policy.type.startsWith(type);
   return readList(
     {
       noun: ScalingPolicyListStub,
       watch: () => [watchKey.table("jobs")],
-      rows: (store) =>
-        ok(
-          fromToken(
-            policiesIn(store, request.namespace).sort((left, right) => (left.id < right.id ? -1 : 1)),
-            ({ id }) => id,
-            request,
-          ),
-        ),
+      rows: (store) => ok(store.scalingPolicies.clone().values(prefix, { from, isReversed })),
       isShown: isWanted,
-      namespaceOf: ({ target }) => target?.["Namespace"] ?? "",
-      token: (policy: ScalingPolicy) => policy.id,
-      stub: ({ id, enabled, type, target, createIndex, modifyIndex }: ScalingPolicy) => ({
+
+      token: (policy: JobScalingPolicy) => policy.id,
+      stub: ({ id, enabled, type, target, createIndex, modifyIndex }: JobScalingPolicy) => ({
         id,
         enabled,
         type,
@@ -150,7 +136,11 @@ const policy = readOne(
   "policy not found",
   () => [watchKey.table("jobs")],
   (store, request) =>
-    ok(policiesIn(store, request.sees ? request.namespace : ALL_NAMESPACES).find(({ id }) => id === idOf(request))),
+    ok(
+      [...store.scalingPolicies.values(rowKey(idOf(request), ""))].find(
+        ({ namespace }) => !request.sees || namespace === request.namespace,
+      ),
+    ),
   (store) => store.tableIndex("jobs"),
 );
 

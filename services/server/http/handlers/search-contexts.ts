@@ -132,12 +132,7 @@ export const searchContexts: ReadonlyMap<string, SearchContext> = new Map(
     scaling_policy: {
       table: "jobs",
       isOpen: needs("list-scaling-policies", "read-job"),
-      candidates: (store) =>
-        store
-          .scalingJobs()
-          .flatMap(({ namespace, taskGroups }) =>
-            (taskGroups ?? []).flatMap(({ scaling }) => (scaling ? { id: scaling.id, namespace } : [])),
-          ),
+      candidates: ({ scalingPolicies }, prefix) => scalingPolicies.clone().values(prefix),
     },
     vars: {
       table: "variables",

@@ -9,10 +9,10 @@ import type { Handler, Handlers } from "./handler.ts";
 import { type Candidate, type SearchContext, searchContexts } from "./search-contexts.ts";
 
 const PREFIX_MATCHES_MAX = 20;
-const SLICE_MS = 5;
+const SLICE_MS = 3;
 const UUID_PREFIX = /^[0-9a-f-]{0,36}$/;
 
-const SearchBody = struct("SearchRequest", { prefix: textField(1), text: textField(2), context: textField(3) });
+export const SearchBody = struct("SearchRequest", { prefix: textField(1), text: textField(2), context: textField(3) });
 
 type Contexts = readonly (readonly [name: string, context: SearchContext])[];
 

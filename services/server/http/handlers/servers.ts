@@ -1,4 +1,4 @@
-import { isUuid } from "#core/base";
+import { failure, isUuid } from "#core/base";
 import { failed, json, type Reply, text } from "../reply.ts";
 import type { Handler, Handlers } from "./handler.ts";
 
@@ -41,7 +41,7 @@ const removePeer: Handler = async (request, { membership }) => {
     return text("Removing a peer by address is not supported in the current raft protocol version", 400);
   const id = request.query("id");
   if (!id) return text("Must specify the peer's ID to remove", 400);
-  if (!membership.servers().some((server) => server.id === id)) return text(notFound("id", id), 500);
+  if (!membership.servers().some((server) => server.id === id)) return failed(failure("invalid", notFound("id", id)));
   const removed = await membership.removePeer(id);
   return removed.ok ? DONE : failed(removed.failure);
 };

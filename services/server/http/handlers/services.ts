@@ -5,7 +5,7 @@ import { compileFilter } from "#core/filter";
 import { NamespaceServices, ServiceRegistration, type ServiceStub } from "#core/model";
 import { partsOfServiceId, serviceInstances, type Store, type WatchKey, watchKey } from "#core/store";
 import { chooseInstances } from "#core/values";
-import { checkId, fromToken, wrongToken } from "../pages.ts";
+import { checkId, fromToken, wantedNamespace, wrongToken } from "../pages.ts";
 import type { HttpPorts } from "../ports.ts";
 import { indexHeaders } from "../read.ts";
 import { failed, type Reply, text, writeHeaders } from "../reply.ts";
@@ -16,8 +16,7 @@ const TABLE = "service_registrations";
 
 const nameOf = (request: ApiRequest): string => request.params["name"] ?? "";
 const idOf = (request: ApiRequest): string => request.params["id"] ?? "";
-const wantedNamespace = ({ namespace }: ApiRequest): string | undefined =>
-  namespace === ALL_NAMESPACES ? undefined : namespace;
+
 /**
  * Returns the index of the table, but at least 1, because a blocking query with index 0 would not wait for the first
  * service.
@@ -57,6 +56,7 @@ interface Instances {
   readonly name?: string;
   readonly index: (store: Store) => number;
   readonly choice?: Choice | undefined;
+  readonly isSameForAll?: boolean;
 }
 
 /** Answers with instances of services, ordered by id. */
@@ -76,6 +76,7 @@ function listInstances(of: Instances, request: ApiRequest, ports: HttpPorts): Pr
       token: ({ id }: ServiceRegistration) => id,
       stub: (row: ServiceRegistration) => row,
       index: of.index,
+      isSameForAll: of.isSameForAll,
     },
     request,
     ports,
@@ -93,6 +94,7 @@ const readService: Handler = (request, ports) => {
       slots: (store) => slotsOf(store, namespace, name, request),
       name,
       choice: choice.value,
+      isSameForAll: namespace !== undefined,
       index: (store) => (namespace && store.services.get(namespace, name)?.modifyIndex) || tableIndex(store),
     },
     request,

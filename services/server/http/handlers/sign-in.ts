@@ -11,7 +11,7 @@ import {
 import type { Struct } from "#core/schema";
 import { type RowTable, type Store, watchKey } from "#core/store";
 import { encodeJson, encodeJsonWithSecrets, encodeValue } from "#core/wire";
-import { fromToken } from "../pages.ts";
+import { namedRows } from "../pages.ts";
 import { answer } from "../read.ts";
 import { failed, json, type Reply, writeHeaders } from "../reply.ts";
 import { type ApiRequest, decodeBody } from "../request.ts";
@@ -23,7 +23,7 @@ interface Collection<T> {
   readonly noun: Struct<T>;
   readonly title: string;
   readonly keyTitle: string;
-  readonly rows: (store: Store) => Pick<RowTable<T>, "get" | "values">;
+  readonly rows: (store: Store) => Pick<RowTable<T>, "get" | "clone">;
   readonly keyOf: (row: T) => string;
   readonly encode: (row: T) => string;
 }
@@ -60,7 +60,7 @@ function listing<S, T extends S>({ table, rows, keyOf }: Collection<T>, noun: St
       {
         noun,
         watch: () => [watchKey.table(table)],
-        rows: (store) => ok(fromToken([...rows(store).values(request.options.prefix)], keyOf, request)),
+        rows: (store) => namedRows(rows(store), request),
         token: keyOf,
         stub: (row) => row,
         index: (store) => store.tableIndex(table) || 1,

@@ -28,6 +28,7 @@ import { maintenanceHandlers } from "./maintenance.ts";
 import { namespaceHandlers } from "./namespaces.ts";
 import { nodeReads } from "./nodes.ts";
 import { notBuiltHandlers } from "./not-built.ts";
+import { openApiHandlers } from "./openapi.ts";
 import { operatorHandlers } from "./operator.ts";
 import { quotaHandlers } from "./quotas.ts";
 import { scalingHandlers } from "./scaling.ts";
@@ -75,6 +76,7 @@ export const handlers: Handlers = {
   ...maintenanceHandlers,
   ...keyringHandlers,
   ...gossipKeyHandlers,
+  ...openApiHandlers,
   ...operatorHandlers,
   ...serviceHandlers,
   ...sharingHandlers,

@@ -12,8 +12,8 @@ import { acknowledged, failed, json, type Reply, writeHeaders } from "../reply.t
 import { type ApiRequest, decodeBody } from "../request.ts";
 import { type Handler, type Handlers, readList } from "./handler.ts";
 
-const BootstrapRequest = struct("BootstrapRequest", { bootstrapSecret: text(1, { secret: true }) });
-const ExchangeRequest = struct("ExchangeRequest", { oneTimeSecretId: text(1, { secret: true }) });
+export const BootstrapRequest = struct("BootstrapRequest", { bootstrapSecret: text(1, { secret: true }) });
+export const ExchangeRequest = struct("ExchangeRequest", { oneTimeSecretId: text(1, { secret: true }) });
 const NOT_FOUND = "ACL token not found";
 
 const accessorOf = ({ params }: ApiRequest): string => params["id"] ?? "";

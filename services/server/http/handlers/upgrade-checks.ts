@@ -1,7 +1,8 @@
-import { ok } from "#core/base";
+import { ok, type Result } from "#core/base";
 import { type Job, JobListStub, type Node, NodeListStub } from "#core/model";
 import { type Store, watchKey } from "#core/store";
-import { encodeJsonList } from "#core/wire";
+import { encodeJson } from "#core/wire";
+import { encodeList } from "../json-list.ts";
 import type { HttpPorts } from "../ports.ts";
 import { answer } from "../read.ts";
 import { text } from "../reply.ts";
@@ -14,7 +15,7 @@ const check: Handler = (request, ports) => {
   if (name !== "vault-workload-identity") return text(`Path /v1/operator/upgrade-check/${name} not found`, 404);
   const find = (store: Store) => {
     const index = store.tableIndex("jobs", "nodes");
-    return ok({ index, json: vaultReport(index, request, ports) });
+    return ok({ index, json: () => vaultReport(index, request, ports) });
   };
   return answer({ watch: [watchKey.table("jobs"), watchKey.table("nodes")], find }, request, ports);
 };
@@ -23,17 +24,25 @@ const check: Handler = (request, ports) => {
  * Lists the jobs and nodes that cannot log in to Vault with workload identities. `VaultTokens` is always null, because
  * Drover's servers never hold Vault tokens for tasks.
  */
-function vaultReport(index: number, { caller }: ApiRequest, { state }: HttpPorts): string {
-  const [store, { knownLeader, lastContactMs }] = [state.store(), state.contact()];
-  const jobs = [...store.jobs.values()]
-    .filter((job) => lacksVaultIdentity(job) && caller.permissions.inNamespace(job.namespace, "list-jobs"))
-    .map((job) => jobStub(job, store.summary(job.namespace, job.id), false));
-  const nodes = [...store.nodes.values()]
-    .filter(isOutdated)
-    .map((node) => nodeStub(node, { resources: false, os: false }));
-  const lists = `"JobsWithoutVaultIdentity":${encodeJsonList(JobListStub, jobs)},"OutdatedNodes":${encodeJsonList(NodeListStub, nodes)}`;
+async function vaultReport(index: number, request: ApiRequest, ports: HttpPorts): Promise<Result<string>> {
+  const { caller, memory, signal } = request;
+  const [store, { knownLeader, lastContactMs }] = [ports.state.store(), ports.state.contact()];
+  const options = { yieldQueue: ports.yieldQueue, memory, signal };
+  const jobs = await encodeList(store.jobs.clone().values(), {
+    ...options,
+    isShown: (job) => ok(lacksVaultIdentity(job) && caller.permissions.inNamespace(job.namespace, "list-jobs")),
+    encode: (job) => encodeJson(JobListStub, jobStub(job, store.summary(job.namespace, job.id), false)),
+  });
+  if (!jobs.ok) return jobs;
+  const nodes = await encodeList(store.nodes.values(), {
+    ...options,
+    isShown: (node) => ok(isOutdated(node)),
+    encode: (node) => encodeJson(NodeListStub, nodeStub(node, { resources: false, os: false })),
+  });
+  if (!nodes.ok) return nodes;
+  const lists = `"JobsWithoutVaultIdentity":[${jobs.value.items.join()}],"OutdatedNodes":[${nodes.value.items.join()}]`;
   const meta = { Index: index, KnownLeader: knownLeader, LastContact: lastContactMs * 1_000_000, NextToken: "" };
-  return `{${lists},"VaultTokens":null,${JSON.stringify(meta).slice(1)}`;
+  return ok(`{${lists},"VaultTokens":null,${JSON.stringify(meta).slice(1)}`);
 }
 
 function lacksVaultIdentity({ taskGroups }: Job): boolean {

@@ -10,7 +10,7 @@ import type { Handler, Handlers } from "./handler.ts";
 import { registerReply } from "./job-writes.ts";
 import { submitterOf } from "./submitter.ts";
 
-const RevertBody = struct("JobRevertRequest", {
+export const RevertBody = struct("JobRevertRequest", {
   jobId: textField(1),
   jobVersion: int(2),
   enforcePriorVersion: int(3, { nullable: true }),
@@ -18,9 +18,9 @@ const RevertBody = struct("JobRevertRequest", {
   vaultToken: textField(5),
 });
 
-const StableBody = struct("JobStabilityRequest", { jobId: textField(1), jobVersion: int(2), stable: bool(3) });
+export const StableBody = struct("JobStabilityRequest", { jobId: textField(1), jobVersion: int(2), stable: bool(3) });
 
-const TagBody = struct("JobTagRequest", { version: int(1), latest: bool(2), description: textField(3) });
+export const TagBody = struct("JobTagRequest", { version: int(1), latest: bool(2), description: textField(3) });
 
 const idOf = (request: ApiRequest): string => request.params["id"] ?? "";
 
