@@ -34,6 +34,8 @@ const byteTargets: Readonly<Record<string, () => ByteTarget>> = {
   "log-image": () => new LogImageTarget(),
 };
 
+const names = [...Object.keys(targets), ...Object.keys(byteTargets), "requests"];
+
 const SLOW_MS = 1000;
 const SHOWN_MAX = 4000;
 /** The maximum length of a corpus file that is mutated into new inputs. Larger ones would take most of the time. */
@@ -111,16 +113,32 @@ function readOptions(): Options & { readonly name: string } {
     allowPositionals: true,
   });
   const [count, seed] = [Number(values.count), Number(values.seed)];
-  const isKnown = positionals.length === 1 && Object.hasOwn({ ...targets, ...byteTargets }, positionals[0] as string);
+  const isKnown = positionals.length === 1 && names.includes(positionals[0] as string);
   if (!isKnown || !(Number.isInteger(count) && count > 0 && Number.isInteger(seed)))
     throw new Error("expected the name of a target, and whole numbers for the options");
   return { name: positionals[0] as string, count, seed };
 }
 
-function run({ name, ...options }: ReturnType<typeof readOptions>): number {
+/** Fuzzes the HTTP API. It is loaded on demand, because it brings a whole agent with it. */
+async function fuzzApi({ count, seed }: Options): Promise<number> {
+  const { fuzzRequests } = await import("#test/requests");
+  const findings = await fuzzRequests({ count, seed, write });
+  const { user, system } = process.cpuUsage();
+  write(`${findings.table()}${[...findings.faults.values()].map((fault) => `\n${fault}\n`).join("")}`);
+  const seconds = `${Math.round(process.uptime())} s (${Math.round((user + system) / 1e6)} s of processor time)`;
+  write(`requests: ${count} inputs of seed ${seed} in ${seconds}, ${findings.faults.size} findings\n`);
+  return findings.faults.size === 0 ? 0 : 1;
+}
+
+function write(text: string): void {
+  process.stdout.write(text);
+}
+
+function run({ name, ...options }: ReturnType<typeof readOptions>): number | Promise<number> {
+  if (name === "requests") return fuzzApi(options);
   const byteTarget = byteTargets[name];
   if (byteTarget === undefined) return fuzz(name, targets[name] as Target, options);
-  const write = (text: string): void => void process.stdout.write(text);
+
   return fuzzBytes(name, byteTarget(), new Prng(options.seed), { write, ...options }) ? 0 : 1;
 }
 
@@ -128,11 +146,12 @@ function optionsOrUsage(): ReturnType<typeof readOptions> | undefined {
   try {
     return readOptions();
   } catch (error) {
-    const names = [...Object.keys(targets), ...Object.keys(byteTargets)].join("|");
-    process.stderr.write(`${(error as Error).message}\nusage: npm run fuzz -- ${names} [--count N] [--seed S]\n`);
+    process.stderr.write(
+      `${(error as Error).message}\nusage: npm run fuzz -- ${names.join("|")} [--count N] [--seed S]\n`,
+    );
     return undefined;
   }
 }
 
 const options = optionsOrUsage();
-process.exitCode = options === undefined ? 2 : run(options);
+process.exitCode = options === undefined ? 2 : await run(options);

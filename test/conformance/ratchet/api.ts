@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
+import { AnswerSchemas } from "#test/requests";
 import { conformanceFolder } from "#test/support";
 import { startTestAgent } from "./agent.ts";
 import { describeGaps, gapsOf } from "./gaps.ts";
@@ -9,12 +10,15 @@ import { isOnlyMissingFeatures, isOurs } from "./ours.ts";
 
 interface Step {
   readonly name?: string;
+  readonly method?: string;
+  readonly path?: string;
   readonly retryUntil?: { timeout?: string };
 }
 
 interface Answer {
   readonly status?: number;
   readonly text?: string;
+  readonly headers?: Readonly<Record<string, string>>;
 }
 
 interface Scenario {
@@ -29,6 +33,8 @@ interface Player {
 }
 
 class Stop extends Error {}
+
+const schemas = await AnswerSchemas.load();
 
 /** The time limit for retrying a step that is known to fail. */
 const KNOWN_FAILURE_TIMEOUT = "3s";
@@ -48,6 +54,11 @@ export async function playScenario(name: string, expected: number): Promise<Case
     return { passed: 0, total: scenario.steps.length, failure: `agent: ${agent.split("\n").slice(0, 3).join(" ")}` };
   let failed: { step: Step; differences: readonly string[] } | undefined;
   const onStep: OnStep = (step, result, all) => {
+    const undescribed = schemaFaultOf(step, result);
+    if (undescribed !== undefined) {
+      failed = { step, differences: [undescribed] };
+      throw new Stop();
+    }
     const differences = all.filter((difference) => !isOurs("api", name, step.name ?? "", difference));
     if (
       isOnlyMissingFeatures(differences, result.text ?? "") ||
@@ -73,4 +84,13 @@ export async function playScenario(name: string, expected: number): Promise<Case
     total,
     failure: `${failed.step.name}: ${failed.differences.slice(0, 3).join("; ")}`,
   };
+}
+
+/** Compares an answer with `/v1/openapi.json`. The recordings reach the endpoints that need a real node. */
+function schemaFaultOf(
+  { method = "GET", path = "" }: Step,
+  { status, text = "", headers }: Answer,
+): string | undefined {
+  if (status === undefined) return undefined;
+  return schemas.faultOf(method, path, { status, text, contentType: headers?.["content-type"] ?? "" });
 }

@@ -1,0 +1,18 @@
+import { spawnSync } from "node:child_process";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { checkout } from "#test/support";
+
+const REQUESTS = 20_000;
+/** These endpoints answer 200 only if a request names an object that exists, or has a valid body. */
+const DEMANDING = ["job.update", "job.plan", "job.read", "evaluation.read", "node.read", "search.fuzzy"];
+
+test.each([
+  ["with", 1, [...DEMANDING, "acl.token.read", "acl.binding-rule.read"]],
+  ["without", 2, DEMANDING],
+])("generated requests cause no fault in a server %s access control", (_, seed, reached) => {
+  const args = [join(checkout, "dist/test/fuzz/main.js"), "requests", `--count=${REQUESTS}`, `--seed=${seed}`];
+  const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: "utf8" });
+  expect(status, stdout + stderr).toBe(0);
+  for (const endpoint of reached) expect(stdout).toMatch(new RegExp(`^${endpoint} .* 200:`, "m"));
+});
