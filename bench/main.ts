@@ -20,6 +20,8 @@ import { regionHeartbeats } from "./region/heartbeats.ts";
 import { regionVariables } from "./region/variables.ts";
 import { schedulerRates } from "./scheduler/rates.ts";
 import { schedulerSteps } from "./scheduler/steps.ts";
+import { slowClients } from "./store/slow-clients.ts";
+import { store, waitingQueries } from "./store/store.ts";
 import { tasks } from "./tasks.ts";
 import { run as template } from "./template.ts";
 
@@ -28,7 +30,7 @@ const write = (line: string): void => void process.stdout.write(`${line}\n`);
 const { values, positionals } = parseArgs({ options: { scale: { type: "string" } }, allowPositionals: true });
 const scale = Number(values.scale ?? 1);
 if (!(scale > 0 && scale <= 1)) {
-  process.stderr.write("--scale is the share of the jobs and nodes that c2m uses, above 0 and at most 1\n");
+  process.stderr.write("--scale is the share of the jobs and nodes that c2m and store use, above 0 and at most 1\n");
   process.exit(2);
 }
 
@@ -43,6 +45,9 @@ const benches = new Map<string, () => Promise<boolean>>(
     "region-commits": regionCommits,
     "region-variables": regionVariables,
     "region-heartbeats": regionHeartbeats,
+    "store-state": () => store(scale),
+    "store-queries": waitingQueries,
+    "slow-clients": slowClients,
     access,
     commits,
     "scheduler-rates": async () => schedulerRates(),
@@ -65,6 +70,7 @@ const benches = new Map<string, () => Promise<boolean>>(
 /** Names that stand for several benchmarks. */
 const families = new Map([
   ["region", ["region-commits", "region-variables", "region-heartbeats"]],
+  ["store", ["store-state", "store-queries"]],
   ["scheduler", ["scheduler-rates", "scheduler-steps"]],
 ]);
 

@@ -12,6 +12,8 @@ const PROCESSOR_TIME = `/proc/self/task/${process.pid}/schedstat`;
 /** All times are in milliseconds, at p99.9. */
 export interface LoopTimes {
   readonly delayMs: number;
+  /** The delay at p99, for runs that are too short for p99.9. */
+  readonly usualDelayMs: number;
   /** The delay of the event loop of an idle program that ran at the same time. */
   readonly idleDelayMs: number;
   /** The processor time of a turn. Other programs on the machine hardly change it. */
@@ -42,7 +44,8 @@ export class LoopTurns {
     this.#idle.send("stop");
     const [idleDelayMs] = await answer;
     const processorMs = this.#file === undefined ? undefined : this.#turns.percentile(99.9) / 1e6;
-    return { delayMs: this.#delay.percentile(99.9) / 1e6, idleDelayMs, processorMs };
+    const [delayMs, usualDelayMs] = [this.#delay.percentile(99.9) / 1e6, this.#delay.percentile(99) / 1e6];
+    return { delayMs, usualDelayMs, idleDelayMs, processorMs };
   }
 
   #endTurn(): void {
