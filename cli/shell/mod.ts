@@ -2,7 +2,7 @@
 export { jsonAndTemplateFlags, showAnswer, showFormatted, wantsFormatted } from "./answer.ts";
 export { chooseByName, nameTable } from "./by-name.ts";
 export { readSpecification } from "./specification.ts";
-export { type Command } from "./command.ts";
+export { apiFlags, type Command } from "./command.ts";
 export { confirm } from "./confirm.ts";
 export { type Context, fail, failUsage, hint, uiHint, wantsColour } from "./context.ts";
 export { type Flag, Flags } from "./flags.ts";

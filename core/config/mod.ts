@@ -2,3 +2,5 @@
 export { inertKeys } from "./acted-on.ts";
 export { type AgentSettings, mergeFiles } from "./settings.ts";
 export { type ConfigFile, readConfigFile } from "./read.ts";
+export type { Key, Keys } from "./key.ts";
+export { agentKeys } from "./keys.ts";

@@ -1,6 +1,6 @@
 "use strict";
-// Runs `npm test`, `npm run check`, `sim`, `bench`, `fuzz` and `soak`. It first installs and builds what the command
-// needs. This file uses no packages, because it must run before any are installed.
+// Runs `npm test`, `npm run check`, `sim`, `bench`, `docs`, `fuzz` and `soak`. It first installs and builds what the
+// command needs. This file uses no packages, because it must run before any are installed.
 const { spawn, spawnSync } = require("node:child_process");
 const { createHash } = require("node:crypto");
 const { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } = require("node:fs");
@@ -67,6 +67,7 @@ const commands = {
   sim: (args) => runBuilt("dist/test/sim/main.js", args),
   "sim:long": (args) => runBuilt("dist/test/sim/main.js", ["exhaustive", ...args]),
   bench: (args) => runBuilt("dist/bench/main.js", args),
+  docs: (args) => runBuilt("dist/test/reference/main.js", args),
   fuzz: (args) => runBuilt("dist/test/fuzz/main.js", args),
   soak: (args) => runBuilt("dist/test/soak/main.js", args),
 };
