@@ -1,3 +1,4 @@
+import { setMaxListeners } from "node:events";
 import { err, failure, FailureError, ok, orThrow, type Random, type Result, type Timers, uuidFrom } from "#core/base";
 import { CallUp, CommandInput, type FileFrame, fromWireFailure, type NodeAnswer, OpenRequest } from "#core/rpc";
 import { empty } from "#core/schema";
@@ -57,6 +58,8 @@ export class NodeCalls {
       };
       this.#owed.set(requestId, settle);
       signal.addEventListener("abort", onAbort, { once: true });
+      // All requests to a node listen to this signal. Without a higher limit, Node warns of a leak at the eleventh.
+      setMaxListeners(OWED_MAX, ended);
       ended.addEventListener("abort", onEnd, { once: true });
       if (!send(empty(OpenRequest, { ...nodeRequest, requestId, remainingMs: CALL_BACK_TIMEOUT_MS })))
         settle(err("no_path", "No path to node"));
