@@ -4,3 +4,5 @@ export { REDACTED, withoutInlineSecrets, withoutUrlSecrets } from "./redaction.t
 export { type AgentSettings, mergeFiles } from "./settings.ts";
 export { shownSettings } from "./shown.ts";
 export { type ConfigFile, readConfigFile } from "./read.ts";
+export type { Key, Keys } from "./key.ts";
+export { agentKeys } from "./keys.ts";

@@ -32,6 +32,7 @@ import { multiregionHandlers } from "./multiregion.ts";
 import { namespaceHandlers } from "./namespaces.ts";
 import { nodeReads } from "./nodes.ts";
 import { notBuiltHandlers } from "./not-built.ts";
+import { openApiHandlers } from "./openapi.ts";
 import { operatorHandlers } from "./operator.ts";
 import { quotaHandlers } from "./quotas.ts";
 import { scalingHandlers } from "./scaling.ts";
@@ -86,6 +87,7 @@ export const handlers: Handlers = {
   ...meshProxyHandlers,
   ...keyringHandlers,
   ...gossipKeyHandlers,
+  ...openApiHandlers,
   ...operatorHandlers,
   ...serviceHandlers,
   ...sharingHandlers,
