@@ -3,7 +3,7 @@ import { createRequire } from "node:module";
 import { join } from "node:path";
 import { orThrow } from "#core/base";
 import { persist, restore } from "#core/fsm";
-import { readAllocation, type Store } from "#core/store";
+import { freeze, readAllocation, type Store } from "#core/store";
 import { checkout } from "#test/support";
 import { report } from "../ratio.ts";
 import { threadMs } from "../scheduler/thread-time.ts";
@@ -100,7 +100,7 @@ export function frozenViews(region: FilledRegion, jobs: number): boolean {
     const entries = ids.flatMap((id) => region.reportsOf(id, "running"));
     const open = entries.slice(0, views).map((entry) => {
       region.applyAll([entry]);
-      return region.store.freeze();
+      return freeze(region.store);
     });
     const tookMs = timeOf(() => region.applyAll(entries));
     for (const view of open) view[Symbol.dispose]();

@@ -149,7 +149,7 @@ export const jobMeanings: Readonly<Record<string, Meanings>> = {
     "": "Gives the payload of a dispatch to the task as a file.",
     file: "The path of the file in the task's `local` folder.",
   },
-  multiregion: { "": "Runs the job in several regions." },
+  multiregion: { "": "Runs the job in [several regions](../../multiregion.md)." },
   strategy: {
     "": "Controls the order in which regions get a new version.",
     max_parallel: "The number of regions that are updated at the same time. With 0, all are.",

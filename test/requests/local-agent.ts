@@ -2,7 +2,9 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { resolveOptions, startAgent } from "#cli/agent";
-import { type Logger, orThrow } from "#core/base";
+import { AgentLog } from "#cli/diagnosis";
+import { lineWriter } from "#cli/platform";
+import { ok, orThrow } from "#core/base";
 import type { AgentSettings } from "#core/config";
 import { type AgentPorts, freePorts } from "#test/support";
 
@@ -24,11 +26,9 @@ export class LocalAgent {
     const flags = { dev: false, dataDir, server: true, client: false, servers: undefined, bind: "127.0.0.1" };
     const options = orThrow(resolveOptions({ ...settings, ports }, flags, "local"));
     const errors: string[] = [];
-    const logger: Logger = {
-      log: (level, message, fields) => void (level === "error" && errors.push(`${message} ${JSON.stringify(fields)}`)),
-      child: () => logger,
-    };
-    const agent = orThrow(await startAgent(options, logger, ({ message }) => errors.push(message), undefined));
+    const log = new AgentLog("error", [lineWriter(true, (line) => errors.push(line))], Date.now);
+    const own = { log, logFile: undefined, tls: undefined, reload: () => ok(undefined) };
+    const agent = orThrow(await startAgent(options, own, ({ message }) => errors.push(message)));
     return new LocalAgent(errors, ports, async () => {
       await agent.leave(AbortSignal.abort());
       rmSync(dataDir, { recursive: true, force: true });

@@ -9,6 +9,7 @@ const places: Readonly<Record<NamespaceAccess["source"], string>> = {
   allocation: "in the namespace of the allocation",
   evaluation: "in the namespace of the evaluation",
   deployment: "in the namespace of the deployment",
+  timeline: "in the namespace of the timeline",
   "scaling-policy": "in the namespace of the scaling policy",
 };
 

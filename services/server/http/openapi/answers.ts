@@ -37,6 +37,11 @@ export const agentHealth: Shape = { members: each(healthPart, "client?", "server
 export const agentMembers: Shape = {
   members: { ...each("string", "ServerName", "ServerRegion", "ServerDC"), Members: { list: AgentMember } },
 };
+export const schedulerSettings: Shape = {
+  members: { server_id: "string", num_schedulers: "integer", enabled_schedulers: texts },
+};
+const worker = { ...each("string", "id", "started", "status", "workload_status"), enabled_schedulers: texts };
+export const schedulerWorkers: Shape = { members: { server_id: "string", schedulers: { list: { members: worker } } } };
 export const joined: Shape = { members: { num_joined: "integer", ...each("string", "error", "warning") } };
 export const gossipKeys: Shape = {
   members: { Messages: { map: "string" }, Keys: { map: "integer" }, NumNodes: "integer" },

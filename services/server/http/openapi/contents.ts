@@ -37,6 +37,7 @@ export interface Contents {
 
 const { indexed, object, texts } = answers;
 const TEXT = ["text/plain"];
+const JSON_OR_TEXT = ["application/json", ...TEXT];
 const ARCHIVE = ["application/x-gzip"];
 
 /** The handlers leave the job in a body undecoded, because another thread checks it. */
@@ -71,6 +72,7 @@ export const contents: Readonly<Record<Exclude<EndpointName, keyof typeof notBui
   "job.deployments": { page: model.Deployment },
   "job.deployment": { answer: { orNull: model.Deployment } },
   "job.why": { answer: model.JobExplanation },
+  "job.rollout": { answer: model.RolloutProgress },
   "job.summary": { answer: model.JobSummary },
   "job.versions": { answer: answers.jobVersions },
   "job.stable": { body: StableBody, answer: indexed() },
@@ -102,9 +104,11 @@ export const contents: Readonly<Record<Exclude<EndpointName, keyof typeof notBui
   "allocation.templates": { answer: { list: model.TemplateStatus } },
   "allocation.templates.render": { answer: { list: model.TemplateStatus } },
   "allocation.stats": { answer: model.AllocResourceUsage },
+  "allocation.proxies": { answer: { list: object } },
+  "allocation.snapshot": "hidden",
   "allocation.gc": {},
   "allocation.exec": {},
-  "client.logs": { rawAnswer: ["application/json", ...TEXT] },
+  "client.logs": { rawAnswer: JSON_OR_TEXT },
   "client.logs.pages": { body: model.LogPagesRequest, answer: model.LogPages },
   "client.logs.kept": { answer: { list: model.KeptAllocation } },
   "files.list": { answer: { list: model.AllocFileInfo } },
@@ -155,6 +159,21 @@ export const contents: Readonly<Record<Exclude<EndpointName, keyof typeof notBui
   "service.read": { page: model.ServiceRegistration },
   "service.delete": {},
 
+  "mesh.entries.list": { answer: { list: object } },
+  "mesh.entry.read": { answer: object },
+  "mesh.entry.put": { body: object },
+  "mesh.entry.delete": {},
+  "mesh.intentions.list": { answer: { list: object } },
+  "mesh.intention.put": { body: object },
+  "mesh.intention.delete": {},
+  "mesh.intentions.check": { answer: { members: { Allowed: "boolean", Intention: { orNull: object } } } },
+  "mesh.chain.read": { answer: object },
+  "mesh.proxies.list": { answer: { list: model.MeshInstance } },
+  "mesh.roots.list": { answer: model.MeshTrust },
+  "mesh.roots.rotate": {},
+  "mesh.certificate.sign": { body: model.MeshSignRequest, answer: model.MeshCertificate },
+  "mesh.watch": { body: model.MeshWatch, answer: { list: object } },
+
   "variables.list": { page: model.Variable },
   "variable.read": { answer: model.Variable },
   "variable.put": stored(model.Variable),
@@ -162,12 +181,15 @@ export const contents: Readonly<Record<Exclude<EndpointName, keyof typeof notBui
 
   "volumes.list": { page: model.HostVolumeStub },
   "volume.create": volumeWrite,
+  "volume.create.short": volumeWrite,
   "volume.register": volumeWrite,
   "volume.read": { answer: model.HostVolume },
   "volume.delete": { answer: indexed() },
   "volume.delete.long": { answer: indexed() },
   "claims.list": { page: model.HostVolumeClaim },
   "claim.delete": {},
+  "plugins.list": { answer: { list: object } },
+  "plugin.read": { answer: object },
 
   "namespaces.list": { page: model.Namespace },
   "namespace.create": { body: model.Namespace },
@@ -241,6 +263,9 @@ export const contents: Readonly<Record<Exclude<EndpointName, keyof typeof notBui
   "keyring.list": { answer: { list: model.RootKeyMeta } },
   "keyring.rotate": { answer: indexed({ Key: model.RootKeyMeta }) },
   "keyring.remove": { answer: indexed() },
+  "replication.status": { answer: model.ReplicationStatus },
+  "authority.read": { answer: model.AuthorityView },
+  "authority.write": { answer: model.AuthorityView },
   "system.gc": {},
   "system.reconcile": {},
 
@@ -257,6 +282,15 @@ export const contents: Readonly<Record<Exclude<EndpointName, keyof typeof notBui
   "agent.keyring.install": gossipKeyChange,
   "agent.keyring.use": gossipKeyChange,
   "agent.keyring.remove": gossipKeyChange,
+  "agent.schedulers": { answer: answers.schedulerWorkers },
+  "agent.schedulers.read": { answer: answers.schedulerSettings },
+  "agent.schedulers.write": { body: answers.schedulerSettings, answer: answers.schedulerSettings },
+  "agent.monitor": { rawAnswer: JSON_OR_TEXT },
+  "agent.monitor.export": { rawAnswer: JSON_OR_TEXT },
+  "agent.host": { answer: object },
+  "agent.profile": { rawAnswer: JSON_OR_TEXT },
+  "debug.profile": { rawAnswer: JSON_OR_TEXT },
+  "agent.reload": {},
   "metrics.read": { answer: object, rawAnswer: TEXT },
   "status.leader": { answer: "string" },
   "status.peers": { answer: texts },
@@ -268,6 +302,8 @@ export const contents: Readonly<Record<Exclude<EndpointName, keyof typeof notBui
     rawAnswer: ["application/json"],
     query: { index: { type: "int", help: "begin with the events at this index" } },
   },
+  "timelines.list": { page: model.Timeline },
+  "timeline.read": { answer: model.Timeline },
   "openapi.read": { answer: object },
   "ui.root": "hidden",
   "ui.page": "hidden",
