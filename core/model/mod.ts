@@ -1,15 +1,6 @@
 /** Declares the nouns of the orchestrator, such as jobs and nodes. Each file holds one noun and its parts. */
 export { AdmissionPolicy, AdmissionPolicyStub, type EnforcementLevel, enforcementLevels } from "./admission-policy.ts";
-export {
-  Affinity,
-  Constraint,
-  Spread,
-  SpreadTarget,
-  type AffinityDraft,
-  type ConstraintDraft,
-  type SpreadDraft,
-  type SpreadTargetDraft,
-} from "./constraint.ts";
+export * from "./constraint.ts";
 export {
   CNIConfig,
   DNSConfig,
