@@ -93,11 +93,6 @@ function uiPort({ nodeName, region, settings }: AgentOptions, consensus: Consens
   return (file) => uiPage(file, { nodeName, region, store: settings.acl?.enabled ? undefined : consensus.store });
 }
 
-async function collectGarbage({ tokens, leader }: ServerPart): Promise<Result<unknown>> {
-  const collected = await tokens.collector.collect(0);
-  return collected.ok ? leader.collectGarbage() : collected;
-}
-
 function statePort({ consensus, watches }: ServerPart, machine: Machine): HttpPorts["state"] {
   return {
     store: () => consensus.store,
