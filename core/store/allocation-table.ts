@@ -85,7 +85,11 @@ export interface AllocationColumns {
 export class AllocationTable {
   readonly columns: AllocationColumns = makeColumns();
   readonly ids = new UuidIndex();
-  readonly created = new CreationOrder(this.columns.createIndex, this.ids);
+  readonly created: CreationOrder = new CreationOrder(
+    this.columns.createIndex,
+    this.ids,
+    (slot) => this.jobAt(slot).namespace,
+  );
   readonly bytes = new ByteStore();
   readonly versions = new SharedValues<GroupVersion>();
   readonly jobs = new SharedValues<JobCounts>();
@@ -318,7 +322,7 @@ export class AllocationTable {
     columns.services.set(slot, 0);
     columns.createIndex.set(slot, index);
     columns.createTimeMs.set(slot, row.timeMs);
-    this.created.add(slot, this.jobAt(slot).namespace);
+    this.created.add(slot);
     this.#link(slot);
     return slot;
   }

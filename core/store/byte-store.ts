@@ -192,7 +192,7 @@ export class ByteStore extends FrozenBytes {
     }
     const address = this.#end;
     this.#end += units;
-    if (this.chunks.length * CHUNK_UNITS < this.#end) {
+    while (this.chunks.length * CHUNK_UNITS < this.#end) {
       this.chunks.push(new Uint8Array(CHUNK_BYTES));
       this.#epochs.push(this.#epoch);
     }

@@ -9,7 +9,7 @@ class Rows {
   readonly #createIndex = Column.int32();
   readonly #ids = new UuidIndex();
   readonly #random = new Prng(5);
-  readonly order = new CreationOrder(this.#createIndex, this.#ids);
+  readonly order = new CreationOrder(this.#createIndex, this.#ids, () => "default");
   readonly slots: number[] = [];
   #next = 0;
 
@@ -19,7 +19,7 @@ class Rows {
       const slot = this.#next++;
       this.#createIndex.set(slot, 1 + this.#random.below(indexes));
       this.#ids.insert(uuidWordsAt(this.#random.bytes(16), 0), slot);
-      this.order.add(slot, "default");
+      this.order.add(slot);
       this.slots.push(slot);
     }
     this.slots.sort((left, right) => (this.tokenOf(left) < this.tokenOf(right) ? -1 : 1));
@@ -82,13 +82,13 @@ describe("the order of creation", () => {
 
 test("a walk through one namespace finds its slots, and skips most of the others", () => {
   const [createIndex, ids, random] = [Column.float64(), new UuidIndex(), new Prng(3)];
-  const order = new CreationOrder(createIndex, ids);
   const isRare = (slot: number): boolean => slot % 20_000 === 7000;
+  const order = new CreationOrder(createIndex, ids, (slot) => (isRare(slot) ? "rare" : "default"));
   createIndex.reserve(60_000);
   for (let slot = 0; slot < 60_000; slot++) {
     createIndex.set(slot, 1 + Math.floor(slot / 1000));
     ids.insert(uuidWordsAt(random.bytes(16), 0), slot);
-    order.add(slot, isRare(slot) ? "rare" : "default");
+    order.add(slot);
   }
   for (const isReversed of [false, true]) {
     const walked = [...order.slots({ isReversed }, "rare")];

@@ -9,8 +9,8 @@ const PART_SLOTS = 512;
 interface Part {
   readonly slots: Int32Array;
   length: number;
-  /** The namespaces of all slots that the part has ever had. A list of one namespace skips the other parts. */
-  readonly namespaces: Set<string>;
+  /** The namespaces of the slots, and perhaps of removed ones. A list of one namespace skips the other parts. */
+  namespaces: Set<string>;
 }
 
 /** The sort key of a slot. It is a copy, because the columns lose these values when the row is removed. */
@@ -33,18 +33,20 @@ interface Place {
 export class CreationOrder {
   readonly #createIndex: Column;
   readonly #ids: UuidIndex;
+  readonly #namespaceAt: (slot: number) => string;
   readonly #parts: Part[] = [];
 
-  constructor(createIndex: Column, ids: UuidIndex) {
+  constructor(createIndex: Column, ids: UuidIndex, namespaceAt: (slot: number) => string) {
     this.#createIndex = createIndex;
     this.#ids = ids;
+    this.#namespaceAt = namespaceAt;
   }
 
-  add(slot: number, namespace: string): void {
+  add(slot: number): void {
     const last = this.#parts.at(-1);
     const isLast = last === undefined || this.compare(last.slots[last.length - 1] as number, slot) < 0;
     const { part, at } = isLast ? this.#end() : this.#find((other) => this.compare(other, slot) < 0);
-    this.#insert(slot, part, at).namespaces.add(namespace);
+    this.#insert(slot, part, at).namespaces.add(this.#namespaceAt(slot));
   }
 
   /** Removes a slot. Its row must still have the values with which it was added. */
@@ -108,8 +110,9 @@ export class CreationOrder {
 
   /** Returns the first part in a direction that may have slots of the namespace. */
   #nearest(first: number, step: 1 | -1, namespace: string | undefined): Part | undefined {
+    if (namespace === undefined) return this.#parts[first];
     let part = first;
-    while (namespace !== undefined && this.#parts[part]?.namespaces.has(namespace) === false) part += step;
+    while (this.#parts[part]?.namespaces.has(namespace) === false) part += step;
     return this.#parts[part];
   }
 
@@ -153,7 +156,11 @@ export class CreationOrder {
     const slots = new Int32Array(PART_SLOTS);
     slots.set(found.slots.subarray(half));
     found.length = half;
-    this.#parts.splice(part + 1, 0, { slots, length: half, namespaces: new Set(found.namespaces) });
+    const known = found.namespaces;
+    const namespacesOf = (all: Int32Array): Set<string> =>
+      new Set(known.size === 1 ? known : Array.from(all.subarray(0, half), this.#namespaceAt));
+    found.namespaces = namespacesOf(found.slots);
+    this.#parts.splice(part + 1, 0, { slots, length: half, namespaces: namespacesOf(slots) });
     return at > half ? this.#insert(slot, part + 1, at - half) : this.#insert(slot, part, at);
   }
 }
