@@ -66,10 +66,7 @@ export function httpPorts(
     logger: machine.logger.child("http"),
     hostNames: options.hostNames,
     connectionsPerAddress: options.connectionsPerAddress,
-    parked: new CallerQuota(parkedPerAddress(options.connectionsPerAddress)),
-    listLengths: listLengthQuota(),
-    yieldQueue: new YieldQueue(),
-    wakeups: new Wakeups(),
+    ...readerPorts(options),
     aclEnabled: options.settings.acl?.enabled ?? false,
     allowsDebugging: options.settings.enable_debug ?? options.isDev,
     clock: machine.clock,
@@ -85,6 +82,16 @@ export function httpPorts(
       }),
     report: (reason) =>
       machine.logger.log("error", reason.message, { stack: (reason.cause as Error | undefined)?.stack }),
+  };
+}
+
+/** Creates the quotas and queues that all readers of the state share. */
+function readerPorts(options: AgentOptions): Pick<HttpPorts, "parked" | "listLengths" | "yieldQueue" | "wakeups"> {
+  return {
+    parked: new CallerQuota(parkedPerAddress(options.connectionsPerAddress)),
+    listLengths: listLengthQuota(),
+    yieldQueue: new YieldQueue(),
+    wakeups: new Wakeups(),
   };
 }
 

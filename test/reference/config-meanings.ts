@@ -176,6 +176,10 @@ export const configMeanings: Readonly<Record<string, Meanings>> = {
       "The number of servers that create the cluster together. With 0, the server only joins.",
       "0 if there are addresses to join, otherwise 1",
     ],
+    authoritative_region: [
+      "The [region](../../regions.md) from which the others copy the rules that they share.",
+      "the own region",
+    ],
     raft_multiplier: usually(
       1,
       "Multiplies Raft's timeouts. A higher value tolerates slower machines, but delays elections.",
@@ -257,6 +261,8 @@ export const configMeanings: Readonly<Record<string, Meanings>> = {
   acl: {
     "": "Configures [access control](../../access-control.md).",
     enabled: usually(false, "Whether requests need tokens. Set it on all agents of the region."),
+    replication_token:
+      "This key is accepted but not needed, because [regions](../../regions.md) copy their rules without a token.",
     token_min_expiration_ttl: usually("1m", "The shortest lifetime that an expiring token may have."),
     token_max_expiration_ttl: usually("24h", "The longest lifetime that an expiring token may have."),
   },
