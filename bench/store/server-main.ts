@@ -7,7 +7,7 @@ import { threadMs } from "../scheduler/thread-time.ts";
 import { settledBytes } from "./memory.ts";
 
 const [kind, folder] = process.argv.slice(2);
-let turns: LoopTurns | undefined;
+const measured: { turns?: LoopTurns } = {};
 
 export const questions = {
   async start(): Promise<{ readonly http: number; readonly rpc: number }> {
@@ -24,8 +24,8 @@ export const questions = {
   },
   residentBytes: settledBytes,
   cpuMs: async () => threadMs(),
-  beginTurns: async () => void (turns = new LoopTurns()),
-  endTurns: () => (turns as LoopTurns).stop(),
+  beginTurns: async () => void (measured.turns = new LoopTurns()),
+  endTurns: () => (measured.turns as LoopTurns).stop(),
 };
 
 process.on(

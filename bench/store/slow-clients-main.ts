@@ -27,12 +27,16 @@ function open(number: number): Socket {
   return isReader(number) ? socket.pause() : socket.once("data", () => socket.destroy());
 }
 
+function trickle(): void {
+  let next = 0;
+  setInterval(() => {
+    for (let left = (count * STEP_MS) / TRICKLE_MS; left > 0; left--, next = (next + 1) % count)
+      if (!isReader(next)) sockets[next]?.write(" ");
+  }, STEP_MS);
+}
+
 await openMany(count, open);
-let next = 0;
-setInterval(() => {
-  for (let left = (count * STEP_MS) / TRICKLE_MS; left > 0; left--, next = (next + 1) % count)
-    if (!isReader(next)) sockets[next]?.write(" ");
-}, STEP_MS);
+trickle();
 process.on("message", () => process.send?.(sockets.filter(({ readyState }) => readyState === "open").length));
 process.on("disconnect", () => process.exit());
 process.send?.(count);

@@ -76,7 +76,7 @@ export class RequestGenerator {
     this.#changes = new JsonChanges(schemas.document, this.#random);
     this.#plans = (Object.keys(endpoints) as EndpointName[]).flatMap((name) => {
       const weight = weights.find(([pattern]) => pattern.test(`${endpoints[name].kind} ${name}`))?.[1] ?? 1;
-      return new Array<Plan>(Math.round(weight * WEIGHT_UNIT)).fill(planOf(name, schemas));
+      return Array.from<Plan>({ length: Math.round(weight * WEIGHT_UNIT) }).fill(planOf(name, schemas));
     });
   }
 

@@ -4,34 +4,17 @@
 export const names = ["web", "batch", "cron", "system", "extra"];
 
 export const words = [
-  ...names,
-  ...["", "default", "global", "*", "main", "all", "service", "sysbatch", "client", "management", "host", "csi"],
-  ...["eligible", "ineligible", "spread", "advisory", "JWT", "OIDC", "policy", "role", "local", "nomad", "http", "tcp"],
-  ...["stdout", "end", "signal", "SIGHUP", "1s", "10m", "=", "regexp", "${node.class}", "jobs", "allocs", "prometheus"],
-  ...["127.0.0.1:1", "http://127.0.0.1:1/", "local/file", "0 0 1 1 *", "UTC", "1|key", "Job:web", '["ls"]', "pending"],
-];
+  names,
+  ["", "default", "global", "*", "main", "all", "service", "sysbatch", "client", "management", "host", "csi"],
+  ["eligible", "ineligible", "spread", "advisory", "JWT", "OIDC", "policy", "role", "local", "nomad", "http", "tcp"],
+  ["stdout", "end", "signal", "SIGHUP", "1s", "10m", "=", "regexp", "${node.class}", "jobs", "allocs", "prometheus"],
+  ["127.0.0.1:1", "http://127.0.0.1:1/", "local/file", "0 0 1 1 *", "UTC", "1|key", "Job:web", '["ls"]', "pending"],
+].flat();
 
 export const hostileWords = [
-  ...["__proto__", "constructor", "toString", "\0", "a\0b", "\r\n", " ", "..", "../../x", "/", "%", "%00", "%zz", "\\"],
-  ...[
-    "\ud800",
-    "\uffff",
-    "größe🙂",
-    "İ",
-    "${",
-    "{{",
-    "(",
-    "[a-",
-    "(a*)*b",
-    '"',
-    "-1",
-    "0",
-    "1e400",
-    "NaN",
-    "1.5",
-    "0x10",
-  ],
-  ...[
+  ["__proto__", "constructor", "toString", "\0", "a\0b", "\r\n", " ", "..", "../../x", "/", "%", "%00", "%zz", "\\"],
+  ["\ud800", "\uffff", "größe🙂", "İ", "${", "{{", "(", "[a-", "(a*)*b", '"', "-1", "0", "1e400", "NaN", "1.5", "0x10"],
+  [
     "9007199254740993",
     "-9223372036854775809",
     "99999999999h",
@@ -40,14 +23,14 @@ export const hostileWords = [
     "1.a",
     "9.00000000-0000-0000-0000-000000000000",
   ],
-  ...["00000000-0000-0000-0000-000000000000", "FFFFFFFF-FFFF-FFFF-FFFF-FFFFFFFFFFFF", "-".repeat(36), "ab".repeat(18)],
-  ...["x".repeat(129), "é".repeat(1500)],
-];
+  ["00000000-0000-0000-0000-000000000000", "FFFFFFFF-FFFF-FFFF-FFFF-FFFFFFFFFFFF", "-".repeat(36), "ab".repeat(18)],
+  ["x".repeat(129), "é".repeat(1500)],
+].flat();
 
 /** A string that begins with this mark is written to JSON without quotes. */
 export const LITERAL = "@@";
 export const hostileValues: readonly unknown[] = [
-  ...[
+  [
     null,
     true,
     -1,
@@ -65,10 +48,10 @@ export const hostileValues: readonly unknown[] = [
     [{}],
     { "": null },
   ],
-  ...["1e400", "-0", "9223372036854775807", "18446744073709551616", "1e-400"].map((literal) => LITERAL + literal),
+  ["1e400", "-0", "9223372036854775807", "18446744073709551616", "1e-400"].map((literal) => LITERAL + literal),
   `${LITERAL}${"[".repeat(3000)}${"]".repeat(3000)}`,
-  ...["0000-01-01T00:00:00Z", "9999-12-31T23:59:60-23:59", "1969-12-31T23:59:59Z", "===="],
-];
+  ["0000-01-01T00:00:00Z", "9999-12-31T23:59:60-23:59", "1969-12-31T23:59:59Z", "===="],
+].flat();
 
 export const hostileBodies = [
   "",
@@ -86,27 +69,27 @@ export const hostileBodies = [
 ];
 
 export const filters = [
-  ...['Name == "web"', 'ID != ""', 'Status matches "^r"', '"web" in Name', "Meta is empty", "CreateIndex == 1"],
-  ...[
+  ['Name == "web"', 'ID != ""', 'Status matches "^r"', '"web" in Name', "Meta is empty", "CreateIndex == 1"],
+  [
     'Meta.a == "b"',
     'not (Name == "a" or ID contains "b")',
     'any TaskGroups as g { g.Name == "web" }',
     "Hash is not empty",
   ],
-  ...['Name matches "("', "CreateIndex == 1e400", '"/Name/0" == 1', "constructor is empty", "Name ==", "(".repeat(500)],
-];
+  ['Name matches "("', "CreateIndex == 1e400", '"/Name/0" == 1', "constructor is empty", "Name ==", "(".repeat(500)],
+].flat();
 
 export const hostileHeaders = [
-  ...["Accept-Encoding: gzip", "Origin: http://127.0.0.1:1", "Origin: null", "Sec-Fetch-Site: cross-site"],
-  ...["Content-Type: ;;", "Content-Type: application/json", "Content-Type: text/plain; charset=utf-16"],
-  ...[
+  ["Accept-Encoding: gzip", "Origin: http://127.0.0.1:1", "Origin: null", "Sec-Fetch-Site: cross-site"],
+  ["Content-Type: ;;", "Content-Type: application/json", "Content-Type: text/plain; charset=utf-16"],
+  [
     "Content-Encoding: gzip",
     "Authorization: Bearer a.b.c",
     "Authorization: Basic \xff",
     "Expect: 100-continue",
     "Expect: x",
   ],
-  ...[
+  [
     "X-Drover-Node: :",
     "X-Drover-Node: a:b",
     "X-Drover-Agent-Node: \xff",
@@ -114,9 +97,9 @@ export const hostileHeaders = [
     "Trailer: x",
     "Range: bytes=1-",
   ],
-  ...["Connection: close", "Connection: Upgrade\r\nUpgrade: h2c", "Connection: Upgrade\r\nUpgrade: websocket"],
-  ...["Transfer-Encoding: chunked", "Content-Length: -1", "a b: c", "X: \0", `X: ${"x".repeat(20_000)}`],
-];
+  ["Connection: close", "Connection: Upgrade\r\nUpgrade: h2c", "Connection: Upgrade\r\nUpgrade: websocket"],
+  ["Transfer-Encoding: chunked", "Content-Length: -1", "a b: c", "X: \0", `X: ${"x".repeat(20_000)}`],
+].flat();
 
 export const WEBSOCKET_HEADERS =
   "Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n";
