@@ -91,6 +91,16 @@ function uiPort({ nodeName, region, settings }: AgentOptions, consensus: Consens
   return (file) => uiPage(file, { nodeName, region, store: settings.acl?.enabled ? undefined : consensus.store });
 }
 
+/** Creates the quotas and queues that all readers of the state share. */
+function readerPorts(options: AgentOptions): Pick<HttpPorts, "parked" | "listLengths" | "yieldQueue" | "wakeups"> {
+  return {
+    parked: new CallerQuota(parkedPerAddress(options.connectionsPerAddress)),
+    listLengths: listLengthQuota(),
+    yieldQueue: new YieldQueue(),
+    wakeups: new Wakeups(),
+  };
+}
+
 function statePort({ consensus, watches }: ServerPart, machine: Machine): HttpPorts["state"] {
   return {
     store: () => consensus.store,
