@@ -44,7 +44,7 @@ export async function probePrometheus(source: PrometheusSource, context: ProbeCo
   if (!headers.ok) return inconclusive(headers.failure.message);
   const { timers, timeoutMs, signal } = context;
   const query = new URLSearchParams({ query: source.query, timeout: `${Math.ceil(timeoutMs)}ms` });
-  const url = new Secret(`${source.address.replace(/\/+$/, "")}/api/v1/query?${query.toString()}`);
+  const url = new Secret(`${source.address.replace(/(?<!\/)\/+$/, "")}/api/v1/query?${query.toString()}`);
   const answer = await sendHttp(
     { method: "GET", url, headers: headers.value, timeoutMs, signal, bodyMax: BODY_MAX },
     timers,
