@@ -37,6 +37,8 @@ export { FederatedRegion, Federation, type FederationOptions } from "./federatio
 export { freeTcpPorts } from "./free-ports.ts";
 export { GovernedServer } from "./governed-server.ts";
 export { type Minio, minioKeys, startMinio } from "./minio.ts";
+export { type Cut, Network } from "./network.ts";
+export { runProgram } from "./programs.ts";
 export { judge } from "./rbac-judge.ts";
 export { type Instance, ThreeNodes } from "./three-nodes.ts";
 export { askWeb, WebJob } from "./web-job.ts";

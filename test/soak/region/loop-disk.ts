@@ -1,7 +1,7 @@
 import { appendFileSync, mkdirSync, renameSync, rmSync, statfsSync } from "node:fs";
 import { join } from "node:path";
 import { isOutOfSpace } from "#server/log";
-import { runProgram } from "./programs.ts";
+import { runProgram } from "#test/support";
 
 const MIB = 1024 * 1024;
 

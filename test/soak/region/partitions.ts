@@ -1,8 +1,7 @@
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { RegionServer } from "#test/support";
+import type { Cut, RegionServer } from "#test/support";
 import { logUniform, oneOf } from "./choices.ts";
-import type { Cut } from "./network.ts";
 import { checkFreshReads } from "./process-faults.ts";
 import type { Testbed } from "./testbed.ts";
 

@@ -1,8 +1,8 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { randomInt } from "node:crypto";
 import { once } from "node:events";
-import type { AgentPlace } from "#test/support";
 import { runProgram } from "./programs.ts";
+import type { AgentPlace } from "./server-region.ts";
 
 const PORTS = { http: 4646, rpc: 4647, serf: 4648 };
 const CLAIM_ATTEMPTS_MAX = 20;
