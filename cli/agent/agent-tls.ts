@@ -94,8 +94,9 @@ export class AgentTls {
     return { secureContext: this.#files.context, servername, checkServerIdentity, rejectUnauthorized: true };
   }
 
-  connect(host: string, port: number, region?: string): Socket {
-    return connect({ ...this.toServer(region), host, port, ALPNProtocols: ["h2"] }).setNoDelay();
+  /** Begins TLS on a connection to a server. */
+  secure(socket: Socket, region?: string): Socket {
+    return connect({ ...this.toServer(region), socket, ALPNProtocols: ["h2"] });
   }
 
   /**

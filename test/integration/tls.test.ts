@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { connect as connectHttp2, createSecureServer } from "node:http2";
 import { get } from "node:https";
-import type { AddressInfo } from "node:net";
+import { type AddressInfo, createConnection } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import type { TLSSocket } from "node:tls";
@@ -134,7 +134,7 @@ test("after a reload, an agent presents its new certificate when it connects to 
   await once(server, "listening");
   const tls = orThrow(AgentTls.open(optionsWith("first-client-drover"), systemClock)) as AgentTls;
   const presented = async (): Promise<string> => {
-    const socket = tls.connect("127.0.0.1", (server.address() as AddressInfo).port);
+    const socket = tls.secure(createConnection((server.address() as AddressInfo).port, "127.0.0.1"));
     const [accepted] = (await once(server, "secureConnection")) as [TLSSocket];
     const { fingerprint } = accepted.getPeerCertificate();
     socket.destroy();
@@ -183,8 +183,7 @@ test("SIGHUP keeps open requests, and loads only usable certificates", async () 
 
 test("after SIGHUP, new RPC connections get the new certificate, and accept its Nomad-style name", async () => {
   const tls = orThrow(AgentTls.open(optionsWith("global-client-drover"), systemClock)) as AgentTls;
-  const { host, port } = splitAddress(leader.rpcAddress);
-  const socket = tls.connect(host, port) as TLSSocket;
+  const socket = tls.secure(createConnection(splitAddress(leader.rpcAddress))) as TLSSocket;
   onTestFinished(() => void socket.destroy());
   await once(socket, "secureConnect");
   expect(socket.getPeerCertificate().fingerprint).toBe(fingerprintOf("new-server-drover"));

@@ -1,5 +1,5 @@
 import { type ClientHttp2Session, connect } from "node:http2";
-import type { Socket } from "node:net";
+import { createConnection, type Socket } from "node:net";
 import type { Timers } from "#core/base";
 import { methods } from "#core/rpc";
 import { splitAddress } from "./address.ts";
@@ -18,8 +18,8 @@ export const WAN_WINDOW_BYTES = 1024 * 1024;
  */
 const STREAMS_PER_CONNECTION = 500;
 
-/** Opens a socket. `otherRegion` is undefined for a server of this region. */
-type Dial = (host: string, port: number, otherRegion: string | undefined) => Socket;
+/** Adds TLS to a socket, if the agent uses it. `otherRegion` is undefined for a server of this region. */
+type Secure = (tcp: Socket, otherRegion: string | undefined) => Socket;
 
 interface Connection {
   readonly idlePingsMax: number;
@@ -35,12 +35,12 @@ interface Connection {
  */
 export class Connections {
   readonly #timers: Timers;
-  readonly #dial: Dial;
+  readonly #secure: Secure;
   readonly #open = new Set<Connection>();
 
-  constructor(timers: Timers, dial: Dial) {
+  constructor(timers: Timers, secure: Secure) {
     this.#timers = timers;
-    this.#dial = dial;
+    this.#secure = secure;
   }
 
   /** Throws if the address is malformed. */
@@ -61,8 +61,8 @@ export class Connections {
   }
 
   #connect(key: string, address: string, otherRegion: string | undefined): Connection {
-    const { host, port } = splitAddress(address);
-    const socket = this.#dial(host, port, otherRegion);
+    const tcp = createConnection({ ...splitAddress(address), noDelay: true });
+    const socket = this.#secure(tcp, otherRegion);
     const isWan = otherRegion !== undefined;
     const session = connect("http://server", {
       createConnection: () => socket,
@@ -73,16 +73,19 @@ export class Connections {
     const connection = { key, session, streams: 0, idlePings: 0, idlePingsMax: isWan ? WAN_IDLE_PINGS : IDLE_PINGS };
     this.#open.add(connection);
     session.on("error", () => undefined).once("close", () => this.#open.delete(connection));
-    this.#keepAlive(connection, socket);
+    this.#keepAlive(connection, tcp);
     return connection;
   }
 
-  #keepAlive(connection: Connection, socket: Socket): void {
+  #keepAlive(connection: Connection, tcp: Socket): void {
     const { session } = connection;
     let isAnswered = true;
     const check = (): void => {
       const isIdle = connection.streams === 0 && ++connection.idlePings > connection.idlePingsMax;
-      if (!isAnswered || isIdle || session.connecting || session.destroyed) return void socket.destroy();
+      // After an ordinary close, the kernel would go on sending. A write that has been reported as failed would then
+      // arrive when the network returns, and could undo a later one.
+      if (!isAnswered && !tcp.destroyed && !session.closed && !session.destroyed) return void tcp.resetAndDestroy();
+      if (!isAnswered || isIdle || session.connecting || session.destroyed) return void tcp.destroy();
       isAnswered = false;
       session.ping((error) => (isAnswered = !error));
       timer = this.#timers.after(PING_INTERVAL_MS, check);

@@ -1,4 +1,4 @@
-import { connect, type Socket } from "node:net";
+import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { err, failureOf, ok, type Result, type Timers } from "#core/base";
 import type { ByteStream } from "#server/rpc";
@@ -39,7 +39,7 @@ export interface PeersPorts {
   /** The gossip keys, the primary one first. */
   readonly keys: () => readonly Uint8Array[];
   /** With TLS, servers are authenticated by their certificates instead of the gossip keys. */
-  readonly tls?: { connect(host: string, port: number, region?: string): Socket } | undefined;
+  readonly tls?: { secure(tcp: Socket, region?: string): Socket } | undefined;
   readonly timers: Timers;
 }
 
@@ -63,10 +63,7 @@ export class Peers {
   constructor(ports: PeersPorts) {
     this.#ports = ports;
     this.#isOpen = ports.acceptsPeers;
-    this.#connections = new Connections(
-      ports.timers,
-      (host, port, region) => ports.tls?.connect(host, port, region) ?? connect({ host, port, noDelay: true }),
-    );
+    this.#connections = new Connections(ports.timers, (tcp, region) => ports.tls?.secure(tcp, region) ?? tcp);
   }
 
   get address(): string {
