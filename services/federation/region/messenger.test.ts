@@ -30,6 +30,8 @@ class TestServer {
   readonly termListeners = new Set<() => void>();
   /** For each incoming stream, the number of messages that this server has sent on it. */
   readonly sent: number[] = [];
+  /** While this is set, the server ignores new streams. */
+  isSilent = false;
   onHang: (signal: AbortSignal) => void = () => undefined;
 
   constructor(region: string, port: number, { key = KEY, hasAccessControl = false }) {
@@ -38,7 +40,7 @@ class TestServer {
     const identity = { id: String(port), address: this.address, region };
     const clusterId = (): string => region;
     this.peers = new Peers({ identity, clusterId, acceptsPeers: true, hasAccessControl, keys: () => [key], timers });
-    const [unused, peer] = [() => undefined, (stream: ByteStream) => void this.peers.accept(this.#counted(stream))];
+    const [unused, peer] = [() => undefined, (stream: ByteStream) => this.#accept(stream)];
     const methods = { nodeStream: unused, nodeCall: unused, disk: unused, http: unused, peer };
     this.rpc = new RpcServer({ ...methods, timers, connectionsPerAddress: 0 });
     const isHere = (): boolean => leaders.get(region) === this;
@@ -62,6 +64,11 @@ class TestServer {
   close(): void {
     this.rpc.close();
     this.peers.close();
+  }
+
+  #accept(stream: ByteStream): void {
+    if (this.isSilent) stream.on("error", () => undefined);
+    else void this.peers.accept(this.#counted(stream));
   }
 
   #counted(stream: ByteStream): ByteStream {
@@ -143,6 +150,16 @@ test("a message finds the new leader, and fails when no server is left", async (
   await eu.regions.send("us", echo, small, options);
   for (const region of ["us", "mars"])
     expect(codeOf(await eu.regions.send(region, echo, small, options))).toBe("no_path");
+});
+
+test("a server that has been silent gets no further request before a new handshake", async () => {
+  const [eu, us] = [await start("eu"), await start("us")];
+  orThrow(await eu.regions.send("us", echo, small, options));
+  us.isSilent = true;
+  expect(codeOf(await eu.regions.send("us", echo, small, { timeoutMs: 1600 }))).toBe("timeout");
+  expect(codeOf(await eu.regions.send("us", echo, small, { timeoutMs: 100 }))).toBe("no_path");
+  us.isSilent = false;
+  expect(await eu.regions.send("us", echo, small, options)).toEqual(ok(small));
 });
 
 test("the signal of a handler aborts when the sender gives up, and when the term ends", async () => {

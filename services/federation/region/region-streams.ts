@@ -61,7 +61,7 @@ export class RegionStreams<Incoming extends Duplex = Duplex> {
     greeting: Uint8Array,
     options: OpenOptions,
   ): Promise<Result<Duplex>> {
-    const { directory, timers } = this.#ports;
+    const { directory, peers, timers } = this.#ports;
     if (!directory.names().includes(region))
       return noPath(`region ${JSON.stringify(region)} is not known here; known: ${directory.names().join(", ")}`);
     const candidates = this.#candidatesOf(region);
@@ -72,6 +72,8 @@ export class RegionStreams<Incoming extends Duplex = Duplex> {
     stream.write(greeting);
     const late = timers.after(RECEIPT_MS, () => {
       this.#avoid(region, address);
+      // Avoiding the server is not enough. Its followers name it until their election, or may be cut off as well.
+      peers.doubt(region);
       if (options.isRepeatable && candidates.length > 1) stream.destroy();
     });
     void stream.receipt.then((receipt) => {

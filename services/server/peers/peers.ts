@@ -54,8 +54,8 @@ export class Peers {
   readonly #connections: Connections;
   readonly #services = new Map<string, Service>();
   readonly #addresses = new Map<string, string>();
-  /** The connections to other regions on which a handshake has succeeded. */
-  readonly #greeted = new WeakSet<object>();
+  /** For each other region, the connections to it on which a handshake has succeeded. */
+  readonly #greeted = new Map<string, WeakSet<object>>();
   /** The connections from other regions on which a handshake has succeeded, each with the caller's hello. */
   readonly #admitted = new WeakMap<object, Hello>();
   #isOpen: boolean;
@@ -86,6 +86,11 @@ export class Peers {
    */
   open(address: string, service: string, region = this.#ports.identity.region): Promise<Result<Duplex>> {
     return this.#open({ address, service, region }, service);
+  }
+
+  /** Reports that an answer from a region is late. The next stream of each connection to it has a handshake again. */
+  doubt(region: string): void {
+    this.#greeted.delete(region);
   }
 
   /** Registers the handler that answers when another server makes this call. */
@@ -182,7 +187,7 @@ export class Peers {
     if (!this.#isOpen) return unreachable(address, "this server does not connect to others");
     try {
       const stream = this.#connections.openStream(address, lane, otherRegion).on("error", () => undefined);
-      if (lane === service && this.#greeted.has(stream.connection)) {
+      if (lane === service && this.#greeted.get(target.region)?.has(stream.connection)) {
         stream.write(RESUME);
         return ok(stream);
       }
@@ -190,7 +195,7 @@ export class Peers {
       if (other.ok && this.#isKeptApart(other.value, service)) stream.reason = OTHER_CLUSTER;
       else if (other.ok && !stream.destroyed) {
         if (otherRegion === undefined) this.#remember(other.value);
-        else this.#greeted.add(stream.connection);
+        else this.#greeted.set(otherRegion, (this.#greeted.get(otherRegion) ?? new WeakSet()).add(stream.connection));
         return ok(stream);
       }
       stream.destroy();
