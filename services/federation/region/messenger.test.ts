@@ -162,6 +162,14 @@ test("a server that has been silent gets no further request before a new handsha
   expect(await eu.regions.send("us", echo, small, options)).toEqual(ok(small));
 });
 
+test("a region that goes away during a message is not described as leaderless", async () => {
+  const [eu, us] = [await start("eu"), await start("us")];
+  us.onHang = () => us.close();
+  expect(await eu.regions.send("us", hang, small, options)).toMatchObject({
+    failure: { code: "no_leader", message: "the connection to region us was lost" },
+  });
+});
+
 test("the signal of a handler aborts when the sender gives up, and when the term ends", async () => {
   const [eu, us] = [await start("eu"), await start("us")];
   const nextSignal = (): Promise<AbortSignal> => new Promise((resolve) => (us.onHang = resolve));

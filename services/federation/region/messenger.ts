@@ -1,4 +1,4 @@
-import { err, noLeader, type Result } from "#core/base";
+import { err, type Failure, noLeader, type Result } from "#core/base";
 import { decodeBinary, encodeBinary } from "#core/wire";
 import { readAnswer, RequestHead, withinLimit, writeBody } from "./envelope.ts";
 import { Inbox } from "./inbox.ts";
@@ -81,7 +81,7 @@ export class RegionMessenger implements Regions {
     for (let attempts = 1; !signal.aborted; attempts++) {
       const attempt = await this.#attempt(letter);
       // Only the first attempt can report `no_path`, because that code promises that the request has had no effect.
-      if (!attempt.ok && region !== this.own) return attempts === 1 ? attempt : leaderless;
+      if (!attempt.ok && region !== this.own) return attempts === 1 ? attempt : lost(region, attempt.failure);
       const answer = attempt.ok ? attempt.value : noLeader;
       if (answer && (answer.ok || answer.failure.code !== "no_leader")) return answer;
       if (answer && !signal.aborted) outcome = leaderless;
@@ -113,4 +113,8 @@ export class RegionMessenger implements Regions {
   #pause(): Promise<void> {
     return new Promise((resolve) => void this.#ports.timers.after(RETRY_MS, resolve));
   }
+}
+
+function lost(region: string, { hint }: Failure): Result<never> {
+  return err("no_leader", `the connection to region ${region} was lost`, { hint });
 }
