@@ -33,6 +33,7 @@ export { killStrays } from "./stray.ts";
 export { contiguousLines, NUMBERED_LINES } from "./numbered-lines.ts";
 export { component, rootComponents } from "./components.ts";
 export { CONSUL_TOKEN, type ConsulOptions, ConsulProcess } from "./consul-process.ts";
+export { type DistantRegion, DistantRegions } from "./distant-regions.ts";
 export { FederatedRegion, Federation, type FederationOptions } from "./federation.ts";
 export { freeTcpPorts } from "./free-ports.ts";
 export { GovernedServer } from "./governed-server.ts";

@@ -6,10 +6,16 @@ import type { AgentPlace } from "./server-region.ts";
 
 const PORTS = { http: 4646, rpc: 4647, serf: 4648 };
 const CLAIM_ATTEMPTS_MAX = 20;
+/** Both ends of the slow wire have this hardware address, so that each accepts the frames of the other without ARP. */
+const WIRE_ADDRESS = "02:00:00:00:00:01";
 
-export interface Cut {
+/** The packets from one host to another. */
+export interface Link {
   readonly from: string;
   readonly to: string;
+}
+
+export interface Cut extends Link {
   /**
    * Whether to cut only the connections that `from` opens, so that the connections that `to` opens still work. Without
    * this flag, all packets in one direction are dropped, which stalls TCP in both directions.
@@ -22,6 +28,7 @@ export interface Cut {
  * changed. The namespaces have no names, so the kernel removes them with their last process.
  */
 export class Network {
+  /** These processes exit when their input ends. */
   readonly #holders: ChildProcess[] = [];
   #router = 0;
   #subnet = 0;
@@ -40,6 +47,27 @@ export class Network {
     return { wrapper, ports: { ...PORTS, host: await this.#connect(wrapper, "eth0", number) } };
   }
 
+  /**
+   * Delays the packets of these links. Call it only once. Not every kernel has netem, so the router sends the packets
+   * through the program `wirefilter`, and routes them again when they return.
+   */
+  async delay(links: readonly Link[], delayMs: number): Promise<void> {
+    const router = inside(this.#router);
+    const ends = ["slow-in", "slow-out"].flatMap((device) => [
+      `tuntap add ${device} mode tap`,
+      `link set ${device} address ${WIRE_ADDRESS} arp off up`,
+    ]);
+    const rules = links.map(({ from, to }) => `rule add priority 2 from ${from} to ${to} table 1`);
+    const returning = "rule add priority 1 iif slow-out table main";
+    await ip(router, [...ends, "route add default dev slow-in table 1", returning, ...rules]);
+    // The router would otherwise drop the returning packets, because it expects their senders at another interface.
+    const filters = ["all", "slow-out"].map((device) => `/proc/sys/net/ipv4/conf/${device}/rp_filter`);
+    await runProgram([...router, "tee", ...filters], "0");
+    const wire = `vde_plug tap://slow-in | wirefilter --delay ${delayMs} | vde_plug tap://slow-out`;
+    const [program, ...args] = [...router, "sh", "-c", wire];
+    this.#holders.push(spawn(program, args, { stdio: ["pipe", "ignore", "ignore"] }));
+  }
+
   /** Replaces all earlier cuts in one step. The router drops the packets silently. */
   cut(cuts: readonly Cut[]): Promise<void> {
     const rules = cuts.map(({ from, to, sparesReplies }) => {
@@ -56,7 +84,7 @@ export class Network {
   }
 
   close(): void {
-    for (const holder of this.#holders) holder.kill();
+    for (const holder of this.#holders) holder.stdin?.destroy();
   }
 
   /** Returns the id of a process that keeps a new namespace alive, at most until this process exits. */
