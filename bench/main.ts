@@ -7,6 +7,7 @@ import { access } from "./access.ts";
 import { c2mCore, c2mGoals } from "./c2m/core.ts";
 import { c2m } from "./c2m/region.ts";
 import { commits } from "./commits.ts";
+import { federation } from "./federation.ts";
 import { jobspec } from "./jobspec.ts";
 import { liveTemplates } from "./live-templates.ts";
 import { run as logCommits } from "./log-commits.ts";
@@ -48,6 +49,7 @@ const benches = new Map<string, () => Promise<boolean>>(
     "store-state": () => store(scale),
     "store-queries": waitingQueries,
     "slow-clients": slowClients,
+    federation,
     access,
     commits,
     "scheduler-rates": async () => schedulerRates(),
