@@ -24,12 +24,14 @@ export const usage = `usage: npm run soak -- faults [options]   repeat every fau
        npm run soak -- rollout [options]  kill agents 100 times during rollouts (ten trials), and add the result too
        npm run soak -- region [options]   kill, pause and cut off servers, and damage their disks (five trials each); needs root
        npm run soak -- secrets [options]  run the faults of Vault and Consul 200 times (20 trials of ten rounds)
+       npm run soak -- federation [options]
+                                          cut distant regions off during 50 rollouts (two trials of 25 rounds); needs root
        npm run soak -- ci                 every fault once
        npm run soak -- takeover [options] kill an agent 1,000 times (ten trials) while tasks of all drivers run; needs root
 
   -times N    repeat each fault N times (default 20)
   -kills N    kill N times in each trial of takeover (default 100 with that command, otherwise 5)
-  -rounds N   repeat the faults of region or secrets N times in each trial (the default depends on the fault)
+  -rounds N   repeat the faults of region, secrets or federation N times in each trial (the default depends on the fault)
   -parallel N run N trials side by side (default 3, or 1 for takeover)
   -minutes N  begin no trial after N minutes
   -seed N     begin with this seed (default: chosen at random)
@@ -44,7 +46,12 @@ const TIMES: ReadonlyMap<string, number> = new Map([
   ["takeover", 10],
   ["region", 5],
   ["secrets", 20],
+  ["federation", 2],
   ["ci", 1],
+]);
+const ROUNDS: ReadonlyMap<string, number> = new Map([
+  ["secrets", 10],
+  ["federation", 25],
 ]);
 const SEED_MAX = 2 ** 31;
 
@@ -67,7 +74,7 @@ export function parseSoakArguments(args: readonly string[], anySeed: () => numbe
     const [name, ...rest] = positionals;
     const usualTimes = TIMES.get(name ?? "");
     if (usualTimes === undefined || rest.length > 0)
-      return err("bad_request", "name one of: faults, rollout, takeover, region, secrets, ci");
+      return err("bad_request", "name one of: faults, rollout, takeover, region, secrets, federation, ci");
     const isShort = name === "ci";
     const times = wholeNumber("times", values.times) ?? usualTimes;
     const seed = wholeNumber("seed", values.seed) ?? anySeed();
@@ -77,7 +84,7 @@ export function parseSoakArguments(args: readonly string[], anySeed: () => numbe
       isShort,
       times,
       kills,
-      rounds: wholeNumber("rounds", values.rounds) ?? (name === "secrets" ? 10 : undefined),
+      rounds: wholeNumber("rounds", values.rounds) ?? ROUNDS.get(name ?? ""),
       parallel: wholeNumber("parallel", values.parallel),
       seed,
       minutes,

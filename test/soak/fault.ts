@@ -7,7 +7,7 @@ export interface Trial {
   readonly random: Prng;
   /** The number of times that the takeover trial kills the agent. */
   readonly kills: number;
-  /** Overrides the default number of rounds of a region fault or of the secrets fault. */
+  /** Overrides the default number of rounds of a fault that has rounds. */
   readonly rounds: number | undefined;
   readonly figures: Figures;
   /**

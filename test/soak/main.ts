@@ -6,6 +6,7 @@ import { damagedIdentity, fullDisk } from "./disk-faults.ts";
 import { hostileArchives, swappedLinks } from "./escape-faults.ts";
 import { currentCommit, writeCounts, recordEvidence, type Tally } from "./evidence.ts";
 import type { Fault } from "./fault.ts";
+import { federation } from "./federation/fault.ts";
 import { Figures } from "./figures.ts";
 import { keepProcessorsBusy } from "./load.ts";
 import { flippedByte, secondStart, truncatedLog } from "./log-faults.ts";
@@ -36,6 +37,7 @@ const groups: readonly (readonly Fault[])[] = [
   regionFaults,
   [rollingUpgrade],
   [secretsMatrix],
+  [federation],
 ];
 
 /** The default number of concurrent trials. Trials mostly wait, so they can share the processors. */
@@ -126,6 +128,7 @@ async function main(argv: readonly string[]): Promise<number> {
     unifiedCgroups,
     swappedLinks,
     secretsMatrix,
+    federation,
   ];
   const isBusy = faults.every((fault) => busy.includes(fault));
   const load = run && !isBusy ? keepProcessorsBusy() : undefined;

@@ -14,10 +14,16 @@ export interface Answer {
 }
 
 /** Sends a GET request, or a PUT request if there is a body. This needs much less processor time than `fetch`. */
-export function ask({ address }: RegionServer, path: string, body?: object, timeout = TIMEOUT_MS): Promise<Answer> {
+export function ask(
+  { address, token }: { readonly address: string; readonly token?: string },
+  path: string,
+  body?: object,
+  timeout = TIMEOUT_MS,
+): Promise<Answer> {
   return new Promise((resolve) => {
     const failed = ({ message }: Error): void => resolve({ status: 0, text: message });
-    const sent = request(address + path, { method: body ? "PUT" : "GET" }, (answer) => {
+    const headers = token ? { "X-Nomad-Token": token } : {};
+    const sent = request(address + path, { method: body ? "PUT" : "GET", headers }, (answer) => {
       let text = "";
       answer.setEncoding("utf8").on("data", (piece: string) => (text += piece));
       answer.on("error", failed).on("end", () => resolve({ status: answer.statusCode ?? 0, text }));
