@@ -1,8 +1,19 @@
+import { createHash } from "node:crypto";
 import { expect, test } from "vitest";
-import { orThrow, utf8Decode } from "#core/base";
+import { orThrow, utf8Decode, utf8Encode } from "#core/base";
 import { type Command, restore } from "#core/fsm";
-import { AclPolicy, AclRole, AdmissionPolicy, NodePool, QuotaLimit, QuotaResources, QuotaSpec } from "#core/model";
+import {
+  AclPolicy,
+  AclRole,
+  AdmissionPolicy,
+  NodePool,
+  QuotaLimit,
+  QuotaResources,
+  QuotaSpec,
+  StoredAuthMethod,
+} from "#core/model";
 import { empty } from "#core/schema";
+import { methodContext } from "#server/sign-in";
 import { tokenContext } from "#server/tokens";
 import { attachQuota, sampleNode } from "#test/support";
 import { type RulesRegion, RulesWorld } from "./world.ts";
@@ -57,6 +68,26 @@ test("rules arrive without delay, with secrets encrypted anew and quotas that ap
   await time.pass(60_000);
   expect(us.entries.length).toBe(entries);
   expect(world.sent.length - messages).toBeLessThan(40);
+});
+
+test("the secret of an auth method is encrypted anew, and follows a change of nothing else", async () => {
+  const { time, eu, us } = await started();
+  for (const secret of ["first-secret", "second-secret"]) {
+    const encrypted = orThrow(await eu.cipher.encrypt(utf8Encode(secret), methodContext("sso")));
+    // The hash of a method covers its encrypted secrets.
+    const hash = createHash("sha256")
+      .update(encrypted.data ?? "")
+      .digest();
+    orThrow(eu.write({ name: "authMethodPut", payload: empty(StoredAuthMethod, { name: "sso", hash, encrypted }) }));
+    await time.pass(1000);
+    const copied = us.store.signIn.methods.get("sso")?.encrypted ?? expect.unreachable();
+    expect(copied.keyId).toBe("us");
+    expect(utf8Decode(orThrow(await us.cipher.decrypt(copied, methodContext("sso"))))).toBe(secret);
+    expect(Buffer.concat(us.entries).includes(secret)).toBe(false);
+  }
+  orThrow(eu.write({ name: "authMethodPut", payload: empty(StoredAuthMethod, { name: "sso" }) }));
+  await time.pass(1000);
+  expect(us.store.signIn.methods.get("sso")?.encrypted).toBeNull();
 });
 
 test("roles may swap their names while a region is away", async () => {
