@@ -29,6 +29,11 @@ export function credentialsOf(headers: IncomingHttpHeaders): Credentials {
   return { token: token ?? "", isFromTask: headers["x-drover-task-api"] !== undefined };
 }
 
+/** Says whether a token may be a global one that has not arrived yet. Identities contain dots, and are never shared. */
+export function isUnknownSecret(token: string, { tokens }: Store): boolean {
+  return token !== "" && !token.includes(".") && !tokens.withSecretHash(hashSecret(token));
+}
+
 /** Finds out who has sent a request. A wrong token is refused, and never treated like a missing one. */
 export class Authenticator {
   readonly #ports: HttpPorts;

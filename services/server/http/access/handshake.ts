@@ -2,24 +2,43 @@ import type { WebSocket } from "ws";
 import { failureOf } from "#core/base";
 import { parseJson } from "#core/wire";
 import type { HttpPorts } from "../ports.ts";
+import { isUnknownSecret } from "./authenticator.ts";
 
 /** The time limit for the message with the token. It is short, because the WebSocket is unauthenticated until then. */
 const HANDSHAKE_MS = 10_000;
 
+type Ports = Pick<HttpPorts, "timers" | "report" | "state" | "sharedRules">;
+
 /** Calls `accept` with the token in the first message. Listeners that `accept` adds get that message too. */
-export function onHandshake(socket: WebSocket, { timers, report }: HttpPorts, accept: (token: string) => void): void {
-  const timeout = timers.after(HANDSHAKE_MS, () => socket.terminate());
+export function onHandshake(socket: WebSocket, ports: Ports, accept: (token: string) => void): void {
+  const timeout = ports.timers.after(HANDSHAKE_MS, () => socket.terminate());
   socket.on("error", () => undefined).once("close", () => timeout.cancel());
   socket.once("message", (bytes: Buffer) => {
     timeout.cancel();
-    try {
-      accept(tokenIn(bytes));
-      socket.emit("message", bytes);
-    } catch (error) {
-      report(failureOf(error));
+    shakeHands(socket, bytes, ports, accept).catch((error: unknown) => {
+      ports.report(failureOf(error));
       socket.terminate();
-    }
+    });
   });
+}
+
+async function shakeHands(
+  socket: WebSocket,
+  first: Buffer,
+  ports: Ports,
+  accept: (token: string) => void,
+): Promise<void> {
+  const [token, messages] = [tokenIn(first), [first]];
+  if (isUnknownSecret(token, ports.state.store())) {
+    // A paused socket still emits the messages that it has already received.
+    const keep = (bytes: Buffer): void => void messages.push(bytes);
+    socket.on("message", keep).pause();
+    await ports.sharedRules.catchUp();
+    socket.off("message", keep).resume();
+    if (socket.readyState !== socket.OPEN) return;
+  }
+  accept(token);
+  for (const bytes of messages) socket.emit("message", bytes);
 }
 
 function tokenIn(bytes: Buffer): string {

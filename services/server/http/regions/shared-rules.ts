@@ -6,6 +6,7 @@ import { bool, list, ref, struct, text } from "#core/schema";
 import type { Store } from "#core/store";
 import { hashSecret } from "#server/tokens";
 import { auditDenial } from "../access/audited.ts";
+import { isUnknownSecret } from "../access/authenticator.ts";
 import { namespaceInBody } from "../access/targets.ts";
 import type { Exchange } from "../forward.ts";
 import type { HttpPorts } from "../ports.ts";
@@ -113,8 +114,7 @@ function needsAuthority(request: ApiRequest, { tokens, signIn }: Store): boolean
 /** Says whether a request names a shared rule that this region lacks, and that the authority may just have created. */
 function namesUnknownRule(request: ApiRequest, token: string, store: Store): boolean {
   const { endpoint } = request;
-  // Identities contain dots, and are valid only in the region that has signed them.
-  if (token !== "" && !token.includes(".") && !store.tokens.withSecretHash(hashSecret(token))) return true;
+  if (isUnknownSecret(token, store)) return true;
   if (endpoints[endpoint].kind === "local") return false;
   if (signIns.has(endpoint)) return !store.signIn.methods.get(namesIn(request)?.authMethodName ?? "");
   if (tokenWrites.has(endpoint))
