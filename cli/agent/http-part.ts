@@ -42,6 +42,7 @@ export function httpPorts(
     membership: server.membership,
     sharedRules: server.sharedRules,
     mesh: server.mesh,
+    overviews: server.overviews,
     signIn: server.signIn,
     identities: server.identities,
     deployments,

@@ -17,3 +17,4 @@ export { openScheduling, type SchedulingPart } from "./scheduling-part.ts";
 export { openSharedRules } from "./sharing-part.ts";
 export { createUserServices, type UserServices } from "./user-services.ts";
 export { openRollouts, type RolloutsPart } from "./rollouts-part.ts";
+export { openOverviews } from "./overview-part.ts";

@@ -1,4 +1,5 @@
 import { ok, type Result } from "#core/base";
+import type { Overviews } from "#federation/overview";
 import type { SharedRules } from "#federation/replication";
 import type { Backups } from "#server/backup";
 import type { Watches } from "#core/store";
@@ -23,6 +24,7 @@ import type { LeaderPart } from "./leader-part.ts";
 import { openNativeMesh } from "./native-mesh-part.ts";
 import type { AgentOptions } from "./options.ts";
 import { openRollouts, type RolloutsPart } from "./rollouts-part.ts";
+import { openOverviews } from "./overview-part.ts";
 import { openScheduling } from "./scheduling-part.ts";
 import { openSharedRules } from "./sharing-part.ts";
 import { openSignIn } from "./sign-in-part.ts";
@@ -44,6 +46,7 @@ export interface ServerPart extends UserServices, FederationPart, RolloutsPart {
   readonly membership: Membership;
   readonly mesh: Mesh;
   readonly nodes: Nodes;
+  readonly overviews: Overviews;
   readonly peers: Peers;
   readonly sharedRules: SharedRules;
   readonly signIn: SignIn;
@@ -94,6 +97,7 @@ function assemble(
   const userServices = createUserServices(options, machine, { consensus, disk, nodeEvaluations: evaluationsOfNode });
   const multiregion = openRollouts(options.settings, { ...federation, ...userServices, consensus, disk }, machine);
   const identities = openIdentities(options, { consensus, keyring, nodes }, machine);
+  const overviews = openOverviews(options.settings, federation.regions, consensus, machine);
   const variables = openVariables(consensus, keyring, disk, machine);
   const { metrics, settings } = machine.telemetry;
   const { autopilot } = cluster.membership;
@@ -108,6 +112,7 @@ function assemble(
     sharedWrapper.close();
     tokens.collector.lead(false);
     variables.locks.lead(false);
+    overviews.close();
     cluster.membership.close();
     await consensus.stop();
     await userServices.close();
@@ -124,6 +129,7 @@ function assemble(
     leader,
     route,
     nodes,
+    overviews,
     sharedRules,
     mesh: openNativeMesh(options, { consensus, keyring, watches, disk }, machine),
     signIn: openSignIn(options, { consensus, keyring, tokens }, machine),

@@ -45,7 +45,7 @@ export async function encodeList<R>(rows: Iterable<R>, options: ListOptions<R>):
       items.push(text);
       length += text.length;
       if (length > LENGTH_MAX) return tooLong();
-      if (!memory.take(text.length)) return tooMany();
+      if (!memory.take(text.length)) return tooManyLists();
     }
     if (performance.now() < endMs) continue;
     await yieldQueue.next();
@@ -66,7 +66,7 @@ export class YieldQueue {
   }
 }
 
-function tooMany(): Result<never> {
+export function tooManyLists(): Result<never> {
   return err("too_many", "this server is sending too many long lists", {
     hint: "try again when it has sent them, or ask for a page with per_page",
   });

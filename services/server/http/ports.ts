@@ -111,6 +111,15 @@ export interface SharedRulesPort {
   refuseDeletion(kind: "namespace" | "node pool", name: string): Promise<Result<never> | undefined>;
 }
 
+export type OverviewName = "jobs" | "nodes";
+
+/** The last known list of another region. Its rows have the binary form that `readOverview` gives them. */
+interface Overview {
+  readonly ageMs: number;
+  readonly isTruncated: boolean;
+  readonly rows: () => Promise<readonly Uint8Array[]>;
+}
+
 export interface HttpPorts {
   readonly state: StatePort;
   readonly route: Pick<LeaderRoute, "isAlone" | "reach" | "atEndOfTerm">;
@@ -145,6 +154,7 @@ export interface HttpPorts {
   readonly timers: Timers;
   readonly region: string;
   readonly connectToRegion: ConnectToRegion;
+  readonly overviews: { get(region: string, name: OverviewName): Overview | undefined };
   readonly logger: Logger;
   readonly aclEnabled: boolean;
   readonly allowsDebugging: boolean;

@@ -94,7 +94,7 @@ function findVisible(query: Query, { sees }: ApiRequest, { state, namespaceIndex
   return index === found.value.index ? found : ok({ ...found.value, index });
 }
 
-function tooManyParked(max: number): Failure {
+export function tooManyParked(max: number): Failure {
   return failure("too_many", `${max} queries from this address are waiting for a change`, {
     hint: "end some of them, or raise limits.http_max_conns_per_client in the agent's configuration",
   });

@@ -5,6 +5,7 @@ import { type Duplex, Readable } from "node:stream";
 import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from "fastify";
 import { unknownCaller } from "#core/acl";
 import {
+  ALL_REGIONS,
   bodyBytesMax,
   callerHeaders,
   callerOf,
@@ -33,6 +34,7 @@ import { redirect } from "./handlers/agent.ts";
 import type { ObservedRequest } from "./observer.ts";
 import type { HttpPorts } from "./ports.ts";
 import { destinationOf } from "./regions/destination.ts";
+import { Everywhere, prepareEverywhere } from "./regions/everywhere.ts";
 import { bringToRegion, noteArrival } from "./regions/forward.ts";
 import { consultAuthority } from "./regions/shared-rules.ts";
 import { failed, type Reply, text, type Upgrade } from "./reply.ts";
@@ -82,6 +84,7 @@ export class HttpServer {
   readonly #bodies: Bodies;
   readonly #slowUploads: SlowUploads;
   readonly #guard: Guard;
+  readonly #everywhere: Everywhere;
   readonly #webSockets = new WebSockets();
   #isCurrent = false;
 
@@ -90,6 +93,7 @@ export class HttpServer {
     this.#connections = new Connections(ports.connectionsPerAddress);
     this.#bodies = new Bodies(ports.timers);
     this.#guard = new Guard(ports);
+    this.#everywhere = new Everywhere(ports, this.#guard);
     this.#app = this.#build();
     this.#slowUploads = new SlowUploads(this.#app.server);
   }
@@ -273,11 +277,9 @@ export class HttpServer {
   async #answer(request: ApiRequest, exchange: Exchange): Promise<Reply | Upgrade | "forwarded"> {
     const ports = this.#ports;
     const region = destinationOf(request, ports);
-    const isElsewhere = region !== ports.region;
-    if (isElsewhere || (!ports.route.isAlone && needsLeader(request))) {
-      const place = await (isElsewhere
-        ? bringToRegion(region, request, exchange, ports)
-        : bringToLeader(request, exchange, ports));
+    const bring = this.#bring(region, request, exchange);
+    if (bring) {
+      const place = await bring;
       if (!place.ok) return failed(place.failure);
       if (place.value === "forwarded") return place.value;
     }
@@ -290,7 +292,16 @@ export class HttpServer {
       if (!place.ok) return failed(place.failure);
       if (place.value === "forwarded") return place.value;
     }
+    if (region === ALL_REGIONS) return this.#everywhere.answer(request, exchange.url, credentials);
     return this.#guard.answer(request, credentials, exchange.response);
+  }
+
+  /** Forwards a request to its region or to the leader. Returns undefined if this server need not even try. */
+  #bring(region: string, request: ApiRequest, exchange: Exchange): Promise<Result<"here" | "forwarded">> | undefined {
+    const ports = this.#ports;
+    if (region === ALL_REGIONS) return prepareEverywhere(request, exchange, ports);
+    if (region !== ports.region) return bringToRegion(region, request, exchange, ports);
+    return !ports.route.isAlone && needsLeader(request) ? bringToLeader(request, exchange, ports) : undefined;
   }
 
   /** Delays a request that reads the state until the server has applied its log after a start. */

@@ -61,6 +61,12 @@ export class Guard {
     return { kind: "upgrade", serve: (socket) => this.#serve(socket, reply, check) };
   }
 
+  /** Checks a request that other regions answer. Returns it with its caller, or returns the reply that refuses it. */
+  admit(sent: ApiRequest, credentials: Credentials): ApiRequest | Reply {
+    const verdict = this.#check(sent, credentials);
+    return verdict.refusal ? this.#refuse(verdict, verdict.refusal) : verdict.request;
+  }
+
   #check(sent: ApiRequest, credentials: Credentials): Verdict {
     const { aclEnabled, audit, state } = this.#ports;
     const caller = this.#callerOf(sent, credentials);

@@ -22,7 +22,7 @@ function ask(url: string, timeoutMs: number) {
 }
 
 test("a question names its region, carries the token, and is repeated after a hang-up", async () => {
-  const answer = { status: 403, body: "/flaky?region=us&prefix=a secret" };
+  const answer = { status: 403, chunks: [Buffer.from("/flaky?region=us&prefix=a secret")] };
   expect(await ask("/flaky?region=*&prefix=a", 20_000)).toMatchObject(ok(answer));
 });
 

@@ -2,7 +2,9 @@ import { once } from "node:events";
 import { type IncomingHttpHeaders, type IncomingMessage, type OutgoingHttpHeaders, request } from "node:http";
 import type { Duplex } from "node:stream";
 import { err, ok, type Result } from "#core/base";
+import type { AnswerMemory } from "../answer-memory.ts";
 import { AGENT_NODE_HEADER, READ_ATTEMPTS_MAX, socketOn } from "../forward.ts";
+import { tooManyLists } from "../json-list.ts";
 import type { HttpPorts } from "../ports.ts";
 import { unanswered, withRegion } from "./forward.ts";
 
@@ -14,18 +16,21 @@ export interface RegionQuestion {
   readonly url: string;
   /** The region authenticates the token in these headers like any other. */
   readonly headers: OutgoingHttpHeaders;
-  /** With a body, the method is PUT, and otherwise GET. */
+  /** With a body, the method is POST, and otherwise GET. */
   readonly body?: string | undefined;
   /** The address whose quotas the request uses. */
   readonly address: string;
   readonly timeoutMs: number;
   readonly signal: AbortSignal;
+  /** The quota against which the answer counts. */
+  readonly memory?: AnswerMemory;
 }
 
 export interface RegionAnswer {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
-  readonly body: string;
+  /** The body is not joined, because that would block the event loop if it is long. */
+  readonly chunks: readonly Buffer[];
 }
 
 type AskPorts = Pick<HttpPorts, "connectToRegion" | "timers">;
@@ -60,13 +65,13 @@ async function repeat(region: string, question: RegionQuestion, ports: AskPorts)
 }
 
 async function exchange(socket: Duplex, region: string, question: RegionQuestion): Promise<Result<RegionAnswer>> {
-  const { url, body, signal } = question;
+  const { url, body, signal, memory } = question;
   const headers = { ...question.headers, host: "localhost", connection: "close", [AGENT_NODE_HEADER]: "" };
-  const method = body === undefined ? "GET" : "PUT";
+  const method = body === undefined ? "GET" : "POST";
   const sent = request({ createConnection: () => socket, method, path: withRegion(url, region), headers, signal });
   sent.on("error", () => undefined).end(body);
   const [answer] = (await once(sent, "response")) as [IncomingMessage];
-  const parts: Buffer[] = [];
+  const chunks: Buffer[] = [];
   let bytes = 0;
   for await (const part of answer as AsyncIterable<Buffer>) {
     bytes += part.length;
@@ -74,7 +79,8 @@ async function exchange(socket: Duplex, region: string, question: RegionQuestion
       return err("too_large", `the answer of region ${region} has more than ${ANSWER_BYTES_MAX} bytes`, {
         hint: "ask for less, with a filter or per_page",
       });
-    parts.push(part);
+    if (memory?.take(part.length) === false) return tooManyLists();
+    chunks.push(part);
   }
-  return ok({ status: answer.statusCode ?? 502, headers: answer.headers, body: Buffer.concat(parts).toString() });
+  return ok({ status: answer.statusCode ?? 502, headers: answer.headers, chunks });
 }

@@ -1,0 +1,30 @@
+import type { Store } from "#core/store";
+import { Overviews } from "#federation/overview";
+import type { Regions } from "#federation/region";
+import { readOverview, YieldQueue } from "#server/http";
+import type { Machine } from "./machine.ts";
+import type { AgentOptions } from "./options.ts";
+
+/** Connects the overviews of the regions with the state of this one. */
+export function openOverviews(
+  { acl }: AgentOptions["settings"],
+  regions: Regions,
+  state: { readonly store: Store },
+  { clock, timers, random, logger }: Pick<Machine, "clock" | "timers" | "random" | "logger">,
+): Overviews {
+  const turns = new YieldQueue();
+  return new Overviews({
+    regions,
+    read: (name) => readOverview(state.store, name),
+    rules() {
+      const { row } = state.store.sharing;
+      if (!acl?.enabled) return "no access control";
+      return row?.hasJoined ? `rules of ${row.authority.origin}` : "";
+    },
+    nextTurn: () => turns.next(),
+    clock,
+    timers,
+    random,
+    logger: logger.child("overview"),
+  });
+}

@@ -1,0 +1,61 @@
+import { expect, test } from "vitest";
+import { sampleNode } from "#test/support";
+import { openOverviews } from "#cli/agent";
+import { type RulesRegion, RulesWorld } from "./world.ts";
+
+async function start(prepare: (us: RulesRegion) => void) {
+  const world = new RulesWorld("eu", "us");
+  const [eu, us] = world.regions as [RulesRegion, RulesRegion];
+  const { time, random, logger } = world;
+  prepare(us);
+  await time.pass(1000);
+  const open = (region: RulesRegion) =>
+    openOverviews({ acl: { enabled: true } }, world.regionsOf(region), region, {
+      clock: time,
+      timers: time,
+      random,
+      logger,
+    });
+  open(us);
+  const overviews = open(eu);
+  const nodes = () => overviews.get("us", "nodes");
+  const answers = () => world.sent.filter(({ name }) => name === "overview.read").map(({ answerBytes }) => answerBytes);
+  /** Compression runs in another thread, so the tests cannot say how much simulated time it takes. */
+  const passUntil = async (isMet: () => unknown): Promise<void> => {
+    while (!(await isMet())) await time.pass(50);
+  };
+  return { world, time, us, nodes, answers, passUntil };
+}
+
+function addNodes(region: RulesRegion, from: number, count: number, name = "node"): void {
+  for (let number = from; number < from + count; number++)
+    region.write({ name: "nodeRegister", payload: { node: sampleNode(number, { name }), evaluations: null } });
+}
+
+test("an overview follows its region, costs little while nothing changes, and ages while the region is away", async () => {
+  const { world, time, us, nodes, answers, passUntil } = await start((region) => addNodes(region, 1, 20));
+  await passUntil(() => nodes() && answers().length >= 4);
+  world.sent.length = 0;
+  await time.pass(60_000);
+  expect(answers().length).toBeLessThanOrEqual(20);
+  expect(Math.max(...answers())).toBeLessThan(20);
+  addNodes(us, 21, 1);
+  await passUntil(async () => (await nodes()?.rows())?.length === 21);
+  us.isCut = true;
+  await time.pass(600_000);
+  expect(nodes()?.ageMs).toBeGreaterThanOrEqual(600_000);
+  expect(await nodes()?.rows()).toHaveLength(21);
+});
+
+test("the overview of a large region is cut off", async () => {
+  const { nodes, passUntil } = await start((us) => addNodes(us, 1, 1200, "n".repeat(1000)));
+  await passUntil(nodes);
+  expect(nodes()?.isTruncated).toBe(true);
+  expect(Buffer.concat((await nodes()?.rows()) ?? []).length / 2 ** 20).toBeCloseTo(1);
+});
+
+test("a region with rules of its own gives out no overview", async () => {
+  const { time, nodes, answers } = await start((us) => us.wipe("us"));
+  await time.pass(60_000);
+  expect([nodes(), Math.max(...answers())]).toEqual([undefined, 0]);
+});
