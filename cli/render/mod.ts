@@ -9,6 +9,7 @@ export { failureLines, failureTitle, placementFailuresText } from "./metrics.ts"
 export { quotaEffectsText, quotaLimitsText } from "./quotas.ts";
 export { futureReschedules, rescheduleState } from "./reschedule.ts";
 export { rolloutTable } from "./rollouts.ts";
+export { type Located, regionCell, regionHeader, regionNotes } from "./regions.ts";
 export { ago, timestamp } from "./times.ts";
 export { percentText, sizeText } from "./sizes.ts";
 export { nodeVolumeParts, taskVolumeParts } from "./volumes.ts";

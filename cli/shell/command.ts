@@ -14,6 +14,8 @@ export interface Command {
   readonly flags: readonly Flag[];
   /** Says whether the command talks to an agent. If so, it has the options that choose the agent. */
   readonly usesApi: boolean;
+  /** Says that the command accepts `-region '*'` although it lacks the option `-all-regions`. */
+  readonly passesRegionOn?: boolean;
   /** Allows options after the arguments. */
   readonly takesLateOptions?: boolean;
   /** Says that the arguments belong to another program, so that `-h` among them does not ask for this help. */

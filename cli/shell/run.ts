@@ -1,12 +1,16 @@
-import { ApiClient } from "#core/api";
-import { failureOf, product } from "#core/base";
+import { ALL_REGIONS, ApiClient } from "#core/api";
+import { failure, failureOf, product } from "#core/base";
+import { allRegionsFlag, wantsAllRegions } from "./all-regions.ts";
 import { type Command, flagsOf, helpText } from "./command.ts";
-import type { Context, Io } from "./context.ts";
+import { type Context, fail, type Io } from "./context.ts";
 import { Flags, parseFlags } from "./flags.ts";
 import { HttpTransport } from "./http-transport.ts";
 
 const DEFAULT_HOST = "127.0.0.1:4646";
 const EXIT_USAGE = 1;
+const ONE_REGION_ONLY = failure("invalid", "This command works in one region at a time", {
+  hint: "name a region with -region; `job status`, `job logs` and `node status` can show all regions at once",
+});
 
 /** The parts of the process that a command may use. */
 export interface Shell {
@@ -43,7 +47,9 @@ export async function runCommand(command: Command, argv: readonly string[], shel
     },
   });
   try {
-    return await command.run(contextOf(command, flags, parsed.value.args, transport, shell));
+    const context = contextOf(command, flags, parsed.value.args, transport, shell);
+    if (wantsAllRegions(context) && !acceptsAllRegions(command)) return fail(context, "", ONE_REGION_ONLY);
+    return await command.run(context);
   } catch (error) {
     shell.io.err(
       `${product.name} has a bug: ${failureOf(error).message}\n${error instanceof Error ? (error.stack ?? "") : ""}\n`,
@@ -52,6 +58,10 @@ export async function runCommand(command: Command, argv: readonly string[], shel
   } finally {
     transport.close();
   }
+}
+
+function acceptsAllRegions({ usesApi, passesRegionOn, flags }: Command): boolean {
+  return !usesApi || passesRegionOn === true || flags.some(({ name }) => name === allRegionsFlag.name);
 }
 
 /** Looks a setting up in the environment. Names that begin with DROVER_ come first. */
@@ -76,7 +86,9 @@ function contextOf(
   shell: Shell,
 ): Context {
   const namespace = flags.text("namespace") ?? setting(shell, "NAMESPACE") ?? "";
-  const region = flags.text("region") ?? setting(shell, "REGION") ?? "";
+  const region = flags.bool(allRegionsFlag.name)
+    ? ALL_REGIONS
+    : (flags.text("region") ?? setting(shell, "REGION") ?? "");
   return {
     program: shell.program,
     command: command.path.join(" "),

@@ -1,7 +1,8 @@
+import type { RegionView } from "#core/api";
 import { err, ok, type Result } from "#core/base";
 import { JobListStub } from "#core/model";
-import { columns, timestamp } from "#cli/render";
-import type { Context } from "#cli/shell";
+import { columns, type Located, regionCell, regionHeader, regionNotes, timestamp } from "#cli/render";
+import { type Context, readAllRegions } from "#cli/shell";
 
 /** The jobs that a command can work with, and what its messages call them. */
 interface Kind {
@@ -26,17 +27,54 @@ export async function findJob(
   const matching = found.value.filter(isWanted);
   const exact = matching.filter((job) => job.id === wanted);
   const candidates = exact.length === 1 ? exact : matching;
-  if (candidates.length === 0) return err("not_found", `No ${kind} with prefix or ID ${JSON.stringify(wanted)} found`);
-  if (candidates.length > 1) {
-    const table = jobTable(candidates, context.namespace === "*");
-    return err("invalid", `Prefix ${JSON.stringify(wanted)} matched multiple jobs\n\n${table}`);
-  }
+  if (candidates.length === 0) return err("not_found", noSuchJob(kind, wanted));
+  if (candidates.length > 1) return ambiguous(context, wanted, candidates);
   return ok(candidates[0] as JobListStub);
 }
 
-export function jobTable(jobs: readonly JobListStub[], withNamespace: boolean): string {
-  const header = ["ID", ...(withNamespace ? ["Namespace"] : []), "Type", "Priority", "Status", "Submit Date"];
+export interface FoundEverywhere extends Pick<JobListStub, "id" | "namespace"> {
+  /** The job in each region that has it. */
+  readonly copies: readonly (JobListStub & Required<Located>)[];
+  readonly regions: readonly RegionView[];
+}
+
+/** Finds a job like `findJob`. Jobs of different regions count as one if they have the same namespace and id. */
+export async function findJobInAllRegions(context: Context, wanted: string): Promise<Result<FoundEverywhere>> {
+  const found = await readAllRegions(context, "jobs.list", JobListStub, { query: { prefix: wanted } });
+  if (!found.ok) return found;
+  const { rows, regions } = found.value;
+  const exact = rows.filter((job) => job.id === wanted);
+  const copies = exact.length > 0 ? exact : rows;
+  const [first] = copies;
+  if (!first) return err("not_found", noSuchJob(ANY.kind, wanted) + regionNotes(regions).trimEnd());
+  const { id, namespace } = first;
+  const isOne = copies.every((job) => job.id === id && job.namespace === namespace);
+  return isOne ? ok({ id, namespace, copies, regions }) : ambiguous(context, wanted, copies);
+}
+
+function noSuchJob(kind: string, wanted: string): string {
+  return `No ${kind} with prefix or ID ${JSON.stringify(wanted)} found`;
+}
+
+function ambiguous({ namespace }: Context, wanted: string, jobs: readonly JobListStub[]): Result<never> {
+  return err(
+    "invalid",
+    `Prefix ${JSON.stringify(wanted)} matched multiple jobs\n\n${jobTable(jobs, namespace === "*")}`,
+  );
+}
+
+export function jobTable(jobs: readonly (JobListStub & Located)[], withNamespace: boolean): string {
+  const header = [
+    ...regionHeader(jobs),
+    "ID",
+    ...(withNamespace ? ["Namespace"] : []),
+    "Type",
+    "Priority",
+    "Status",
+    "Submit Date",
+  ];
   const rows = jobs.map((job) => [
+    ...regionCell(job),
     job.id,
     ...(withNamespace ? [job.namespace] : []),
     typeText(job),

@@ -21,6 +21,8 @@ const BACKOFF_FACTOR = 5;
 
 /** One output stream of one task. */
 export interface TaskLog {
+  /** It is set only if the logs come from several regions. */
+  readonly region?: string | undefined;
   readonly allocId: string;
   readonly allocName: string;
   readonly nodeId: string;
@@ -31,11 +33,11 @@ export interface TaskLog {
 }
 
 export interface MergePorts {
-  readonly read: (nodeId: string, logs: readonly WantedLog[]) => Promise<Result<LogPages>>;
+  readonly read: (nodeId: string, logs: readonly WantedLog[], region?: string) => Promise<Result<LogPages>>;
   readonly print: (log: TaskLog, lines: LogLines) => void;
   readonly warn: (log: TaskLog, message: string) => void;
   /** Called once when a node stops answering. It is called again only if the node recovers and then fails again. */
-  readonly nodeFailed: (nodeId: string, reason: Failure) => void;
+  readonly nodeFailed: (nodeId: string, reason: Failure, region?: string) => void;
   readonly nowMs: () => number;
   readonly signal: AbortSignal;
 }
@@ -115,9 +117,10 @@ export class LogMerge {
     const { read, nowMs, nodeFailed, signal } = this.#ports;
     const sentMs = nowMs();
     if (signal.aborted || sentMs < (this.#failedNodes.get(nodeId) ?? 0)) return;
-    const answer = await read(nodeId, readers.map(wantedLogOf));
+    const region = readers[0]?.log.region;
+    const answer = await read(nodeId, readers.map(wantedLogOf), region);
     if (!answer.ok) {
-      if (!this.#failedNodes.has(nodeId)) nodeFailed(nodeId, answer.failure);
+      if (!this.#failedNodes.has(nodeId)) nodeFailed(nodeId, answer.failure, region);
       this.#failedNodes.set(nodeId, nowMs() + BACKOFF_FACTOR * (nowMs() - sentMs));
       return;
     }

@@ -9,8 +9,8 @@ const COLOURS = [32, 33, 34, 35, 36, 92, 93, 94, 95, 96];
 /** Matches a sequence that sets a colour, or else any control character except the tab. */
 const CONTROL = new RegExp(`(${ESCAPE}\\[[\\d;]*m)|(?!\\t)\\p{Cc}`, "gu");
 
-export function labelOf({ allocId, allocName, task }: TaskLog): string {
-  return `${shortId(allocId)} ${allocName} ${task}`;
+export function labelOf({ region, allocId, allocName, task }: TaskLog): string {
+  return `${region === undefined ? "" : `${region} `}${shortId(allocId)} ${allocName} ${task}`;
 }
 
 /** Prints the lines of many logs, each after the name of its task. */
@@ -32,7 +32,14 @@ export class LogPrinter {
   print(log: TaskLog, { time, text }: LogLines): void {
     const { flags, io } = this.#context;
     const when = new Date(time).toISOString();
-    const facts = { Time: when, AllocID: log.allocId, Name: log.allocName, Task: log.task, Type: log.type };
+    const facts = {
+      Time: when,
+      Region: log.region,
+      AllocID: log.allocId,
+      Name: log.allocName,
+      Task: log.task,
+      Type: log.type,
+    };
     const prefix = (flags.bool("timestamps") ? `${when} ` : "") + this.#prefixOf(log);
     const format = (line: string): string =>
       flags.bool("json") ? JSON.stringify({ ...facts, Text: line }) : this.#sanitised(`${prefix} ${line}`);

@@ -1,7 +1,7 @@
-import { shortId } from "#core/base";
+import { err, shortId } from "#core/base";
 import { LogPages, LogPagesRequest } from "#core/model";
 import { encodeJson } from "#core/wire";
-import { type Command, type Context, fail, failUsage } from "#cli/shell";
+import { allRegionsFlag, type Command, type Context, fail, failUsage } from "#cli/shell";
 import { LogMerge, type MergePorts } from "./log-merge.ts";
 import { labelOf, LogPrinter } from "./log-printer.ts";
 import { LogSources } from "./log-sources.ts";
@@ -25,11 +25,15 @@ export const command: Command = {
   path: ["job", "logs"],
   summary: "Show the merged logs of all instances of a job",
   usage: "[options] <job>",
-  help: "Prints the output of all tasks of a job in the order in which it was written. Each line begins with its allocation and\nits task, followed by | for standard output or ! for error output. The exit code is 2 if a node did not answer.",
+  help: "Prints the output of all tasks of a job in the order in which it was written. Each line begins with its allocation and\nits task, followed by | for standard output or ! for error output. The exit code is 2 if a node or a region did not answer.",
   usesApi: true,
   takesLateOptions: true,
   flags: [
     { name: "all", type: "bool", help: "Includes the logs that nodes have kept from garbage-collected allocations." },
+    {
+      ...allRegionsFlag,
+      help: "Merges the logs of all regions. This is the default for a multi-region job, unless you name a region.",
+    },
     { name: "f", type: "bool", help: "Continues to print new lines, including those of instances that start later." },
     { name: "group", type: "text", value: "name", help: "Shows only this group." },
     { name: "json", type: "bool", help: "Prints each line as a JSON object." },
@@ -56,14 +60,14 @@ async function run(context: Context): Promise<number> {
   if (!hasStarted) io.err(`No selected task of job "${job.id}" has started. To see why, run: ${whyCommand(job)}\n`);
   const printer = new LogPrinter(context);
   const failedNodes = new Set<string>();
-  const merge = new LogMerge(mergePorts(context, job.namespace, printer, failedNodes));
+  const merge = new LogMerge(mergePorts(context, found.value, printer, failedNodes));
   const lastLines = flags.int("n") ?? (flags.bool("f") ? FOLLOWED_LINES : -1);
   printer.makeRoomFor(logs);
   merge.setLogs(logs, lastLines < 0 ? null : lastLines);
   if (flags.bool("f")) return follow(context, found.value, merge, printer);
   await merge.printNewLines(true);
   if (failedNodes.size > 1) io.err(`The logs on ${failedNodes.size} nodes are missing.\n`);
-  return failedNodes.size > 0 ? EXIT_INCOMPLETE : 0;
+  return failedNodes.size > 0 || found.value.regions.isIncomplete ? EXIT_INCOMPLETE : 0;
 }
 
 async function follow(
@@ -87,19 +91,26 @@ async function follow(
 
 function mergePorts(
   { api, io, flags, nowMs, signal }: Context,
-  namespace: string,
+  { job: { namespace }, regions }: LogSources,
   printer: LogPrinter,
   failedNodes: Set<string>,
 ): MergePorts {
   let quietUntilMs = 0;
   return {
-    read(nodeId, logs) {
+    async read(nodeId, logs, region) {
+      if (region !== undefined && regions.isSkipped(region)) return err("no_path", "No path to region");
       const body = encodeJson(LogPagesRequest, { namespace, logs });
-      return api.read("client.logs.pages", LogPages, { query: { node_id: nodeId, namespace }, body });
+      const pages = await api.read("client.logs.pages", LogPages, {
+        query: { node_id: nodeId, namespace, region },
+        body,
+      });
+      if (region !== undefined) regions.read(region, pages.ok ? undefined : pages.failure);
+      return pages;
     },
     print: (log, lines) => printer.print(log, lines),
     warn: (log, message) => io.err(`${labelOf(log)}: ${message}\n`),
-    nodeFailed(nodeId, { message }) {
+    nodeFailed(nodeId, { message }, region) {
+      if (region !== undefined && regions.isReported(region)) return;
       failedNodes.add(nodeId);
       if (nowMs() < quietUntilMs) return;
       quietUntilMs = nowMs() + WARNING_PAUSE_MS;

@@ -20,12 +20,23 @@ import {
   placementFailuresText,
   timestamp,
 } from "#cli/render";
-import { type Command, type Context, fail, failUsage, showFormatted, uiHint } from "#cli/shell";
+import {
+  allRegionsFlag,
+  type Command,
+  type Context,
+  fail,
+  failUsage,
+  showFormatted,
+  uiHint,
+  wantsAllRegions,
+} from "#cli/shell";
 import { nextLaunch, showChildren } from "./children.ts";
 import { findJob, jobPage, jobTable, statusText } from "./find.ts";
 import { regionsText } from "./follow-rollout.ts";
 import { latestDeployment } from "./latest-deployment.ts";
 import { placementFailure } from "./placement-failure.ts";
+import { listInAllRegions, showInAllRegions } from "./status-all-regions.ts";
+import { SUMMARY_HEADER, summaryRows } from "./summary.ts";
 import { hintAtWhy } from "./why-hint.ts";
 
 export const command: Command = {
@@ -36,6 +47,7 @@ export const command: Command = {
   usesApi: true,
   flags: [
     { name: "all-allocs", type: "bool", help: "Includes allocations of earlier jobs with the same id." },
+    allRegionsFlag,
     { name: "evals", type: "bool", help: "Shows the job's evaluations." },
     { name: "json", type: "bool", help: "Prints the response of the API." },
     { name: "short", type: "bool", help: "Shows only the job itself." },
@@ -52,6 +64,8 @@ export const command: Command = {
 export async function runStatus(context: Context): Promise<number> {
   const { args } = context;
   if (args.length > 1) return failUsage(context, "This command takes either no arguments or one: <job>");
+  if (wantsAllRegions(context))
+    return args[0] === undefined ? listInAllRegions(context) : showInAllRegions(context, args[0]);
   return args[0] === undefined ? list(context) : show(context, args[0]);
 }
 
@@ -162,7 +176,7 @@ async function showDetails(context: Context, job: Job): Promise<number> {
   const isMultiregion = job.multiregion !== null || deployment.value?.isMultiregion === true;
   const regions = isMultiregion ? await regionsText(context, { ...job, jobId: job.id }, verbose) : undefined;
   const sections = Object.entries({
-    Summary: summaryTable(summary.value),
+    Summary: columns([SUMMARY_HEADER, ...summaryRows(summary.value)]),
     Evaluations: verbose || flags.bool("evals") ? evaluationTable(evaluations.value, verbose) : undefined,
     "Placement Failure": blocked,
     "Latest Deployment": deployment.value && latestDeploymentText(deployment.value, verbose),
@@ -182,15 +196,6 @@ function actionTable({ taskGroups }: Job): string | undefined {
     (group.tasks ?? []).flatMap((task) => (task.actions ?? []).map(({ name }) => [name, group.name, task.name])),
   );
   return rows.length === 0 ? undefined : columns([["Action Name", "Task Group", "Task"], ...rows]);
-}
-
-function summaryTable(summary: JobSummary): string {
-  const header = ["Task Group", "Queued", "Starting", "Running", "Failed", "Complete", "Lost", "Unknown"];
-  const groups = Object.entries(summary.summary ?? {}).sort(([left], [right]) => (left < right ? -1 : 1));
-  return columns([
-    header,
-    ...groups.map(([name, g]) => [name, g.queued, g.starting, g.running, g.failed, g.complete, g.lost, g.unknown]),
-  ]);
 }
 
 /** Lists evaluations, the newest first. */

@@ -44,7 +44,7 @@ export async function findNodeStub(
   return err("not_found", message, { hint: `\`${context.program} node status\` lists the nodes` });
 }
 
-function noSuchNode(wanted: string): string {
+export function noSuchNode(wanted: string): string {
   return `No node has the name ${JSON.stringify(wanted)}, or an id that begins with it`;
 }
 

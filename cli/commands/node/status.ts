@@ -2,6 +2,7 @@ import { Allocation, Node, NodeListStub, outagesOf } from "#core/model";
 import { product, type Result } from "#core/base";
 import { allocationTable, columns, keyValues, nodeVolumeParts, outageParts, timestamp } from "#cli/render";
 import {
+  allRegionsFlag,
   jsonAndTemplateFlags,
   type Command,
   type Context,
@@ -11,10 +12,12 @@ import {
   pageQuery,
   showFormatted,
   uiHint,
+  wantsAllRegions,
   wantsFormatted,
 } from "#cli/shell";
 import { explained, findNodeStub, ownNodeId } from "./find.ts";
 import { hostUsage } from "./host-usage.ts";
+import { listInAllRegions, showInAnyRegion } from "./status-all-regions.ts";
 import { nodeTable } from "./table.ts";
 
 export const command: Command = {
@@ -25,6 +28,7 @@ export const command: Command = {
   help: "Shows a node, its drivers, resources and allocations. Without an argument, lists all nodes.",
   usesApi: true,
   flags: [
+    allRegionsFlag,
     { name: "allocs", type: "bool", help: "Counts the running allocations of each node." },
     { name: "filter", type: "text", value: "expression", help: "Lists only nodes that match the expression." },
     ...jsonAndTemplateFlags,
@@ -53,12 +57,12 @@ export async function runNodeStatus(context: Context): Promise<number> {
   const { args, flags, io } = context;
   if (args.length > 1) return failUsage(context, "This command takes either one or no arguments");
   const wanted = flags.bool("self") ? await ownNodeId(context) : args[0];
-  if (wanted === undefined) return list(context);
+  if (wanted === undefined) return wantsAllRegions(context) ? listInAllRegions(context) : list(context);
   if (wanted.length < 2) {
     io.err("Identifier must contain at least two characters.\n");
     return 1;
   }
-  return show(context, wanted);
+  return wantsAllRegions(context) ? showInAnyRegion(context, wanted, show) : show(context, wanted);
 }
 
 async function list(context: Context): Promise<number> {

@@ -7,6 +7,7 @@ export const command: Command = {
   usage: "[options] <path>",
   help: "Sends a request to the API and prints the body of the response. With -X PUT, POST or DELETE, standard input\nis the body of the request.",
   usesApi: true,
+  passesRegionOn: true,
   flags: [
     { name: "X", type: "text", value: "method", help: "The HTTP method." },
     { name: "H", type: "list", value: "header", help: "Adds a header, written as name: value." },

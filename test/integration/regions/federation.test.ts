@@ -1,8 +1,9 @@
+import { spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, test } from "vitest";
-import { type AllocRow, type FederatedRegion, Federation, scriptJob, until } from "#test/support";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { type AllocRow, checkout, type FederatedRegion, Federation, scriptJob, until } from "#test/support";
 
 // The tests build on each other, because starting a federation for each would take too long.
 let federation: Federation;
@@ -26,6 +27,19 @@ const jobsOf = async (region: FederatedRegion, query = ""): Promise<string[]> =>
   (await region.call<{ ID: string }[]>(`/v1/jobs${query}`)).map(({ ID }) => ID);
 const idleJob = (id: string): object => scriptJob(id, "true", { count: 0 });
 const auditOf = ({ folder }: FederatedRegion): string => readFileSync(join(folder, "data/audit/audit.log"), "utf8");
+
+interface Everywhere {
+  readonly Indexes: string;
+  readonly NextToken: string;
+  readonly Regions: { Region: string; Status: string; Age: number | null; Data: { ID: string }[] | null }[];
+}
+
+/** The deadline is long, because the machine may be busy. */
+const everywhere = (path: string, token = federation.token): Promise<Everywhere> =>
+  eu.call(`${path}${path.includes("?") ? "&" : "?"}region=*&deadline=20s`, undefined, { token });
+const linesOf = ({ Regions }: Everywhere): string[] =>
+  Regions.map(({ Region, Status, Data }) => [Region, Status, ...(Data ?? []).map(({ ID }) => ID)].join(" "));
+const createToken = (fields: object) => eu.call<Record<"AccessorID" | "SecretID", string>>("/v1/acl/token", fields);
 
 beforeAll(async () => {
   const config = (): string => "audit { enabled = true }";
@@ -113,6 +127,57 @@ test("the gossip key changes in all regions", async () => {
   expect(await eu.call("/v1/agent/keyring/list")).toEqual({ Messages: {}, Keys: { [Key]: 3 }, NumNodes: 3 });
 });
 
+test("one request reads all regions, in pages, and waits for a change in any of them", async () => {
+  await us.call("/v1/jobs", idleJob("by-hand"));
+  const first = await everywhere("/v1/jobs?prefix=by-&per_page=1");
+  expect(linesOf(first)).toEqual(["ap current by-body", "eu current by-query", "us current by-hand"]);
+  const second = await everywhere(`/v1/jobs?prefix=by-&per_page=1&next_token=${first.NextToken}`);
+  expect([linesOf(second), second.NextToken]).toEqual([["us current by-job"], ""]);
+  expect((await everywhere("/v1/job/greeter")).Regions).toMatchObject([
+    { Data: null },
+    { Data: null },
+    { Data: { ID: "greeter" } },
+  ]);
+  for (const path of ["jobs/statuses", "allocations", "evaluations", "deployments", "services", "job/greeter/scale"])
+    expect((await everywhere(`/v1/${path}`)).Regions.map(({ Status }) => Status)).toEqual(Array(3).fill("current"));
+  const { Indexes } = await everywhere("/v1/job/late/evaluations");
+  const waiting = everywhere(`/v1/job/late/evaluations?indexes=${Indexes}`);
+  const beganMs = Date.now();
+  await everywhere(`/v1/job/late/evaluations?indexes=${Indexes}&wait=500ms`);
+  expect(Date.now() - beganMs).toBeGreaterThan(450);
+  await ap.call("/v1/jobs", idleJob("late"));
+  expect((await waiting).Regions.map(({ Data }) => Data?.length)).toEqual([1, 0, 0]);
+});
+
+test("requests that cannot go to all regions are refused", async () => {
+  for (const path of ["vars?", "jobs?index=5&", "jobs?next_token=default.a&", "jobs?deadline=x&", "jobs?filter=(&"])
+    expect((await eu.send(`/v1/${path}region=*`)).status, path).toBe(400);
+  expect((await eu.send("/v1/jobs?region=*", idleJob("nowhere"))).status).toBe(400);
+  expect((await eu.send("/v1/jobs?region=*", undefined, { token: "" })).status).toBe(403);
+  expect(await eu.run("eval list", "-region", "*")).toEqual({
+    code: 1,
+    out: expect.stringContaining("one region at a time"),
+  });
+});
+
+test("commands show all regions", async () => {
+  await ap.call("/v1/jobs", scriptJob("greeter", "while :; do echo tick; sleep 0.2; done", { type: "batch" }));
+  await ap.call("/v1/namespace/shop", { Name: "shop" });
+  await ap.call("/v1/jobs?namespace=shop", idleJob("till"));
+  const merged = /^us \w{8} greeter.work\[0\] main \| hello from us\nap \w{8} greeter.work\[0\] main \| tick\n/;
+  await until("both regions have logs", async () =>
+    merged.test((await eu.run("job logs", "-all-regions", "greeter")).out),
+  );
+  const [job, nodes] = await Promise.all([
+    eu.run("job status", "-all-regions", "-evals", "greet"),
+    eu.run("node status", "-region", "*", "-t", "{{range .Regions}}{{.Region}}={{len .Data}} {{end}}"),
+  ]);
+  expect(job.out).toMatch(/Allocations\nRegion +ID .*\nap .* running .*\nus .* running .*\n$/);
+  expect(nodes.out).toBe("ap=1 eu=1 us=1 \n");
+  const id = (await us.call<{ ID: string }[]>("/v1/nodes"))[0]?.ID ?? "";
+  expect((await eu.run("node status", "-all-regions", "-short", id.slice(0, 8))).out).toContain("work");
+});
+
 test("a region that is cut off works alone, remembers the others after a restart, and returns", async () => {
   await federation.cut("eu");
   await federation.restart("eu");
@@ -127,6 +192,67 @@ test("a region that is cut off works alone, remembers the others after a restart
     const { Members } = await eu.call<{ Members: { Status: string }[] }>("/v1/agent/members");
     return Members.every(({ Status }) => Status === "alive");
   });
+});
+
+test("a region that is away is shown with its last known state, as far as the token may see it now", async () => {
+  // The server of eu has restarted, so it has answered no question about all regions yet.
+  for (const list of ["jobs", "nodes"])
+    await until("eu has an overview", () => eu.agent.output.includes(`overview of the ${list} of region ap`));
+  const allow = (namespace: string) =>
+    eu.call("/v1/acl/policy/team", { Name: "team", Rules: `namespace "${namespace}" { policy = "read" }` });
+  await allow("*");
+  const team = await createToken({ Type: "client", Policies: ["team"], Global: true });
+  const local = await createToken({ Type: "management" });
+  const inAp = async (path: string, token?: string) => linesOf(await everywhere(path, token))[0];
+  const allocations = await inAp("/v1/allocations?namespace=*", team.SecretID);
+  expect(allocations).toMatch(/^ap current \w/);
+  const waiting = everywhere(`/v1/services?indexes=${(await everywhere("/v1/services")).Indexes}`);
+  await federation.cut("ap");
+  onTestFinished(() => federation.heal("ap"));
+  expect((await waiting).Regions[0]).toMatchObject({ Status: "last-known", Age: expect.any(Number), Data: [] });
+  expect(await inAp("/v1/jobs?namespace=*", team.SecretID)).toBe("ap last-known by-body greeter late till");
+  expect(await inAp('/v1/jobs?filter=Type == "batch"')).toBe("ap last-known greeter");
+  const { NextToken } = await everywhere("/v1/jobs?per_page=2");
+  expect(await inAp(`/v1/jobs?per_page=2&next_token=${NextToken}`)).toBe("ap last-known late");
+  expect(await inAp("/v1/allocations?namespace=*", team.SecretID)).toBe(allocations?.replace("current", "last-known"));
+  expect(await inAp("/v1/allocations?namespace=*")).toBe("ap unknown");
+  expect(await inAp("/v1/jobs", local.SecretID)).toBe("ap refused");
+  expect((await eu.run("node status", "-all-regions")).out).toMatch(
+    /\nap \(last known\) .* ready\neu .*\nus .*\n\nRegion ap does not answer .* from \w+ ago\.\n$/,
+  );
+  await allow("shop");
+  expect(await inAp("/v1/jobs?namespace=*", team.SecretID)).toBe("ap last-known till");
+  expect(await inAp("/v1/allocations?namespace=*", team.SecretID)).toBe("ap unknown");
+  await eu.call(`/v1/acl/token/${team.AccessorID}`, undefined, { method: "DELETE" });
+  await expect(inAp("/v1/jobs?namespace=*", team.SecretID)).rejects.toThrow("403");
+});
+
+test("following the logs of all regions reports an outage once, and continues after it", async () => {
+  const args = [
+    "job",
+    "logs",
+    "-all-regions",
+    "-f",
+    "-address",
+    eu.agent.address,
+    "-token",
+    federation.token,
+    "greeter",
+  ];
+  const command = spawn(process.execPath, [join(checkout, "bin/drover"), ...args]);
+  onTestFinished(() => void command.kill());
+  let [out, errors] = ["", ""];
+  command.stdout.on("data", (chunk: Buffer) => (out += chunk.toString()));
+  command.stderr.on("data", (chunk: Buffer) => (errors += chunk.toString()));
+  await until("ap has printed", () => out.includes("tick"));
+  errors = "";
+  await federation.cut("ap");
+  await until("the outage is reported", () => errors !== "");
+  await federation.heal("ap");
+  await until("the return is reported", () => errors.includes("again"));
+  out = "";
+  await until("ap prints again", () => out.includes("tick"));
+  expect(errors).toMatch(/^Cannot read the logs in region ap for now: .*\nRegion ap answers again\.\n$/);
 });
 
 test("all regions forget a region whose last server is forced to leave", async () => {

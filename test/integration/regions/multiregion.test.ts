@@ -47,6 +47,8 @@ test("a planned job is deployed in all regions, each with its own values", { tim
   expect(await succeeds(ap, "job status", "greeter")).toMatch(
     /Multiregion Deployment\nRegion +ID +Status.*\neu +\w{8} +successful +2\/2/,
   );
+  const logs = await succeeds(ap, "job logs", "greeter");
+  expect(logs.match(/^(\w+)(?= .* hello from \w+ in \1$)/gm)).toEqual(["eu", "eu", "us", "ap"]);
   const stale = await us.run("job run", "-check-index", "eu=0,us=0,ap=0", example);
   expect(stale).toMatchObject({ code: 1, out: expect.stringContaining('job already exists in region "eu"') });
 });
