@@ -5,7 +5,7 @@ import { defineConfig, type TestProjectInlineConfiguration } from "vitest/config
  * minute.
  */
 const SLOW_TESTS =
-  "test/{fuzz/{hostile,job-file,requests},sim/{exit-codes,node-versions,mutants/mutants,raft/seeds,region/region,scheduler/seeds,gossip/gossip-seeds}}.test.ts";
+  "test/{fuzz/{hostile,job-file,requests},sim/{exit-codes,node-versions,mutants/mutants,raft/seeds,region/region,federation/federation,scheduler/seeds,gossip/gossip-seeds}}.test.ts";
 
 /**
  * This test runs alone, because it measures processor time, which other work on the same physical core would inflate.

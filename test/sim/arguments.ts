@@ -25,6 +25,7 @@ export interface SimArguments {
 
 export const usage = `usage: npm run sim                          a short tour
        npm run sim -- region [options]       whole regions with servers, nodes and jobs
+       npm run sim -- federation [options]   up to five regions with shared rules and multi-region jobs
        npm run sim -- raft [options]         simulated Raft clusters
        npm run sim -- gossip [options]       simulated gossip pools
        npm run sim -- log                    a power failure at every step of a small log
@@ -56,6 +57,7 @@ exit codes: 0 nothing was found, 1 wrong arguments, 2 an invariant was violated,
 const commands = [
   "tour",
   "region",
+  "federation",
   "raft",
   "gossip",
   "log",

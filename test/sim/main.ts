@@ -1,6 +1,7 @@
 import { spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { parseSimArguments, type SimArguments, usage } from "./arguments.ts";
+import { federationFaults } from "./federation/scenario.ts";
 import { mutants } from "./mutants/patches.ts";
 import { faultKinds } from "./raft/swarm.ts";
 import { exitCodes, type SimOutput } from "./output.ts";
@@ -67,7 +68,8 @@ async function main(argv: readonly string[]): Promise<number> {
   const args = parsed.value;
   if (args.listMutants) return listMutants();
   if (args.listFaults) {
-    output.write(`${(args.command === "region" ? regionFaults : faultKinds).join("\n")}\n`);
+    const ofRegions = args.command === "region" ? regionFaults : undefined;
+    output.write(`${(args.command === "federation" ? federationFaults : (ofRegions ?? faultKinds)).join("\n")}\n`);
     return exitCodes.clean;
   }
   if (args.mutant !== undefined && process.env["DROVER_MUTANT"] === undefined) return runMutant(args.mutant, argv);
@@ -79,7 +81,8 @@ async function simulate(args: SimArguments): Promise<number> {
   if (args.command === "tour") return tour(args);
   if (args.command === "raft") return (await import("./raft-command.ts")).runRaft(args, output);
   if (args.command === "gossip") return (await import("./gossip-command.ts")).runGossip(args, output);
-  if (args.command === "region") return (await import("./region-command.ts")).runRegions(args, output);
+  if (args.command === "region" || args.command === "federation")
+    return (await import("./region-command.ts")).runRegions(args, output);
   if (args.command === "log") return runLog();
   if (args.command === "deployment") return (await import("./deployment-command.ts")).runDeployments(args, output);
   if (args.command === "scheduler") return (await import("./scheduler-command.ts")).runScheduler(args, output);

@@ -1,36 +1,52 @@
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { SimArguments } from "./arguments.ts";
+import { runFederation } from "./federation/run.ts";
+import { drawFederation } from "./federation/scenario.ts";
 import { currentCommit, exitCodes, FAILURE_FOLDER, type SimOutput } from "./output.ts";
 import { type RegionResult, runScenario } from "./region/run.ts";
-import { drawScenario, type Scenario } from "./region/scenario.ts";
+import { drawScenario, type Shrinkable } from "./region/scenario.ts";
 import { shrinkScenario } from "./region/shrink.ts";
 
 const TAIL_LINES = 200;
 const PROGRESS_SEEDS = 500;
 
+interface Simulation<Scenario extends Shrinkable = Shrinkable> {
+  draw(seed: number): Scenario;
+  run(scenario: Scenario, print?: (line: string) => void): Promise<RegionResult>;
+}
+
+function simulationOf({ command }: SimArguments): Simulation {
+  return command === "federation"
+    ? { draw: drawFederation, run: runFederation }
+    : { draw: drawScenario, run: runScenario };
+}
+
+/** Runs the commands `region` and `federation`. */
 export async function runRegions(args: SimArguments, output: SimOutput): Promise<number> {
   const scenario = onlyScenario(args);
   if (!scenario) return runMany(args, output);
-  const result = await runScenario(scenario, args.json ? undefined : (line) => output.write(`${line}\n`));
+  const result = await simulationOf(args).run(scenario, args.json ? undefined : (line) => output.write(`${line}\n`));
   output.write(args.json ? `${JSON.stringify(result)}\n` : `${sums([result])}\n${describe(result)}\n`);
   return conclude(result, args, output);
 }
 
-function onlyScenario({ script, seed }: SimArguments): Scenario | undefined {
-  if (script !== undefined) return (JSON.parse(readFileSync(script, "utf8")) as { scenario: Scenario }).scenario;
-  return seed === undefined ? undefined : drawScenario(seed);
+function onlyScenario(args: SimArguments): Shrinkable | undefined {
+  const { script, seed } = args;
+  if (script !== undefined) return (JSON.parse(readFileSync(script, "utf8")) as { scenario: Shrinkable }).scenario;
+  return seed === undefined ? undefined : simulationOf(args).draw(seed);
 }
 
 async function runMany(args: SimArguments, output: SimOutput): Promise<number> {
   const endMs = performance.now() + (args.minutes ?? Infinity) * 60_000;
   const count = args.minutes !== undefined || args.untilFailure ? Infinity : args.seeds;
+  const simulation = simulationOf(args);
   const results: RegionResult[] = [];
   const interrupt = new AbortController();
   const stop = (): void => interrupt.abort();
   process.once("SIGINT", stop);
   while (results.length < count && performance.now() < endMs && !interrupt.signal.aborted) {
-    const result = await runScenario(drawScenario(args.from + results.length));
+    const result = await simulation.run(simulation.draw(args.from + results.length));
     results.push(result);
     if (args.json) output.write(`${JSON.stringify(result)}\n`);
     else if (results.length % PROGRESS_SEEDS === 0) output.write(`  … ${results.length} seeds\n`);
@@ -65,21 +81,17 @@ function describe({ seed, failure, hash }: RegionResult): string {
 
 async function conclude({ seed, failure }: RegionResult, args: SimArguments, output: SimOutput): Promise<number> {
   if (failure && !args.json && args.script === undefined)
-    await saveSmaller(drawScenario(seed), failure.oracle, args, output);
+    await saveSmaller(simulationOf(args).draw(seed), failure.oracle, args, output);
   return exitCodes[failure?.type ?? "clean"];
 }
 
-async function saveSmaller(
-  whole: Scenario,
-  oracle: string,
-  { mutant }: SimArguments,
-  output: SimOutput,
-): Promise<void> {
+async function saveSmaller(whole: Shrinkable, oracle: string, args: SimArguments, output: SimOutput): Promise<void> {
+  const [{ command, mutant }, simulation] = [args, simulationOf(args)];
   output.write(`seed ${whole.seed} fails the check "${oracle}"; looking for a smaller run that fails it too\n`);
-  const { scenario, attempts } = await shrinkScenario(whole, oracle);
+  const { scenario, attempts } = await shrinkScenario(whole, oracle, (smaller) => simulation.run(smaller));
   const lines: string[] = [];
-  const result = await runScenario(scenario, (line) => lines.push(line));
-  const [file, commit] = [join(FAILURE_FOLDER, `region-${whole.seed}.json`), currentCommit()];
+  const result = await simulation.run(scenario, (line) => lines.push(line));
+  const [file, commit] = [join(FAILURE_FOLDER, `${command}-${whole.seed}.json`), currentCommit()];
   mkdirSync(FAILURE_FOLDER, { recursive: true });
   writeFileSync(file, `${JSON.stringify({ commit, mutant, failure: result.failure, scenario }, undefined, 1)}\n`);
   const sizes = (["conditions", "faults", "chores"] as const).map(
@@ -89,6 +101,6 @@ async function saveSmaller(
     `${lines.slice(-TAIL_LINES).join("\n")}\n${describe(result)}\nshrunk in ${attempts} runs: ${sizes.join(", ")}\n`,
   );
   output.write(
-    `npm run sim -- region --script ${file}${mutant === undefined ? "" : ` --mutant ${mutant}`}   # commit ${commit}\n`,
+    `npm run sim -- ${command} --script ${file}${mutant === undefined ? "" : ` --mutant ${mutant}`}   # commit ${commit}\n`,
   );
 }

@@ -64,7 +64,8 @@ const commands = {
     build("tsconfig.json");
     void testAll({ isCi: true });
   },
-  sim: (args) => runBuilt("dist/test/sim/main.js", args),
+  // A larger young generation saves much time, because most objects of a simulation live for only one seed.
+  sim: (args) => runBuilt("dist/test/sim/main.js", args, ["--max-semi-space-size=32"]),
   "sim:long": (args) => runBuilt("dist/test/sim/main.js", ["exhaustive", ...args]),
   bench: (args) => runBuilt("dist/bench/main.js", args),
   docs: (args) => runBuilt("dist/test/reference/main.js", args),
@@ -190,9 +191,9 @@ function benchAsTest(name) {
   };
 }
 
-function runBuilt(script, args) {
+function runBuilt(script, args, nodeOptions = []) {
   build("tsconfig.json");
-  process.exit(run(process.execPath, [join(root, script), ...args]));
+  process.exit(run(process.execPath, [...nodeOptions, join(root, script), ...args]));
 }
 
 const [name, ...args] = process.argv.slice(2);

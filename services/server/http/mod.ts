@@ -1,6 +1,7 @@
 /** The HTTP API: answers the endpoints that `core/api` declares, with the state and the services that it is given. */
 export { listLengthQuota } from "./answer-memory.ts";
 export { textOf } from "./ask-node.ts";
+export { jobWrites } from "./handlers/job-writes.ts";
 export { loadOpenApi } from "./handlers/openapi.ts";
 export { YieldQueue } from "./json-list.ts";
 export type { JsonSchema, OpenApiDocument, Operation } from "./openapi/types.ts";

@@ -12,7 +12,14 @@ export interface Mutant {
   readonly from: string;
   readonly to: string;
   /** The run that finds the bug: a seed, a transcript, or another test. */
-  readonly witness: SeedWitness | ScriptWitness | GossipWitness | LogWitness | SchedulerWitness | RegionWitness;
+  readonly witness:
+    | SeedWitness
+    | ScriptWitness
+    | GossipWitness
+    | LogWitness
+    | SchedulerWitness
+    | RegionWitness
+    | FederationWitness;
 }
 
 export interface SeedWitness {
@@ -33,6 +40,12 @@ export interface SchedulerWitness {
 /** The seed of a region that fails a check. */
 export interface RegionWitness {
   readonly region: number;
+}
+
+/** The seed of a federation, and the name of the check that it fails. */
+export interface FederationWitness {
+  readonly federation: number;
+  readonly oracle: string;
 }
 
 /** A test with a power failure at every disk operation of a small log. */

@@ -1,3 +1,4 @@
+import { federationMutants } from "./federation-patches.ts";
 import { gossipMutants } from "./gossip-patches.ts";
 import { logMutants } from "./log-patches.ts";
 import { type Mutant, script, seed, world } from "./mutant.ts";
@@ -263,4 +264,5 @@ export const mutants: readonly Mutant[] = [
   ...gossipMutants,
   ...schedulerMutants,
   ...regionMutants,
+  ...federationMutants,
 ];

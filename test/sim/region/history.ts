@@ -1,9 +1,11 @@
 import { crc32c } from "#core/base";
 import { type Applied, StateMachine, stateHash } from "#core/fsm";
+import type { RolloutRecord } from "#core/model";
 import { type ChangeSet, Store } from "#core/store";
 import type { Consensus } from "#server/consensus";
 import { Violation } from "../raft/ledger.ts";
 import { describeAllocation, Invariants } from "./invariants.ts";
+import type { Federated } from "./surroundings.ts";
 import type { World } from "./world.ts";
 
 interface Committed {
@@ -16,13 +18,15 @@ interface Committed {
 export class History {
   readonly store = new Store();
   readonly #world: World;
+  readonly #federated: Federated | undefined;
   readonly #machine = new StateMachine(this.store);
   readonly invariants: Invariants;
   readonly #commands = new Map<number, Committed>();
   readonly #leaders = new Map<number, string>();
   readonly #restored: { readonly server: string; readonly index: number; readonly hash: number }[] = [];
 
-  constructor(world: World, mayLoseNodes: boolean) {
+  constructor(world: World, mayLoseNodes: boolean, federated?: Federated) {
+    this.#federated = federated;
     this.#world = world;
     this.invariants = new Invariants(world, this.store, mayLoseNodes);
   }
@@ -74,8 +78,10 @@ export class History {
     const { changes } = this.#machine.apply(index, bytes);
     this.#world.count("log entries");
     this.#world.digest(crc32c(bytes));
-    this.#world.note("log", `${index} ${changes.command}`, () => describe(this.store, changes));
-    this.invariants.check(changes);
+    const who = this.#federated ? `${this.#federated.name}-log` : "log";
+    this.#world.note(who, `${index} ${changes.command}`, () => describe(this.store, changes));
+    if (this.#federated) this.#federated.check(this.store, changes);
+    else this.invariants.check(changes);
   }
 }
 
@@ -103,6 +109,15 @@ function describe(store: Store, { rows, allocations }: ChangeSet): string {
   return [...new Set([...rows.map((row) => describeRow(store, row)), ...texts])].filter(Boolean).join("; ");
 }
 
+function describeRecord(record: RolloutRecord | undefined): string | undefined {
+  if (!record) return undefined;
+  const { jobId, rollout, claims } = record;
+  const parts = rollout?.regions?.map(({ name, isLeaving, status }) => `${isLeaving ? "-" : ""}${name} ${status}`);
+  const committed = rollout ? [`v${rollout.version} ${rollout.id.slice(0, 4)} (${parts?.join(", ")})`] : [];
+  const claimed = (claims ?? []).map(({ rollout: { version, id } }) => `claim v${version} ${id.slice(0, 4)}`);
+  return ["record of", jobId, ...committed, ...claimed].join(" ");
+}
+
 function describeRow(store: Store, { table, id, namespace, jobId }: ChangeSet["rows"][number]): string | undefined {
   if (table === "nodes") {
     const node = store.nodes.get(id);
@@ -112,6 +127,7 @@ function describeRow(store: Store, { table, id, namespace, jobId }: ChangeSet["r
     const job = store.job(namespace, id);
     return `job ${id} ${job ? `v${job.version} ×${job.taskGroups?.[0]?.count} ${job.status}` : "removed"}`;
   }
+  if (table === "rollouts") return describeRecord(store.rollouts.get(namespace, id));
   if (table === "deployments") return `rollout of ${jobId} ${store.deployments.get(id)?.status ?? "removed"}`;
   const evaluation = table === "evals" ? store.evaluations.get(id) : undefined;
   return evaluation && `evaluation ${id.slice(0, 4)} of ${jobId} (${evaluation.triggeredBy}) ${evaluation.status}`;

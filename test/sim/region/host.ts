@@ -29,11 +29,12 @@ export class Host {
   hasPower = true;
   agent: Agent | undefined;
 
-  constructor(world: World, name: string, ip: string, conditions: readonly Condition[]) {
+  /** A machine that replaces another at the same address has a higher `life`, which gives it other ids. */
+  constructor(world: World, name: string, ip: string, conditions: readonly Condition[], life = 1) {
     this.world = world;
     this.name = name;
     this.ip = ip;
-    this.random = world.randomOf(ip);
+    this.random = world.randomOf(ip.repeat(life));
     const rate = 0.7 + 0.8 * this.random.fraction();
     this.clockRate = conditions.includes("clock-rates") ? rate : 1;
     this.stallRate = conditions.includes("stalls") ? 0.05 : 0;

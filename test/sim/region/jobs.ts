@@ -2,12 +2,12 @@ import type { Prng } from "#core/base";
 import type { Job, Node, TaskGroup } from "#core/model";
 import { oneOf } from "./scenario.ts";
 
-const SECOND_NS = 1e9;
+export const SECOND_NS = 1e9;
 export const NODE_MHZ = 4000;
 export const PERIOD_SECONDS = 10;
 export const lastingJobs = ["web", "api", "store", "agent"] as const;
 
-/** The command of a task tells the simulated node how the task behaves. */
+/** The command of a task tells the simulated node how the task behaves. The meta of a region can override it. */
 type Behaviour = "serve" | "ignore-signals" | "never-start" | "finish";
 
 /** Returns a new version of a service or system job, as a user would send it. */
@@ -60,7 +60,7 @@ export function onlyGroup({ taskGroups }: Job): TaskGroup {
 }
 
 export function behaviourOf(version: Job): Behaviour {
-  return onlyGroup(version).tasks?.[0]?.config?.["command"] as Behaviour;
+  return (version.meta?.["behaviour"] ?? onlyGroup(version).tasks?.[0]?.config?.["command"]) as Behaviour;
 }
 
 /**
@@ -90,7 +90,7 @@ function job(ID: string, Type: string, group: object): object {
   return { ID, Type, TaskGroups: [{ Name: "main", RestartPolicy, ...group }] };
 }
 
-function task(command: Behaviour, CPU: number, release: number): object {
+export function task(command: Behaviour, CPU: number, release: number): object {
   const Config = { command, args: [String(release)] };
   return { Name: "main", Driver: "raw_exec", Config, KillTimeout: SECOND_NS, Resources: { CPU, MemoryMB: 64 } };
 }

@@ -1,41 +1,17 @@
-import { fork, spawnSync } from "node:child_process";
-import { once } from "node:events";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { spawnSync } from "node:child_process";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, expect, it } from "vitest";
+import { expect, it } from "vitest";
 import { regionMutants } from "../mutants/region-patches.ts";
 import { exitCodes } from "../output.ts";
 import type { RegionResult } from "./run.ts";
 import { regionFaults, type Scenario } from "./scenario.ts";
+import { built, startSuite } from "./suite.ts";
 
 const SEEDS = 200;
 const CHUNK = 50;
-const built = new URL("../../../dist/test/sim/", import.meta.url).pathname;
-const folder = mkdtempSync(join(tmpdir(), "drover-sim-"));
-const suite = fork(join(built, "region/suite-main.js"), { cwd: folder, execArgv: ["--max-semi-space-size=32"] });
-const ended = new AbortController();
+const { folder, sim, results } = startSuite("region");
 const clean: RegionResult[] = [];
-
-suite.once("exit", () => ended.abort());
-
-afterAll(() => {
-  suite.kill();
-  rmSync(folder, { recursive: true });
-});
-
-async function sim(line: string): Promise<{ readonly code: number; readonly out: string }> {
-  suite.send(line.split(" "));
-  return (await once(suite, "message", { signal: ended.signal }))[0] as { code: number; out: string };
-}
-
-async function results(line: string): Promise<RegionResult[]> {
-  const { out } = await sim(`${line} --json`);
-  return out
-    .split("\n")
-    .filter(Boolean)
-    .map((each) => JSON.parse(each) as RegionResult);
-}
 
 function average(what: string): number {
   return clean.reduce((sum, { counts }) => sum + (counts[what] ?? 0), 0) / SEEDS;

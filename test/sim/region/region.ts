@@ -6,6 +6,7 @@ import { NodeMachine } from "./node.ts";
 import { Requests } from "./requests.ts";
 import type { Condition, Scenario } from "./scenario.ts";
 import { Server } from "./server.ts";
+import type { Federated } from "./surroundings.ts";
 import type { World } from "./world.ts";
 
 const defaultHeartbeats = { min_heartbeat_ttl: 10_000, heartbeat_grace: 10_000, failover_heartbeat_ttl: 300_000 };
@@ -21,26 +22,29 @@ export class Region {
   readonly heartbeats: typeof defaultHeartbeats;
   readonly settings: AgentOptions["settings"];
   readonly history: History;
+  readonly federated: Federated | undefined;
   readonly requests = new Requests();
   readonly servers: readonly Server[];
   readonly nodes: readonly NodeMachine[];
 
-  constructor(network: Network, number: number, scenario: Scenario) {
-    this.name = `region-${number}`;
+  constructor(network: Network, number: number, scenario: Scenario, federated?: Federated) {
+    this.name = federated?.name ?? `region-${number}`;
+    this.federated = federated;
     this.world = network.world;
     this.network = network;
     this.scenario = scenario;
-    this.history = new History(this.world, !scenario.isFailover);
+    this.history = new History(this.world, !scenario.isFailover, federated);
     this.servers = this.#hosts("server", `127.${number}.0`, scenario.servers).map((host) => new Server(this, host));
     this.nodes = this.#hosts("node", `127.${number}.1`, scenario.nodes).map(
       (host, at) => new NodeMachine(this, host, at === 1 ? "hdd" : "ssd"),
     );
-    this.heartbeats = scenario.isFailover ? defaultHeartbeats : shortHeartbeats;
+    this.heartbeats = scenario.isFailover || federated ? defaultHeartbeats : shortHeartbeats;
     this.settings = {
       server: {
         ...this.heartbeats,
         bootstrap_expect: scenario.servers,
-        retry_join: this.servers.map(({ host }) => host.ip),
+        retry_join: [...this.servers.map(({ host }) => host.ip), ...(federated ? [federated.joins] : [])],
+        ...(federated && { authoritative_region: federated.authority }),
       },
       autopilot: { server_stabilization_time: 1000 },
     };
@@ -76,7 +80,8 @@ export class Region {
 
   #hosts(role: string, subnet: string, length: number): Host[] {
     return Array.from({ length }, (_, at) => {
-      const host = new Host(this.world, `${role}-${at + 1}`, `${subnet}.${at + 1}`, this.scenario.conditions);
+      const name = `${this.federated ? `${this.name}-` : ""}${role}-${at + 1}`;
+      const host = new Host(this.world, name, `${subnet}.${at + 1}`, this.scenario.conditions, this.federated?.life);
       this.network.add(host);
       return host;
     });

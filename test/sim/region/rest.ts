@@ -33,7 +33,10 @@ export function* unrestOf(region: Region): Generator<Unrest, undefined> {
   return undefined;
 }
 
-function* serverUnrest({ servers, history }: Region, { host: { name }, process: server }: Server): Generator<Unrest> {
+export function* serverUnrest(
+  { servers, history }: Region,
+  { host: { name }, process: server }: Server,
+): Generator<Unrest> {
   if (!server) return yield ["servers agree", `${name} does not run`];
   const { configuration, mustReach } = server.consensus.status();
   const voters = configuration.members.filter(({ suffrage }) => suffrage === "voter").map(({ id }) => id);

@@ -38,11 +38,15 @@ export async function runScenario(scenario: Scenario, print?: (line: string) => 
     await runHostilePhase(region, users);
     await healQuorum(region, users);
     await healAll(region, users);
-    await shutDown(region);
+    await shutDown(world, [region]);
   };
+  return resultOf(scenario.seed, world, story);
+}
+
+export async function resultOf(seed: number, world: World, story: () => Promise<void>): Promise<RegionResult> {
   const failure = await world.run(story).then(() => undefined, failureFrom);
   const counts = { events: world.events, ...Object.fromEntries(world.counts) };
-  return { seed: scenario.seed, hash: world.hash >>> 0, counts, failure };
+  return { seed, hash: world.hash >>> 0, counts, failure };
 }
 
 async function runHostilePhase(region: Region, users: Users): Promise<void> {
@@ -96,17 +100,18 @@ async function healAll(region: Region, users: Users): Promise<void> {
   if (odd) throw new Violation("equal states", `the state of ${odd.host.name} differs from the replayed log`);
 }
 
-async function shutDown({ world, nodes, servers, machines }: Region): Promise<void> {
+export async function shutDown(world: World, regions: readonly Region[]): Promise<void> {
+  const machines = regions.flatMap((region) => region.machines);
   world.note("phase", "all agents shut down");
-  for (const { client } of nodes) client?.close();
-  for (const server of servers) void server.process?.close();
+  for (const { client } of regions.flatMap(({ nodes }) => nodes)) client?.close();
+  for (const server of regions.flatMap(({ servers }) => servers)) void server.process?.close();
   await waitUntilCalm(world, SHUTDOWN_MS, () => {
     const busy = machines.find(({ host }) => host.agent?.openTimers);
     return busy && ["no leaked timers", `${busy.host.name} still has a timer`];
   });
 }
 
-async function waitUntilCalm(world: World, limitMs: number, look: () => Unrest | undefined): Promise<void> {
+export async function waitUntilCalm(world: World, limitMs: number, look: () => Unrest | undefined): Promise<void> {
   const endMs = world.nowMs + limitMs;
   const looks = new Map<string, number>();
   let lastReason = "";

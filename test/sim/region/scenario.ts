@@ -31,9 +31,17 @@ export interface Step<Kind> {
   readonly seed: number;
 }
 
-/** Describes a run completely. It is plain data, so it can be shrunk and saved. */
-export interface Scenario {
+/** The parts of a scenario that shrinking can reduce. */
+export interface Shrinkable {
   readonly seed: number;
+  readonly hostileMs: number;
+  readonly conditions: readonly Condition[];
+  readonly faults: readonly Step<string>[];
+  readonly chores: readonly Step<string>[];
+}
+
+/** Describes a run completely. It is plain data, so it can be shrunk and saved. */
+export interface Scenario extends Shrinkable {
   readonly servers: number;
   readonly nodes: number;
   /**
@@ -43,8 +51,6 @@ export interface Scenario {
   readonly aimsAtLeader: boolean;
   readonly raftMultiplier: number;
   readonly snapshotThreshold: number;
-  readonly hostileMs: number;
-  readonly conditions: readonly Condition[];
   readonly faults: readonly Step<Fault>[];
   readonly chores: readonly Step<Chore>[];
 }
@@ -58,12 +64,7 @@ export function drawScenario(seed: number): Scenario {
   const isFailover = random.below(8) === 0;
   const size = random.below(5) === 0 ? long : short;
   const some = <T>(all: readonly T[]): T[] => all.filter(() => random.below(3) === 0);
-  const steps = <Kind>(kinds: readonly Kind[], count: number, fromMs: number, toMs: number): Step<Kind>[] =>
-    Array.from({ length: count }, () => ({
-      kind: oneOf(kinds, random),
-      atMs: fromMs + random.below(toMs - fromMs),
-      seed: random.next(),
-    })).sort((left, right) => left.atMs - right.atMs);
+  const steps = stepsFrom(random);
   const faults: readonly Fault[] = isFailover ? leaderFaults : [oneOf(leaderFaults, random), ...some(regionFaults)];
   return {
     seed,
@@ -86,6 +87,16 @@ export function drawScenario(seed: number): Scenario {
       ),
     ],
   };
+}
+
+/** Returns a function that draws steps of the given kinds, in the order of their times. */
+export function stepsFrom(random: Prng) {
+  return <Kind>(kinds: readonly Kind[], count: number, fromMs: number, toMs: number): Step<Kind>[] =>
+    Array.from({ length: count }, () => ({
+      kind: oneOf(kinds, random),
+      atMs: fromMs + random.below(toMs - fromMs),
+      seed: random.next(),
+    })).sort((left, right) => left.atMs - right.atMs);
 }
 
 export function oneOf<T>(items: readonly T[], random: Prng): T {

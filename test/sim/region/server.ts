@@ -4,16 +4,20 @@ import {
   createUserServices,
   type FederationPart,
   openFederation,
+  openRollouts,
   openScheduling,
+  openSharedRules,
+  type RolloutsPart,
   type SchedulingPart,
   type UserServices,
 } from "#cli/agent";
 import { type Buggify, err, type Failure, ok, orThrow } from "#core/base";
 import { persist } from "#core/fsm";
 import { defaultLimits, Raft, timingOf } from "#core/raft";
+import type { SharedRules } from "#federation/replication";
 import { Consensus, Replication, restoreNewest } from "#server/consensus";
 import { acceptRelays, NodeGate } from "#server/forwarding";
-import { GossipPool, Membership } from "#server/membership";
+import { GossipPool, Membership, openPools } from "#server/membership";
 import { RaftTransport } from "#server/peers";
 import { NodeStreams } from "#server/rpc";
 import { buggifyOf } from "../buggify.ts";
@@ -38,6 +42,7 @@ const smallLimits = {
   heldBytesMax: 32_768,
 };
 const notSimulated = err("not_built", "the simulator has no keys");
+const cipher = { encrypt: () => Promise.resolve(notSimulated), decrypt: () => Promise.resolve(notSimulated) };
 
 interface ServerSurroundings extends Surroundings {
   readonly requests: { serve(server: ServerProcess, relay: Duplex): void };
@@ -106,6 +111,8 @@ export class ServerProcess {
   readonly federation: FederationPart;
   readonly services: UserServices;
   readonly gate: NodeGate;
+  /** A region that is simulated alone has neither these parts nor the gossip pool of all regions, to save time. */
+  readonly amongRegions: (RolloutsPart & { readonly sharedRules: SharedRules }) | undefined;
   readonly #server: Server;
   readonly #peers: SimulatedPeers;
   readonly #transport: RaftTransport;
@@ -141,6 +148,11 @@ export class ServerProcess {
     const parts = { consensus, disk: { refusal: undefined }, nodeEvaluations: this.scheduling.evaluationsOfNode };
     this.services = createUserServices({ settings, region: region.name, maxSourceBytes: 0 }, agent.ports, parts);
     this.gate = this.#openGate();
+    const all = { ...parts, ...this.federation, jobs: this.services.jobs, cipher };
+    this.amongRegions = region.federated && {
+      sharedRules: openSharedRules(settings, all, agent.ports),
+      ...openRollouts(settings, all, agent.ports),
+    };
   }
 
   start(): void {
@@ -150,6 +162,8 @@ export class ServerProcess {
 
   close(): Promise<void> {
     this.scheduling.leader.lead(false);
+    this.amongRegions?.sharedRules.lead(false);
+    this.amongRegions?.rollouts.lead(false);
     this.membership.close();
     return this.consensus.stop();
   }
@@ -196,6 +210,8 @@ export class ServerProcess {
     const [id, name] = [storage.serverId, `${host.name}.${region.name}`];
     const tags = { id, rpc_addr: host.ip, port: String(RPC_PORT) };
     const own = { name, address: `${host.ip}:${GOSSIP_PORT}`, tags, label: region.name, keys: [] };
+    const ports = { ...this.#ports, sockets: gossipPortOf(region.network, this.agent), file: storage };
+    const inRegion = { region: region.name, tags: { ...tags, region: region.name }, hasAccessControl: false };
     return new Membership({
       ...this.#ports,
       options: {
@@ -207,7 +223,7 @@ export class ServerProcess {
       },
       consensus: this.consensus,
       peers: this.#peers,
-      pool: new GossipPool(own, { ...this.#ports, sockets: gossipPortOf(region.network, this.agent) }),
+      ...(region.federated ? openPools({ ...own, ...inRegion }, ports) : { pool: new GossipPool(own, ports) }),
       file: storage,
       isDiskFull: () => storage.isFull,
       gossipKeys: { list: () => notSimulated, change: () => notSimulated },

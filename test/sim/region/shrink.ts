@@ -1,5 +1,5 @@
-import { runScenario } from "./run.ts";
-import type { Scenario } from "./scenario.ts";
+import type { RegionResult } from "./run.ts";
+import type { Shrinkable } from "./scenario.ts";
 
 const ATTEMPTS_MAX = 100;
 
@@ -7,17 +7,18 @@ const ATTEMPTS_MAX = 100;
  * Finds a smaller scenario that fails the same check. It first tries to remove conditions, then kinds of faults, then
  * single steps, and then shortens the time.
  */
-export async function shrinkScenario(
+export async function shrinkScenario<Scenario extends Shrinkable>(
   whole: Scenario,
   oracle: string,
+  run: (scenario: Scenario) => Promise<RegionResult>,
 ): Promise<{ readonly scenario: Scenario; readonly attempts: number }> {
   let scenario = whole;
   let attempts = 0;
-  const accepts = async (change: Partial<Scenario>): Promise<boolean> => {
+  const accepts = async (change: Partial<Shrinkable>): Promise<boolean> => {
     if (attempts === ATTEMPTS_MAX) return false;
     attempts++;
     const candidate = { ...scenario, ...change };
-    if ((await runScenario(candidate)).failure?.oracle === oracle) scenario = candidate;
+    if ((await run(candidate)).failure?.oracle === oracle) scenario = candidate;
     return scenario === candidate;
   };
   for (const condition of whole.conditions)

@@ -8,7 +8,7 @@ import type { Region } from "./region.ts";
 import type { Handler } from "./requests.ts";
 import { type Chore, oneOf, type Step } from "./scenario.ts";
 
-const submitter: Submitter = {
+export const submitter: Submitter = {
   requester: { kind: "anonymous", name: "", roles: [], policies: [], isManagement: true },
   overridesIn: () => ok(false),
   onVerdict: () => {},
