@@ -17,10 +17,17 @@ export function isKin(other: Authority, from: string, known: Authority | undefin
   return known ? other.origin === known.origin : [other.origin, other.region, from].includes(configured);
 }
 
-/** Returns the authority that follows all those that are known. The first of them determines its origin. */
-export function successor(known: readonly Authority[], next: Pick<Authority, "region" | "previous" | "id">): Authority {
+/**
+ * Returns the authority that follows all those that are known. The first of them determines its origin. If none is
+ * known, the origin is the `configured` region, because the other regions accept only an authority that descends from it.
+ */
+export function successor(
+  known: readonly Authority[],
+  next: Pick<Authority, "region" | "previous" | "id">,
+  configured: string,
+): Authority {
   const epoch = Math.max(0, ...known.map((each) => each.epoch)) + 1;
-  return { ...next, origin: known[0]?.origin ?? next.region, epoch };
+  return { ...next, origin: known[0]?.origin ?? configured, epoch };
 }
 
 /** Returns the region from which this one copies the rules, or undefined if there is none. */

@@ -80,9 +80,10 @@ export class LocalRules {
 
   /** Makes `region` the authority after all that this region and the sender of a message know. */
   async appoint(region: string, role: "holder" | "giver", sent: Authority | null): Promise<Result<Authority>> {
-    const { regions, random } = this.ports;
+    const { regions, random, configured } = this.ports;
     const known = [this.authority, sent].filter((each) => each !== null);
-    const authority = successor(known, { region, previous: role === "giver" ? regions.own : "", id: uuidFrom(random) });
+    const next = { region, previous: role === "giver" ? regions.own : "", id: uuidFrom(random) };
+    const authority = successor(known, next, configured);
     const written = await this.adopt(authority, role);
     return written.ok ? ok(authority) : written;
   }

@@ -292,3 +292,13 @@ test("a lost authority is replaced only by force, and steps down when it returns
   expect(eu.write(policy("refused")).ok).toBe(false);
   for (const region of [eu, us, ap]) expect(policiesOf(region)).toEqual(["first", "kept"]);
 });
+
+test("the others follow a region that is forced before it has ever reached the authority", async () => {
+  const { world, eu, us } = start();
+  eu.isCut = true;
+  await world.time.pass(1000);
+  expect((await world.finish(us.rules.setAuthority("us", true))).ok).toBe(true);
+  world.heal(eu);
+  await world.time.pass(1000);
+  expect(world.regions.map(({ rules }) => rules.authority.authoritativeRegion)).toEqual(["us", "us", "us"]);
+});
