@@ -40,6 +40,10 @@ export class Site {
     return this.authority?.region ?? (this.region.federated as Federated).authority;
   }
 
+  get isHolder(): boolean {
+    return (this.store.sharing.row?.role ?? "holder") === "holder" && this.follows === this.name;
+  }
+
   /** Replaces all machines. The new servers are configured with the present authority, as docs/regions.md asks. */
   replace(): void {
     const { follows } = this.#federation.bestInformed;

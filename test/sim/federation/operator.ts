@@ -76,22 +76,27 @@ export class Operator {
   }
 
   #mendAuthority(): void {
-    const { living, bestInformed: best } = this.#federation;
-    const hasLostData = (name: string): boolean =>
-      this.#federation.sites.some((site) => site.name === name && (site.isLost || site.life > 1));
+    const { living, sites, bestInformed: best } = this.#federation;
     const named = this.#federation.site(best.follows);
-    const isHeld =
-      !named.isLost && named.store.sharing.row?.role === "holder" && named.authority?.id === best.authority?.id;
-    const hasTwin = living.some(
-      ({ authority }) => authority?.epoch === 1 && best.authority?.epoch === 1 && authority.id !== best.authority.id,
-    );
-    if ((!isHeld && [named.name, best.authority?.previous ?? ""].some(hasLostData)) || hasTwin)
-      return void this.#users.setAuthority(best, best.name, true);
-    // A region that was an authority before it knew the real one has rules of its own, and keeps them until it is told.
-    const hasOwnRules = ({ store, authority }: Site): boolean =>
-      authority !== undefined &&
-      (authority.origin !== best.authority?.origin || (!store.sharing.row?.hasJoined && rulesOf(store) !== ""));
-    const stray = living.find(hasOwnRules);
+    const isHeld = !named.isLost && named.isHolder && named.authority?.id === best.authority?.id;
+    const sources = [named.name, best.authority?.previous];
+    const hasLostRules = sites.some(({ name, isLost, life }) => sources.includes(name) && (isLost || life > 1));
+    // A first authority never replaces another, so two of them stay until somebody chooses.
+    const hasTwin =
+      best.authority?.epoch === 1 &&
+      living.some(({ authority }) => authority?.epoch === 1 && authority.id !== best.authority?.id);
+    if ((!isHeld && hasLostRules) || hasTwin) return void this.#users.setAuthority(best, best.name, true);
+    const stray = living.find((site) => site !== named && this.#keepsOwnRules(site, named));
     if (stray) void this.#users.setAuthority(stray, named.name, true);
+  }
+
+  /**
+   * A region keeps its rules if it took writes before it knew the real authority. It also keeps them if it is configured
+   * with another authority than the others, which happens only after a region has returned with empty disks.
+   */
+  #keepsOwnRules({ store, authority, follows }: Site, holder: Site): boolean {
+    if (authority && !store.sharing.row?.hasJoined && rulesOf(store) !== "") return true;
+    const isForeign = authority ? authority.origin !== holder.authority?.origin : follows !== holder.name;
+    return isForeign && this.#federation.sites.some(({ life }) => life > 1);
   }
 }

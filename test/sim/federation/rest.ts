@@ -36,9 +36,7 @@ function* memberUnrest({ sites }: Federation, site: Site): Generator<Unrest> {
 }
 
 export function* ruleUnrest({ living, rules }: Federation): Generator<Unrest> {
-  const isHolder = ({ store, follows, name }: Site): boolean =>
-    (store.sharing.row?.role ?? "holder") === "holder" && follows === name;
-  const holders = living.filter(isHolder);
+  const holders = living.filter(({ isHolder }) => isHolder);
   const [holder] = holders;
   if (!holder || holders.length > 1) return yield ["rules converge", `${holders.length} regions are the authority`];
   const expected = rulesOf(holder.store);

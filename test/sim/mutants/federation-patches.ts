@@ -9,7 +9,7 @@ export const federationMutants: readonly (Mutant & { readonly witness: Federatio
     file: "core/fsm/local-changes.js",
     from: "names.indexOf(record.region)",
     to: "lowest % names.length",
-    witness: { federation: 1, oracle: "one owner" },
+    witness: { federation: 35, oracle: "one owner" },
   },
   {
     name: "forgetsPromisedVersions",
@@ -18,7 +18,7 @@ export const federationMutants: readonly (Mutant & { readonly witness: Federatio
     file: "core/store/rollout-table.js",
     from: "record?.rollout?.version ?? -1",
     to: "-1",
-    witness: { federation: 1, oracle: "one owner" },
+    witness: { federation: 4, oracle: "one owner" },
   },
   {
     name: "oneRegionTooMany",
@@ -36,7 +36,7 @@ export const federationMutants: readonly (Mutant & { readonly witness: Federatio
     file: "core/rollout/turns.js",
     from: "unconfirmed.length > 0",
     to: "false",
-    witness: { federation: 1, oracle: "no overlap" },
+    witness: { federation: 31, oracle: "no overlap" },
   },
   {
     name: "ignoresPeerFailure",
@@ -45,7 +45,7 @@ export const federationMutants: readonly (Mutant & { readonly witness: Federatio
     file: "core/rollout/turns.js",
     from: 'rollout.onFailure === "fail_local"',
     to: "true",
-    witness: { federation: 1, oracle: "frozen" },
+    witness: { federation: 18, oracle: "frozen" },
   },
   {
     name: "repeatsSameJob",
@@ -63,7 +63,7 @@ export const federationMutants: readonly (Mutant & { readonly witness: Federatio
     file: "core/rollout/exchange.js",
     from: "answer.isUndecided || answer.rollout?.id === rollout.id",
     to: "answer.rollout?.id === rollout.id",
-    witness: { federation: 1, oracle: "all or none" },
+    witness: { federation: 2, oracle: "all or none" },
   },
   {
     name: "keepsOrphanedClaims",
@@ -72,7 +72,7 @@ export const federationMutants: readonly (Mutant & { readonly witness: Federatio
     file: "services/federation/rollout/driver.js",
     from: "!this.#isDeciding(rollout.id)",
     to: "false",
-    witness: { federation: 1, oracle: "claims end" },
+    witness: { federation: 5, oracle: "claims end" },
   },
   {
     name: "rolloutHoldsOtherJobs",
@@ -81,7 +81,7 @@ export const federationMutants: readonly (Mutant & { readonly witness: Federatio
     file: "core/store/rollout-table.js",
     from: "this.get(namespace, id)?.staged?.version === version",
     to: "this.get(namespace, id) ? this.get(namespace, id).staged?.version === version : this.open.size > 0",
-    witness: { federation: 1, oracle: "works alone" },
+    witness: { federation: 12, oracle: "works alone" },
   },
   {
     name: "successorSkipsCopy",
@@ -90,15 +90,15 @@ export const federationMutants: readonly (Mutant & { readonly witness: Federatio
     file: "services/federation/replication/follower.js",
     from: "isAtCursor && steps[0]?.rows.length === 0",
     to: "last.authority.region === ports.regions.own || (isAtCursor && steps[0]?.rows.length === 0)",
-    witness: { federation: 1, oracle: "kept writes" },
+    witness: { federation: 30, oracle: "kept writes" },
   },
   {
-    name: "scanKeepsDeletedRules",
+    name: "copiesLastRowOnly",
     row: "rules",
-    what: "a region that compares all rules keeps those that the authority has deleted",
-    file: "services/federation/replication/follower.js",
-    from: "difference.complete(ports.store())",
-    to: "undefined",
+    what: "a region applies only the last row of a transfer",
+    file: "core/fsm/apply-sharing.js",
+    from: "copy.rows ?? []",
+    to: "(copy.rows ?? []).slice(-1)",
     witness: { federation: 1, oracle: "whole rules" },
   },
   {
@@ -108,6 +108,6 @@ export const federationMutants: readonly (Mutant & { readonly witness: Federatio
     file: "services/federation/membership/directory.js",
     from: "this.serversOf(region).some(({ isReachable }) => isReachable)",
     to: "this.serversOf(region).length > 0",
-    witness: { federation: 1, oracle: "members converge" },
+    witness: { federation: 40, oracle: "members converge" },
   },
 ];
