@@ -1,7 +1,7 @@
 import type { Authority } from "#core/model";
 import type { Store } from "#core/store";
 import { Region } from "../region/region.ts";
-import type { Federated } from "../region/surroundings.ts";
+import type { Federated } from "../region/federated.ts";
 import type { World } from "../region/world.ts";
 import { WideNetwork } from "./network.ts";
 import { RolloutChecks } from "./rollout-checks.ts";

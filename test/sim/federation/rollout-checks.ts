@@ -10,7 +10,7 @@ import type { ChangeSet, Store } from "#core/store";
 import { Violation } from "../raft/ledger.ts";
 import type { World } from "../region/world.ts";
 
-/** What a region has done since it last began with empty disks. Unless noted, the strings are ids of rollouts. */
+/** Records what a region has done since it last began with empty disks. Its sets contain the ids of rollouts. */
 class Past {
   readonly name: string;
   readonly store: Store;

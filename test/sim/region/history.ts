@@ -5,7 +5,7 @@ import { type ChangeSet, Store } from "#core/store";
 import type { Consensus } from "#server/consensus";
 import { Violation } from "../raft/ledger.ts";
 import { describeAllocation, Invariants } from "./invariants.ts";
-import type { Federated } from "./surroundings.ts";
+import type { Federated } from "./federated.ts";
 import type { World } from "./world.ts";
 
 interface Committed {

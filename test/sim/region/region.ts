@@ -6,7 +6,7 @@ import { NodeMachine } from "./node.ts";
 import { Requests } from "./requests.ts";
 import type { Condition, Scenario } from "./scenario.ts";
 import { Server } from "./server.ts";
-import type { Federated } from "./surroundings.ts";
+import type { Federated } from "./federated.ts";
 import type { World } from "./world.ts";
 
 const defaultHeartbeats = { min_heartbeat_ttl: 10_000, heartbeat_grace: 10_000, failover_heartbeat_ttl: 300_000 };
