@@ -58,7 +58,9 @@ export function injectAmongRegions(federation: Federation, users: Users, step: S
   const { world, scenario, sites } = federation;
   const { kind, seed } = step;
   const random = new Prng(seed ^ 0x5eed);
-  const site = oneOf(federation.living, random);
+  const needsFollowers = kind === "isolate" || kind === "transfer";
+  const large = needsFollowers ? federation.living.find(({ region }) => region.servers.length > 1) : undefined;
+  const site = large ?? oneOf(federation.living, random);
   if (!(kind in wideFaults)) {
     site.isDisturbed = true;
     return injectFault(site.region, step as Step<Fault>);

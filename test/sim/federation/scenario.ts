@@ -46,7 +46,8 @@ export function drawFederation(seed: number): FederationScenario {
   const size = random.below(25) === 0 ? long : short;
   const length = oneOf(size === long ? [2, 2, 3] : [2, 2, 2, 2, 2, 3, 3, 3, 3, 3, 4, 5], random);
   const large = size === short && random.below(6) === 0 ? random.below(length) : -1;
-  const faults = [oneOf(linkFaults, random), "cut-region", "kill", ...some(federationFaults)] as const;
+  const ofLarge = large < 0 ? [] : (["isolate", "transfer"] as const);
+  const faults = [oneOf(linkFaults, random), "cut-region", "kill", ...ofLarge, ...some(federationFaults)] as const;
   const chores = ["run", "run", ...some(federationChores), ...some(federationChores)] as const;
   const lateMs = size.hostileMs - 6000;
   return {
