@@ -117,9 +117,9 @@ export const regionMutants: readonly (Mutant & { readonly witness: RegionWitness
     name: "snapshotSeesLaterWrites",
     row: "snapshots",
     what: "entries that are applied while a snapshot is written get into it",
-    file: "core/store/store.js",
-    from: "this.evaluations.clone()",
-    to: "this.evaluations",
+    file: "core/store/frozen-store.js",
+    from: "store.evaluations.clone()",
+    to: "store.evaluations",
     witness: { region: 4 },
   },
   {
