@@ -1,4 +1,5 @@
 import type { AgentOptions } from "#cli/agent";
+import type { Federated } from "./federated.ts";
 import type { History } from "./history.ts";
 import type { Network } from "./network.ts";
 import type { Condition, Scenario } from "./scenario.ts";
@@ -13,5 +14,6 @@ export interface Surroundings {
   readonly heartbeats: Readonly<Record<"heartbeat_grace" | "failover_heartbeat_ttl", number>>;
   readonly settings: AgentOptions["settings"];
   readonly history: History;
+  readonly federated: Federated | undefined;
   has(condition: Condition): boolean;
 }
