@@ -29,8 +29,14 @@ export function caller(name: string, proof: string | Credentials, grants: readon
   };
 }
 
-export function isAllowed({ grants }: Caller, { needs }: Row): boolean {
-  return grants.has("is:management") || clausesOf(needs).every((clause) => clause.some((grant) => grants.has(grant)));
+/** Whether only nodes may use an endpoint. That holds even for a management token, and without access control. */
+export function isForNodes({ needs }: Row): boolean {
+  return needs.startsWith("is:node-");
+}
+
+export function isAllowed({ grants }: Caller, row: Row): boolean {
+  if (grants.has("is:management") && !isForNodes(row)) return true;
+  return clausesOf(row.needs).every((clause) => clause.some((grant) => grants.has(grant)));
 }
 
 /** Creates the callers that can exist before the bootstrap. */
@@ -44,7 +50,10 @@ export async function callersWithoutTokens(region: Region): Promise<Caller[]> {
     caller("workload with a longer name", await region.workloadIdentity("placed-2"), WORKLOAD),
     caller("workload of another namespace", await region.workloadIdentity("placed", "default"), VALID),
     caller("node identity", await region.nodeIdentity(node), VALID),
-    caller("node secret", { [NODE_HEADER]: `${node.id}:${node.secretId.reveal("authenticate")}` }, VALID),
+    caller("node secret", { [NODE_HEADER]: `${node.id}:${node.secretId.reveal("authenticate")}` }, [
+      ...VALID,
+      "is:node-secret",
+    ]),
     caller("wrong node secret", { [NODE_HEADER]: `${region.silentNode.id}:${randomUUID()}` }),
     caller("introduction token", await region.introduction()),
   ];

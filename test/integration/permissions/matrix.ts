@@ -1,6 +1,6 @@
 import { type AllocRow, until } from "#test/support";
 import { type Answer, type Call, withToken } from "./api.ts";
-import { type Caller, isAllowed } from "./callers.ts";
+import { type Caller, isAllowed, isForNodes } from "./callers.ts";
 import { fillIn } from "./objects.ts";
 import type { Region } from "./region.ts";
 import { aclRows, type Row, rows } from "./table.ts";
@@ -138,7 +138,7 @@ export class Matrix {
   #expected({ agent, caller, row }: Cell): Outcome {
     // The socket of a task requires a token for every endpoint, even without access control.
     if (agent === "task" && caller.name === "no token") return "denied";
-    if (!this.#region.hasAccessControl) return aclRows.includes(row) ? "disabled" : "allowed";
+    if (!this.#region.hasAccessControl && !isForNodes(row)) return aclRows.includes(row) ? "disabled" : "allowed";
     return isAllowed(caller, row) ? "allowed" : "denied";
   }
 

@@ -355,8 +355,9 @@ const mesh = [
   row("DELETE /v1/mesh/intention?source=web&destination=<newIntention>", WRITE_MESH),
   row("GET /v1/mesh/ca/roots", "is:valid"),
   row("WRITE /v1/mesh/ca/rotate?revoke=true", "operator:keyring-rotate", { answers: /^(200|409) / }),
-  // Only nodes may use these endpoints, so even a management token is refused.
-  ...["ca/sign", "watch"].map((path) => row(`POST /v1/mesh/${path}`, NOTHING, { body: {}, answers: /^403 / })),
+  row("POST /v1/mesh/watch", "is:node-secret", { body: {} }),
+  // No caller of the matrix runs a service of the mesh, so all of them must be refused.
+  row("POST /v1/mesh/ca/sign", "is:node-of-the-service", { body: { Namespace: "team", Service: "shop" } }),
 ];
 
 const operators = [
