@@ -15,7 +15,7 @@ import {
 import type { Entries } from "./entries.ts";
 import { attempt, type EntryOf } from "./entry.ts";
 
-/** Where a chain is compiled. The native mesh calls a region a datacenter, as the identities of Consul do. */
+/** Says where a chain is compiled. The native mesh calls a region a datacenter, as the identities of Consul do. */
 export interface ChainPlace {
   readonly trustDomain: string;
   /** The datacenter of the caller. */

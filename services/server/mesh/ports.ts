@@ -17,6 +17,6 @@ export interface MeshPorts {
   readonly clock: Clock;
   readonly random: Random;
   readonly region: string;
-  /** How long the certificate of a service is valid. */
+  /** The certificate of a service is valid for this long. */
   readonly certificateLifeMs: number;
 }
