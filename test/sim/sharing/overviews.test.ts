@@ -3,8 +3,7 @@ import { sampleNode } from "#test/support";
 import { openOverviews } from "#cli/agent";
 import { type RulesRegion, RulesWorld } from "./world.ts";
 
-async function start(prepare: (us: RulesRegion) => void) {
-  const world = new RulesWorld("eu", "us");
+async function start(prepare: (us: RulesRegion) => void, world = new RulesWorld("eu", "us")) {
   const [eu, us] = world.regions as [RulesRegion, RulesRegion];
   const { time, random, logger } = world;
   prepare(us);
@@ -55,7 +54,7 @@ test("the overview of a large region is cut off", async () => {
 });
 
 test("a region with rules of its own gives out no overview", async () => {
-  const { time, nodes, answers } = await start((us) => us.wipe("us"));
+  const { time, nodes, answers } = await start((us) => us.wipe("us"), new RulesWorld("eu", "us", "ap"));
   await time.pass(60_000);
   expect([nodes(), Math.max(...answers())]).toEqual([undefined, 0]);
 });
