@@ -46,7 +46,7 @@ export async function askRegion(
   const answer = await repeat(region, { ...question, signal: AbortSignal.any([question.signal, late.signal]) }, ports);
   timer.cancel();
   if (answer.ok || !late.signal.aborted) return answer;
-  return err("timeout", `region ${region} did not answer within ${question.timeoutMs} ms`, {
+  return err("timeout", `the deadline of ${question.timeoutMs} ms has passed`, {
     hint: "see `drover server members`",
   });
 }
