@@ -18,7 +18,7 @@ export const NS_PER_MS = 1_000_000;
 
 const LOCAL_ONLY = permissionDenied("the token is valid only in the region that issued it; use a global token");
 
-/** What the answer shows of one region. `chunks` are the JSON of its data. */
+/** The answer has one part for each region. `chunks` are the JSON of its data. */
 export interface Part extends Omit<RegionView, "data"> {
   readonly chunks: readonly Buffer[];
   readonly nextToken: string;
