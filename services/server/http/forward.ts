@@ -118,7 +118,8 @@ function headersOf(
 function copyAnswer(answer: IncomingMessage, response: ServerResponse): void {
   const { connection: _connection, "transfer-encoding": _encoding, ...headers } = answer.headers;
   response.writeHead(answer.statusCode ?? 502, headers);
-  pipeline(answer, response, () => undefined);
+  // A pipeline adds many listeners for `close`. With those of the server, Node would otherwise warn of a leak.
+  pipeline(answer, response.setMaxListeners(2 * response.getMaxListeners()), () => undefined);
 }
 
 function copyWebSocket({ headers }: IncomingMessage, head: Buffer, server: Duplex, caller: Duplex): void {
