@@ -20,8 +20,12 @@ import type { RolloutWriting } from "./turns.ts";
 export interface Exchange {
   readonly region: string;
   readonly request: SyncRequest;
-  /** It changes whenever this region has something new to say. */
+  /** The sequence number of this region's part. When it changes, the exchange is due at once. */
   readonly news: number;
+}
+
+interface LearningOptions extends RolloutWriting {
+  readonly hasAccessControl: boolean;
 }
 
 /** Returns the exchanges that keep a record up to date: one with each peer, and one with the coordinator of each claim. */
@@ -39,12 +43,13 @@ export function exchangesOf(record: RolloutRecord): Exchange[] {
 
 /**
  * Returns the command that records a committed rollout, or undefined if it holds nothing new. A region that was away
- * could not check the caller's permissions. If it `hasAccessControl`, it relies only on a coordinator that has checked.
+ * could not check the caller's permissions. With access control, it therefore accepts the rollout only if the
+ * coordinator has checked them.
  */
-export function lessonOf(
+export function commandToLearn(
   store: Store,
   rollout: Rollout,
-  { random, trackedVersions, hasAccessControl }: RolloutWriting & { readonly hasAccessControl: boolean },
+  { random, trackedVersions, hasAccessControl }: LearningOptions,
 ): Command | undefined {
   const record = store.rollouts.get(rollout.namespace, rollout.jobId);
   const reaction = reactionTo(store, rollout);
@@ -61,7 +66,7 @@ function hasClaim(record: RolloutRecord | undefined, id: string): boolean {
   return record?.claims?.some(({ rollout }) => rollout.id === id) === true;
 }
 
-/** Answers a request after its lesson has been written. */
+/** Answers a request after the command from `commandToLearn` has been written. */
 export function answerTo(store: Store, { rollout }: SyncRequest): SyncAnswer {
   const record = store.rollouts.get(rollout.namespace, rollout.jobId);
   const isUndecided = hasClaim(record, rollout.id) || reactionTo(store, rollout) === "wait";
@@ -72,13 +77,13 @@ export function answerTo(store: Store, { rollout }: SyncRequest): SyncAnswer {
  * Returns the commands that follow from the answer to an exchange. If a region neither has the rollout nor may still
  * take part, that is final: a coordinator stores its own claim first, and commits only after all others are stored.
  */
-export function lessonsOf(
+export function commandsAfterAnswer(
   store: Store,
   { region, request: { rollout, isCommitted } }: Exchange,
   answer: SyncAnswer,
-  writing: Parameters<typeof lessonOf>[2],
+  writing: LearningOptions,
 ): Command[] {
-  const learned = [(answer.rollout && lessonOf(store, answer.rollout, writing)) ?? []].flat();
+  const learned = [(answer.rollout && commandToLearn(store, answer.rollout, writing)) ?? []].flat();
   if (answer.isUndecided || answer.rollout?.id === rollout.id) return learned;
   const { namespace, jobId, id } = rollout;
   if (!isCommitted) return [...learned, { name: "rolloutRelease", payload: { namespace, jobId, id } }];
@@ -89,7 +94,7 @@ export function lessonsOf(
   const regions = (rollout.regions ?? []).map((part) =>
     part.name === region && isDeploymentActive(part) ? { ...part, ...gone } : part,
   );
-  return learned.length > 0 ? learned : [lessonOf(store, { ...rollout, regions }, writing) ?? []].flat();
+  return learned.length > 0 ? learned : [commandToLearn(store, { ...rollout, regions }, writing) ?? []].flat();
 }
 
 /** Describes a region with what is known here. Only this region's own part is current, and has counts. */

@@ -2,9 +2,10 @@ import { backoffMs, err, ok, type Result, uuidFrom } from "#core/base";
 import type { RolloutPrepare } from "#core/fsm";
 import { JOB_REGIONS_MAX, type Rollout } from "#core/model";
 import {
+  commandToLearn,
   type Inspection,
   inspectionOf,
-  lessonOf,
+  type JobWish,
   type Proposal,
   proposalOf,
   refusedBy,
@@ -107,7 +108,7 @@ export class Coordinator {
     if (!claimed.ok) return claimed;
     const refusals = await Promise.all(others.map((prepare) => this.#prepare(prepare)));
     const refusal = refusals.find((each) => each !== undefined);
-    const commit = refusal ? undefined : lessonOf(store(), rollout, this.#ports);
+    const commit = refusal ? undefined : commandToLearn(store(), rollout, this.#ports);
     if (commit?.name !== "rolloutLearn") {
       const name = { namespace: rollout.namespace, jobId: rollout.jobId, id: rollout.id };
       // A region that misses this message asks about its claim later.
@@ -135,11 +136,7 @@ const OVERTAKEN = err("conflict", "Somebody else has changed the job", {
 const UNCERTAIN_HINT = "the change takes effect in all regions or in none; submitting it again is safe";
 
 /** Answers a wish. It fails if the job changes during the checks, because they may depend on the stored job. */
-export async function inspect(
-  { store }: RolloutPorts,
-  wish: RolloutRequest["wish"],
-  vet: Vet,
-): Promise<Result<Inspection>> {
+export async function inspect({ store }: RolloutPorts, wish: JobWish, vet: Vet): Promise<Result<Inspection>> {
   const indexNow = (): number | undefined => store().rollouts.newestJob(wish.namespace, wish.jobId)?.jobModifyIndex;
   const indexBefore = indexNow();
   const vetted = await vet(wish);

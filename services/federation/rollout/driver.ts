@@ -1,7 +1,7 @@
 import type { TimerHandle } from "#core/base";
 import type { Command } from "#core/fsm";
 import type { RolloutRecord } from "#core/model";
-import { type Exchange, exchangesOf, lessonsOf, nextTurnStep, rolloutMessages } from "#core/rollout";
+import { type Exchange, exchangesOf, commandsAfterAnswer, nextTurnStep, rolloutMessages } from "#core/rollout";
 import { type ChangeSet, rowKey } from "#core/store";
 import type { RolloutPorts } from "./ports.ts";
 
@@ -133,7 +133,7 @@ export class Driver {
     const answer = await regions.send(region, rolloutMessages.sync, request, { timeoutMs: ANSWER_MS });
     this.#count(region, -1);
     if (!answer.ok || this.#isStopped) return RETRY_MS;
-    for (const command of lessonsOf(store(), exchange, answer.value, this.#ports))
+    for (const command of commandsAfterAnswer(store(), exchange, answer.value, this.#ports))
       if (!(await propose(command)).ok) return RETRY_MS;
     return answer.value.isUndecided ? RETRY_MS : REPEAT_MS;
   }

@@ -3,8 +3,8 @@ import type { Command, RolloutName } from "#core/fsm";
 import type { RegionProgress, RolloutProgress } from "#core/model";
 import {
   answerTo,
+  commandToLearn,
   isCollectable,
-  lessonOf,
   progressOf,
   type RolloutAccepted,
   rolloutMessages,
@@ -95,8 +95,8 @@ export class Rollouts {
 
   async #sync(request: SyncRequest): Promise<Result<SyncAnswer>> {
     const { store } = this.#ports;
-    const lesson = request.isCommitted ? lessonOf(store(), request.rollout, this.#ports) : undefined;
-    const written = lesson ? await this.#write(lesson) : undefined;
+    const command = request.isCommitted ? commandToLearn(store(), request.rollout, this.#ports) : undefined;
+    const written = command ? await this.#write(command) : undefined;
     return written?.ok === false ? written : ok(answerTo(store(), request));
   }
 
