@@ -57,7 +57,7 @@ function answersOf(survey: Survey): Map<string, Inspection> {
 /** Fails with the code `conflict` if another change is in progress, in which case it is worth trying again. */
 export function proposalOf(request: RolloutRequest, survey: Survey, own: string, id: string): Result<Proposal> {
   const answers = answersOf(survey);
-  const refusal = refusalIn(request, survey, own) ?? rivalIn(answers) ?? changeIn(request, answers);
+  const refusal = refusalIn(request, survey, own) ?? rivalIn(answers) ?? indexMismatchIn(request, answers);
   if (refusal) return refusal;
   const { wish, targets, maxParallel, onFailure, noShutdownDelay } = request;
   const leaving = [...survey.keys()].filter((name) => !targets.includes(name)).sort();
@@ -118,7 +118,8 @@ function rivalIn(answers: ReadonlyMap<string, Inspection>): Result<never> | unde
   return err("conflict", message, { hint: "look at the job, and submit it again" });
 }
 
-function changeIn(
+/** Refuses a job whose modify index in some region is not the one that the user has planned with. */
+function indexMismatchIn(
   { checkIndexes }: RolloutRequest,
   answers: ReadonlyMap<string, Inspection>,
 ): Result<never> | undefined {

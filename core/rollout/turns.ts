@@ -45,6 +45,7 @@ export function nextTurnStep(store: Store, record: RolloutRecord, writing: Rollo
   return { name: "rolloutAdvance", payload: { namespace, jobId, modifyIndex, ...step, ...written } };
 }
 
+/** Returns the next status of a deployment whose present status the other regions can already learn. */
 function changeOf(store: Store, record: RolloutRecord, rollout: Rollout, deployment: Deployment): Change | undefined {
   const { status } = deployment;
   if (status === "unblocking") return { status: "successful", statusDescription: "Deployment completed successfully" };
@@ -55,9 +56,12 @@ function changeOf(store: Store, record: RolloutRecord, rollout: Rollout, deploym
     return { status: "failed", ...failing(store, deployment, "Failed because of an error in peer region") };
   if (isUnscheduled) return { status: "blocked", statusDescription: BLOCKED_DESCRIPTION };
   const targets = targetsOf(rollout);
-  const left = targets.find((part) => part.status === "cancelled");
-  if (record.staged && left)
-    return { status: "cancelled", statusDescription: `Cancelled because the job has changed in region ${left.name}` };
+  const cancelled = targets.find((part) => part.status === "cancelled");
+  if (record.staged && cancelled)
+    return {
+      status: "cancelled",
+      statusDescription: `Cancelled because the job has changed in region ${cancelled.name}`,
+    };
   if (status === "pending" && awaitedRegions(rollout, record.region).length === 0)
     return { status: "running", statusDescription: "Deployment is running" };
   if (status === "blocked" && targets.every((part) => hasFinished(part) && part.status !== "failed"))

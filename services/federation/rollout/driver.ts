@@ -100,8 +100,8 @@ export class Driver {
 
   /** Gives up a rollout that this region began to coordinate and that no request is deciding any more. */
   #releaseOf({ namespace, jobId, region, claims }: RolloutRecord): Command | undefined {
-    const left = claims?.find(({ rollout }) => rollout.coordinator === region && !this.#isDeciding(rollout.id));
-    return left && { name: "rolloutRelease", payload: { namespace, jobId, id: left.rollout.id } };
+    const abandoned = claims?.find(({ rollout }) => rollout.coordinator === region && !this.#isDeciding(rollout.id));
+    return abandoned && { name: "rolloutRelease", payload: { namespace, jobId, id: abandoned.rollout.id } };
   }
 
   #contactPeers(key: string, exchanges: readonly Exchange[]): void {
