@@ -13,7 +13,12 @@ export function supersedes(other: Authority, known: Authority | undefined): bool
  * Says whether an authority that the region `from` reports is about this region's rules. The configuration matters only
  * until the region knows an authority.
  */
-export function isKin(other: Authority, from: string, known: Authority | undefined, configured: string): boolean {
+export function isAboutOwnRules(
+  other: Authority,
+  from: string,
+  known: Authority | undefined,
+  configured: string,
+): boolean {
   return known ? other.origin === known.origin : [other.origin, other.region, from].includes(configured);
 }
 

@@ -62,7 +62,7 @@ export class Follower {
       if (!pulled.ok) return pulled;
       if (this.#signal.aborted) return INTERRUPTED;
       this.contactAtMs = clock.monotonicMs();
-      if (pulled.value.authority.id !== this.#authority?.id) return this.#meet(pulled.value.authority, source);
+      if (pulled.value.authority.id !== this.#authority?.id) return this.#learnOf(pulled.value.authority, source);
       difference.add(store(), pulled.value.rows ?? [], pulled.value.isScan);
       page = pulled.value.next;
       if (!page) return this.#finish(difference, pulled.value);
@@ -73,7 +73,7 @@ export class Follower {
   }
 
   /** Handles an answer from an unexpected authority. If this region adopts it, a new follower replaces this one. */
-  async #meet(other: Authority, source: string): Promise<Result<unknown>> {
+  async #learnOf(other: Authority, source: string): Promise<Result<unknown>> {
     const learnt = await this.#local.learn(other, source);
     if (!learnt.ok || this.#signal.aborted) return learnt;
     return err("conflict", `region "${source}" has other rules than before, probably because it has lost its data`, {

@@ -1,6 +1,6 @@
 import { ok, type Result, uuidFrom } from "#core/base";
 import type { Authority, SharingState } from "#core/model";
-import { isKin, Journal, successor, supersedes } from "#core/sharing";
+import { isAboutOwnRules, Journal, successor, supersedes } from "#core/sharing";
 import type { ChangeSet } from "#core/store";
 import type { ReplicationPorts } from "./ports.ts";
 
@@ -74,11 +74,12 @@ export class LocalRules {
   /** Follows the authority that another region reports, if it is newer than the known one. */
   async learn(other: Authority | null, from: string): Promise<Result<unknown>> {
     const known = this.state?.authority;
-    if (!other || !isKin(other, from, known, this.ports.configured) || !supersedes(other, known)) return ok(undefined);
+    if (!other || !isAboutOwnRules(other, from, known, this.ports.configured) || !supersedes(other, known))
+      return ok(undefined);
     return this.adopt(other, "follower");
   }
 
-  /** Makes `region` the authority after all that this region and the sender of a message know. */
+  /** Makes `region` the authority, with a higher epoch than this region and the sender of a message know. */
   async appoint(region: string, role: "holder" | "giver", sent: Authority | null): Promise<Result<Authority>> {
     const { regions, random, configured } = this.ports;
     const known = [this.authority, sent].filter((each) => each !== null);
@@ -88,6 +89,7 @@ export class LocalRules {
     return written.ok ? ok(authority) : written;
   }
 
+  /** Stores an authority. `joins` says that an operator has agreed to replace the rules of this region. */
   adopt(authority: Authority, role: SharingState["role"], joins = false): Promise<Result<unknown>> {
     const payload = { authority, role, joins, ownRegion: this.ports.regions.own };
     return this.ports.propose({ name: "authorityChange", payload });

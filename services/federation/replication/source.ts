@@ -5,7 +5,8 @@ import type { LocalRules } from "./local-rules.ts";
 import { POLL_MS, type Pull, type Pulled } from "./messages.ts";
 
 const NS_PER_MS = 1_000_000;
-const NOTHING = { rows: null, isScan: false, next: null, cursor: null, isBootstrapped: false };
+/** The fields of an answer that only names the authority. */
+const NO_ROWS = { rows: null, isScan: false, next: null, cursor: null, isBootstrapped: false };
 
 /** Serves the rules to the other regions while this one is the authority. */
 export class Source {
@@ -33,13 +34,13 @@ export class Source {
       : local.learn(sent, from));
     const { authority } = local;
     if (!authority) return learnt.ok ? this.#refusal() : learnt;
-    if (authority.id !== sent?.id) return ok({ ...NOTHING, authority });
-    const ready = await this.#prepare(from);
+    if (authority.id !== sent?.id) return ok({ ...NO_ROWS, authority });
+    const ready = await this.#ensureHistory(from);
     if (!ready.ok) return ready;
     this.#followers.set(from, { cursor, contactAtMs: local.ports.clock.monotonicMs() });
     const hasNews = (): boolean => !local.isHolder || !cursor || !this.#isCurrent(cursor);
     if (!page) await local.until(hasNews, POLL_MS, signal);
-    if (local.authority?.id !== authority.id) return ok({ ...NOTHING, authority: local.authority ?? authority });
+    if (local.authority?.id !== authority.id) return ok({ ...NO_ROWS, authority: local.authority ?? authority });
     if (!this.#serves(from)) return this.#refusal();
     const store = local.ports.store();
     const content = readPage(store, local.journal, cursor, page);
@@ -48,12 +49,12 @@ export class Source {
     return ok({
       ...content.value,
       ...position,
-      rows: await Promise.all(content.value.rows.map((row) => this.#open(row))),
+      rows: await Promise.all(content.value.rows.map((row) => this.#withClearSecret(row))),
     });
   }
 
   async head(from: string): Promise<Result<RulesCursor>> {
-    const ready = await this.#prepare(from);
+    const ready = await this.#ensureHistory(from);
     return ready.ok ? ok({ historyId: this.#history.historyId, index: this.#local.journal.lastIndex }) : ready;
   }
 
@@ -87,7 +88,8 @@ export class Source {
     return state?.role === "holder" || (state?.role === "giver" && state.authority.region === region);
   }
 
-  async #prepare(from: string): Promise<Result<unknown>> {
+  /** Fails unless this region serves `from`. Otherwise it makes sure that the log contains this leader's history. */
+  async #ensureHistory(from: string): Promise<Result<unknown>> {
     if (!this.#serves(from)) return this.#refusal();
     const { store, random } = this.#local.ports;
     const historyId = this.#history.historyId || uuidFrom(random);
@@ -100,7 +102,7 @@ export class Source {
   }
 
   /** Decrypts the secret of a row. If that fails, the row goes without it, because it must not hold up revocations. */
-  async #open({ key, content, encrypted }: SharedRow): Promise<NonNullable<Pulled["rows"]>[number]> {
+  async #withClearSecret({ key, content, encrypted }: SharedRow): Promise<NonNullable<Pulled["rows"]>[number]> {
     const { secrets, logger } = this.#local.ports;
     const clear = encrypted && (await secrets.decrypt(encrypted, key));
     if (clear?.ok === false)
