@@ -9,14 +9,14 @@ import { giveUp, moveAuthority, take } from "./handover.ts";
 import { LocalRules } from "./local-rules.ts";
 import { MESSAGE_TIMEOUT_MS, messages, type Report } from "./messages.ts";
 import type { ReplicationPorts } from "./ports.ts";
-import { Source } from "./source.ts";
+import { LOST_DATA_HINT, Source } from "./source.ts";
 import { statusOf } from "./status.ts";
 
 /** The interval at which the leader repeats its news of the authority, and drops the leftovers that are now unused. */
 const ROUND_MS = 15_000;
 const OPTIONS = { timeoutMs: MESSAGE_TIMEOUT_MS };
 const NOT_HELD = failure("unavailable", "the region is named as the authority, but does not have the rules", {
-  hint: "if it has lost its data, name another region with `drover operator region authority set -force`",
+  hint: LOST_DATA_HINT,
 });
 
 /** The replication of the shared rules, as the other parts of a server use it. */

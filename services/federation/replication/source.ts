@@ -4,6 +4,8 @@ import { describeKey, headOf, isContinued, readPage } from "#core/sharing";
 import type { LocalRules } from "./local-rules.ts";
 import { POLL_MS, type Pull, type Pulled } from "./messages.ts";
 
+export const LOST_DATA_HINT =
+  "if it has lost its data, name another region with `drover operator region authority set -force`";
 const NS_PER_MS = 1_000_000;
 /** The fields of an answer that only names the authority. */
 const NO_ROWS = { rows: null, isScan: false, next: null, cursor: null, isBootstrapped: false };
@@ -112,7 +114,7 @@ export class Source {
 
   #refusal(): Result<never> {
     return err("unavailable", `region "${this.#local.ports.regions.own}" does not hold the shared rules`, {
-      hint: "if it has lost its data, name another region with `drover operator region authority set -force`",
+      hint: LOST_DATA_HINT,
     });
   }
 }
