@@ -16,6 +16,7 @@ const AUTHORITY_CHANGED = err("conflict", "the authority has changed in the mean
   hint: "`drover operator replication status` shows the present one",
 });
 
+/** The commands that always change shared rules. Those for tokens do so only if a token is global. */
 const sharedWrites: ReadonlySet<CommandName> = new Set([
   "aclBootstrap",
   "aclPolicyPut",

@@ -90,6 +90,11 @@ function isSharedPool(name: string): boolean {
   return name !== "all" && name !== "default";
 }
 
+/**
+ * The compiler does not lead from a new kind to the other places that must know it. Add its commands to `sharedWrites`
+ * in core/fsm/apply-sharing.ts, and its endpoints to `sharedWrites` in services/server/http/regions/shared-rules.ts. If
+ * it has a secret, also add it to `contextOf` in cli/agent/sharing-part.ts.
+ */
 const declared = {
   "ACL policy": kind<AclPolicy, AclPolicy>({
     table: "acl_policy",

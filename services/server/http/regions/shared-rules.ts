@@ -13,6 +13,7 @@ import type { HttpPorts } from "../ports.ts";
 import { ALL_NAMESPACES, type ApiRequest, decodeSharedBody } from "../request.ts";
 import { bringToRegion } from "./forward.ts";
 
+/** The endpoints that only the authority can answer. For tokens and sign-ins, that depends on the request. */
 const sharedWrites: ReadonlySet<EndpointName> = new Set([
   "acl.bootstrap",
   "acl.policy.put",
