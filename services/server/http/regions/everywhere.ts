@@ -64,6 +64,7 @@ function refuse({ endpoint, method, options }: ApiRequest): Result<never> | unde
   });
 }
 
+/** Asks all regions, and fills in the last known state of those that are away. */
 export class Everywhere {
   readonly #ports: HttpPorts;
   readonly #guard: Guard;
@@ -86,12 +87,12 @@ export class Everywhere {
     const outcomes = await survey.value.askAll();
     if (request.signal.aborted) return failed(failure("cancelled", "the caller has hung up"));
     // The token is checked again, because it may have lost permissions while the regions were asked.
-    const now = this.#guard.admit(request, credentials);
-    if ("kind" in now) return now;
+    const readmitted = this.#guard.admit(request, credentials);
+    if ("kind" in readmitted) return readmitted;
     // A request that no region accepts is malformed, so it gets an ordinary error.
     const refusal = outcomes.find(({ region }) => region === ports.region)?.refusal;
     if (refusal && !outcomes.some(({ part }) => part)) return refusal;
-    const parts = await Promise.all(outcomes.map((outcome) => this.#partOf(outcome, survey.value, now)));
+    const parts = await Promise.all(outcomes.map((outcome) => this.#partOf(outcome, survey.value, readmitted)));
     return replyOf(parts, survey.value.cursorsAfter(outcomes, parts), request);
   }
 
@@ -118,11 +119,12 @@ function replyOf(
   cursors: Omit<AllRegionsAnswer, "regions">,
   { requestId = "" }: ApiRequest,
 ): Reply {
-  const opened = (encoded: string): string => encoded.slice(0, -"null}".length);
+  // `regions` and `data` are the last fields of their objects, so their values can follow where the null was.
+  const withoutLastValue = (encoded: string): string => encoded.slice(0, -"null}".length);
   const chunks = [
-    `${opened(encodeJson(AllRegionsAnswer, { ...cursors, regions: null }))}[`,
+    `${withoutLastValue(encodeJson(AllRegionsAnswer, { ...cursors, regions: null }))}[`,
     ...parts.flatMap((part, at) => [
-      (at === 0 ? "" : ",") + opened(encodeJson(RegionView, { ...part, data: null })),
+      (at === 0 ? "" : ",") + withoutLastValue(encodeJson(RegionView, { ...part, data: null })),
       ...part.chunks,
       "}",
     ]),
