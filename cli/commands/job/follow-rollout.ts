@@ -78,7 +78,9 @@ function exitCodeOf(context: Context, progress: RolloutProgress): number | undef
     return `\`${context.program} ${verb} -region ${region}${namespace} ${argument}\``;
   };
   const waiting = regions.find(({ awaitsPromotion }) => awaitsPromotion);
-  const broken = regions.filter(({ isLeaving, status }) => !isLeaving && ["failed", "cancelled"].includes(status));
+  const broken = regions.filter(
+    ({ isLeaving, status }) => !isLeaving && (status === "failed" || status === "cancelled"),
+  );
   if (waiting && broken.length === 0 && context.program !== product.compatibleName) {
     const promote = command("job promote", waiting, progress.jobId);
     context.io.out(`\nThe canaries in region ${waiting.region} are healthy. ${promote} continues the rollout.\n`);
@@ -101,6 +103,7 @@ function exitCodeOf(context: Context, progress: RolloutProgress): number | undef
 /** Whether there is no reason to wait for a region. One that does not answer counts only while its turn may matter. */
 function isAtRest(region: RegionProgress, hasFailed: boolean): boolean {
   if (!isDeploymentActive(region)) return true;
-  if (!region.isAnswering) return region.isLeaving || hasFailed || ["blocked", "unblocking"].includes(region.status);
+  const isComplete = region.status === "blocked" || region.status === "unblocking";
+  if (!region.isAnswering) return region.isLeaving || hasFailed || isComplete;
   return hasFailed && (region.status === "blocked" || region.awaitsPromotion);
 }
