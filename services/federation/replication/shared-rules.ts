@@ -124,6 +124,23 @@ export class SharedRules {
     });
   }
 
+  /**
+   * Asks the other regions before the first bootstrap, which anybody may request. This region may be an authority that
+   * has lost its data, and a management token would let a stranger replace the rules everywhere. Once it has learnt of
+   * its past, the state machine refuses the bootstrap. The regions that have `forwarded` the request must answer.
+   */
+  async refuseBootstrap(forwarded: readonly string[]): Promise<Result<never> | undefined> {
+    const { regions, store } = this.#ports;
+    if (this.#local.state || store().tableIndex("acl_token_bootstrap") > 0) return undefined;
+    const asked = this.#local.otherRegions.filter((region) => regions.isReachable(region));
+    const reports = await Promise.all(asked.map((region) => this.#exchange(region)));
+    const silent = forwarded.find((region) => region !== regions.own && !reports[asked.indexOf(region)]?.ok);
+    if (silent === undefined) return undefined;
+    return err("unavailable", `region "${silent}" has not confirmed that access control is still to be set up`, {
+      hint: `try again, or send the request to a server of region "${regions.own}"`,
+    });
+  }
+
   get #dutyName(): string {
     return `${this.#local.authority?.id} ${this.#local.isHolder}`;
   }

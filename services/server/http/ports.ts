@@ -109,6 +109,7 @@ export interface SharedRulesPort {
   status(): Promise<ReplicationStatus>;
   setAuthority(region: string, isForced: boolean): Promise<Result<AuthorityView>>;
   refuseDeletion(kind: "namespace" | "node pool", name: string): Promise<Result<never> | undefined>;
+  refuseBootstrap(forwarded: readonly string[]): Promise<Result<never> | undefined>;
 }
 
 export type OverviewName = "jobs" | "nodes";

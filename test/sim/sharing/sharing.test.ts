@@ -10,6 +10,7 @@ import {
   QuotaLimit,
   QuotaResources,
   QuotaSpec,
+  StoredAclToken,
   StoredAuthMethod,
 } from "#core/model";
 import { empty } from "#core/schema";
@@ -332,4 +333,24 @@ test("the others follow a region that is forced before it has ever reached the a
   world.heal(eu);
   await world.time.pass(1000);
   expect(world.regions.map(({ rules }) => rules.authority.authoritativeRegion)).toEqual(["us", "us", "us"]);
+});
+
+test("an authority that has lost its data cannot be bootstrapped, even before the others have told it", async () => {
+  const { world, time, eu } = await started();
+  eu.isCut = true;
+  eu.wipe();
+  await time.pass(1000);
+  expect(await world.finish(eu.rules.refuseBootstrap(["us"]))).toHaveProperty("failure.code", "unavailable");
+  eu.isCut = false;
+  expect(eu.store.sharing.row).toBeUndefined();
+  const encrypted = orThrow(await eu.cipher.encrypt(utf8Encode("secret"), tokenContext("stranger")));
+  const token = empty(StoredAclToken, { accessorId: "stranger", type: "management", global: true, encrypted });
+  const bootstrap = async () =>
+    (await eu.rules.refuseBootstrap([])) ?? eu.write({ name: "aclBootstrap", payload: { token, resetIndex: 0 } });
+  expect(await world.finish(bootstrap())).toHaveProperty("failure.message", expect.stringContaining("newest rules"));
+});
+
+test("the first bootstrap of a federation may come through any region", async () => {
+  const { world, eu } = start();
+  expect(await world.finish(eu.rules.refuseBootstrap(["us"]))).toBeUndefined();
 });

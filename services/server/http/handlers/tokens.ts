@@ -8,6 +8,7 @@ import { listedToken } from "#server/tokens";
 import { createdTokenOf, rowsFrom } from "../pages.ts";
 import type { HttpPorts } from "../ports.ts";
 import { answer, type Found, indexHeaders } from "../read.ts";
+import { regionsPassedBy } from "../regions/forward.ts";
 import { acknowledged, failed, json, type Reply, writeHeaders } from "../reply.ts";
 import { type ApiRequest, decodeBody } from "../request.ts";
 import { type Handler, type Handlers, readList } from "./handler.ts";
@@ -19,9 +20,11 @@ const NOT_FOUND = "ACL token not found";
 const accessorOf = ({ params }: ApiRequest): string => params["id"] ?? "";
 const tokensIndex = (store: Store): number => store.tableIndex("acl_token") || 1;
 
-const bootstrap: Handler = async (request, { tokens }) => {
+const bootstrap: Handler = async (request, { tokens, sharedRules }) => {
   const sent = decodeBody(BootstrapRequest, request.body || "{}");
-  return written(sent.ok ? await tokens.bootstrap(sent.value.bootstrapSecret.reveal("authenticate")) : sent);
+  if (!sent.ok) return failed(sent.failure);
+  const refusal = await sharedRules.refuseBootstrap(regionsPassedBy(request));
+  return written(refusal ?? (await tokens.bootstrap(sent.value.bootstrapSecret.reveal("authenticate"))));
 };
 
 const list: Handler = (request, ports) =>

@@ -76,7 +76,7 @@ async function send(
   });
 }
 
-function regionsPassedBy({ address }: ApiRequest): string[] {
+export function regionsPassedBy({ address }: ApiRequest): string[] {
   return address.split("@").slice(1);
 }
 
