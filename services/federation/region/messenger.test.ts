@@ -32,6 +32,7 @@ class TestServer {
   readonly sent: number[] = [];
   /** While this is set, the server ignores new streams. */
   isSilent = false;
+  keys: readonly Uint8Array[];
   onHang: (signal: AbortSignal) => void = () => undefined;
 
   constructor(region: string, port: number, { key = KEY, hasAccessControl = false }) {
@@ -39,7 +40,9 @@ class TestServer {
     this.directory = new RegionDirectory(region);
     const identity = { id: String(port), address: this.address, region };
     const clusterId = (): string => region;
-    this.peers = new Peers({ identity, clusterId, acceptsPeers: true, hasAccessControl, keys: () => [key], timers });
+    this.keys = [key];
+    const keys = (): readonly Uint8Array[] => this.keys;
+    this.peers = new Peers({ identity, clusterId, acceptsPeers: true, hasAccessControl, keys, timers });
     const [unused, peer] = [() => undefined, (stream: ByteStream) => this.#accept(stream)];
     const methods = { nodeStream: unused, nodeCall: unused, disk: unused, http: unused, peer };
     this.rpc = new RpcServer({ ...methods, timers, connectionsPerAddress: 0 });
@@ -193,6 +196,25 @@ test.each([
   const [eu] = [await start("eu"), await start("us", settings)];
   const answer = await eu.regions.send("us", echo, small, options);
   expect(answer).toMatchObject({ failure: { code: "no_path", hint: expect.stringContaining(reason) } });
+});
+
+test("open connections survive a change of the gossip key, except those of a server that has only the old one", async () => {
+  const [eu, us, thief] = [await start("eu"), await start("us"), await start("ap")];
+  const reaches = async (from: TestServer, to: TestServer): Promise<boolean> =>
+    (await from.regions.send(to.regions.own, echo, small, { timeoutMs: 1000 })).ok;
+  for (const [from, to] of [
+    [eu, us],
+    [thief, us],
+    [us, thief],
+  ] as const)
+    orThrow(await from.regions.send(to.regions.own, echo, small, options));
+  const next = new Uint8Array(32).fill(1);
+  for (const keys of [[KEY, next], [next, KEY], [next]])
+    for (const server of [us, eu]) {
+      server.keys = keys;
+      orThrow(await eu.regions.send("us", echo, small, options));
+    }
+  expect([await reaches(thief, us), await reaches(us, thief)]).toEqual([false, false]);
 });
 
 test("a server of another region cannot use the services of this one, or pass for a third region", async () => {

@@ -62,9 +62,15 @@ export async function greet(
   return isProof(answer, keys, "callee", hellos) ? ok(hello) : wrongKey;
 }
 
+/** A caller that has proved itself. Its key is undefined if no proof is required. */
+export interface Proven {
+  readonly hello: Hello;
+  readonly key: Uint8Array | undefined;
+}
+
 interface Admission {
-  /** The hello of an earlier stream on the same connection, if the caller may resume it. */
-  readonly earlier: Hello | undefined;
+  /** Returns the handshake of an earlier stream on the same connection, if the caller may resume it. */
+  readonly earlier: () => Proven | undefined;
   /** Returns the reason why the caller may not use the service that it asks for. */
   readonly refusalOf: (hello: Hello) => string | undefined;
 }
@@ -75,9 +81,10 @@ export async function answerGreeting(
   own: Introduction,
   keys: Keys,
   { earlier, refusalOf }: Admission,
-): Promise<Result<Hello>> {
+): Promise<Result<Proven>> {
   const received = await nextMessage(stream);
-  if (earlier && received?.equals(RESUME)) return ok(earlier);
+  const resumed = received?.equals(RESUME) ? earlier() : undefined;
+  if (resumed) return ok(resumed);
   const hello = parseHello(received);
   if (!received || !hello) return err("bad_request", "the stream does not begin with the greeting of a server");
   const refusal = refusalOf(hello);
@@ -87,7 +94,7 @@ export async function answerGreeting(
   if (!answer) return noAnswer;
   if (!isProof(answer, keys, "caller", hellos)) return wrongKey;
   stream.write(proof(keys[0], "callee", hellos));
-  return ok(hello);
+  return ok({ hello, key: keys.find((key) => isProof(answer, [key], "caller", hellos)) });
 }
 
 function sendHello(stream: Duplex, own: Introduction, service: string): Buffer {

@@ -1,6 +1,6 @@
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
-import { err, failureOf, ok, type Result, type Timers } from "#core/base";
+import { err, failureOf, ok, type Result, type Timers, toBase64 } from "#core/base";
 import type { ByteStream } from "#server/rpc";
 import type { CallAnswer, CallHandler, CallName, CallRequest } from "./calls.ts";
 import { Connections, WAN_WINDOW_BYTES } from "./connections.ts";
@@ -12,6 +12,7 @@ import {
   nextMessage,
   parseMessage,
   type PeerIdentity,
+  type Proven,
   RESUME,
 } from "./handshake.ts";
 
@@ -54,10 +55,10 @@ export class Peers {
   readonly #connections: Connections;
   readonly #services = new Map<string, Service>();
   readonly #addresses = new Map<string, string>();
-  /** For each other region, the connections to it on which a handshake has succeeded. */
-  readonly #greeted = new Map<string, WeakSet<object>>();
-  /** The connections from other regions on which a handshake has succeeded, each with the caller's hello. */
-  readonly #admitted = new WeakMap<object, Hello>();
+  /** For each other region, the connections to it on which a handshake has succeeded, each with the keys of that time. */
+  readonly #greeted = new Map<string, WeakMap<object, string>>();
+  /** The connections from other regions on which handshakes have succeeded, with the first handshake for each key. */
+  readonly #admitted = new WeakMap<object, Proven[]>();
   #isOpen: boolean;
 
   constructor(ports: PeersPorts) {
@@ -81,8 +82,8 @@ export class Peers {
 
   /**
    * Opens a stream of messages to a service of the server that advertises `address`. If that server is in another
-   * region, only the first stream of a connection has a handshake. Later ones open at once, without proof that the
-   * server still answers.
+   * region, only the first stream of a connection has a handshake, and the first after a change of the gossip keys.
+   * Later ones open at once, without proof that the server still answers.
    */
   open(address: string, service: string, region = this.#ports.identity.region): Promise<Result<Duplex>> {
     return this.#open({ address, service, region }, service);
@@ -128,17 +129,18 @@ export class Peers {
     if (tls && stream.serverRegions.length === 0)
       return stream.refuse("the caller's certificate is not that of a server");
     const admission = {
-      earlier: this.#admitted.get(stream.connection),
+      earlier: () => this.#admitted.get(stream.connection)?.find(({ key }) => this.#isInUse(key)),
       refusalOf: (hello: Hello) => this.#refusalOf(hello, stream),
     };
-    const caller = await this.#inTime(stream, answerGreeting(stream, this.#introduction, this.#keys, admission));
-    if (!caller.ok) return stream.refuse(caller.failure.message);
-    if (this.#isKeptApart(caller.value, caller.value.service)) return stream.refuse(OTHER_CLUSTER);
-    if (this.#isOfOtherRegion(caller.value)) this.#admit(stream, caller.value);
-    else this.#remember(caller.value);
-    const service = this.#services.get(caller.value.service);
-    if (!service) stream.refuse(`it does not offer the service "${caller.value.service}"`);
-    else if (!stream.destroyed) service(stream, caller.value);
+    const proven = await this.#inTime(stream, answerGreeting(stream, this.#introduction, this.#keys, admission));
+    if (!proven.ok) return stream.refuse(proven.failure.message);
+    const caller = proven.value.hello;
+    if (this.#isKeptApart(caller, caller.service)) return stream.refuse(OTHER_CLUSTER);
+    if (this.#isOfOtherRegion(caller)) this.#admit(stream, proven.value);
+    else this.#remember(caller);
+    const service = this.#services.get(caller.service);
+    if (!service) stream.refuse(`it does not offer the service "${caller.service}"`);
+    else if (!stream.destroyed) service(stream, caller);
   }
 
   close(): void {
@@ -165,10 +167,16 @@ export class Peers {
     return undefined;
   }
 
-  #admit(stream: ByteStream, hello: Hello): void {
-    if (stream.destroyed || this.#admitted.has(stream.connection)) return;
-    this.#admitted.set(stream.connection, hello);
-    stream.widenWindow(WAN_WINDOW_BYTES);
+  #admit(stream: ByteStream, proven: Proven): void {
+    const earlier = this.#admitted.get(stream.connection) ?? [];
+    if (stream.destroyed || earlier.some(({ key }) => isSameKey(key, proven.key))) return;
+    this.#admitted.set(stream.connection, [...earlier, proven]);
+    if (earlier.length === 0) stream.widenWindow(WAN_WINDOW_BYTES);
+  }
+
+  /** A handshake counts only as long as its key does. Otherwise, an open connection would outlast a stolen key. */
+  #isInUse(key: Uint8Array | undefined): boolean {
+    return this.#keys.length === 0 || this.#keys.some((each) => isSameKey(each, key));
   }
 
   #isKeptApart({ clusterId, region }: Introduction, service: string): boolean {
@@ -187,7 +195,8 @@ export class Peers {
     if (!this.#isOpen) return unreachable(address, "this server does not connect to others");
     try {
       const stream = this.#connections.openStream(address, lane, otherRegion).on("error", () => undefined);
-      if (lane === service && this.#greeted.get(target.region)?.has(stream.connection)) {
+      const keyring = this.#keys.map(toBase64).join();
+      if (lane === service && this.#greeted.get(target.region)?.get(stream.connection) === keyring) {
         stream.write(RESUME);
         return ok(stream);
       }
@@ -195,7 +204,7 @@ export class Peers {
       if (other.ok && this.#isKeptApart(other.value, service)) stream.reason = OTHER_CLUSTER;
       else if (other.ok && !stream.destroyed) {
         if (otherRegion === undefined) this.#remember(other.value);
-        else this.#greeted.set(otherRegion, (this.#greeted.get(otherRegion) ?? new WeakSet()).add(stream.connection));
+        else this.#noteGreeted(otherRegion, stream.connection, keyring);
         return ok(stream);
       }
       stream.destroy();
@@ -203,6 +212,10 @@ export class Peers {
     } catch (error) {
       return unreachable(address, failureOf(error).message);
     }
+  }
+
+  #noteGreeted(region: string, connection: object, keyring: string): void {
+    this.#greeted.set(region, (this.#greeted.get(region) ?? new WeakMap<object, string>()).set(connection, keyring));
   }
 
   #inTime<T>(stream: Duplex, reading: Promise<T>): Promise<T> {
@@ -216,6 +229,10 @@ export class Peers {
     if (this.#addresses.size >= ADDRESSES_MAX) this.#addresses.clear();
     this.#addresses.set(id, address);
   }
+}
+
+function isSameKey(one: Uint8Array | undefined, other: Uint8Array | undefined): boolean {
+  return one && other ? Buffer.compare(one, other) === 0 : one === other;
 }
 
 function unreachable(address: string, reason: string): Result<never> {
