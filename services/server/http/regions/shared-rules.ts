@@ -29,6 +29,7 @@ const sharedWrites: ReadonlySet<EndpointName> = new Set([
   "namespace.create",
   "namespace.update",
   "namespace.delete",
+  "pools.put",
   "pool.put",
   "pool.delete",
   "quota.create",
