@@ -63,7 +63,10 @@ function textOf(job: object, name: string): string {
   return typeof value === "string" ? value : "";
 }
 
-/** Returns a field of a job that is not decoded yet. Field names are matched regardless of case. */
+/**
+ * Returns a field of a job that is not decoded yet. As in the decoder, names are matched regardless of case, and the last
+ * value that is not null counts. Otherwise, a body could show one job here and register another.
+ */
 function memberOf(job: object, name: string): unknown {
-  return Object.entries(job).find(([key]) => key.toLowerCase() === name)?.[1];
+  return Object.entries(job).findLast(([key, value]) => value !== null && key.toLowerCase() === name)?.[1];
 }

@@ -1,0 +1,19 @@
+import { expect, test } from "vitest";
+import { orThrow } from "#core/base";
+import { Job } from "#core/model";
+import { jsonReader } from "#core/wire";
+import type { HttpPorts } from "../ports.ts";
+import type { ApiRequest } from "../request.ts";
+import { nameSent } from "./sent-job.ts";
+
+test.each([
+  { id: "decoy", ID: "web" },
+  { ID: "web", id: null },
+  { ID: "web", multiregion: null, Multiregion: { Regions: [{ Name: "us" }] } },
+])("a job that repeats a field is named as it is decoded: %j", (job) => {
+  const { id, multiregion } = orThrow(jsonReader(Job, "draft")(job));
+  const request = { auditDetails: {} } as ApiRequest;
+  const named = nameSent({ job, namespace: "" }, request, { region: "eu" } as HttpPorts, undefined);
+  expect(orThrow(named)).toMatchObject({ id, isMultiregion: multiregion !== null });
+  expect(request.auditDetails).toEqual({ job: id });
+});
