@@ -299,3 +299,8 @@ test("k8s finds ready pods with a kubeconfig or a service account", async () => 
   };
   expect(await find(`${string} host_network=true`, inPod)).toBe("10.1.0.1 10.1.0.3:6000");
 });
+
+test("a wrong setting is not blamed on the credentials", async () => {
+  const found = await discover("provider=gce", { environment: {}, isConfigured: true });
+  expect(found).toMatchObject({ failure: { hint: "correct the auto-join string" } });
+});

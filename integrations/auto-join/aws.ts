@@ -1,6 +1,6 @@
 import { AwsV4Signer } from "aws4fetch";
 import { awsCredentials, instanceMetadata } from "./aws-credentials.ts";
-import { type CloudRequest, formRequest, type Lookup, refuse } from "./lookup.ts";
+import { type CloudRequest, formRequest, type Lookup, refuseSettings } from "./lookup.ts";
 
 type Send = (request: CloudRequest) => Promise<string>;
 
@@ -19,9 +19,10 @@ interface Task {
 
 export async function* addresses(lookup: Lookup): AsyncGenerator<string | undefined> {
   const [service, type] = [lookup.setting("service") || "ec2", lookup.setting("addr_type") || "private_v4"];
-  const element = addressElements.get(type) ?? refuse("addr_type must be private_v4, public_v4 or public_v6");
-  if (service !== "ec2" && service !== "ecs") refuse("service must be ec2 or ecs");
-  if (service === "ecs" && type !== "private_v4") refuse("the tasks of ECS have only addresses of the type private_v4");
+  const element = addressElements.get(type) ?? refuseSettings("addr_type must be private_v4, public_v4 or public_v6");
+  if (service !== "ec2" && service !== "ecs") refuseSettings("service must be ec2 or ecs");
+  if (service === "ecs" && type !== "private_v4")
+    refuseSettings("the tasks of ECS have only addresses of the type private_v4");
   const send = await connect(lookup, service);
   yield* service === "ec2" ? instanceAddresses(lookup, element, send) : taskAddresses(lookup, send);
 }
@@ -31,7 +32,7 @@ async function connect(lookup: Lookup, service: string): Promise<Send> {
     lookup.setting("region", "AWS_REGION", "AWS_DEFAULT_REGION") ||
     (await instanceMetadata(lookup, "placement/region"));
   // The region becomes a part of the host name, so other characters could lead the signed request to another server.
-  if (!/^[a-z]+(-[a-z]+)+-\d+$/.test(region)) refuse("region must be a name such as eu-west-1");
+  if (!/^[a-z]+(-[a-z]+)+-\d+$/.test(region)) refuseSettings("region must be a name such as eu-west-1");
   const url =
     lookup.setting("endpoint", `AWS_ENDPOINT_URL_${service.toUpperCase()}`, "AWS_ENDPOINT_URL") ||
     `https://${service}.${region}.amazonaws.com${region.startsWith("cn-") ? ".cn" : ""}`;

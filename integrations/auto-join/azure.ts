@@ -1,4 +1,4 @@
-import { bearer, type Lookup, METADATA_TIMEOUT_MS, queryOf, refuse, segment } from "./lookup.ts";
+import { bearer, type Lookup, METADATA_TIMEOUT_MS, queryOf, refuse, refuseSettings, segment } from "./lookup.ts";
 
 interface Page {
   readonly value: readonly {
@@ -35,7 +35,8 @@ function listPath(lookup: Lookup): string {
     lookup.setting(key),
   );
   if (name && value && !group && !set) return "providers/Microsoft.Network/networkInterfaces?api-version=2023-09-01";
-  if (!group || !set || name || value) refuse("set either tag_name and tag_value, or resource_group and vm_scale_set");
+  if (!group || !set || name || value)
+    refuseSettings("set either tag_name and tag_value, or resource_group and vm_scale_set");
   const scaleSet = `resourceGroups/${segment(group)}/providers/Microsoft.Compute/virtualMachineScaleSets/${segment(set)}`;
   return `${scaleSet}/networkInterfaces?api-version=2018-10-01`;
 }

@@ -34,6 +34,9 @@ export async function discover(text: string, options: DiscoveryOptions): Promise
   } catch (error) {
     // Only our own messages are shown. Those of parsers quote their input, which may contain credentials.
     const reason = error instanceof FailureError ? error.message : "an answer or a credential has an unexpected form";
-    return err("unavailable", `${provider}: ${reason}`, { hint: "check the credentials and their permissions" });
+    const hint = error instanceof FailureError ? error.failure.hint : undefined;
+    return err("unavailable", `${provider}: ${reason}`, {
+      hint: hint ?? "check the credentials and their permissions",
+    });
   }
 }

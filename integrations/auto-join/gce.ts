@@ -1,6 +1,15 @@
 import { existsSync } from "node:fs";
 import { importPKCS8, SignJWT } from "jose";
-import { bearer, type CloudRequest, type Lookup, METADATA_TIMEOUT_MS, queryOf, refuse, segment } from "./lookup.ts";
+import {
+  bearer,
+  type CloudRequest,
+  type Lookup,
+  METADATA_TIMEOUT_MS,
+  queryOf,
+  refuse,
+  refuseSettings,
+  segment,
+} from "./lookup.ts";
 
 const SCOPE = "https://www.googleapis.com/auth/compute.readonly";
 const TOKEN_URL = "https://oauth2.googleapis.com/token";
@@ -19,7 +28,7 @@ type Credentials = Readonly<
 /** Lists the private addresses of instances: https://cloud.google.com/compute/docs/reference/rest/v1/instances */
 export async function* addresses(lookup: Lookup): AsyncGenerator<string | undefined> {
   const [tag, key, value] = [lookup.setting("tag_value"), lookup.setting("label_key"), lookup.setting("label_value")];
-  if ((!tag && !key) || !key !== !value) refuse("set tag_value, or label_key and label_value");
+  if ((!tag && !key) || !key !== !value) refuseSettings("set tag_value, or label_key and label_value");
   const credentials = await credentialsOf(lookup);
   const project =
     lookup.setting("project_name", "GOOGLE_CLOUD_PROJECT") ||

@@ -106,6 +106,11 @@ function errorCodeIn(content: string): string {
   return code ? ` (${code})` : "";
 }
 
+/** Refuses the settings of an auto-join string, which no other credentials would make work. */
+export function refuseSettings(message: string): never {
+  throw new FailureError(failure("invalid", message, { hint: "correct the auto-join string" }));
+}
+
 export function refuse(message: string): never {
   throw new FailureError(failure("unavailable", message));
 }
