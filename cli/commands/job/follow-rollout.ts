@@ -88,7 +88,7 @@ function exitCodeOf(context: Context, progress: RolloutProgress): number | undef
   }
   const hasFailed = broken.some(({ status }) => status === "failed");
   if (!regions.every((each) => isAtRest(each, hasFailed))) return undefined;
-  const cause = broken.find((each) => !each.statusDescription.includes("peer region")) ?? broken[0];
+  const cause = broken.find((each) => !/peer region|changed in region/.test(each.statusDescription)) ?? broken[0];
   if (!cause) return 0;
   context.io.err(`\nThe rollout has ended in region ${cause.region}: ${cause.statusDescription}\n`);
   hint(context, `${command("job status", cause, progress.jobId)} shows what has happened there`);
