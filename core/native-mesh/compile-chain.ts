@@ -104,6 +104,7 @@ class ChainCompiler {
     const balancers = splits.map((split) => this.#nodes.get(split.NextNode)?.LoadBalancer);
     // Envoy takes the hash policies from the route, which all splits share.
     const hashing = balancers.find((balancer) => balancer?.HashPolicies);
+    this.#countCopy(hashing);
     const name = `${address.service}.${this.#entries.namespace}`;
     return this.#add({ Type: "splitter", Name: name, Splits: splits, ...(hashing && { LoadBalancer: hashing }) });
   }
@@ -118,11 +119,17 @@ class ChainCompiler {
       const weight = Math.round((split.Weight ?? 0) * 100) / 100;
       const isNested = address.subset === "" && address.service !== service;
       const inner = isNested ? this.#entries.get("service-splitter", address.service) : undefined;
-      if (!inner) return [splitTo(this.#resolver(address), weight, split, {})];
+      if (!inner) return [this.#split(this.#resolver(address), weight, split, {})];
       return this.#splits(inner, path).map((each) =>
-        splitTo(each.NextNode, Math.round(weight * (each.Weight ?? 0)) / 100, split, each.Definition ?? {}),
+        this.#split(each.NextNode, Math.round(weight * (each.Weight ?? 0)) / 100, split, each.Definition ?? {}),
       );
     });
+  }
+
+  #split(node: string, weight: number, outer: HeaderChanges, inner: HeaderChanges): Split {
+    const split = splitTo(node, weight, outer, inner);
+    this.#countCopy(split.Definition);
+    return split;
   }
 
   #resolver(wanted: Address): string {
@@ -138,6 +145,7 @@ class ChainCompiler {
       ConnectTimeout: timeout,
       LoadBalancer: balancer,
     } = entry ?? {};
+    this.#countCopy(balancer);
     const resolver = {
       ...(!(subsets ?? redirect ?? failover ?? timeout ?? balancer) && { Default: true }),
       ConnectTimeout: timeout ?? "5s",
@@ -173,6 +181,7 @@ class ChainCompiler {
         `leads to the subset ${JSON.stringify(subset)} of ${JSON.stringify(service)}, which does not exist`,
         `the service-resolver entry of ${service} must define a subset as long as other entries use it`,
       );
+    this.#countCopy(definition);
     const [id, sni] = [
       this.#idOf(address),
       serviceSni(this.#place.trustDomain, datacenter, service, subset, namespace),
@@ -196,8 +205,18 @@ class ChainCompiler {
     return own ?? this.#entries.get("proxy-defaults", "global")?.MeshGateway ?? {};
   }
 
+  #countCopy(part: object | undefined): void {
+    this.#entries.countCopy(part);
+    this.#checkSize();
+  }
+
+  #checkSize(): void {
+    if (this.#entries.lookUps > this.#lookUpsEnd)
+      this.#refuse("is too large", "use fewer routes, splits, failovers or changes of headers");
+  }
+
   #useProtocolOf(service: string): void {
-    if (this.#entries.lookUps > this.#lookUpsEnd) this.#refuse("is too large", "use fewer routes, splits or failovers");
+    this.#checkSize();
     const protocol = this.#entries.protocolOf(service);
     this.#protocol ??= protocol;
     if (protocol !== this.#protocol)

@@ -1,6 +1,9 @@
 import { type Store, type WatchKey, watchKey } from "#core/store";
 import type { EntryKind, EntryOf, MeshEntry } from "./entry.ts";
 
+/** Copying this many characters of an entry counts as much as one look-up. */
+const LENGTH_PER_LOOK_UP = 256;
+
 /** The configuration entries of one namespace. It remembers which ones were read, so that a query can wait for them. */
 export class Entries {
   readonly namespace: string;
@@ -13,7 +16,7 @@ export class Entries {
     this.namespace = namespace;
   }
 
-  /** The number of calls of `get`, which is a measure of the work that was done. */
+  /** A measure of the work that was done: the calls of `get`, and what `countCopy` has added. */
   get lookUps(): number {
     return this.#lookUps;
   }
@@ -30,6 +33,11 @@ export class Entries {
       this.#read.set(id, stored && (JSON.parse(stored.json) as MeshEntry));
     }
     return this.#read.get(id) as EntryOf<K> | undefined;
+  }
+
+  /** Counts the work of copying a part of an entry. A chain may repeat one large part thousands of times. */
+  countCopy(part: object | undefined): void {
+    if (part) this.#lookUps += Math.floor(JSON.stringify(part).length / LENGTH_PER_LOOK_UP);
   }
 
   /** Lets `get` answer as if an entry had been written, or deleted. The state does not change. */
