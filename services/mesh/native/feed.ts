@@ -1,5 +1,5 @@
 import { backoffMs, err, type Failure, ok, type TimerHandle } from "#core/base";
-import { MeshWatch } from "#core/model";
+import { MESH_SUBJECTS_MAX, MESH_WATCH_BYTES_MAX, MeshWatch } from "#core/model";
 import { subjectKey, type SubjectName } from "#core/native-mesh";
 import { encodeJson } from "#core/wire";
 import { type Followed, type NativePorts, SharedValue } from "./followed.ts";
@@ -9,10 +9,21 @@ const WAIT_MS = 60_000;
 const LATE_MS = 15_000;
 /** The pause between two requests. It lets a series of changes arrive as one, and grows with each failure. */
 const PAUSE = { firstMs: 50, longestMs: 5_000 };
+/** A subject counts at least this many bytes, so that the limit for the size also keeps the one for the number. */
+const SUBJECT_BYTES_MIN = MESH_WATCH_BYTES_MAX / MESH_SUBJECTS_MAX;
+/** Stands for a version while the size of a subject is measured. It is longer than those of the servers. */
+const LONG_VERSION = "v".repeat(32);
+const NO_ROOM = err("too_large", "the proxies of this namespace need more data than one node can follow", {
+  hint: "give its services fewer upstreams or subsets, or spread them over more nodes",
+});
 
 interface Subscription {
   readonly subject: SubjectName;
   readonly shared: SharedValue<unknown>;
+  /** The part of a request that the subject takes. */
+  readonly bytes: number;
+  /** The namespaces of the proxies that follow the subject, which need not be its own. */
+  readonly followers: Set<{ readonly namespace: string }>;
   version: string;
 }
 
@@ -39,15 +50,22 @@ export class Feed {
     this.#ports = ports;
   }
 
-  follow<T>(subject: SubjectName, changed: () => void): Followed<T> {
+  /** `namespace` is that of the proxy that needs the subject. */
+  follow<T>(subject: SubjectName, namespace: string, changed: () => void): Followed<T> {
     const key = subjectKey(subject);
     const known = this.#subscriptions.get(key);
-    const subscription = known ?? { subject, shared: new SharedValue(() => this.#drop(key)), version: "" };
+    const subscription = known ?? subscriptionTo(subject, () => this.#drop(key));
     this.#subscriptions.set(key, subscription);
     // A subject that was refused may be allowed now, because the node has a new allocation.
     if (!known || known.shared.problem) this.#askAfter(0);
     const followed = subscription.shared.follow(changed) as Followed<T>;
-    return { ...followed, problem: () => this.#problem ?? followed.problem() };
+    const follower = { namespace };
+    subscription.followers.add(follower);
+    const leave = (): void => {
+      subscription.followers.delete(follower);
+      followed[Symbol.dispose]();
+    };
+    return { ...followed, problem: () => this.#problem ?? followed.problem(), [Symbol.dispose]: leave };
   }
 
   #drop(key: string): void {
@@ -70,7 +88,7 @@ export class Feed {
     const { post, timers, random } = this.#ports;
     const request = (this.#request = new AbortController());
     this.#timer = timers.after(WAIT_MS + LATE_MS, () => request.abort());
-    const asked = [...this.#subscriptions.values()];
+    const asked = fitting([...this.#subscriptions.values()]);
     const body = encodeJson(MeshWatch, { subjects: asked.map(({ subject, version }) => ({ ...subject, version })) });
     // The first request after a failure does not block, so that the end of an outage is noticed at once.
     const answer = await post(
@@ -92,6 +110,44 @@ export class Feed {
     this.#problem = problem;
     if (isChange) for (const { shared } of this.#subscriptions.values()) shared.notify();
   }
+}
+
+function subscriptionTo(subject: SubjectName, release: () => void): Subscription {
+  const alone = encodeJson(MeshWatch, { subjects: [{ ...subject, version: LONG_VERSION }] });
+  const bytes = Math.max(SUBJECT_BYTES_MIN, Buffer.byteLength(alone));
+  return { subject, shared: new SharedValue(release), bytes, followers: new Set(), version: "" };
+}
+
+/**
+ * Returns the subscriptions that fit into one request, and tells the followers of the others. The namespaces that need
+ * the most give way, because the servers refuse a request that is too large, and one job could so cut off all proxies.
+ */
+function fitting(all: readonly Subscription[]): readonly Subscription[] {
+  if (all.reduce((sum, { bytes }) => sum + bytes, 0) <= MESH_WATCH_BYTES_MAX) return all;
+  const used = new Map<string, number>();
+  const ranked = all.map((subscription) => {
+    const namespaces = [...new Set([...subscription.followers].map(({ namespace }) => namespace))];
+    for (const each of namespaces) used.set(each, (used.get(each) ?? 0) + subscription.bytes);
+    return { subscription, rank: Math.min(...namespaces.map((each) => used.get(each) ?? 0)) };
+  });
+  const chosen: Subscription[] = [];
+  let room = MESH_WATCH_BYTES_MAX;
+  for (const { subscription } of ranked.toSorted((left, right) => left.rank - right.rank)) {
+    if (subscription.bytes > room) {
+      leaveOut(subscription);
+      continue;
+    }
+    room -= subscription.bytes;
+    chosen.push(subscription);
+  }
+  return chosen;
+}
+
+function leaveOut(subscription: Subscription): void {
+  if (subscription.version === "" && subscription.shared.problem) return;
+  // Without a version, the subject is sent again as soon as there is room, which clears the problem.
+  subscription.version = "";
+  subscription.shared.update(NO_ROOM);
 }
 
 function take(subscription: Subscription | undefined, item: NewsItem): void {

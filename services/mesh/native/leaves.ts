@@ -69,7 +69,7 @@ class Leaf {
   constructor(ports: NativePorts, feed: Feed, sign: Sign, released: () => void) {
     this.#ports = ports;
     this.#sign = sign;
-    this.#roots = feed.follow(ROOTS, () => this.#plan());
+    this.#roots = feed.follow(ROOTS, ROOTS.namespace, () => this.#plan());
     this.#timer = ports.timers.after(0, () => void this.#renew(0));
     this.shared = new SharedValue(() => {
       this.#ended.abort();

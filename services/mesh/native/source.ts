@@ -48,7 +48,7 @@ class ProxyWatch implements MeshReader, Disposable {
 
   read<T extends MeshTopic>(subject: SubjectName & { readonly topic: T }): Contents[T] | undefined {
     return this.#valueOf(subjectKey(subject), () =>
-      this.#mesh.feed.follow<Contents[T]>(subject, () => this.#buildSoon()),
+      this.#mesh.feed.follow<Contents[T]>(subject, this.namespace, () => this.#buildSoon()),
     );
   }
 
