@@ -20,7 +20,7 @@ export class HostSampler {
     return {
       memory: memoryStats(),
       cpu,
-      diskStats: mounts().flatMap(([device, mountpoint]) => diskStats(device, mountpoint)),
+      diskStats: mounts(this.#allocDirectory).flatMap(([device, mountpoint]) => diskStats(device, mountpoint)),
       allocDirStats: diskStats("", this.#allocDirectory)[0] ?? null,
       deviceStats: null,
       uptime: Math.floor(uptime()),
@@ -63,17 +63,24 @@ function meminfo(name: string): number | undefined {
  * Returns the device and the mount point of each disk from /proc/self/mounts (see proc(5)), or only the root directory
  * where there is no such list.
  */
-function mounts(): [device: string, mountpoint: string][] {
+function mounts(allocDirectory: string): [device: string, mountpoint: string][] {
   try {
-    const rows = readFileSync("/proc/self/mounts", "utf8")
-      .split("\n")
-      .map((row) => row.split(" "));
-    const disks = rows.filter(([device]) => device?.startsWith("/dev/"));
-    const seen = new Map(disks.map(([device, mountpoint]) => [device as string, mountpoint as string]));
-    return [...seen];
+    return disksIn(readFileSync("/proc/self/mounts", "utf8"), allocDirectory);
   } catch {
     return [["", "/"]];
   }
+}
+
+/**
+ * Returns the first mount of each disk, because later ones are usually bind mounts for tasks. Mounts in the folders of
+ * allocations are left out: any web page may read the statistics, and the id of an allocation would open its files to it.
+ */
+export function disksIn(table: string, allocDirectory: string): [device: string, mountpoint: string][] {
+  const disks = new Map<string, string>();
+  for (const [device = "", mountpoint = ""] of table.split("\n").map((row) => row.split(" ")))
+    if (device.startsWith("/dev/") && !disks.has(device) && !mountpoint.startsWith(`${allocDirectory}/`))
+      disks.set(device, mountpoint);
+  return [...disks];
 }
 
 function diskStats(device: string, mountpoint: string): DiskStats[] {
