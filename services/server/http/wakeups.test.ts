@@ -77,6 +77,14 @@ describe("the blocking queries that one write wakes", () => {
     expect(readers.encodings).toBe(encodings);
   });
 
+  test("do not share an answer with a question that has the text of a parameter in a value", async () => {
+    const readers = new Readers();
+    const replies = ["?choose=1|a?index=1", "?choose=1|a"].map((search) => readers.ask(search, uncheckedCaller, true));
+    readers.write();
+    await Promise.all(replies);
+    expect(readers.encodings).toBe(2);
+  });
+
   test("do not share a failure", async () => {
     const readers = Object.assign(new Readers(), { failingEncoding: 1 });
     const replies = [readers.ask(), readers.ask()];

@@ -8,8 +8,8 @@ export interface Audience {
   answer?: { readonly index: number; readonly reply: Promise<Reply> };
 }
 
-/** These parameters only say when a query is answered. */
-const TIMING = /[?&](?:index|wait)=[^&]*/g;
+/** These parameters only say when a query is answered. A question mark inside a value does not begin a parameter. */
+const TIMING = /(?:^\??|&)(?:index|wait)=[^&]*/g;
 
 /**
  * Resumes the blocking queries that a change has woken. Only a few run in each turn of the event loop, and those that
