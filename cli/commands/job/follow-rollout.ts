@@ -1,9 +1,11 @@
 import { product } from "#core/base";
-import { type Deployment, isDeploymentActive, type RegionProgress, RolloutProgress } from "#core/model";
-import { rolloutTable, timestamp } from "#cli/render";
+import { type Deployment, isDeploymentActive, JobExplanation, type RegionProgress, RolloutProgress } from "#core/model";
+import { obstaclesText, rolloutTable, timestamp } from "#cli/render";
 import { type Context, fail, hint, untilAnswered } from "#cli/shell";
 
 const POLL_MS = 1000;
+/** After each run of this many polls without a change, the regions whose turn it is are asked what they wait for. */
+const QUIET_POLLS = 5;
 
 interface JobName {
   readonly namespace: string;
@@ -52,6 +54,8 @@ export async function followRollout(
   const { io } = context;
   io.out(`==> ${timestamp(context.nowMs())}: Monitoring job ${JSON.stringify(job.jobId)} in all its regions\n`);
   let { rolloutId } = job;
+  let quietPolls = 0;
+  const explained = new Set<string>();
   for (let shown = ""; !context.signal.aborted; await context.sleep(pollMs)) {
     const read = await untilAnswered(context, () => readRollout(context, job));
     if (!read.ok) return fail(context, "Error reading rollout: ", read.failure);
@@ -62,12 +66,31 @@ export async function followRollout(
     }
     const text = tableOf(context, read.value, verbose);
     if (text !== shown) io.out(`\n${timestamp(context.nowMs())}\n${text}\n`);
+    quietPolls = text === shown ? quietPolls + 1 : 0;
     shown = text;
     const code = exitCodeOf(context, read.value);
     if (code !== undefined) return code;
+    if (quietPolls > 0 && quietPolls % QUIET_POLLS === 0) await explainUnplaced(context, read.value, explained);
   }
   hint(context, "the servers continue with this change; `drover job status` shows how it goes");
   return 1;
+}
+
+/**
+ * Says once for each region why its allocations find no node. The table alone would show such a region as `running`
+ * until its progress deadline.
+ */
+async function explainUnplaced(context: Context, progress: RolloutProgress, explained: Set<string>): Promise<void> {
+  if (context.program === product.compatibleName) return;
+  const options = { params: { id: progress.jobId }, query: { namespace: progress.namespace } };
+  for (const { region, status, isAnswering } of progress.regions ?? []) {
+    if (status !== "running" || !isAnswering || explained.has(region)) continue;
+    const why = await context.api.inRegion(region).read("job.why", JobExplanation, options);
+    const groups = why.ok ? (why.value.groups ?? []).filter(({ unplaced }) => unplaced > 0) : [];
+    if (groups.length === 0) continue;
+    explained.add(region);
+    context.io.err(`\nRegion ${region} cannot place all allocations.\n${groups.map(obstaclesText).join("\n\n")}\n`);
+  }
 }
 
 /** Explains the outcome of a rollout and returns the exit code, or returns undefined if the rollout goes on. */
