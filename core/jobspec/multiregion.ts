@@ -79,3 +79,12 @@ export function multiregionProblems({ multiregion }: Pick<JobDraft, "multiregion
     ...repeated(names).map((name) => `Region ${quoted(name)} is listed more than once`),
   ]);
 }
+
+/** Warns of the counts of regions that no group takes. It needs the job as written, before `regionalDraft`. */
+export function multiregionWarnings({ multiregion, taskGroups }: JobDraft): Problems {
+  const counts = (taskGroups ?? []).map(({ count, scaling }) => count ?? scaling?.min ?? 1);
+  if (counts.includes(0)) return [];
+  return (multiregion?.regions ?? [])
+    .filter(({ count }) => count && !counts.includes(count))
+    .map(({ name }) => `The count of region ${quoted(name)} has no effect, because no group has count = 0`);
+}

@@ -2,6 +2,7 @@ import { err, ok, type Result } from "#core/base";
 import { explainMissing, missingFeatures } from "#core/features";
 import {
   type JobValidation,
+  multiregionWarnings,
   preferNativeMesh,
   regionalDraft,
   sharedValuesOf,
@@ -84,7 +85,12 @@ export function check(
     ...checked,
     job: { ...checked.job, sharedValues: sharedValuesOf(draft.value) },
     hint: checked.errorText === "" ? undefined : clusterHint(checked.job, context),
-    warnings: [...checked.warnings, ...unsupported(draft.value, known), ...vaultWarnings(checked.job, context)],
+    warnings: [
+      ...checked.warnings,
+      ...multiregionWarnings(draft.value),
+      ...unsupported(draft.value, known),
+      ...vaultWarnings(checked.job, context),
+    ],
   });
 }
 

@@ -37,3 +37,21 @@ test("a region checks a caller from another region against its own tokens and po
   expect(await outcome("runner", { operation: "revert" })).toBe("denied");
   expect(await outcome("runner", { operation: "purge", job: "" })).toBe("denied");
 });
+
+test("a region warns of a count that no group takes", async () => {
+  const { store, services } = new RegionsWorld(["us"]).region("us");
+  const ports = { region: "us", store: () => store, jobs: services.jobs, clock: new ManualTime() };
+  const regional = new RegionalJobs({ ...ports, hasAccessControl: false });
+  const warnings = async (count: number | null): Promise<unknown> => {
+    const groups = [{ Name: "web", Count: count, Tasks: [task] }];
+    const text = JSON.stringify({ ...job, Multiregion: { Regions: [{ Name: "us", Count: 6 }] }, TaskGroups: groups });
+    const flags = { preserveCounts: false, preserveResources: false, policyOverride: false, evalPriority: 0 };
+    const credential = { kind: "unchecked", secretHash: "" } as const;
+    const wish = { namespace: "default", jobId: "web", job: text, submission: null, credential };
+    const vetted = await regional.vetForeign({ ...wish, ...flags, operation: "register" });
+    return vetted.ok ? vetted.value.warnings : vetted.failure;
+  };
+  expect(await warnings(null)).toEqual(['The count of region "us" has no effect, because no group has count = 0']);
+  expect(await warnings(0)).toEqual([]);
+  expect(await warnings(6)).toEqual([]);
+});
