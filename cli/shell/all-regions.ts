@@ -1,5 +1,5 @@
 import { ALL_REGIONS, AllRegionsAnswer, type ApiResponse, type EndpointName, type RegionView } from "#core/api";
-import { ok, type Result } from "#core/base";
+import { ok, product, type Result } from "#core/base";
 import type { Struct } from "#core/schema";
 import { decodeJson } from "#core/wire";
 import type { Located } from "#cli/render";
@@ -47,4 +47,23 @@ export async function readAllRegions<T>(
       rows.push({ ...row.value, region, isLastKnown: status === "last-known" });
     }
   return ok({ response: response.value, regions, rows });
+}
+
+/**
+ * Looks in all regions for an object that this one lacks, and returns a hint that says where it is. Tables show the ids
+ * of other regions, so people paste them into commands that ask only one.
+ */
+export async function hintAtOtherRegions<T>(
+  context: Context,
+  name: EndpointName,
+  noun: Struct<T>,
+  query: { readonly prefix: string; readonly namespace?: string },
+  isWanted: (row: T) => boolean,
+): Promise<string | undefined> {
+  if (context.program === product.compatibleName) return undefined;
+  const found = await readAllRegions(context, name, noun, { query });
+  const regions = [...new Set(found.ok ? found.value.rows.filter(isWanted).map(({ region }) => region) : [])];
+  if (regions.length === 0) return undefined;
+  const place = `${regions.length === 1 ? "region" : "the regions"} ${regions.join(", ")}`;
+  return `there is a match in ${place}; repeat the command with \`-region ${regions[0]}\``;
 }

@@ -1,5 +1,12 @@
 /** Provides what all commands need: options, help, input and output, the API client and exit codes. */
-export { allRegionsFlag, inRegion, readAllRegions, type RegionRows, wantsAllRegions } from "./all-regions.ts";
+export {
+  allRegionsFlag,
+  hintAtOtherRegions,
+  inRegion,
+  readAllRegions,
+  type RegionRows,
+  wantsAllRegions,
+} from "./all-regions.ts";
 export { jsonAndTemplateFlags, showAnswer, showFormatted, wantsFormatted } from "./answer.ts";
 export { launchBrowser } from "./browser.ts";
 export { chooseByName, nameTable } from "./by-name.ts";

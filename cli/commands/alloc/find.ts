@@ -2,19 +2,19 @@ import { err, ok, product, type Result } from "#core/base";
 import { Allocation, AllocListStub, type KeptAllocation } from "#core/model";
 import { findJob } from "#cli/commands/job";
 import { allocationTable, canBeginId, searchablePrefix } from "#cli/render";
-import type { Context, Flag } from "#cli/shell";
+import { type Context, type Flag, hintAtOtherRegions } from "#cli/shell";
 
 /** Finds the only allocation whose id begins with the given prefix. */
 export async function findAllocation(context: Context, wanted: string): Promise<Result<Allocation>> {
   if (context.program !== product.compatibleName && !canBeginId(wanted)) return notFound(wanted);
-  const prefix = searchablePrefix(wanted);
-  const found = await context.api.list("allocations.list", AllocListStub, {
-    query: { prefix, namespace: context.namespace || "*" },
-  });
+  const query = { prefix: searchablePrefix(wanted), namespace: context.namespace || "*" };
+  const found = await context.api.list("allocations.list", AllocListStub, { query });
   if (!found.ok)
     return { ok: false, failure: { ...found.failure, message: `Error querying allocation: ${found.failure.message}` } };
-  const matching = found.value.filter((alloc) => alloc.id.startsWith(wanted));
-  if (matching.length === 0) return notFound(wanted);
+  const isWanted = (alloc: AllocListStub): boolean => alloc.id.startsWith(wanted);
+  const matching = found.value.filter(isWanted);
+  if (matching.length === 0)
+    return notFound(wanted, await hintAtOtherRegions(context, "allocations.list", AllocListStub, query, isWanted));
   if (matching.length > 1)
     return err(
       "invalid",
@@ -27,9 +27,9 @@ export async function findAllocation(context: Context, wanted: string): Promise<
     : { ok: false, failure: { ...read.failure, message: `Error querying allocation: ${read.failure.message}` } };
 }
 
-function notFound(wanted: string): Result<never> {
+function notFound(wanted: string, hint?: string): Result<never> {
   const message = `No allocation(s) with prefix or id ${JSON.stringify(wanted)} found`;
-  return err("not_found", message, { hint: `\`drover job allocs ${wanted}\` lists the allocations of a job` });
+  return err("not_found", message, { hint: hint ?? `\`drover job allocs ${wanted}\` lists the allocations of a job` });
 }
 
 export function isTooShort(wanted: string): boolean {

@@ -1,7 +1,7 @@
 import { err, type Failure, isUuid, product, type Result } from "#core/base";
 import { Deployment } from "#core/model";
 import { canBeginId, deploymentTable, searchablePrefix } from "#cli/render";
-import type { Context } from "#cli/shell";
+import { type Context, hintAtOtherRegions } from "#cli/shell";
 
 /** Finds the only deployment whose id begins with the given prefix. */
 export async function findDeployment(context: Context, wanted: string): Promise<Result<Deployment>> {
@@ -10,13 +10,14 @@ export async function findDeployment(context: Context, wanted: string): Promise<
   if (isUuid(wanted))
     return explained(await api.read("deployment.read", Deployment, { params: { id: wanted }, query }));
   if (program !== product.compatibleName && !canBeginId(wanted)) return notFound(wanted);
-  const found = await api.list("deployments.list", Deployment, {
-    query: { ...query, prefix: searchablePrefix(wanted) },
-  });
+  const search = { ...query, prefix: searchablePrefix(wanted) };
+  const found = await api.list("deployments.list", Deployment, { query: search });
   if (!found.ok) return explained(found);
-  const matching = found.value.filter(({ id }) => id.startsWith(wanted));
+  const isWanted = ({ id }: Deployment): boolean => id.startsWith(wanted);
+  const matching = found.value.filter(isWanted);
   if (matching.length === 1) return { ok: true, value: matching[0] as Deployment };
-  if (matching.length === 0) return notFound(wanted);
+  if (matching.length === 0)
+    return notFound(wanted, await hintAtOtherRegions(context, "deployments.list", Deployment, search, isWanted));
   return err("invalid", `Prefix matched multiple deployments\n\n${deploymentTable(matching, false)}`);
 }
 
@@ -26,7 +27,7 @@ function explained<T>(found: Result<T>): Result<T> {
   return { ok: false, failure };
 }
 
-function notFound(wanted: string): Result<never> {
+function notFound(wanted: string, hint?: string): Result<never> {
   const message = `Deployment ID ${JSON.stringify(wanted)} not found`;
-  return err("not_found", message, { hint: "`drover deployment list` shows all deployments" });
+  return err("not_found", message, { hint: hint ?? "`drover deployment list` shows all deployments" });
 }

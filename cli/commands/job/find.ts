@@ -2,7 +2,7 @@ import type { RegionView } from "#core/api";
 import { err, ok, type Result } from "#core/base";
 import { JobListStub } from "#core/model";
 import { columns, type Located, regionCell, regionHeader, regionNotes, timestamp } from "#cli/render";
-import { type Context, readAllRegions } from "#cli/shell";
+import { type Context, hintAtOtherRegions, readAllRegions } from "#cli/shell";
 
 /** The jobs that a command can work with, and what its messages call them. */
 interface Kind {
@@ -27,7 +27,10 @@ export async function findJob(
   const matching = found.value.filter(isWanted);
   const exact = matching.filter((job) => job.id === wanted);
   const candidates = exact.length === 1 ? exact : matching;
-  if (candidates.length === 0) return err("not_found", noSuchJob(kind, wanted));
+  if (candidates.length === 0) {
+    const hint = await hintAtOtherRegions(context, "jobs.list", JobListStub, { prefix: wanted }, isWanted);
+    return err("not_found", noSuchJob(kind, wanted), { hint });
+  }
   if (candidates.length > 1) return ambiguous(context, wanted, candidates);
   return ok(candidates[0] as JobListStub);
 }
