@@ -158,7 +158,9 @@ function leave(applying: Applying, before: RolloutRecord, command: RolloutLearn,
   const job = applying.store.job(namespace, jobId);
   // A job without a `multiregion` block merely has the same name, unless this region was about to replace it.
   const isStoppedAnyway = targetsOf(rollout).length === 0 && ownPartOf(before)?.isLeaving === false;
-  if (job && (job.multiregion !== null || isStoppedAnyway) && (purge || !job.stop)) {
+  if (!job || (job.multiregion === null && !isStoppedAnyway))
+    return { status: "successful", statusDescription: "Job is not deployed in this region" };
+  if (purge || !job.stop) {
     const evaluation = evaluationOf(applying, rollout, job, "job-deregister", command);
     stopJob(applying, job, { purge, evaluation, noShutdownDelay, trackedVersions });
   }

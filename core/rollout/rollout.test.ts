@@ -221,6 +221,16 @@ describe("a failure in the second region", () => {
   });
 });
 
+test("a region that only receives a job does not claim to have stopped it", async () => {
+  const world = new RegionsWorld(regions);
+  world.run("eu", web("one", { regions: ["us"] }));
+  await world.pass(40);
+  expect(world.region("eu").store.rollouts.get("default", "web")?.rollout?.regions).toMatchObject([
+    { name: "us", status: "successful" },
+    { name: "eu", statusDescription: "Job is not deployed in this region" },
+  ]);
+});
+
 describe("a region that is away", () => {
   test("at the start prevents the change", async () => {
     const world = await running();
