@@ -99,10 +99,13 @@ function isSilence({ code }: Failure): boolean {
 /** Describes why a region has prevented a rollout. */
 export function refusedBy(region: string, reason: Failure): Result<never> {
   const name = JSON.stringify(region);
-  if (isSilence(reason))
+  if (isSilence(reason)) {
+    // The reason tells a misspelt name from an outage.
+    const cause = (reason.code === "no_path" && reason.hint) || "`drover server members` shows the known regions";
     return err("unavailable", `Region ${name} does not answer, so no region was changed: ${reason.message}`, {
-      hint: "try again later, or remove the region from the multiregion block; `drover server members` shows the known regions",
+      hint: `${cause}; if the name is right, try again later, or remove the region from the multiregion block`,
     });
+  }
   // Clients recognise a denial by its exact message.
   if (reason.code === "denied") return err("denied", reason.message, { hint: `in region ${name}: ${reason.hint}` });
   const message = `Region ${name} refuses the job, so no region was changed: ${reason.message}`;
