@@ -4,6 +4,6 @@ import { deploymentAction } from "./act.ts";
 export const command: Command = {
   path: ["deployment", "unblock"],
   summary: "Unblock a blocked deployment",
-  help: "Continues a deployment that waits for other regions. Drover rolls a job out in one region, so this has no effect yet.",
+  help: "Makes a blocked deployment of a multi-region job successful in one region, without waiting for the other regions.",
   ...deploymentAction("unblocking", { endpoint: "deployment.unblock", done: "unblocked" }),
 };
