@@ -33,6 +33,8 @@ export class Driver {
   /** The contacts of each record, by rollout and region. */
   readonly #contacts = new Map<string, Map<string, Contact>>();
   readonly #outstanding = new Map<string, number>();
+  /** The records that wait until fewer exchanges with a region are outstanding, by region and in their order. */
+  readonly #queues = new Map<string, Set<string>>();
   #soon: TimerHandle | undefined;
   #tick: TimerHandle | undefined;
   #isStopped = false;
@@ -76,11 +78,22 @@ export class Driver {
     this.#soon = undefined;
     const keys = [...this.#changed];
     this.#changed.clear();
-    for (const key of keys) {
-      const record = this.#ports.store().rollouts.rows.get(key);
-      if (record) void this.#step(key, record);
-      this.#contactPeers(key, record ? exchangesOf(record) : []);
+    // The queues go first, because the first records would otherwise take all exchanges at every tick.
+    for (const [region, queue] of this.#queues) {
+      for (const key of queue) {
+        if (this.#isBusy(region)) break;
+        queue.delete(key);
+        this.#visit(key);
+      }
+      if (queue.size === 0) this.#queues.delete(region);
     }
+    for (const key of keys) this.#visit(key);
+  }
+
+  #visit(key: string): void {
+    const record = this.#ports.store().rollouts.rows.get(key);
+    if (record) void this.#step(key, record);
+    this.#contactPeers(key, record ? exchangesOf(record) : []);
   }
 
   async #step(key: string, record: RolloutRecord): Promise<void> {
@@ -111,10 +124,16 @@ export class Driver {
     this.#contacts.set(key, contacts);
     const named = new Map(exchanges.map((each) => [rowKey(each.request.rollout.id, each.region), each]));
     for (const name of contacts.keys()) if (!named.has(name)) contacts.delete(name);
+    let isQueued = false;
     for (const [name, exchange] of named) {
       const { news, dueMs } = contacts.get(name) ?? { news: -1, dueMs: 0 };
       const isDue = dueMs !== Infinity && (news !== exchange.news || (isOpen && dueMs <= clock.monotonicMs()));
-      if (!isDue || (this.#outstanding.get(exchange.region) ?? 0) >= EXCHANGES_MAX) continue;
+      if (!isDue) continue;
+      if (this.#isBusy(exchange.region)) {
+        this.#queues.set(exchange.region, (this.#queues.get(exchange.region) ?? new Set<string>()).add(key));
+        isQueued = true;
+        continue;
+      }
       contacts.set(name, { news: exchange.news, dueMs: Infinity });
       void this.#exchange(exchange).then((waitMs) => {
         contacts.set(name, { news: exchange.news, dueMs: clock.monotonicMs() + waitMs });
@@ -122,7 +141,8 @@ export class Driver {
       });
     }
     // A peer that misses the last news of a finished rollout still counts it as open, and asks for it.
-    if (!isOpen && [...contacts.values()].every(({ dueMs }) => dueMs !== Infinity)) this.#contacts.delete(key);
+    if (!isOpen && !isQueued && [...contacts.values()].every(({ dueMs }) => dueMs !== Infinity))
+      this.#contacts.delete(key);
   }
 
   /** Returns the time after which the exchange should be repeated. */
@@ -132,10 +152,16 @@ export class Driver {
     this.#count(region, 1);
     const answer = await regions.send(region, rolloutMessages.sync, request, { timeoutMs: ANSWER_MS });
     this.#count(region, -1);
+    // A region that fails at once must not be tried for every record in a row. The next tick fills its queue again.
+    if (!answer.ok) this.#queues.delete(region);
     if (!answer.ok || this.#isStopped) return RETRY_MS;
     for (const command of lessonsOf(store(), exchange, answer.value, this.#ports))
       if (!(await propose(command)).ok) return RETRY_MS;
     return answer.value.isUndecided ? RETRY_MS : REPEAT_MS;
+  }
+
+  #isBusy(region: string): boolean {
+    return (this.#outstanding.get(region) ?? 0) >= EXCHANGES_MAX;
   }
 
   #count(region: string, change: 1 | -1): void {
