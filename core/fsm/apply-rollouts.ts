@@ -4,6 +4,7 @@ import {
   type Evaluation,
   type EvaluationTrigger,
   isDeploymentActive,
+  isForgottenReport,
   isNewerReport,
   isParent,
   type Job,
@@ -113,8 +114,9 @@ function learn(applying: Applying, command: RolloutLearn): Result<Outcome> {
   if (record && reaction === "commit") commit(applying, record, command);
   if (record?.rollout && reaction === "merge") {
     const regions = (record.rollout.regions ?? []).map((known) => {
-      const report = known.name === record.region ? undefined : partOf(rollout, known.name);
-      return report && isNewerReport(report, known) ? report : known;
+      const report = partOf(rollout, known.name) ?? known;
+      if (known.name !== record.region) return isNewerReport(report, known) ? report : known;
+      return isForgottenReport(report, known) ? { ...known, sequence: report.sequence + 1 } : known;
     });
     putRecord(applying, { ...record, rollout: { ...record.rollout, regions } });
   }

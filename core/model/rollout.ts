@@ -143,3 +143,12 @@ export function isNewerReport(report: RolloutRegion, known: RolloutRegion): bool
   const [hasEnded, hadEnded] = [!isDeploymentActive(report), !isDeploymentActive(known)];
   return hasEnded === hadEnded ? report.sequence > known.sequence : hasEnded;
 }
+
+/**
+ * Whether another region has a report from this one that a restored snapshot has undone. This region must then number
+ * its status above that report, because the others would ignore it.
+ */
+export function isForgottenReport(report: RolloutRegion, own: RolloutRegion): boolean {
+  if (!isDeploymentActive(report) || !isDeploymentActive(own)) return false;
+  return report.sequence > own.sequence || (report.sequence === own.sequence && report.status !== own.status);
+}

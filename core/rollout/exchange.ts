@@ -4,6 +4,7 @@ import { type Command, reactionTo, type RolloutName } from "#core/fsm";
 import {
   awaitsPromotion,
   isDeploymentActive,
+  isForgottenReport,
   isNewerReport,
   ownPartOf,
   partOf,
@@ -48,8 +49,10 @@ export function lessonOf(
 ): Command | undefined {
   const record = store.rollouts.get(rollout.namespace, rollout.jobId);
   const reaction = reactionTo(store, rollout);
-  const isNews = (known: RolloutRegion): boolean =>
-    known.name !== record?.region && isNewerReport(partOf(rollout, known.name) ?? known, known);
+  const isNews = (known: RolloutRegion): boolean => {
+    const report = partOf(rollout, known.name) ?? known;
+    return known.name === record?.region ? isForgottenReport(report, known) : isNewerReport(report, known);
+  };
   const isTrusted = hasClaim(record, rollout.id) || rollout.isAuthorized || !hasAccessControl;
   const isNeeded = reaction === "merge" ? record?.rollout?.regions?.some(isNews) : reaction === "commit" && isTrusted;
   if (!isNeeded) return undefined;
