@@ -49,7 +49,8 @@ const revert: Handler = async (request, ports) => {
     priorVersion: enforcePriorVersion ?? undefined,
     submitter: submitterOf(request),
   });
-  const reverted = reversion.ok ? await registerEarlier(reversion.value, request, ports) : reversion;
+  const isEnforced = enforcePriorVersion !== null;
+  const reverted = reversion.ok ? await registerEarlier(reversion.value, isEnforced, request, ports) : reversion;
   if (!reverted.ok) return failed(reverted.failure);
   // Nomad sends these headers with fixed values, and only for this write.
   return registerReply(reverted.value, { "X-Nomad-KnownLeader": "false", "X-Nomad-LastContact": "0" });
@@ -57,6 +58,7 @@ const revert: Handler = async (request, ports) => {
 
 function registerEarlier(
   registration: Registration,
+  isEnforced: boolean,
   request: ApiRequest,
   ports: HttpPorts,
 ): Promise<Result<Registered>> {
@@ -65,7 +67,8 @@ function registerEarlier(
   if (job.multiregion === null && !endsMultiregion(ports.state.store(), namespace, job.id))
     return ports.jobs.register(registration, "revert");
   const copy = orThrow(parseJson(encodeJson(Job, job)));
-  const options = { namespace, enforceIndex: false, checkToken: "", policyOverride: false };
+  // The regions may agree on another version first, so an enforced prior version must be checked again with theirs.
+  const options = { namespace, enforceIndex: isEnforced, checkToken: "", policyOverride: false };
   return registerInRegions({ ...registration, ...options, job: copy }, "revert", request, ports);
 }
 
