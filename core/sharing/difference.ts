@@ -30,7 +30,10 @@ export class Difference {
     const leftovers = new Set(store.sharing.row?.leftovers);
     for (const row of rows.filter(({ key }) => kindOf(key))) {
       this.#listed?.add(row.key);
-      const isSame = compareBytes(readShared(store, row.key).content, row.content) === 0;
+      const own = readShared(store, row.key);
+      // A row arrives without its secret while the authority cannot read its keyring.
+      const bringsSecret = Boolean(row.secret) && !own.encrypted?.keyId;
+      const isSame = compareBytes(own.content, row.content) === 0 && !bringsSecret;
       if (isSame && !leftovers.has(row.key)) this.#changed.delete(row.key);
       else this.#changed.set(row.key, row);
     }
