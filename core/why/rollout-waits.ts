@@ -29,5 +29,7 @@ export function rolloutWaitOf({ rollouts }: Store, { namespace, id: jobId }: Job
 }
 
 function statusesText(parts: readonly RolloutRegion[]): string {
-  return parts.length === 0 ? "" : `: ${parts.map(({ name, status }) => `${name} is ${status}`).join(", ")}`;
+  return parts.length === 0
+    ? ""
+    : `: ${parts.map(({ name, status }) => `${name} ${status === "failed" ? "has" : "is"} ${status}`).join(", ")}`;
 }
