@@ -109,3 +109,7 @@ export function decodeSharedBody<T>(noun: Struct<T>, request: Pick<ApiRequest, "
   parsedBodies.set(request.bodyBytes, parsed);
   return parsed.ok ? decodeJson(noun, parsed.value) : parsed;
 }
+
+export function regionsPassedBy({ address }: ApiRequest): string[] {
+  return address.split("@").slice(1);
+}

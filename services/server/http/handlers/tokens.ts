@@ -8,9 +8,8 @@ import { listedToken } from "#server/tokens";
 import { createdTokenOf, rowsFrom } from "../pages.ts";
 import type { HttpPorts } from "../ports.ts";
 import { answer, type Found, indexHeaders } from "../read.ts";
-import { regionsPassedBy } from "../regions/forward.ts";
 import { acknowledged, failed, json, type Reply, writeHeaders } from "../reply.ts";
-import { type ApiRequest, decodeBody } from "../request.ts";
+import { type ApiRequest, decodeBody, regionsPassedBy } from "../request.ts";
 import { type Handler, type Handlers, readList } from "./handler.ts";
 
 export const BootstrapRequest = struct("BootstrapRequest", { bootstrapSecret: text(1, { secret: true }) });

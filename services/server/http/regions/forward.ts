@@ -4,7 +4,7 @@ import { err, httpStatus, ok, type Result } from "#core/base";
 import { auditForwarded } from "../access/audited.ts";
 import { type Exchange, forward, hasEffect, READ_ATTEMPTS_MAX, socketOn } from "../forward.ts";
 import type { HttpPorts } from "../ports.ts";
-import { type ApiRequest, REQUEST_ID_HEADER } from "../request.ts";
+import { type ApiRequest, REQUEST_ID_HEADER, regionsPassedBy } from "../request.ts";
 
 /** A request may go to the region that it names, and from there to the one that its endpoint needs. */
 const HOPS_MAX = 2;
@@ -74,10 +74,6 @@ async function send(
   return err("no_leader", `region ${region} did not answer; the request may or may not take effect`, {
     hint: "look at the current state before you repeat the request",
   });
-}
-
-export function regionsPassedBy({ address }: ApiRequest): string[] {
-  return address.split("@").slice(1);
 }
 
 function log(message: string, request: ApiRequest, fields: object, { logger }: HttpPorts): void {

@@ -49,7 +49,7 @@ interface Terms {
   readonly url: string;
   readonly token: string;
   readonly deadlineMs: number;
-  /** What `markOf` returned for each region in the previous answer. It comes from the parameter `indexes`. */
+  /** The parameter `indexes` holds the result of `markOf` for each region in the previous answer. */
   readonly marks: Cursor;
   /** The token of the next page in each region. It comes from the parameter `next_token`. */
   readonly pages: Cursor;
