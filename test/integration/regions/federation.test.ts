@@ -93,6 +93,18 @@ test("blocking queries and events are forwarded", async () => {
   expect(events).toContain('"Key":"awaited"');
 });
 
+test("the log of a server in another region can be followed", async () => {
+  const written = await eu.send("/v1/var/followed?region=us", { Items: { key: "value" } });
+  const arrival = new RegExp(`has arrived from another region.*${written.headers.get("x-drover-request-id")}`);
+  const following = await eu.send("/v1/agent/monitor?region=us&plain=true&tail=1000");
+  let lines = "";
+  for await (const chunk of following.body ?? []) {
+    lines += Buffer.from(chunk as Uint8Array).toString();
+    if (arrival.test(lines)) break;
+  }
+  expect(lines).toMatch(arrival);
+});
+
 test("a caller that hangs up frees its quota in the other region", async () => {
   // Together, the streams exceed the number of connections that one address may have.
   for (let round = 0; round < 10; round++) {
@@ -186,6 +198,8 @@ test("a region that is cut off works alone, remembers the others after a restart
   for (const answer of [await us.send("/v1/jobs?region=eu"), await eu.send("/v1/jobs?region=us", idleJob("lost"))])
     expect([answer.status, await answer.text()]).toEqual([500, "No path to region"]);
   expect(await jobsOf(us, "?region=ap")).toContain("by-body");
+  // A leader reuses its overview for a while. After a restart, it has none from before the jobs of the earlier tests.
+  await federation.restart("ap");
   await federation.heal("eu");
   expect(await jobsOf(us, "?region=eu")).toContain("alone");
   await until("all servers are alive", async () => {

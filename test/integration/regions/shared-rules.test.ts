@@ -49,6 +49,13 @@ test("local tokens stay local, and cannot change the shared rules", async () => 
   await expect(us.call("/v1/acl/bootstrap", {})).rejects.toThrow("ACL bootstrap already done");
 });
 
+test("a local token that brings its own accessor is created in the region that was asked", async () => {
+  const [AccessorID, token] = [crypto.randomUUID(), crypto.randomUUID()];
+  await us.call("/v1/acl/token", { AccessorID, SecretID: token, Type: "client", Policies: ["none"] });
+  const statuses = [us, eu].map(async (region) => (await region.send(`/v1/acl/token/${AccessorID}`)).status);
+  expect(await Promise.all(statuses)).toEqual([200, 404]);
+});
+
 test.each(["global", "local"])("a sign-in outside the authority issues a %s token", async (Name) => {
   const { privateKey, publicKey } = generateKeyPairSync("rsa", { modulusLength: 2048 });
   const Config = {
