@@ -19,7 +19,9 @@ function run(program: string, args: readonly string[], input = ""): string {
   return stdout + stderr;
 }
 
-const isInstalled = (shell: string): boolean => spawnSync(shell, ["--version"]).status === 0;
+/** In CI, a missing shell fails its test instead of skipping it. */
+const isExpected = (shell: string): boolean =>
+  Boolean(process.env["CI"]) || spawnSync(shell, ["--version"]).status === 0;
 
 beforeAll(() => {
   for (const folder of ["my bin", ".config/fish"]) mkdirSync(join(home, folder), { recursive: true });
@@ -36,13 +38,13 @@ test("bash completes commands, options and files", () => {
   expect(run("bash", ["-i"], TYPED)).toContain("got job run -detach web.nomad.hcl.");
 });
 
-test.runIf(isInstalled("zsh"))("zsh completes commands, options and files", () => {
+test.runIf(isExpected("zsh"))("zsh completes commands, options and files", () => {
   const script =
     'zmodload zsh/zpty; zpty z zsh -i; zpty -r z out "*> "; zpty -wn z "$1"; zpty -r z out "*got job*hcl.*"; print $out';
   expect(run("zsh", ["-c", script, "zsh", TYPED])).toContain("got job run -detach web.nomad.hcl.");
 });
 
-test.runIf(isInstalled("fish"))("fish completes commands, options and files", () => {
+test.runIf(isExpected("fish"))("fish completes commands, options and files", () => {
   const script = ["jo", "job run -deta", "job run we"].map((line) => `complete -C 'drover ${line}'`).join("; ");
   expect(run("fish", ["-c", script])).toMatch(/^job\n-detach\nweb\.nomad\.hcl/);
 });
