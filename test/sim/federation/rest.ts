@@ -18,6 +18,8 @@ export function* federationUnrest(federation: Federation): Generator<Unrest, und
 
 function* regionUnrest({ name, region, store }: Site): Generator<Unrest> {
   if (!region.leader) return yield ["leader", `no server of ${name} leads`];
+  // A pause can outlast the hostile phase, and a paused server may look as if it were at rest.
+  for (const { host } of region.servers) if (host.agent?.isPaused) yield ["servers agree", `${host.name} is paused`];
   for (const server of region.servers) yield* serverUnrest(region, server);
   if (region.requests.unanswered > 0) yield ["requests end", `a request to ${name} has no answer`];
   for (const { node } of region.nodes)
