@@ -176,7 +176,7 @@ test("SIGHUP keeps open requests, and loads only usable certificates", async () 
   expect(await ask(leader, "/v1/jobs", { servername: "server.global.drover" })).toContain("[]");
   copyFileSync(path("new-server-drover-key.pem"), path("global-server-drover-key.pem"));
   leader.agent.signal("SIGHUP");
-  await until("the reload", () => leader.agent.output.includes("reloaded"));
+  await until("the reload", () => leader.agent.output.includes("reloaded the certificates"));
   expect(await ask(leader, "/v1/jobs", { servername: "server.global.nomad" })).toContain("[]");
   expect(await waiting).toContain("[]");
 });
