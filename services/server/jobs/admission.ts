@@ -67,8 +67,15 @@ export function check(
   const nodePool = regional.nodePool || (rules?.nodePoolConfiguration?.default ?? "");
   const { limits } = context;
   const priority = draft.value.priority || (limits?.priorityDefault ?? null);
+  // Only the state machine determines the status. One that it does not know could not even be planned.
   const checked = validateJob(
-    { ...(limits?.prefersNativeMesh ? preferNativeMesh(regional) : regional), namespace, nodePool, priority },
+    {
+      ...(limits?.prefersNativeMesh ? preferNativeMesh(regional) : regional),
+      namespace,
+      nodePool,
+      priority,
+      status: null,
+    },
     {
       ...(limits && { jobMaxCount: limits.countMax, jobMaxPriority: limits.priorityMax }),
       newId: known.newId,
