@@ -145,7 +145,7 @@ function flagOf({ query }: ApiRequest, field: string, byDefault: boolean): Resul
 /** Only nodes of Nomad have the migration token that this endpoint asks for. Those of Drover use RPC instead. */
 const snapshot: Handler = (request, { state }) =>
   state.store().allocations.slotOf(allocIdOf(request)) === undefined
-    ? text("allocation not found", 500)
+    ? failed(failure("invalid", "allocation not found"))
     : failed(
         failure("not_built", "nodes do not exchange ephemeral disks over HTTP", {
           hint: "`drover alloc fs` reads the files of an allocation",

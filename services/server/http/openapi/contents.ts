@@ -188,7 +188,8 @@ export const contents: Readonly<Record<Exclude<EndpointName, keyof typeof notBui
   "volume.delete.long": { answer: indexed() },
   "claims.list": { page: model.HostVolumeClaim },
   "claim.delete": {},
-  "plugins.list": { answer: { list: object } },
+  // An unknown type of plugin gets an empty answer that is not JSON.
+  "plugins.list": { answer: { list: object }, rawAnswer: ["application/octet-stream"] },
   "plugin.read": { answer: object },
 
   "namespaces.list": { page: model.Namespace },
