@@ -138,6 +138,8 @@ const tasks = {
     "selinux_label?": ["z", "Z"],
   }),
   csi_plugin: recipe({ id: ["csi#"], type: ["node", "monolith"], "mount_dir?": ["/plugin"] }),
+  multiregion: recipe({ region: [1, 2] }),
+  strategy: recipe({ "on_failure?": ["fail_all", "fail_local"] }),
   dispatch_payload: recipe({ file: ["input"] }),
   schedule: recipe({ cron: [1] }),
   cron: recipe({ start: ["30 9 * * MON-FRI *"], end: ["0 16"], "timezone?": ["UTC", "Europe/Madrid"] }),
@@ -152,7 +154,7 @@ const mesh = {
   ),
   sidecar_service: recipe({ "port?": ["proxy#"] }),
   sidecar_task: recipe({ "name?": ["sidecar#"] }),
-  upstreams: recipe({ "local_bind_port?": ["3#"] }),
+  upstreams: recipe({ local_bind_port: ["3#"] }),
   transparent_proxy: recipe({
     no_dns: [true],
     "uid?": ["101"],

@@ -1,4 +1,4 @@
-import { bodyBytesMax, type Endpoint, type EndpointName, endpoints } from "#core/api";
+import { bodyBytesMax, type Endpoint, type EndpointName, endpoints, isDiagnosis } from "#core/api";
 import { Prng } from "#core/base";
 import type { JsonSchema } from "#server/http";
 import type { AnswerSchemas } from "./answer-schemas.ts";
@@ -157,7 +157,7 @@ function planOf(name: EndpointName, { operations, document }: AnswerSchemas): Pl
     .flatMap((each) => ("$ref" in each ? (document.components.parameters[each.$ref.replace(/.*\//, "")] ?? []) : each))
     .filter((each) => each.in === "query")
     .map((each) => ({ name: each.name, type: each.schema.type, source: sourceOf(each.name) }));
-  const asksOthers = /^\/v1\/(?:client\/|volume\/|agent\/join)|\/checks$/.test(endpoint.path);
+  const asksOthers = /^\/v1\/(?:client\/|volume\/|agent\/join)|\/checks$/.test(endpoint.path) || isDiagnosis(name);
   return {
     name,
     endpoint,
