@@ -170,14 +170,4 @@ async function main() {
   await printChanges(url);
 }
 
-for (const name of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(name, () => programs.interrupt());
-// Writing to a closed terminal must not crash the script before it has stopped the programs.
-process.stdout.on("error", () => programs.interrupt());
-void main()
-  .catch((error) => {
-    steps.quiet();
-    if (signal.reason === "interrupted") return;
-    process.stderr.write(`${error.message}\n`);
-    process.exitCode = 1;
-  })
-  .then(() => programs.stop());
+programs.runDemo(main, steps);

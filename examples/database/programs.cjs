@@ -54,6 +54,21 @@ class Programs {
     return this.#abort.signal;
   }
 
+  /** Runs a demo until it ends, fails or is interrupted, and then stops its programs. */
+  runDemo(main, steps) {
+    for (const name of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(name, () => this.interrupt());
+    // Writing to a closed terminal must not crash the script before it has stopped the programs.
+    process.stdout.on("error", () => this.interrupt());
+    void main()
+      .catch((error) => {
+        steps.quiet();
+        if (this.signal.reason === "interrupted") return;
+        process.stderr.write(`${error.message}\n`);
+        process.exitCode = 1;
+      })
+      .then(() => this.stop());
+  }
+
   interrupt() {
     this.#abort.abort("interrupted");
   }
