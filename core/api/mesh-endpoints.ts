@@ -1,3 +1,4 @@
+import { MESH_WATCH_BYTES_MAX } from "#core/model";
 import { type Endpoint, inNamespace, inNamespaceOf, inRegion, READ, WRITE } from "./endpoint.ts";
 
 const read = inNamespace("read-job", "read-mesh");
@@ -121,7 +122,7 @@ export const meshEndpoints = {
     path: "/v1/mesh/watch",
     kind: "read",
     access: { scope: "caller" },
-    bodyBytesMax: 2 * 1024 * 1024,
+    bodyBytesMax: MESH_WATCH_BYTES_MAX,
     help: "tells a node about the changes that its proxies need",
   },
 } as const satisfies Readonly<Record<string, Endpoint>>;

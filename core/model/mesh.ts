@@ -122,7 +122,7 @@ export const MeshSubject: Struct<MeshSubject, DraftFields<typeof subjectFields>>
 
 /** The maximum number of subjects that one node can follow. */
 export const MESH_SUBJECTS_MAX = 8192;
-/** The maximum size of the request in which a node names its subjects. It is that of the endpoint `mesh.watch`. */
+/** The maximum size of the request in which a node names its subjects. */
 export const MESH_WATCH_BYTES_MAX = 2 * 1024 * 1024;
 
 const watchFields = {
