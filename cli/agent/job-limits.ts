@@ -27,3 +27,7 @@ export function refuseJobLimits(settings: AgentSettings): Result<never> | undefi
   }
   return undefined;
 }
+
+export function trackedJobVersions(server: AgentSettings["server"]): number {
+  return server?.job_tracked_versions ?? 6;
+}

@@ -7,6 +7,7 @@ import { SchedulingMeter, TraceLinks } from "#server/telemetry";
 import { PlanApplier, Schedulers, SchedulingLock, type WorkerPorts } from "#server/worker";
 import type { AgentOptions } from "./options.ts";
 import { schedulerDefaults } from "./scheduler-defaults.ts";
+import { trackedJobVersions } from "./job-limits.ts";
 import type { Machine } from "./machine.ts";
 
 const notLeading = Promise.resolve(noLeader);
@@ -117,7 +118,7 @@ function leaderOptions({ server = {} }: AgentOptions["settings"]): LeaderOptions
     failoverHeartbeatTtlMs: server.failover_heartbeat_ttl ?? 300_000,
     schedulerDefaults: schedulerDefaults(server),
     garbageIntervalMs: server.job_gc_interval ?? 300_000,
-    trackedVersions: server.job_tracked_versions ?? 6,
+    trackedVersions: trackedJobVersions(server),
     garbage: {
       evaluationAgeMs: server.eval_gc_threshold ?? defaultGarbageRules.evaluationAgeMs,
       batchEvaluationAgeMs: server.batch_eval_gc_threshold ?? defaultGarbageRules.batchEvaluationAgeMs,

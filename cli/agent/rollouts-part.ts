@@ -4,6 +4,7 @@ import type { Consensus } from "#server/consensus";
 import { type Jobs, RegionalJobs } from "#server/jobs";
 import { defaultGarbageRules } from "#server/leader";
 import type { DiskRoom } from "./disk-room.ts";
+import { trackedJobVersions } from "./job-limits.ts";
 import type { Machine } from "./machine.ts";
 import type { AgentOptions } from "./options.ts";
 
@@ -40,7 +41,7 @@ export function openRollouts(
       return refusal ?? consensus.propose(command);
     },
     vet: (wish) => regionalJobs.vetForeign(wish),
-    trackedVersions: server?.job_tracked_versions ?? 6,
+    trackedVersions: trackedJobVersions(server),
     garbageAgeMs: server?.deployment_gc_threshold ?? defaultGarbageRules.deploymentAgeMs,
     timers,
     random,

@@ -17,7 +17,7 @@ import {
 import { NodeChanges, NodePools } from "#server/nodes";
 import type { DiskRoom } from "./disk-room.ts";
 import { writeGatewayEntries } from "./gateway-entries.ts";
-import { jobLimits } from "./job-limits.ts";
+import { jobLimits, trackedJobVersions } from "./job-limits.ts";
 import type { Machine } from "./machine.ts";
 import type { AgentOptions } from "./options.ts";
 
@@ -51,7 +51,7 @@ export function createUserServices(
   // Stopping a job is allowed even on a full disk, because it may free space.
   const proposeUnlessFull: Consensus["propose"] = async (command, requestId) =>
     (command.name === "jobDeregister" ? undefined : disk.refusal) ?? consensus.propose(command, requestId);
-  const trackedVersions = settings.server?.job_tracked_versions ?? 6;
+  const trackedVersions = trackedJobVersions(settings.server);
   const threads = {
     parser: new JobParser({ timers }),
     checker: new JobChecker(timers),
