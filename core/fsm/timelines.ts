@@ -70,7 +70,7 @@ function continued(known: Timeline, added: Timeline): Timeline {
 
 /**
  * Makes a timeline fit into its limit, or returns undefined if that is impossible. The first and the last event stay.
- * Of the others, reports of progress are dropped first, and then the oldest ones.
+ * The function drops reports of progress first, and then the oldest of the remaining events.
  */
 export function trimmedTimeline(timeline: Timeline): Timeline | undefined {
   const sizeOf = (measured: Timeline): number => encodeBinary(Timeline, measured).length;

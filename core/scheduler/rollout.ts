@@ -34,7 +34,7 @@ export function rolloutOf(store: Store, job: Job, slots: readonly number[]): Rol
   const { allocations } = store;
   const latest = store.latestDeployment(job.namespace, job.id);
   const reserved = store.rollouts.reservedFor(job);
-  // A reserved deployment that is paused or has ended holds the version back as any other does.
+  // A deployment that was reserved for this version stops placements while it is paused or after it has ended.
   const halted = reserved?.status === "running" ? undefined : reserved;
   const deployment = latest && isDeploymentOf(latest, job) ? latest : halted;
   const numbers = new Set(slots.map((slot) => allocations.columns.deployment.get(slot)));

@@ -18,7 +18,7 @@ interface OpenOptions {
   readonly isRepeatable: boolean;
 }
 
-/** What earlier streams have shown about the servers of a region. */
+/** An experience records which server of a region leads, and which servers earlier streams have found useless. */
 interface Experience {
   leader: string | undefined;
   /** The addresses of the servers that were silent or knew no leader. The most recent one is last. */

@@ -4,7 +4,7 @@ import type { Mirror } from "#integrations/envoy";
 /** A service that the proxy calls, possibly in another namespace or datacenter. */
 export type Called = Pick<UpstreamOption, "service" | "namespace" | "datacenter" | "meshGateway">;
 
-/** What a provider knows about the services that a proxy calls. The keys are those of `chainKey`. */
+/** A provider describes the services that a proxy calls through this interface. The keys come from `chainKey`. */
 export interface Chains {
   chain(key: string): DiscoveryChain | undefined;
   /** The instances of each target of a chain, by the target's ID. */

@@ -55,7 +55,7 @@ export function failedStatusAt({ allocations }: Store, slot: number): "failed" |
   return allocations.healthAt(slot) === "unhealthy" ? "unhealthy" : undefined;
 }
 
-/** What the servers know about a failed allocation, and the tasks whose logs may explain the failure. */
+/** A failed allocation has a timeline, and names the tasks whose logs may explain the failure. */
 export interface FailedAllocation {
   readonly timeline: Timeline;
   readonly loggedTasks: readonly string[];

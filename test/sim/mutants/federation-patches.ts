@@ -77,7 +77,7 @@ export const federationMutants: readonly (Mutant & { readonly witness: Federatio
   {
     name: "rolloutHoldsOtherJobs",
     row: "rollouts",
-    what: "the jobs of one region wait as long as any rollout is open",
+    what: "an open rollout also delays the jobs that run in only one region",
     file: "core/store/rollout-table.js",
     from: "this.get(namespace, id)?.staged?.version === version",
     to: "this.get(namespace, id) ? this.get(namespace, id).staged?.version === version : this.open.size > 0",
