@@ -32,7 +32,8 @@ export const damagedIdentity: Fault = {
     writeFileSync(snapshot, "interrupted");
     const agent = await startWholeAgent(folder, ports);
     afterwards(() => agent.stop());
-    assert.match(agent.output, /node\.json .*; the agent continues without it/);
+    // The API may answer before the output of the agent has been read.
+    await until("the log names the damage", () => /node\.json .*; the agent continues without it/.test(agent.output));
     assert.deepEqual(await nodeIds(agent), before, "the node is another one");
     assert.ok(isSame(task), "the running task was killed");
     assert.ok(!existsSync(snapshot), "the interrupted snapshot is still there");
@@ -81,6 +82,7 @@ export const fullDisk: Fault = {
       return !answer.ok && answer;
     });
     assert.match(await refused.text(), /is full: writes are refused until there is room/);
+    await until("the log says that the disk is full", () => agent.output.includes("is full"));
     assert.equal(agent.output.match(/is full/g)?.length, 1, "the log says once that the disk is full");
     disk.free();
     await until("writes are accepted again", async () => (await register()).ok);

@@ -31,7 +31,9 @@ export const forgottenRegion: Fault = {
       (await region.node())?.StatusDescription.includes("has forgotten 1 allocation"),
     );
     await expectUntouched(region.server, trial, task);
-    assert.match(region.client.output, /the region does not know 1 allocation of this node/);
+    await until("the node logs what is missing", () =>
+      region.client.output.includes("the region does not know 1 allocation of this node"),
+    );
   },
 };
 
@@ -65,7 +67,9 @@ export const stoppedAgent: Fault = {
     agent.signal("SIGCONT");
     await expectUntouched(agent, trial, task);
     await expectOneAllocation(agent, LASTING);
-    assert.match(agent.output, /this server was suspended, so its nodes get more time to report/);
+    await until("the server logs its pause", () =>
+      agent.output.includes("this server was suspended, so its nodes get more time to report"),
+    );
   },
 };
 
