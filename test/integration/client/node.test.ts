@@ -200,9 +200,11 @@ test("the node stays responsive while it stores many allocations of a large job"
   const stored = (): number => readdirSync(folder).filter((name) => name.endsWith(".alloc.json")).length;
   // The allocations are stopped already, so that the tasks themselves take no time.
   const stopped = { desiredStatus: "stop" } as const;
-  servers.place(...Array.from({ length: 40 }, () => allocationOf(newId(), job, stopped)));
-  await eventually("a part is stored", () => stored() > 0 && stored() < 40);
-  await eventually("everything is stored", () => stored() === 40);
+  // A fast machine stores a few dozen within one slice of time, and would then have no reason to pause.
+  const count = 300;
+  servers.place(...Array.from({ length: count }, () => allocationOf(newId(), job, stopped)));
+  await eventually("a part is stored", () => stored() > 0 && stored() < count);
+  await eventually("everything is stored", () => stored() === count);
 });
 
 test("tasks run in the order of their lifecycle, and all end with the leader", async () => {
