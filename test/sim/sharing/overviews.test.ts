@@ -15,15 +15,16 @@ async function start(prepare: (us: RulesRegion) => void, world = new RulesWorld(
       random,
       logger,
     });
-  open(us);
-  const overviews = open(eu);
+  const [ofUs, overviews] = [open(us), open(eu)];
+  const hasAllLists = () =>
+    (["jobs", "nodes"] as const).every((list) => overviews.get("us", list) && ofUs.get("eu", list));
   const nodes = () => overviews.get("us", "nodes");
   const answers = () => world.sent.filter(({ name }) => name === "overview.read").map(({ answerBytes }) => answerBytes);
   /** Compression runs in another thread, so the tests cannot say how much simulated time it takes. */
   const passUntil = async (isMet: () => unknown): Promise<void> => {
     while (!(await isMet())) await time.pass(50);
   };
-  return { world, time, us, nodes, answers, passUntil };
+  return { world, time, us, nodes, answers, hasAllLists, passUntil };
 }
 
 function addNodes(region: RulesRegion, from: number, count: number, name = "node"): void {
@@ -32,8 +33,8 @@ function addNodes(region: RulesRegion, from: number, count: number, name = "node
 }
 
 test("an overview follows its region, costs little while nothing changes, and ages while the region is away", async () => {
-  const { world, time, us, nodes, answers, passUntil } = await start((region) => addNodes(region, 1, 20));
-  await passUntil(() => nodes() && answers().length >= 4);
+  const { world, time, us, nodes, answers, hasAllLists, passUntil } = await start((region) => addNodes(region, 1, 20));
+  await passUntil(hasAllLists);
   world.sent.length = 0;
   await time.pass(60_000);
   expect(answers().length).toBeLessThanOrEqual(20);
