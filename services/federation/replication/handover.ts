@@ -24,7 +24,10 @@ export async function moveAuthority(local: LocalRules, region: string, isForced:
   const request = { authority: local.authority, region, isForced: false };
   const given = await regions.send(local.authoritativeRegion, messages.giveUp, request, OPTIONS);
   const orderly = given.ok ? await take(given.value, false) : given;
-  const taken = orderly.ok || !isForced ? orderly : await take(local.authority, true);
+  // A first authority needs a higher epoch to replace another first one. A region that has not joined yet uses force
+  // only to give up its own rules, which must not affect the other regions.
+  const raisesEpoch = !orderly.ok || (orderly.value.epoch === 1 && local.state?.hasJoined === true);
+  const taken = isForced && raisesEpoch ? await take(local.authority, true) : orderly;
   if (taken.ok) return local.adopt(taken.value, "follower", isForced);
   const hint = taken.failure.hint ?? `${STATUS_HINT}; if the old authority is lost, use -force`;
   return { ok: false, failure: { ...taken.failure, hint } };

@@ -348,6 +348,27 @@ test("the others follow a region that is forced before it has ever reached the a
   expect(world.regions.map(({ rules }) => rules.authority.authoritativeRegion)).toEqual(["us", "us", "us"]);
 });
 
+test.each(["eu", "us", "ap"] as const)(
+  "forcing the first authority through %s replaces a region that was forced without having reached it",
+  async (through) => {
+    const regions = start();
+    const { world, eu, ap } = regions;
+    orThrow(eu.write(policy("first")));
+    ap.isCut = true;
+    await world.time.pass(1000);
+    expect((await world.finish(ap.rules.setAuthority("ap", true))).ok).toBe(true);
+    world.heal(ap);
+    await world.time.pass(1000);
+    expect(world.regions.map(({ rules }) => rules.authority.authoritativeRegion)).toEqual(["eu", "eu", "ap"]);
+    expect((await world.finish(regions[through].rules.setAuthority("eu", true))).ok).toBe(true);
+    await world.time.pass(60_000);
+    for (const region of world.regions) {
+      expect(region.rules.authority.authoritativeRegion).toBe("eu");
+      expect(policiesOf(region)).toEqual(["first"]);
+    }
+  },
+);
+
 test("an authority that has lost its data cannot be bootstrapped, even before the others have told it", async () => {
   const { world, time, eu } = await started();
   eu.isCut = true;
