@@ -32,7 +32,7 @@ export async function federation(): Promise<boolean> {
   });
 }
 
-/** Compares the longest way to the leader of `us`, which begins at a follower of `eu`, with the shortest. */
+/** Compares a request that a follower of `eu` forwards to the leader of `us` with one that goes there directly. */
 async function compare({ regions: [eu, us] }: DistantRegions, name: string, request: RequestInit): Promise<boolean> {
   const [leader, [entry] = []] = [await us?.leader(), await eu?.followers()];
   assert.ok(leader && entry);
@@ -50,7 +50,7 @@ async function compare({ regions: [eu, us] }: DistantRegions, name: string, requ
   return report({ name: `forwarded ${name} ÷ (local ${name} + ${ROUND_TRIP_MS} ms)`, values, atMost: 1.2 });
 }
 
-/** Alternates between the two ways, so that other work on the machine affects both alike. */
+/** Alternates between direct and forwarded requests, so that other work on the machine affects both alike. */
 async function measure(
   leader: RegionServer,
   entry: RegionServer,

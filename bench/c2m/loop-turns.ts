@@ -9,7 +9,7 @@ const IDLE_LOOP = fileURLToPath(new URL("./idle-loop.js", import.meta.url));
 /** The processor time of the main thread in nanoseconds is the first number in this file (Linux only). */
 const PROCESSOR_TIME = `/proc/self/task/${process.pid}/schedstat`;
 
-/** All times are in milliseconds, at p99.9. */
+/** The measurements of an event loop. All times are in milliseconds, and at p99.9 unless a field says otherwise. */
 export interface LoopTimes {
   readonly delayMs: number;
   /** The delay at p99, for runs that are too short for p99.9. */

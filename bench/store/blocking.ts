@@ -5,7 +5,10 @@ import { connectAs, openMany } from "./connections.ts";
 import { MeasuredServer } from "./measured-server.ts";
 
 const PARKED = 10_000;
-/** These queries come first and do not count, because they also make the young generation of the heap grow. */
+/**
+ * The number of warm-up queries. Their memory is not counted, because it includes the growth of the young generation of
+ * the heap.
+ */
 const WARM_UP_PARKED = 4000;
 const WOKEN = 10;
 const WARM_UP_PAIRS = 3;
@@ -58,7 +61,7 @@ function release(sockets: readonly Socket[]): void {
   if (ended > 0) throw new Error(`${ended} queries have not waited`);
 }
 
-/** Returns the processor time in which a server writes a variable many times and answers those who wait for it. */
+/** Returns the processor time that a server needs to write a variable many times and answer the waiting queries. */
 async function wakeUpMs(server: MeasuredServer): Promise<number> {
   const write = (value: number) => server.call("PUT", "/v1/var/watched", { Items: { value: String(value) } });
   let { index } = await write(-1);

@@ -1,4 +1,4 @@
-/** Measures a real server that has the large state, while jobs come and go and callers read as much as they can. */
+/** Measures a real server with a large state, while jobs come and go and callers read as much as they can. */
 import { buffer } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { persistForBackup } from "#core/fsm";
@@ -72,7 +72,7 @@ async function pages(large: MeasuredServer, smallArchive: Buffer, folder: string
   return report({ name: "CPU for pages of lists ÷ the same with a small state", values: ratios, atMost: 1.5 });
 }
 
-/** Repeats each kind of work, with a pause after each time, until the time is over. */
+/** Repeats each kind of work, with a pause after each round, until `CHURN_MS` has passed. */
 async function runAll(server: MeasuredServer, jobs: number): Promise<void> {
   const get = (path: string) => server.call("GET", path);
   let token = "";

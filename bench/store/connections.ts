@@ -5,7 +5,7 @@ import { connect, type Socket } from "node:net";
 const PER_ADDRESS = 100;
 const OPENED_AT_ONCE = 200;
 
-/** Connects from a loopback address that depends on the number of the connection. */
+/** Opens the connection with the given number. It varies the source address to stay within the limit per address. */
 export function connectAs(number: number, port: number): Socket {
   const localAddress = `127.1.0.${1 + Math.floor(number / PER_ADDRESS)}`;
   return connect({ host: "127.0.0.1", port, localAddress });

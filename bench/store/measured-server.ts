@@ -36,7 +36,9 @@ export class MeasuredServer implements AsyncDisposable {
     return answer;
   }
 
-  /** Sends a request on a connection that stays open. Throws unless it succeeds. Only the start of a long body is kept. */
+  /**
+   * Sends a request on a keep-alive connection, and throws if the request fails. Only the start of a long body is kept.
+   */
   call(method: string, path: string, body?: object): Promise<Answer> {
     return new Promise((resolve, reject) => {
       const options = { host: "127.0.0.1", port: this.ports.http, method, path, agent: this.#agent };

@@ -8,7 +8,7 @@ export async function settledBytes(): Promise<number> {
   const collect = runInNewContext("gc") as () => void;
   for (let round = 0; round < 2; round++) {
     collect();
-    // Other threads return the freed memory to the system.
+    // Give the background threads of the collector time to return the freed memory to the system.
     await sleep(200);
   }
   return process.memoryUsage.rss();

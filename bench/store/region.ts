@@ -12,7 +12,7 @@ import { sampleEvaluation, sampleGroup, sampleJob, sampleNode, sampleTask } from
 export const ALLOCATIONS_PER_JOB = 1000;
 const ALLOCATIONS_PER_NODE = 330;
 const REPORTS_PER_ENTRY = 250;
-/** The number of different reports. Each has other times, as the reports of real tasks have. */
+/** The number of distinct reports. They differ in their timestamps, like the reports of real tasks. */
 const REPORT_VARIANTS = 4096;
 
 /** A state that the real scheduler and state machine fill, without a log on disk. */
@@ -78,7 +78,9 @@ export class FilledRegion {
     return encodeCommand(command, { timeMs: this.#startMs + this.store.lastIndex, seed: 1, requestId: "" });
   }
 
-  /** Returns the report of a task that has started within an hour, with a few seconds between its events. */
+  /**
+   * Returns the report of a task that starts at a random time within one hour, with a few seconds between its events.
+   */
   #newDetails(): Uint8Array {
     let timeMs = this.#startMs + this.#random.below(3_600_000);
     const details = orThrow(decodeBinary(AllocationDetails, startedTaskDetails(timeMs)));

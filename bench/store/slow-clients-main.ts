@@ -1,11 +1,17 @@
-/** The process of the slow clients. It reports when all are connected, and answers each message with their number. */
+/**
+ * The process of the slow clients. It reports when all are connected, and answers each message with the number of open
+ * connections.
+ */
 import type { Socket } from "node:net";
 import { connectAs, openMany } from "./connections.ts";
 
-/** Each client sends one more byte in this time. */
+/** The interval at which each slow sender writes one more byte. */
 const TRICKLE_MS = 10_000;
 const STEP_MS = 100;
-/** Only a few readers ask for the long list, because each of them holds several megabytes of the kernel's memory. */
+/**
+ * Only one slow reader in this many asks for the long list, because each unread response occupies megabytes of kernel
+ * memory.
+ */
 const LONG_LIST_ONE_IN = 1000;
 const HOST = "HTTP/1.1\r\nHost: localhost\r\n";
 

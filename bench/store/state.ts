@@ -26,7 +26,7 @@ interface PackrPackage {
 }
 
 export async function fill(jobs: number): Promise<{ region: FilledRegion; isMet: boolean }> {
-  // The compiled code and the young generation of the heap do not grow with the state, so they are there beforehand.
+  // Warm up first, so that the compiled code and the young generation of the heap are not counted as part of the state.
   runJobs(new FilledRegion(WARM_UP_JOBS), WARM_UP_JOBS);
   const before = await settledBytes();
   const region = runJobs(new FilledRegion(jobs), jobs);
@@ -90,7 +90,7 @@ function checkSame(store: Store, restored: Store): void {
       throw new Error(`the restored state differs at allocation ${store.allocations.idAt(slot)}`);
 }
 
-/** Applies the reports of some jobs, alternately without views and while views of a hundred earlier states are open. */
+/** Measures how much slower node reports are applied while frozen views of a hundred earlier states are open. */
 export function frozenViews(region: FilledRegion, jobs: number): boolean {
   const write = (round: number, views: number): number => {
     const ids = Array.from(

@@ -7,7 +7,10 @@ import { fill, frozenViews, snapshots } from "./state.ts";
 const JOBS = 1000;
 const SMALL_JOBS = 10;
 
-/** Measures a state of a million allocations. docs/benchmarks.md explains the parts. `scale` multiplies the jobs. */
+/**
+ * Measures a state of a million allocations. docs/benchmarks.md explains the parts. `scale` multiplies the number of
+ * jobs.
+ */
 export function store(scale: number): Promise<boolean> {
   const jobs = Math.ceil(JOBS * scale);
   return withDataFolder(async (folder) => {

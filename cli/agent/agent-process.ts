@@ -11,7 +11,10 @@ export interface AgentProcess extends Pick<DiagnosisOptions, "log" | "logFile" |
   readonly tls: AgentTls | undefined;
 }
 
-/** `readOptions` reads the configuration files again, and applies the same flags as at the start. */
+/**
+ * Opens the log and loads the certificates. A reload calls `readOptions`, which must read the configuration files again
+ * and apply the same flags as at the start.
+ */
 export function openProcess(options: AgentOptions, readOptions: () => Result<AgentOptions>): Result<AgentProcess> {
   const nowMs = (): number => systemClock.nowMs();
   const [file, tls] = [LogFile.open(options.settings, nowMs), AgentTls.open(options, systemClock)];

@@ -89,7 +89,7 @@ export async function startClientAgent(
   return ok({ httpPort: bound.value, directory, leave });
 }
 
-/** Looks for servers in Consul and at cloud providers. Aborting the result ends the search at the providers. */
+/** Looks for servers in Consul and at cloud providers. The returned controller aborts the cloud search. */
 function findServers(options: AgentOptions, machine: Machine, link: RpcLink): AbortController {
   const search = new AbortController();
   const node = {

@@ -5,7 +5,7 @@ import type { MeshSource } from "#mesh/source";
 
 /**
  * Returns a source that asks Consul with the token of a service. Services with the same permissions share their
- * queries. The agent's own token is never used, because it would get the certificate of any service.
+ * queries. The agent's own token is never used, because that token could obtain the certificate of any service.
  */
 export function consulMeshSource(
   cluster: ConsulCluster,
@@ -19,7 +19,8 @@ export function consulMeshSource(
   return {
     watch(proxy, observer) {
       let current: { readonly key: string; readonly watch: Disposable } | undefined;
-      // The default policy changes if Consul is restarted with other ACL settings, and no query reports that.
+      // The default policy changes if Consul is restarted with other ACL settings, and no query reports that. So the
+      // source is replaced whenever the policy or the datacenter in `cluster.facts` changes.
       const follow = (): void => {
         const { attributes, defaultAllow = false } = cluster.facts ?? {};
         const view = { datacenter: attributes?.["datacenter"] ?? "", defaultAllow };

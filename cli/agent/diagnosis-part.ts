@@ -8,7 +8,10 @@ import type { DiagnosisPort } from "#server/http";
 import { joinAddress, type Peers } from "#server/peers";
 import type { ServerPart } from "./server-part.ts";
 
-/** On this stream, a server sends a request as JSON. It gets a `Result` as JSON, and then the body of the answer. */
+/**
+ * The name of the peer stream for diagnosis requests. The caller sends a request as JSON, and receives a `Result` as
+ * JSON, followed by the body of the answer.
+ */
 const SERVICE = "diagnosis";
 
 /** Lets the servers of a region ask each other about their processes. */
@@ -41,7 +44,7 @@ async function answer(stream: Duplex, request: Buffer, own: Diagnose): Promise<v
     yield Buffer.from(JSON.stringify(answered.ok ? ok(null) : answered));
     if (answered.ok) for await (const { data } of answered.value.frames) if (data) yield data;
   }
-  // After a failure, the pipeline destroys the stream, which tells the other server.
+  // Errors need no handling here: the pipeline destroys the stream, and the other server notices that.
   await pipeline(messages(), stream).catch(() => undefined);
 }
 

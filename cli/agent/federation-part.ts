@@ -37,7 +37,10 @@ export function openFederation(
   return { regions: new RegionMessenger({ ...ports, streams: regionStreams }), regionStreams };
 }
 
-/** Returns the function with which the HTTP API reaches regions. `connectHere` connects to the API of this agent. */
+/**
+ * Returns the function that the HTTP API uses to connect to a region. For the local region, it calls `connectHere`,
+ * which connects to the API of this agent.
+ */
 export function regionConnector(
   { regions, regionStreams }: FederationPart,
   connectHere: (callerAddress: string) => Duplex,

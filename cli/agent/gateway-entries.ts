@@ -8,9 +8,8 @@ import type { AgentConsul } from "#client/consul";
 const ENTRIES_MAX = 32;
 
 /**
- * Writes the configuration entries of a job's gateways, to the native mesh or, with the token of this server, to
- * Consul. The entries are never deleted,
- * because other jobs and regions may share them.
+ * Writes the configuration entries of a job's gateways to the native mesh or to Consul. Requests to Consul use the
+ * token of this server. The entries are never deleted, because other jobs and regions may share them.
  */
 export async function writeGatewayEntries(
   job: Job,
@@ -43,7 +42,8 @@ async function write({ cluster: name, namespace, entry }: GatewayEntry, consul: 
   const cluster = consul.cluster(name);
   if (!cluster.ok) return cluster;
   if (cluster.value.api) return cluster.value.api.writeEntry(entry, { namespace });
-  // A server without a consul block keeps no connection, but a Consul may listen at the default address.
+  // A server without a consul block keeps no connection, but Consul may still listen at the default address. Connect
+  // just for this write.
   const api = await cluster.value.settings.connect();
   return api.ok ? api.value.writeEntry(entry, { namespace }).finally(() => api.value.close()) : api;
 }

@@ -217,7 +217,7 @@ function notConnected({ consensus }: ServerPart, nodeId: string): Result<never> 
   });
 }
 
-/** Removes everything that is no longer needed, however young it is. Records of rollouts go after their jobs. */
+/** Removes everything that is no longer needed, regardless of its age. Rollout records are collected after jobs. */
 async function collectGarbage({ tokens, leader, rollouts }: ServerPart): ReturnType<HttpPorts["collectGarbage"]> {
   const collected = await tokens.collector.collect(0);
   const reaped = collected.ok ? await leader.collectGarbage() : collected;

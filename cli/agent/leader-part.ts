@@ -21,7 +21,7 @@ interface Term {
 type Log = Pick<Consensus, "store" | "propose">;
 type Ports = Pick<Machine, "clock" | "timers" | "random" | "logger"> & {
   readonly afterInput: (run: () => void) => void;
-  /** The simulator measures nothing. */
+  /** Undefined in the simulator, which records no metrics. */
   readonly telemetry?: Telemetry;
 };
 

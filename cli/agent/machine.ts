@@ -11,7 +11,7 @@ import type { AgentTls } from "./agent-tls.ts";
 /** The queue for slices of background work. A process has one event loop, so all parts share one queue. */
 export const slices = new SliceQueue(setImmediate);
 
-/** Runs long work in the slices of that queue. */
+/** Runs a long computation in short slices on the shared queue, so that it does not block the event loop. */
 export function inSlices<T>(steps: Generator<undefined, T, undefined>): Promise<T> {
   return inTurns(steps, { clock: systemClock, nextTurn: () => new Promise(slices.add) });
 }
@@ -24,7 +24,7 @@ export interface Machine {
   readonly logger: Logger;
   readonly consul: AgentConsul;
   readonly outages: Outages;
-  /** Answers the requests about this process. */
+  /** Answers diagnosis requests about this process, such as those for its log or a profile. */
   readonly diagnose: Diagnose;
   readonly telemetry: Telemetry;
   readonly readMetrics: (format: string) => Promise<MetricsAnswer>;

@@ -42,7 +42,7 @@ test("a scrape of 10,000 jobs takes many short turns, and concurrent scrapes sha
   expect(turns).toBeGreaterThan(10);
 });
 
-test("the format of Prometheus must be turned on outside of -dev", async () => {
+test("without -dev, the Prometheus format is refused unless it is enabled", async () => {
   const telemetry = orThrow(createTelemetry({}, "box", { clock: systemClock, random: systemRandom }));
   expect(await new MetricsPage(telemetry, false).read("prometheus")).toMatchObject({ status: 415 });
 });

@@ -5,8 +5,8 @@ import { inSlices } from "./machine.ts";
 /** The approximate length of the parts in which a long answer is sent. */
 const PART_LENGTH = 256 * 1024;
 /**
- * A long answer is reused for this many times as long as it took to build. Anybody may read the metrics, and could
- * otherwise keep a large region's leader busy with them.
+ * An answer with several parts is cached for the time that it took to build, multiplied by this factor. Anybody may
+ * read the metrics, and could otherwise keep a large region's leader busy with them.
  */
 const REUSE_FACTOR = 4;
 

@@ -68,7 +68,7 @@ export interface AgentOptions {
   readonly clientEnabled: boolean;
   /** The RPC addresses (`host:port`) of the servers, for an agent that does not run a server. */
   readonly serverAddresses: readonly string[];
-  /** The auto-join strings with which such an agent finds more servers. They may contain credentials. */
+  /** The cloud auto-join strings that an agent without a server uses to find servers. They may contain credentials. */
   readonly serverSearches: readonly string[];
   readonly introductionToken: string | undefined;
   readonly logLevel: LogLevel;
@@ -133,8 +133,8 @@ export function resolveOptions(files: AgentSettings, flags: AgentFlags, hostname
 }
 
 /**
- * `-dev` always runs a server and a client. Tools generate files in which unused keys are `false` or 0, and Nomad treats
- * these values as unset.
+ * Adjusts the settings for `-dev`: enables the server and the client, and drops a `bootstrap_expect` of 0. Generated
+ * configuration files often set unused keys to `false` or 0, and Nomad treats these values as unset.
  */
 function forDev(files: AgentSettings): AgentSettings {
   const { bootstrap_expect: expected, ...server } = files.server ?? {};

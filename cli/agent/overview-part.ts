@@ -5,7 +5,7 @@ import { readOverview, YieldQueue } from "#server/http";
 import type { Machine } from "./machine.ts";
 import type { AgentOptions } from "./options.ts";
 
-/** Connects the overviews of the regions with the state of this one. */
+/** Creates the service that exchanges overviews with the other regions, and gives it this region's state to read. */
 export function openOverviews(
   { acl }: AgentOptions["settings"],
   regions: Regions,

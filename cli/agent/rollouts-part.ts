@@ -34,7 +34,8 @@ export function openRollouts(
   const rollouts = new Rollouts({
     ...common,
     regions,
-    // A full disk refuses new jobs. It must not hold up a stop, or a rollout that other regions have accepted.
+    // If the disk is full, only the preparation of a new job version is refused. Stopping a job must still work, and so
+    // must continuing a rollout that other regions have accepted.
     async propose(command) {
       const job = command.name === "rolloutPrepare" ? command.payload.claim.job : null;
       const refusal = job ? (disk.refusal ?? (await jobs.prepareGateways(job))) : undefined;

@@ -47,7 +47,8 @@ export async function openRpc(
     (kind, stream) => (kind === "http" ? tunnel.accept(stream) : gate.serve(kind, stream)),
   );
   regionStreams.serve("region-http", (stream, from, callerAddress) => {
-    // The name of the region is added because regions may use the same private addresses, and each has its own quotas.
+    // Quotas are counted per address. Regions may use the same private addresses, so the name of the region is appended
+    // to keep their callers apart.
     stream.remoteAddress = `${callerAddress.toString()}@${from}`;
     tunnel.accept(stream);
   });

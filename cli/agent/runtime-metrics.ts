@@ -2,12 +2,14 @@ import { performance, PerformanceObserver } from "node:perf_hooks";
 import { getHeapStatistics } from "node:v8";
 import { type Metrics, reading } from "#core/telemetry";
 
-/** The interval of the timer whose lateness is the delay of the event loop. */
+/** The interval of the probe timer. The event loop delay is measured by how late this timer fires. */
 const PROBE_MS = 100;
 /** The processor time is read once in this many probes. */
 const PROBES_PER_SAMPLE = 10;
 
-/** Measures the process itself, until the result is disposed of. */
+/**
+ * Records the memory, garbage collection, event loop and CPU metrics of this process until the result is disposed of.
+ */
 export function measureRuntime(metrics: Metrics, isServer: boolean): Disposable {
   const collections = { count: 0, pausesNs: 0 };
   const observer = new PerformanceObserver((entries) => {

@@ -77,7 +77,7 @@ export class SelfReport {
     return isAny(this.#options.rpcAddress) ? "127.0.0.1" : this.#options.rpcAddress;
   }
 
-  /** Returns the settings of the files, with the values that flags and defaults have decided in their place. */
+  /** Returns the effective configuration: the settings from the files, with flags and defaults applied. */
   #config(): Record<string, unknown> {
     const options = this.#options;
     const { settings, ports } = options;

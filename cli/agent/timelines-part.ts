@@ -11,7 +11,7 @@ const NODE_TIMEOUT_MS = 3000;
 
 type Ports = ConstructorParameters<typeof TimelineRecorder>[0];
 
-/** Records timelines whenever this server leads, until the result is disposed of. */
+/** Records timelines whenever this server is the leader, until the result is disposed of. */
 export function openTimelines(
   { settings: { server = {} } }: AgentOptions,
   { consensus, disk }: ServerPart,

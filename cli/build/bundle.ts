@@ -20,8 +20,8 @@ export function bundle(dist: string, modules: readonly string[]): Promise<Readon
 }
 
 /**
- * Like `bundle`, but for the modules of a single command. It leaves out all modules that the command does not use. With
- * many commands, that would result in hundreds of small files.
+ * Like `bundle`, but for the modules of a single command. It leaves out all modules that the command does not use.
+ * Doing this for all commands would result in hundreds of small files.
  */
 export function bundleAlone(dist: string, modules: readonly string[]): Promise<ReadonlyMap<string, string>> {
   const codeSplitting: OutputOptions["codeSplitting"] = { groups: [{ name: "start", tags: ["$initial"] }] };

@@ -44,7 +44,7 @@ ${role === "server" ? serverBlock(servers, own.length, gossipKey) : clientBlocks
 `;
 }
 
-/** `servers` are those of all regions, and `expected` is the number of servers in this one. */
+/** `servers` lists the servers of all regions, and `expected` is the number of servers in the agent's own region. */
 function serverBlock(servers: readonly AgentPlan[], expected: number, gossipKey: string): string {
   const authority = servers.length > expected ? `\n  authoritative_region = "${servers[0]?.region}"\n` : "";
   return `server {

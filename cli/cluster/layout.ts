@@ -53,7 +53,7 @@ export async function planAgents(size: ClusterSize, firstPort: number): Promise<
   return plans;
 }
 
-/** The names of agents begin with their region if there are several. */
+/** Lists the agents of a region. If there are several regions, each name begins with the name of the region. */
 function agentsOf(region: string, { regions, servers, clients }: ClusterSize): Omit<AgentPlan, "ports">[] {
   const prefix = regions.length > 1 ? `${region}-` : "";
   const named = (role: AgentPlan["role"], length: number): Omit<AgentPlan, "ports">[] =>

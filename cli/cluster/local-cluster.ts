@@ -192,7 +192,10 @@ export class LocalCluster {
     await Promise.all(this.#agents.map((agent) => agent.block(this.#portsHiddenFrom(agent.plan))));
   }
 
-  /** An agent that is cut off also blocks its own ports. The two sides of a cut between regions block each other's. */
+  /**
+   * Returns the RPC and gossip ports that an agent must block. An agent that is cut off blocks those of all agents,
+   * including its own. If a region is cut off, the agents on each side block the ports of the other side.
+   */
   #portsHiddenFrom(own: AgentPlan): number[] {
     const isHidden = ({ region }: AgentPlan): boolean =>
       this.#cut.has(own.name) || (region !== own.region && (this.#cut.has(region) || this.#cut.has(own.region)));

@@ -3,7 +3,10 @@ import { type LogEntry, loggerOf, type LogWriter, reachesLevel } from "#cli/plat
 
 const RECENT_MAX = 1000;
 
-/** The log of an agent. Besides writing it, it keeps the latest entries, and lets monitors follow it at any level. */
+/**
+ * The log of an agent. It writes entries to its outputs, keeps the latest ones in memory, and passes entries of every
+ * level to the monitors that follow it.
+ */
 export class AgentLog {
   readonly logger: Logger;
   /** The lowest level that is written and kept. */

@@ -8,7 +8,7 @@ import { redactText } from "./redact.ts";
 
 const FILE_BYTES_MAX = 256 * 1024 * 1024;
 
-/** The folder of a debug bundle. All text passes through `redactText` on its way into it. */
+/** The folder of a debug bundle. All text passes through `redactText` before it is written. */
 export class Bundle {
   readonly folder: string;
   /** The reason for each file that is missing or incomplete. */

@@ -47,7 +47,7 @@ async function textOf(answer: Result<NodeAnswer>): Promise<string> {
   return text;
 }
 
-test("a monitor gets the latest lines, and then lines below the level of the agent", async () => {
+test("a monitor gets the latest lines, and then new ones even if they are below the agent's log level", async () => {
   const { log, written, hangUp, ask } = agent();
   for (const message of ["first", "second"]) log.logger.log("info", message);
   const read = readerOf(await ask("agent.monitor", { log_level: "debug", log_json: "true", tail: "1", plain: "true" }));
@@ -63,7 +63,7 @@ test("a monitor gets the latest lines, and then lines below the level of the age
   expect([await end, log.followerCount]).toEqual([undefined, 0]);
 });
 
-test("a silent monitor gets heartbeats", async () => {
+test("a monitor gets heartbeats while nothing is logged", async () => {
   const { clock, ask } = agent();
   const read = readerOf(await ask("agent.monitor"));
   expect(await read()).toBe("{}\n");
@@ -84,7 +84,7 @@ test("a monitor that reads too slowly is told how many lines it has missed", asy
   expect([dropped > 1000, text.split("[DEBUG]").length - 1 + dropped]).toEqual([true, 3000]);
 });
 
-test("without access control, the machine and the profiles need enable_debug", async () => {
+test("without access control, host data and profiles need enable_debug", async () => {
   const { ask } = agent({ allowsDebugging: false });
   for (const endpoint of ["agent.host", "agent.profile", "debug.profile"])
     expect(await ask(endpoint, { id: "cmdline" })).toMatchObject({ failure: { code: "denied" } });

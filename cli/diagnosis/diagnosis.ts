@@ -31,7 +31,9 @@ export type Diagnose = (request: DiagnosisRequest, signal: AbortSignal) => Promi
 
 type Answerer = (parameters: Parameters, signal: AbortSignal) => Result<Body> | Promise<Result<Body>>;
 
-/** Returns the function that answers the requests about this process, through whichever agent they have come. */
+/**
+ * Returns the function that answers diagnosis requests about this process, including those that other agents forward.
+ */
 export function diagnosisOf(options: DiagnosisOptions): Diagnose {
   const answerers = answerersOf(options);
   return async ({ endpoint, parameters, isAuthorized }, signal) => {

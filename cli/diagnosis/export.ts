@@ -55,7 +55,7 @@ export class LogExports {
     return ok(this.#journalLines(follows ? [...options, "--follow", "--no-tail"] : options, signal));
   }
 
-  /** Yields the output of journalctl, followed by its complaints, which say why a journal is empty. */
+  /** Yields the output of journalctl, followed by its error output, which may explain why a journal is empty. */
   async *#journalLines(options: readonly string[], signal: AbortSignal): AsyncGenerator<Uint8Array | string> {
     const child = spawn("journalctl", options, { stdio: ["ignore", "pipe", "pipe"], signal });
     let complaint = "";
@@ -74,7 +74,7 @@ export class LogExports {
   }
 }
 
-/** The file is opened only when somebody reads it, so that an answer that is never sent leaves no descriptor open. */
+/** Streams a file. It is opened only on the first read, so an answer that is never sent leaves no descriptor open. */
 async function* contentOf(path: string): AsyncGenerator<Uint8Array> {
   yield* createReadStream(path) as AsyncIterable<Buffer>;
 }

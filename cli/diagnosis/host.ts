@@ -2,12 +2,12 @@ import { readFile, statfs } from "node:fs/promises";
 import { hostname, machine, networkInterfaces, release, type, version } from "node:os";
 import { REDACTED } from "#core/config";
 
-/** The variables whose values are shown. Any other may hold a secret, whatever its name is. */
+/** Matches the environment variables whose values are shown. Any other may hold a secret, whatever its name is. */
 const HARMLESS =
   /^(?:PATH|HOME|PWD|USER|LOGNAME|SHELL|TERM|TZ|TMPDIR|HOSTNAME|LANG|LC_[A-Z]+|NODE_OPTIONS|UV_THREADPOOL_SIZE)$/;
 const MIB = 1024 * 1024;
 
-/** Returns the body of `/v1/agent/host`. It shows the use of the disks that hold `folders`. */
+/** Returns the body of `/v1/agent/host`. It includes the usage of the disks that hold `folders`. */
 export async function hostData(folders: readonly string[]): Promise<string> {
   const variables = Object.entries(process.env).map(([name, value]) => [name, HARMLESS.test(name) ? value : REDACTED]);
   return JSON.stringify({

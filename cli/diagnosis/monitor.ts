@@ -5,7 +5,7 @@ import { type Body, countOf, flagOf, type Parameters } from "./parameters.ts";
 
 const MONITORS_MAX = 64;
 const TAIL_MAX = 1000;
-/** The maximum number of characters that wait for a monitor. Further lines are dropped, and the monitor is told. */
+/** The maximum number of characters buffered for a monitor. Further lines are dropped, and the monitor is told. */
 const UNREAD_MAX = 1024 * 1024;
 const HEARTBEAT_MS = 10_000;
 

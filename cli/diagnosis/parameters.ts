@@ -15,7 +15,7 @@ export function flagOf(parameters: Parameters, name: string): Result<boolean> {
   return err("bad_request", `Unknown option for ${name.replaceAll("_", " ")}: ${cause}`, { field: name });
 }
 
-/** Reads a whole number. The least one that is allowed is also the default. */
+/** Reads an integer parameter in the range from `least` to `most`. The default is `least`. */
 export function countOf(parameters: Parameters, name: string, least: number, most: number): Result<number> {
   const count = Number(parameters[name] || least);
   if (Number.isInteger(count) && count >= least && count <= most) return ok(count);

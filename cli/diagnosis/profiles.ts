@@ -15,8 +15,8 @@ interface Recipe {
 }
 
 /**
- * The profiles of the heap are samples of where memory was allocated. There is no snapshot of the heap, because it would
- * contain the root keys, and taking it would stop the agent for seconds.
+ * The available profiles by name. The heap profiles sample where memory was allocated. Heap snapshots are not offered,
+ * because they would contain the root keys, and taking one would block the agent for seconds.
  */
 const recipes: ReadonlyMap<string, Recipe> = new Map([
   ["profile", { begin: [["Profiler.enable"], ["Profiler.start"]], end: "Profiler.stop" }],
@@ -54,7 +54,10 @@ export class Profiles {
   }
 }
 
-/** Lets the answer begin before the profile is complete, because a server waits only a few seconds for a node. */
+/**
+ * Wraps an unfinished profile in a body, so that the answer can begin at once. A server that forwards the request waits
+ * only a few seconds for the start of a node's answer.
+ */
 async function* later(profile: Promise<Result<string>>): AsyncGenerator<string> {
   yield orThrow(await profile);
 }

@@ -8,6 +8,6 @@ test.each([
   [`hvs.${"planted".repeat(4)} has expired`, "<redacted> has expired"],
   ['db_password="planted" user=kim', 'db_password="<redacted>" user=kim'],
   ["the token known-secret was refused", "the token <redacted> was refused"],
-])("%s loses its secret", (text, redacted) => {
+])("redacts the secret in %s", (text, redacted) => {
   expect(redactText(text, ["known-secret"])).toBe(redacted);
 });

@@ -2,14 +2,14 @@ import { REDACTED, withoutUrlSecrets } from "#core/config";
 
 /** Matches JWTs, and the tokens of Vault and OpenBao. */
 const TOKEN = /\b(?:eyJ[\w.-]{16,}|(?:hv[sbr]|s)\.[\w-]{24,})/g;
-/** Matches a value that follows a telling name in a message, as in `password=…` or `Authorization: Bearer …`. */
+/** Matches a value whose label marks it as a secret, as in `password=…` or `Authorization: Bearer …`. */
 const NAMED_VALUE = /((?:token|secret|password|passwd)=(?:\\?")?|Bearer )[^\s"\\]+/gi;
 /** The members whose content users choose freely, so that nobody can tell whether it is secret. */
 const FREE_FORM: ReadonlySet<string> = new Set(["Meta", "Options", "Config", "Args", "HTTPAPIResponseHeaders"]);
 
 /**
- * Removes what looks like a secret from a text, and the `known` secrets. The bundle contains only answers without secret
- * fields, but a message may quote one.
+ * Removes the `known` secrets from a string, and anything that looks like a secret. The answers in a bundle have no
+ * secret fields, but a message in them may still quote a secret.
  */
 export function redactText(text: string, known: readonly string[]): string {
   const cleaned = withoutUrlSecrets(text).replace(TOKEN, REDACTED).replace(NAMED_VALUE, `$1${REDACTED}`);

@@ -50,8 +50,8 @@ export async function readAllRegions<T>(
 }
 
 /**
- * Looks in all regions for an object that this one lacks, and returns a hint that says where it is. Tables show the ids
- * of other regions, so people paste them into commands that ask only one.
+ * Looks in all regions for an object that was not found in this region, and returns a hint that says where it is. Users
+ * often copy an id from a table of all regions into a command that asks only one region.
  */
 export async function hintAtOtherRegions<T>(
   context: Context,

@@ -114,7 +114,8 @@ export class HttpTransport implements ApiTransport {
     };
     return new Promise((resolve) => {
       const failed = (error: Error): void => resolve(this.#unreachable(request, error));
-      // A stream has a signal. It gets a connection of its own, because it would keep one of the few shared ones for long.
+      // A request with a signal is a stream. It gets its own connection, because it would otherwise tie up one of the
+      // few pooled connections for a long time.
       const agent = options.isPlain && !signal ? this.#agent : undefined;
       const call = start(
         { ...options, method: request.method, headers, agent, signal, timeout: CONNECT_TIMEOUT_MS },

@@ -10,7 +10,7 @@ export type OwnedKind = "allocation" | "evaluation" | "deployment" | "scaling-po
  * - `list`: the one in the query, or `*`. Rows of namespaces in which the caller lacks the capability are left out.
  * - `rows`: like `list`, but a caller without the capability gets an empty list instead of a refusal.
  * - `job` and `volume`: the one into which the object in the body would be written.
- * - any other: that of the object whose id the request contains.
+ * - an `OwnedKind`: the namespace of the object whose id the request contains.
  */
 export type NamespaceSource = "query" | "list" | "rows" | "job" | "volume" | OwnedKind;
 
@@ -32,7 +32,7 @@ export type Access =
   | { readonly scope: "management" }
   /** The caller needs any capability in the namespace that the path names. */
   | { readonly scope: "named-namespace" }
-  /** The setting `RejectJobRegistration` reserves the endpoint for management tokens. */
+  /** While the setting `RejectJobRegistration` is on, only management tokens may use the endpoint. */
   | { readonly scope: "registration" }
   /** The caller needs `alloc-node-exec` if the task that the query names is not isolated from its node. */
   | { readonly scope: "task-isolation" }

@@ -11,7 +11,7 @@ test.each([
   ["/v1/client/metadata", "https://dashboard.example.com", undefined],
   ["/v1/var/db", "https://dashboard.example.com:8443", "*"],
   ["/v1/jobs", "https://dashboard.example.com:8443", undefined],
-])("a request for %s from %s is opened to the origin %s", (path, origin, allowed) => {
+])("a request for %s from %s gets Access-Control-Allow-Origin: %s", (path, origin, allowed) => {
   expect(corsHeaders(path, { origin }, names)["Access-Control-Allow-Origin"]).toBe(allowed);
 });
 

@@ -70,7 +70,7 @@ export function isDiagnosis(endpoint: string): endpoint is DiagnosisName {
   return Object.hasOwn(diagnosisEndpoints, endpoint);
 }
 
-/** Returns the parameters that the agent in question needs. `id` is the one in the path. */
+/** Collects the parameters that are passed to the agent under diagnosis. `id` comes from the request's path. */
 export function diagnosisParameters(endpoint: DiagnosisName, id: string, query: QueryText): Record<string, string> {
   const names = Object.keys(diagnosisEndpoints[endpoint].query);
   return { ...Object.fromEntries(names.map((name) => [name, query(name) ?? ""])), id };

@@ -24,7 +24,7 @@ test("a job id may contain a line break, even if the whole path is escaped", () 
   expect(named("GET", "/v1%2Fjob%2Fa%0Ab%2Fsummary")).toBe('job.summary {"id":"a\\nb"}');
 });
 
-test("node pools are not taken for nodes", () => {
+test("node pools are not mistaken for nodes", () => {
   expect(named("GET", "/v1/node/pools")).toBe("pools.list {}");
   expect(named("GET", "/v1/node/pool/allocations")).toBe('pool.read {"name":"allocations"}');
   expect(named("PUT", "/v1/node/pool/eligibility")).toBe('pool.put {"name":"eligibility"}');

@@ -13,13 +13,13 @@ interface Pattern {
   readonly expression: RegExp;
   readonly names: readonly string[];
   /**
-   * The length of the fixed beginning. Patterns with a longer one are tried first, so `/v1/node/pool/drain` means the
-   * pool `drain`, and not the drain of a node with the id `pool`.
+   * The length of the path before its first parameter. Patterns with a longer prefix are tried first, so
+   * `/v1/node/pool/drain` means the pool `drain`, and not the drain of a node with the id `pool`.
    */
   readonly prefixLength: number;
   /**
-   * Among the others, patterns with more fixed characters are tried first. That is why `/v1/job/a/allocations` means the allocations of
-   * job `a`, and not a job with the id `a/allocations`.
+   * If the prefixes are equally long, the pattern with more fixed characters is tried first. That is why
+   * `/v1/job/a/allocations` means the allocations of job `a`, and not a job with the id `a/allocations`.
    */
   readonly weight: number;
   readonly byMethod: ReadonlyMap<string, EndpointName>;

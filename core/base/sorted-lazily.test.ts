@@ -8,7 +8,7 @@ test("all items come in order", () => {
   expect([...sortedLazily(shuffled, (left, right) => left - right)]).toEqual([...shuffled.keys()]);
 });
 
-test("the first item costs a few comparisons for each item", () => {
+test("reading only the first item takes a linear number of comparisons", () => {
   let comparisons = 0;
   const [first] = sortedLazily(shuffled, (left, right) => (comparisons++, left - right));
   expect(first).toBe(0);

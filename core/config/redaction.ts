@@ -8,17 +8,17 @@ export function isSecretName(name: string): boolean {
   return SECRET_NAME.test(name);
 }
 
-/** Removes the user, the password and the query from the addresses in a text. */
+/** Removes the user, the password and the query from the URLs in a string. */
 export function withoutUrlSecrets(text: string): string {
   return text
     .replace(/:\/\/[^\s/@"\\]+@/g, `://${REDACTED}@`)
     .replace(/(:\/\/[^\s?"\\]{1,2048}\?)[^\s"\\]+/g, `$1${REDACTED}`);
 }
 
-/** Matches a secret in a text of the form `name=value …`, such as the credentials in an auto-join string. */
+/** Matches a secret in a string of the form `name=value …`, such as the credentials in an auto-join string. */
 const ASSIGNED_SECRET = /((?:secret|passw|token|access_key|private_key)[\w.-]{0,64}=)(?:"(?:[^"\\]|\\.)*"|\S+)/gi;
 
-/** Removes the secrets that are part of a setting or an option. */
+/** Removes the secrets that are embedded in the value of a setting or an option, such as the password in a URL. */
 export function withoutInlineSecrets(text: string): string {
   return withoutUrlSecrets(text).replace(ASSIGNED_SECRET, `$1${REDACTED}`);
 }

@@ -69,7 +69,7 @@ function shownValue(value: unknown, key: Key, name: string, path: string): unkno
     : withoutSecrets(value, isSecretName(name));
 }
 
-/** Looks into values too, because the keys of maps and of the blocks of plugins are not known beforehand. */
+/** Redacts the secrets in a value. It recurses, because the keys of maps and plugin blocks are not known in advance. */
 function withoutSecrets(value: unknown, isSecret: boolean): unknown {
   if (typeof value === "string") return isSecret && value !== "" ? REDACTED : withoutInlineSecrets(value);
   if (Array.isArray(value)) return value.map((item) => withoutSecrets(item, isSecret));

@@ -49,7 +49,7 @@ export function proxyBlockOf({ connect }: Service): ConsulProxy {
   return connect?.sidecarService?.proxy ?? empty(ConsulProxy);
 }
 
-/** On the network of the node, a proxy listens only at the address that its port was given. */
+/** Returns the address on which a proxy listens. In host mode, the default is the address assigned to its port. */
 function bindAddressOf(service: Service, { allocation, group, nodeAddress }: ConnectFrom): string {
   const [ofGateway] = Object.values(service.connect?.gateway?.proxy?.envoyGatewayBindAddresses ?? {});
   const named = ofGateway?.address ?? proxyBlockOf(service).config?.["bind_address"];
@@ -86,7 +86,7 @@ function outboundPortOf({ transparentProxy }: ConsulProxy, { text }: ConnectFrom
   return transparentProxy.outboundPort || Number(text("${meta.connect.transparent_proxy.default_outbound_port}"));
 }
 
-/** Interpolates settings, and unwraps the lists of one element that nested blocks of a job file become. */
+/** Interpolates settings. Nested blocks of a job file are parsed as lists of one element, which this unwraps. */
 function resolved(config: object | null, from: Pick<ConnectFrom, "text">): SidecarDefinition["config"] {
   const valueOf = (value: unknown): unknown => {
     if (typeof value === "string") return from.text(value);

@@ -15,7 +15,7 @@ export interface Redirection {
   readonly exceptUids: readonly number[];
 }
 
-/** Returns undefined if the group has no transparent proxy. */
+/** Returns the redirection for the group's transparent proxy, or undefined if it has none. */
 export function redirectionOf(from: ConnectFrom): Redirection | undefined {
   for (const { service } of proxiesIn(from.group)) {
     const block = proxyBlockOf(service).transparentProxy;

@@ -1,4 +1,4 @@
-/** Adapts the proxy tasks that the servers have added to the node that runs them. */
+/** The servers add proxy tasks to a group. This file adapts those tasks to the node that runs them. */
 import {
   ENVOY_DRIVER,
   envoyArguments,
@@ -18,7 +18,10 @@ export const ENVOY_IMAGE = "docker.io/envoyproxy/envoy:v${NOMAD_envoy_version}";
 /** The version of Envoy that Drover is tested with. */
 const ENVOY_VERSION = "1.40.0";
 
-/** Prefers the node's own Envoy, which needs no download, unless the operator has chosen an image. */
+/**
+ * Chooses the driver for a group's proxies. It prefers the node's own Envoy, which needs no download, unless the
+ * operator has chosen an image.
+ */
 export function chooseEnvoyDriver(group: TaskGroup, { drivers, meta }: Node): string {
   const keys = proxiesIn(group).flatMap(({ task }) => imageMetaOf(task) ?? []);
   const wantsImage = keys.some((key) => meta?.[key] !== ENVOY_IMAGE) && drivers?.["docker"]?.healthy === true;
@@ -47,7 +50,8 @@ function isContainer({ driver }: Task): boolean {
 
 function asContainer(task: Task, group: TaskGroup, { meta }: Node): Task {
   const key = imageMetaOf(task);
-  // The image is looked up here, because references in the value of a reference are not replaced.
+  // The image is read from the node's metadata here, because its name may itself contain a reference such as
+  // `${NOMAD_envoy_version}`, and interpolation is not recursive.
   const image = key === undefined ? {} : { image: meta?.[key] ?? "" };
   const config = { ...(!hasOwnNetwork(group) && { network_mode: "host" }), ...task.config, ...image };
   return { ...task, config, env: { NOMAD_envoy_version: ENVOY_VERSION, ...task.env } };

@@ -59,9 +59,9 @@ export function gatewayRegistration(own: Registration, { definition, place }: Pr
 }
 
 /**
- * Consul runs this check itself, so a proxy stays in use while the agent is down. It starts as passing, because a proxy
- * is registered only after it has accepted its listener. Its id has the prefix by which callers recognize checks that
- * have not run since a restart of Consul, see core/mesh/health.ts.
+ * Returns the TCP check of a proxy's listener. Consul runs it, so the proxy stays in use while the Drover agent is
+ * down. The check starts as passing, because a proxy is registered only after it has accepted its listener. Its id has
+ * the prefix by which callers recognize checks that have not run since Consul restarted (see core/mesh/health.ts).
  */
 function listeningCheck(id: string, name: string, { address, port }: Proxy<unknown>["place"]): RegisteredCheck {
   const probe = { TCP: hostAndPort(address, port), Interval: "5s", Timeout: "5s" };

@@ -62,7 +62,10 @@ export function workloadServices(from: OfferedFrom): WorkloadService[] {
     .flatMap((each) => withProxy({ ...from, ...each, text: (written) => from.resolve(written, each.task?.name) }));
 }
 
-/** Returns a service together with its sidecar, or as a gateway. A proxy is registered only while its task serves. */
+/**
+ * Returns a service together with its sidecar, or as a gateway. A sidecar or gateway is included only while the task of
+ * its proxy is serving.
+ */
 function withProxy(source: Source): WorkloadService[] {
   const { service, group, serving, text } = source;
   const own = workloadService(source);

@@ -86,8 +86,8 @@ function checksOfService(service: Service, owner: ServiceOwner, from: OfferedFro
 }
 
 /**
- * Checks that the sidecar of a service still listens. The check passes at first, because a service starts only after
- * its sidecar works.
+ * Returns the TCP check for the sidecar of a service. Its initial status is passing, because a service starts only
+ * after its sidecar works.
  */
 function sidecarCheck(service: Service, from: OfferedFrom): Check | undefined {
   const place = sidecarPlace(service, from);

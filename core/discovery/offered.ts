@@ -23,7 +23,7 @@ interface DriverAddress {
 /** The inputs from which the services and checks of an allocation are derived. */
 export interface OfferedFrom {
   readonly allocation: Allocation;
-  /** The version of the job that the allocation runs, by which the subsets of the native mesh can select it. */
+  /** The job version that the allocation runs. Subsets of the native mesh can select instances by this version. */
   readonly job?: { readonly version: number };
   readonly group: TaskGroup;
   readonly serving: Serving;

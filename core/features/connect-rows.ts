@@ -20,7 +20,10 @@ function isBeyondPorts(upstream: ConsulUpstream): boolean {
   );
 }
 
-/** A service without a provider passes, because the servers may choose the native mesh for it. */
+/**
+ * Whether a Consul service has an upstream in a namespace other than the default. A service without a provider does not
+ * count, because the servers may choose the native mesh for it, which supports such upstreams.
+ */
 function callsConsulNamespace({ provider, connect }: Service): boolean {
   const upstreams = provider === "consul" ? connect?.sidecarService?.proxy?.upstreams : null;
   return upstreams?.some(({ destinationNamespace: name }) => name !== "" && name !== "default") ?? false;

@@ -1,14 +1,18 @@
 /**
  * The encoding of allocations in a snapshot. A row refers by number to the values that it shares with others: its
- * version, evaluation, deployment, metric and node, and the bases of its records. The first row that uses a number comes
- * after a record that defines it. A row contains only the columns in which it differs from the row before it.
+ * version, evaluation, deployment, metric and node, and the bases of its records (a record may be stored as a patch to
+ * a shared base). Each number is defined before the first row that uses it. A row contains only the columns in which it
+ * differs from the row before it.
  */
 import { failure, FailureError, orThrow } from "#core/base";
 import { Job } from "#core/model";
 import { BASE_BYTES_MAX, type FrozenStore, groupOf, type SharedMetric, type Store, versionKey } from "#core/store";
 import { type ByteReader, ByteWriter, readBinary, writeBinary } from "#core/wire";
 
-/** Older snapshots have rows with all columns and whole records. The second kind also contains services. */
+/**
+ * The tags of the items in a block. The first two occur only in older snapshots, whose rows have all columns and whole
+ * records.
+ */
 const FULL_ROW = 0;
 const FULL_ROW_WITH_SERVICES = 6;
 const VERSION = 1;
@@ -25,8 +29,8 @@ const NO_BYTES = new Uint8Array(0);
 const BATCH_ROWS = 128;
 
 /**
- * The numbers of a row. Those that change most often come first, so that the mask of the changed ones usually takes one
- * byte. The last four are the numbers of the bases of its records, or 0.
+ * The numeric cells of a row. The cells that change most often come first, so that the bit mask of changed cells
+ * usually fits in one byte. The last four each hold the number of a record's base, or 0 if it has none.
  */
 const cells = [
   "node",
@@ -52,7 +56,7 @@ const cells = [
 const cellAt = Object.fromEntries(cells.map((name, at) => [name, at])) as Record<(typeof cells)[number], number>;
 const CELLS = cells.length;
 const FIRST_RECORD = cellAt.own;
-/** The order of the numbers in a full row. */
+/** The order of the cells in a full row. */
 const fullRowCells = [
   ...(["version", "evaluation", "deployment", "metric", "node", "nameIndex", "desired", "client", "health"] as const),
   ...(["isReplaced", "createIndex", "modifyIndex", "allocModifyIndex", "createTimeMs", "modifyTimeMs"] as const),
@@ -183,7 +187,7 @@ function writeMetric(writer: ByteWriter, { metric, nodes }: SharedMetric): void 
 /** Returns the number under which the store keeps a shared value, and counts one more use of it. */
 type Use = () => number;
 
-/** Adds a shared value to the store at its first use. */
+/** Returns a `Use` that adds a shared value to the store with `first`, and counts each later use with `again`. */
 function lazyUse(first: Use, again: (number: number) => number): Use {
   let number: number | undefined;
   return () => (number = number === undefined ? first() : again(number));

@@ -26,8 +26,8 @@ import { PENDING, putDeployment, SUPERSEDED } from "./put-deployment.ts";
 import type { Applying, Outcome } from "./outcome.ts";
 
 /**
- * Stores a deployment that the scheduler has created. If the job has changed since, it is stored as cancelled. If it
- * fills a reserved deployment that no longer runs, it keeps the status of that one.
+ * Stores a deployment that the scheduler has created. If the job has changed since, it is stored as cancelled. A
+ * multi-region rollout may have reserved the id beforehand. If that placeholder is not running, its status is kept.
  */
 export function addDeployment(applying: Applying, deployment: Deployment): void {
   const { store, index, timeMs } = applying;
@@ -100,8 +100,8 @@ export function applyDeploymentStatus(applying: Applying, command: DeploymentSta
 type StatusChange = Omit<DeploymentStatusChange, "deploymentId">;
 
 /**
- * Adapts a change to a multi-region deployment. Only its rollout may let it begin or succeed, and once it is complete,
- * it never runs again, because the next region may have begun.
+ * Adjusts or refuses a status change of a multi-region deployment. Only the rollout may start the deployment or mark it
+ * as successful. A complete deployment cannot be paused or resumed, because the next region may have begun.
  */
 function amongRegions(store: Store, deployment: Deployment, change: StatusChange): Result<StatusChange> {
   const { status, namespace, jobId } = deployment;

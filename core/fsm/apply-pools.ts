@@ -25,7 +25,8 @@ export function ensurePools({ store, index }: Applying, ...names: readonly strin
     const description = builtInPools.get(name) ?? "";
     const known = { name, description, nodeIdentityTtlNs: DAY_NS, createIndex: index, modifyIndex: index };
     store.putNodePool(empty(NodePool, known));
-    // Outside the authority, nobody could delete such a pool, so it lasts only while it is used.
+    // Only the authority accepts requests to delete pools, and it does not know a pool that another region has created
+    // here. So mark the pool as a leftover, which is removed once nothing uses it.
     const { role = "holder", leftovers } = store.sharing.row ?? {};
     if (role !== "holder" && !isBuiltInPool(name))
       store.sharing.update({ leftovers: [...(leftovers ?? []), sharedKey("node pool", name)] });

@@ -87,10 +87,10 @@ function release(applying: Applying, { namespace, jobId, id }: RolloutName): Res
 }
 
 /**
- * Says what a region does when it hears of a committed rollout.
+ * Decides what a region does when it hears of a committed rollout.
  * - `merge`: it already has the rollout, and notes what is new about other regions.
- * - `commit`: it has promised to take part, or it was away and must now leave.
- * - `wait`: it must leave unless a claim that the sender does not know is committed.
+ * - `commit`: it has promised to take part, or it was unreachable earlier and must now leave (stop the job).
+ * - `wait`: it is asked to leave, but has a claim that the sender does not know. That claim must be decided first.
  * - `ignore`: the rollout does not concern it, or no longer does.
  */
 export function reactionTo(store: Store, rollout: Rollout): "merge" | "commit" | "wait" | "ignore" {
@@ -131,7 +131,8 @@ function commit(applying: Applying, before: RolloutRecord, command: RolloutLearn
   endEarlierRollout(applying, before, own?.isLeaving ? STOPPED : SUPERSEDED);
   putRecord(applying, { ...before, rollout, staged: null, submission: null, claims });
   if (own?.isLeaving) return report(applying, rollout, leave(applying, before, command, own.purges));
-  // The other regions may already count this one as finished, so it must not begin.
+  // If the rollout already lists this region's part as ended, the other regions count it as finished, so it must not
+  // begin.
   const isOver = !own || !isDeploymentActive(own);
   if (isOver || !claim?.job) return report(applying, rollout, { status: "cancelled", statusDescription: SUPERSEDED });
   const job = { ...claim.job, version: rollout.version, jobModifyIndex: applying.index };
@@ -140,7 +141,10 @@ function commit(applying: Applying, before: RolloutRecord, command: RolloutLearn
   report(applying, rollout, refusal ?? { status: "successful", statusDescription: "Job is registered" });
 }
 
-/** Jobs without deployments begin in all regions at once. So does a job that stops being multi-region. */
+/**
+ * Whether the regions deploy a job in turns. Jobs without deployments begin in all regions at once, and so does a job
+ * that stops being multi-region.
+ */
 function takesTurns({ multiregion, type }: Job): boolean {
   return multiregion !== null && (type === "service" || type === "system");
 }
@@ -158,7 +162,8 @@ function leave(applying: Applying, before: RolloutRecord, command: RolloutLearn,
   const { rollout, trackedVersions } = command;
   const { namespace, jobId, noShutdownDelay } = rollout;
   const job = applying.store.job(namespace, jobId);
-  // A job without a `multiregion` block merely has the same name, unless this region was about to replace it.
+  // A local job without a `multiregion` block only shares its name with the rollout's job, and is left alone. The
+  // exception is a global stop that arrives after an earlier rollout has already targeted this region.
   const isStoppedAnyway = targetsOf(rollout).length === 0 && ownPartOf(before)?.isLeaving === false;
   if (!job || (job.multiregion === null && !isStoppedAnyway))
     return { status: "successful", statusDescription: "Job is not deployed in this region" };
@@ -235,7 +240,10 @@ function begin(applying: Applying, record: RolloutRecord, deployment: Deployment
   putDeployment(applying, { ...deployment, jobCreateIndex, status, statusDescription });
 }
 
-/** Drops a version whose turn will not come. A job that has only this version is stopped, so that it never runs. */
+/**
+ * Drops the staged version after its deployment has ended. If the job has no other version, it is stopped, so that it
+ * never runs.
+ */
 function discardStaged(applying: Applying, rollout: Rollout, trackedVersions: number): void {
   const job = applying.store.job(rollout.namespace, rollout.jobId);
   if (job && applying.store.rollouts.isHeld(job))

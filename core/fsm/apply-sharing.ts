@@ -9,14 +9,20 @@ import type { Command, CommandName } from "./commands.ts";
 import type { Applying, Outcome } from "./outcome.ts";
 import type { AuthorityChange, RulesCopy } from "./sharing-commands.ts";
 
-/** A region that was away for more changes of the authority's leader than this compares all its rules. */
+/**
+ * The maximum number of histories that the authority remembers. Each new leader begins one. A region whose cursor is in
+ * a forgotten history has to compare all its rules.
+ */
 const HISTORIES_MAX = 64;
 
 const AUTHORITY_CHANGED = err("conflict", "the authority has changed in the meantime", {
   hint: "`drover operator replication status` shows the present one",
 });
 
-/** The commands that always change shared rules. Those for tokens do so only if a token is global. */
+/**
+ * The commands that always change shared rules. Token commands are not listed, because they do so only if a token is
+ * global.
+ */
 const sharedWrites: ReadonlySet<CommandName> = new Set([
   "aclBootstrap",
   "aclPolicyPut",
@@ -58,7 +64,9 @@ export function refuseSharedWrite(
   });
 }
 
-/** Every region may delete a global token that has expired. */
+/**
+ * Whether a command changes shared rules. Deleting an expired global token does not count: every region may do that.
+ */
 function changesSharedRules({ tokens }: Store, command: Command, timeMs: number): boolean {
   if (command.name === "tokenCreate" || command.name === "tokenUpdate") return command.payload.global;
   if (command.name !== "tokensDelete") return sharedWrites.has(command.name);
@@ -112,7 +120,8 @@ function rulesCopy({ store }: Applying, copy: RulesCopy): Result<Outcome> {
   sharing.staged = new RowTable();
   const leftovers = applyRows(store, rows);
   if (!leftovers.ok) return leftovers;
-  // Without this, anybody could bootstrap again after this region has become the authority.
+  // Record that ACLs have been bootstrapped. Otherwise anybody could bootstrap again if this region became the
+  // authority.
   if (copy.isBootstrapped && store.tableIndex("acl_token_bootstrap") === 0) store.tokens.noteBootstrap();
   sharing.update({
     role: "follower",

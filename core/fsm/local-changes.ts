@@ -1,4 +1,4 @@
-/** Keeps the changes that a region makes to a job by itself apart from the rollouts across regions. */
+/** Keeps a region's local changes to a job from conflicting with the job's rollouts across regions. */
 import { isDeploymentActive, type RolloutRecord } from "#core/model";
 import type { Store } from "#core/store";
 import type { Applying } from "./outcome.ts";
@@ -9,8 +9,9 @@ export function putRecord({ store, index, timeMs }: Applying, record: RolloutRec
 }
 
 /**
- * Returns the number for a version that this region creates alone, such as an automatic revert. The regions of a job
- * cannot ask each other, so each takes only numbers with its own remainder when divided by the number of regions.
+ * Returns the number for a version that this region creates alone, such as an automatic revert. The regions cannot
+ * coordinate here, so they use disjoint numbers: with n regions sorted by name, region i takes only versions that equal
+ * i modulo n.
  */
 export function nextLocalVersion({ rollouts }: Store, namespace: string, jobId: string): number {
   const lowest = rollouts.highestVersion(namespace, jobId) + 1;

@@ -103,7 +103,7 @@ function storeEntry({ mesh }: Store, row: StoredMeshEntry, known: StoredMeshEntr
   return ok({});
 }
 
-/** Replaces the authority. The payload has the modify index of the one that it replaces, or 0 for the first one. */
+/** Replaces the certificate authority. The payload must carry the current modify index, or 0 if there is none yet. */
 function putAuthority({ store, index }: Applying, authority: MeshAuthority): Result<Outcome> {
   if (authority.modifyIndex !== (store.mesh.authority.row?.modifyIndex ?? 0))
     return err("conflict", "the certificate authority has changed in the meantime", { hint: "try again" });

@@ -4,7 +4,7 @@ import { Store } from "#core/store";
 import { sampleNode } from "#test/support";
 import { persist, restore } from "./snapshot.ts";
 
-test("the index of the latest removal of a node outlasts other changes and a snapshot", () => {
+test("the index of the latest node removal survives later changes and a snapshot", () => {
   const store = new Store();
   store.begin(1);
   store.putNode(sampleNode(1));

@@ -72,15 +72,16 @@ function continuing(restored: Store, replaced: Applying): Store {
   restored.restoration = { ...noRestoration, index, indexOffset };
   restored.begin(index);
   continueSharing(restored, replaced.store.sharing.row);
-  // The index of the bootstrap says whether access control has been set up, so it must keep its value.
+  // Raise the index of every table except `acl_token_bootstrap`, whose value says whether ACLs have been bootstrapped.
   for (const [table] of restored.tableIndexes())
     if (table !== "acl_token_bootstrap") restored.restoreTableIndex(table, index);
   return restored;
 }
 
 /**
- * Carries the region's role over into a restored state, because a snapshot must not bring back an authority that has
- * ended. The rules no longer continue the earlier ones, so all of them are compared afterwards.
+ * Carries the region's role in the federation over into a restored state, because a snapshot must not bring back an
+ * authority that has ended. The cursor and the histories do not describe the restored rules, so they are cleared, and
+ * replication then compares all rules.
  */
 function continueSharing({ sharing }: Store, replaced: SharingState | undefined): void {
   sharing.staged = new RowTable();

@@ -9,7 +9,7 @@ const rolloutBasisFields = {
   rolloutId: text(3),
   claimIds: list(4, text),
 };
-/** The state of a job in a region on which a coordinator has based its decision. */
+/** The state that a job had in a region when the coordinator inspected it, and on which the decision is based. */
 export interface RolloutBasis extends InferFields<typeof rolloutBasisFields> {}
 export const RolloutBasis: Struct<RolloutBasis> = struct("RolloutBasis", rolloutBasisFields);
 

@@ -17,8 +17,12 @@ const rulesCopyFields = {
     2,
     ref.of(() => SharedRow),
   ),
-  /** The number of staged rows that belong to these. With 0, those of an interrupted transfer are discarded. */
+  /**
+   * The number of rows that earlier entries of this transfer have staged. The value 0 starts a new transfer, and
+   * discards the rows of an interrupted one.
+   */
   stagedBefore: int(3),
+  /** Whether the rows are only staged. The first entry without this flag applies all staged rows at once. */
   isStaged: bool(4),
   /** Only the last entry of a transfer has a cursor. */
   cursor: ref(5, () => RulesCursor, { nullable: true }),

@@ -245,7 +245,9 @@ const sharedNumbers: ReadonlyMap<number, number> = new Map([
 
 const JOB_VERSIONS = 2;
 const HEAD = 63;
-/** Older snapshots have their allocations in this section. Older versions of Drover cannot read the newer one. */
+/**
+ * The allocation section of older snapshots. New ones use `ALLOCATIONS`, which older versions of Drover cannot read.
+ */
 const FULL_ALLOCATIONS = 64;
 const ALLOCATIONS = 145;
 const INDEXES = 65;
@@ -266,10 +268,10 @@ function section<T>(
 export interface PersistedState extends Iterable<Uint8Array>, Disposable {}
 
 /**
- * Takes the current state for a snapshot. Its pieces are encoded only when they are read, which may take many turns of
- * the event loop. The file is a series of blocks. Each consists of its length, the number of its section, its content,
- * and a CRC-32C of the section number and the content. The first block holds a magic string, the version of the format,
- * the index and the id of the region. A reader of format version n accepts n and n-1.
+ * Freezes the current state for a snapshot. Its pieces are encoded only when they are read, which may take many turns
+ * of the event loop. The file is a series of blocks. Each consists of its length, the number of its section, its
+ * content, and a CRC-32C of the section number and the content. The first block holds a magic string, the version of
+ * the format, the index and the id of the region. A reader of format version n accepts n and n-1.
  */
 export function persist(store: Store): PersistedState {
   return persistWith(store, store.restoration);

@@ -61,7 +61,10 @@ function put({ store: { timelines }, index, timeMs }: Applying, added: Timeline)
   }
 }
 
-/** Known events are skipped, because the leader repeats a write whose outcome it has not learned. */
+/**
+ * Appends new events to a timeline. Duplicates are skipped, because the leader repeats a write if it has not learned
+ * the outcome.
+ */
 function continued(known: Timeline, added: Timeline): Timeline {
   const keyOf = ({ timeMs, type, subject, message }: TimelineEvent): string => [timeMs, type, subject, message].join();
   const events = new Map([...(known.events ?? []), ...(added.events ?? [])].map((event) => [keyOf(event), event]));

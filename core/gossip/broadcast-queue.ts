@@ -34,7 +34,7 @@ export class BroadcastQueue {
 
   add(topic: string, news: News): void {
     const bytes = encodeMessage(news);
-    // News that fits into no datagram would never be sent, and would therefore stay in the queue.
+    // News that is too large for a datagram would never be sent, and would therefore stay in the queue.
     if (bytes.length > PACKET_BYTES_MAX) return;
     this.#order++;
     this.#byTopic.set(topic, { topic, bytes, order: this.#order, transmits: 0 });

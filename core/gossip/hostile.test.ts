@@ -28,7 +28,7 @@ test("a member whose incarnation was driven to the limit can still change its ta
   for (const round of ["1", "2", "3"]) expect(() => gossip.step({ type: "tags", tags: { round } }, 0)).not.toThrow();
 });
 
-test("a member whose record fits into no datagram is not admitted", () => {
+test("a member whose record is too large for a datagram is not admitted", () => {
   const sizeAfter = (count: number): number => {
     const tags = Object.fromEntries(Array.from({ length: count }, (_, at) => [at, "x".repeat(250)]));
     return memberThatHeard(encodeMessage({ type: "alive", name: "z", incarnation: 1, address: "z", tags })).members
@@ -37,7 +37,7 @@ test("a member whose record fits into no datagram is not admitted", () => {
   expect([sizeAfter(4), sizeAfter(64)]).toEqual([2, 1]);
 });
 
-test("news that fits into no datagram is not kept", () => {
+test("news that is too large for a datagram is not queued", () => {
   const queue = new BroadcastQueue();
   queue.add("event", { type: "user-event", time: 1, name: "large", payload: new Uint8Array(60_000) });
   expect(queue.size).toBe(0);

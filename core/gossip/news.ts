@@ -30,7 +30,7 @@ function refute(pool: Pool, incarnation: number): void {
 }
 
 export function hearAlive(pool: Pool, news: Alive): void {
-  // A real member announces itself in a datagram. Larger records could only fill the memory.
+  // A real member's announcement always fits in one datagram. Ignore larger records, which would only waste memory.
   if (encodeMessage(news).length > PACKET_BYTES_MAX) return;
   if (news.name === pool.name) return hearOfSelf(pool, news);
   const known = pool.members.get(news.name);

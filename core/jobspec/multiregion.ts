@@ -37,8 +37,9 @@ export function sharedValuesOf({
 }
 
 /**
- * Reverses `regionalDraft` for a copy of a stored job, such as `job start` and `job revert` submit. Otherwise, all
- * regions would get the values of the region from which the copy was read. Values that were edited stay as they are.
+ * Reverses `regionalDraft` for a copy of a stored job, which is what `job start` and `job revert` submit. Otherwise,
+ * all regions would get the values of the region from which the copy was read. Values that were edited stay as they
+ * are.
  */
 export function sharedDraft(copy: JobDraft, stored: Job): JobDraft {
   const shared = stored.sharedValues;
@@ -80,7 +81,10 @@ export function multiregionProblems({ multiregion }: Pick<JobDraft, "multiregion
   ]);
 }
 
-/** Warns of the counts of regions that no group takes. It needs the job as written, before `regionalDraft`. */
+/**
+ * Warns if the `count` of a region has no effect, because no group has `count = 0`. It needs the job as written, before
+ * `regionalDraft`.
+ */
 export function multiregionWarnings({ multiregion, taskGroups }: JobDraft): Problems {
   const counts = (taskGroups ?? []).map(({ count, scaling }) => count ?? scaling?.min ?? 1);
   if (counts.includes(0)) return [];

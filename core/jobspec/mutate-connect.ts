@@ -65,8 +65,8 @@ function injectSidecar(group: TaskGroup, service: Service): TaskGroup {
 }
 
 /**
- * Makes the upstreams of a sidecar on the network of the node take ports of that node, so that the scheduler avoids
- * collisions. An upstream without a `local_bind_port` gets a dynamic port.
+ * In host mode, reserves a port of the node for each upstream of a sidecar, so that the scheduler avoids collisions. An
+ * upstream without a `local_bind_port` gets a dynamic port.
  */
 function addUpstreamPorts(group: TaskGroup, service: Service): TaskGroup {
   if (group.networks?.some(isOwnNetwork)) return group;

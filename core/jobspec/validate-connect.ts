@@ -133,7 +133,7 @@ function firstProblem(group: TaskGroup, services: readonly Service[]): Problems 
   );
 }
 
-/** Only on the network of the node does an upstream without a port get a dynamic one. */
+/** Finds upstreams that lack a `local_bind_port`. That is allowed only in host mode, where they get a dynamic port. */
 function portlessUpstreams({ networks }: TaskGroup, services: readonly Service[]): Problems {
   if (!networks?.some(isOwnNetwork)) return [];
   return services.flatMap(({ name, connect }) =>

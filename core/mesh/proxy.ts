@@ -1,4 +1,7 @@
-/** Describes a proxy by what its registration says. Everything else in its configuration comes from the mesh. */
+/**
+ * Declares the settings of a proxy that come from its registration. Everything else in its configuration comes from the
+ * mesh.
+ */
 
 export type Protocol = "tcp" | "http" | "http2" | "grpc";
 

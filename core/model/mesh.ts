@@ -37,7 +37,9 @@ export const StoredMeshEntry: Struct<StoredMeshEntry, DraftFields<typeof entryFi
 const rootFields = {
   id: text(1),
   rootCert: text(2),
-  /** The key of this root in a certificate from the root before it. It is empty once that root is no longer trusted. */
+  /**
+   * A certificate for this root's key, signed by the previous root. It is empty once that root is no longer trusted.
+   */
   crossSignedCert: text(3),
   active: bool(4),
   notBeforeMs: timeMs(5),
@@ -156,7 +158,7 @@ const instanceFields = {
     ref.of(() => InstanceCheck),
   ),
 };
-/** An instance in the catalogue of the mesh. It has the form of Consul's, so that the same filters select it. */
+/** An instance in the catalogue of the mesh. It has the same form as in Consul, so that the same filters work. */
 export interface MeshInstance extends InferFields<typeof instanceFields> {}
 export const MeshInstance: Struct<MeshInstance, DraftFields<typeof instanceFields>> = struct(
   "MeshInstance",

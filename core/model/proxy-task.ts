@@ -16,7 +16,7 @@ export const envoyArguments: readonly string[] = [
   "--disable-hot-restart",
 ];
 
-/** Returns the part that a service plays in the mesh, as it appears in the `kind` of its task. */
+/** Returns the role of a service in the mesh, as it appears in the `kind` of its task. */
 export function connectRoleOf({
   connect,
 }: Service): "proxy" | "native" | "ingress" | "terminating" | "mesh" | undefined {

@@ -18,7 +18,7 @@ const rolloutRegionFields = {
    * only if it still has one of them, so a late message cannot stop a job that somebody has submitted since.
    */
   replaces: list(4, text),
-  /** It is empty for a job that is not deployed in turns, and until the region has confirmed the rollout. */
+  /** The id is empty for a job that is not deployed in turns, and until the region has confirmed the rollout. */
   deploymentId: text(5),
   status: word(6, deploymentStatuses),
   statusDescription: text(7),
@@ -145,8 +145,8 @@ export function isNewerReport(report: RolloutRegion, known: RolloutRegion): bool
 }
 
 /**
- * Whether another region has a report from this one that a restored snapshot has undone. This region must then number
- * its status above that report, because the others would ignore it.
+ * Whether another region holds a status report from this region that was lost here when a snapshot was restored. This
+ * region must then raise its `sequence` above that report, or the others would ignore its status as outdated.
  */
 export function isForgottenReport(report: RolloutRegion, own: RolloutRegion): boolean {
   if (!isDeploymentActive(report) || !isDeploymentActive(own)) return false;

@@ -36,7 +36,7 @@ const sharingStateFields = {
   hasJoined: bool(4),
   /** The point up to which the region has copied the rules. */
   cursor: ref(5, () => RulesCursor, { nullable: true }),
-  /** The beginnings of the latest histories of this region as the authority, oldest first. */
+  /** The starting points of the latest histories that this region has begun as the authority, oldest first. */
   histories: list(
     6,
     ref.of(() => RulesCursor),

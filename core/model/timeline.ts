@@ -17,7 +17,10 @@ const timelineEventFields = {
   timeMs: instantMs(1),
   /** The type of a task's event, or one of the types in docs/events-and-search.md. */
   type: text(2),
-  /** The group, task, check or allocation that the event is about. It is empty if the event is about the whole. */
+  /**
+   * The group, task, check or allocation that the event is about. It is empty if the event concerns the whole
+   * deployment or allocation.
+   */
   subject: text(3),
   message: text(4),
 };

@@ -5,7 +5,7 @@ import { rowKey, servicesAt, type Store, type WatchKey, watchKey } from "#core/s
 import type { Entries } from "./entries.ts";
 import { intentionsFor } from "./intentions.ts";
 
-/** A result, with the keys whose changes may change it. */
+/** A result, with the keys to watch in order to learn that it may have changed. */
 export interface Watched<T> {
   readonly value: T;
   readonly watch: readonly WatchKey[];
@@ -130,7 +130,10 @@ function roleOf({ mesh }: RegisteredService): Role {
   return mesh?.kind ?? "outsider";
 }
 
-/** Looks at only one instance, so that a wildcard does not cost as much as all instances of the namespace. */
+/**
+ * Returns the role of a service, judging by only one of its instances. Otherwise, expanding a wildcard would have to
+ * visit every instance in the namespace.
+ */
 function roleOfService(store: Store, namespace: string, name: string): Role | undefined {
   const [slot] = store.services.get(namespace, name)?.slots ?? [];
   const service =

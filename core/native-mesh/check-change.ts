@@ -5,9 +5,12 @@ import { compileChain } from "./compile-chain.ts";
 import { Entries } from "./entries.ts";
 import type { EntryKind, MeshEntry } from "./entry.ts";
 
-/** Limits the time for which the check of one change keeps a server busy. */
+/** The maximum number of entry lookups for checking one change. It limits how long the check keeps a server busy. */
 const LOOK_UPS_MAX = 200_000;
-/** Whether a chain is valid does not depend on the trust domain, and the name of the region is not part of the state. */
+/**
+ * The placeholder values with which chains are compiled for the check. The trust domain does not affect whether a chain
+ * is valid, and the real name of the region is not stored in the state.
+ */
 const ANYWHERE = { trustDomain: "", datacenter: "local" };
 
 export interface EntryChange {

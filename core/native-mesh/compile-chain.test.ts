@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { regionBook } from "#test/support";
 
-/** Writes entries to an empty region, and returns the failure of each one, or the empty string. */
+/** Writes entries to an empty region, and returns each one's error message, or the empty string on success. */
 function failuresOf(...entries: object[]): string[] {
   const book = regionBook([]);
   return [{ Kind: "proxy-defaults", Name: "global", Config: { protocol: "http" } }, ...entries]

@@ -15,7 +15,7 @@ import {
 import type { Entries } from "./entries.ts";
 import { attempt, type EntryOf } from "./entry.ts";
 
-/** Says where a chain is compiled. The native mesh calls a region a datacenter, as the identities of Consul do. */
+/** The location for which a chain is compiled. A datacenter here is a region, because identities use Consul's terms. */
 export interface ChainPlace {
   readonly trustDomain: string;
   /** The datacenter of the caller. */
@@ -38,7 +38,10 @@ interface AddressChange {
 
 type Split = NonNullable<ChainNode["Splits"]>[number];
 
-/** Nested splitters multiply their splits, so a few small entries could otherwise produce an enormous chain. */
+/**
+ * The maximum work for one chain, as `Entries.lookUps` measures it. Nested splitters multiply their splits, so a few
+ * small entries could otherwise produce an enormous chain.
+ */
 const LOOK_UPS_MAX = 10_000;
 const SPLITTER_DEPTH_MAX = 16;
 
@@ -46,6 +49,10 @@ export function compileChain(entries: Entries, service: string, place: ChainPlac
   return attempt(() => new ChainCompiler(entries, service, place).compile());
 }
 
+/**
+ * Compiles one chain. The methods `#router`, `#splitterOrResolver` and `#resolver` each add a node and return its key.
+ * An invalid chain throws a `FailureError`.
+ */
 class ChainCompiler {
   readonly #entries: Entries;
   readonly #start: Address;
@@ -102,7 +109,7 @@ class ChainCompiler {
     if (!splitter) return this.#resolver(address);
     const splits = this.#splits(splitter, []);
     const balancers = splits.map((split) => this.#nodes.get(split.NextNode)?.LoadBalancer);
-    // Envoy takes the hash policies from the route, which all splits share.
+    // Envoy sets hash policies on the route, which all splits share, so the first split that has any decides for all.
     const hashing = balancers.find((balancer) => balancer?.HashPolicies);
     this.#countCopy(hashing);
     const name = `${address.service}.${this.#entries.namespace}`;
@@ -276,7 +283,7 @@ function joined(outer: Modifiers, inner: Modifiers): Modifiers {
   return { Add: { ...outer.Add, ...inner.Add }, Set: { ...outer.Set, ...inner.Set }, Remove: removed };
 }
 
-/** Orders the members as Consul's JSON does, because their order decides that of Envoy's resources. */
+/** Sorts the members by key, as Consul's JSON does, because Envoy's resources are generated in this order. */
 function sortedRecord<T>(members: ReadonlyMap<string, T>): Record<string, T> {
   return Object.fromEntries([...members].toSorted(([left], [right]) => (left < right ? -1 : 1)));
 }

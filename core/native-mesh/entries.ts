@@ -4,7 +4,10 @@ import type { EntryKind, EntryOf, MeshEntry } from "./entry.ts";
 /** Copying this many characters of an entry counts as much as one look-up. */
 const LENGTH_PER_LOOK_UP = 256;
 
-/** The configuration entries of one namespace. It remembers which ones were read, so that a query can wait for them. */
+/**
+ * Reads the configuration entries of one namespace. It remembers which ones were read, so that a blocking query can
+ * wait for them to change.
+ */
 export class Entries {
   readonly namespace: string;
   readonly #store: Store;
@@ -40,7 +43,7 @@ export class Entries {
     if (part) this.#lookUps += Math.floor(JSON.stringify(part).length / LENGTH_PER_LOOK_UP);
   }
 
-  /** Lets `get` answer as if an entry had been written, or deleted. The state does not change. */
+  /** Makes `get` behave as if an entry had been written, or deleted if `entry` is undefined. The store is unchanged. */
   assume(kind: EntryKind, name: string, entry: MeshEntry | undefined): void {
     this.#read.set(`${kind}/${name}`, entry);
   }

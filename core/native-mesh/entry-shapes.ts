@@ -1,6 +1,6 @@
 /**
- * The fields of each kind of configuration entry. They are those of Consul
- * (https://developer.hashicorp.com/consul/docs/reference/config-entry) that Drover's proxies act on.
+ * The fields of each kind of configuration entry. They are the subset of Consul's fields that Drover's proxies support
+ * (https://developer.hashicorp.com/consul/docs/reference/config-entry).
  */
 import { ownMember } from "#core/base";
 import { ANY_SOURCE } from "#core/mesh";
@@ -35,7 +35,7 @@ const region = matching(/^[\w-]{1,128}$/, "the name of a region");
 const protocol = oneOf("tcp", "http", "http2", "grpc");
 const port = whole(1, 65_535);
 
-/** The indexes are accepted and ignored, so that the output of `config read` can be written again. */
+/** Accepts and drops a read-only field, such as an index, so that the output of `config read` can be written back. */
 const ignored = (): never => undefined as never;
 const common = {
   Kind: text,

@@ -120,7 +120,7 @@ describe("a configuration entry", () => {
     expect(outcomes.flat().find((message) => message !== "accepted")).toMatch(/is too large/);
   });
 
-  test("applies only to its own namespace, which it keeps from being deleted", () => {
+  test("applies only to its own namespace, and prevents the deletion of that namespace", () => {
     const book = region();
     const { put, store } = book;
     orThrow(put(http, "shop"));
@@ -138,7 +138,7 @@ describe("a configuration entry", () => {
   });
 });
 
-test("intentions tell services of the same name in different namespaces apart", () => {
+test("intentions distinguish between services of the same name in different namespaces", () => {
   const { intend, store } = region();
   const [allow, deny] = ['{"Action":"allow"}', '{"Action":"deny"}'];
   const allows = (sourceNamespace: string, source: string): boolean =>

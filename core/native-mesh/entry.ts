@@ -32,6 +32,7 @@ export function parseEntryKind(kind: string): Result<EntryKind> {
   return attempt(() => oneOf(...entryKinds)(kind, "Kind"));
 }
 
+/** Runs `read`, and turns a `FailureError` that it throws into a failed result. */
 export function attempt<T>(read: () => T): Result<T> {
   try {
     return ok(read());

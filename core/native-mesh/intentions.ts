@@ -29,7 +29,7 @@ export function intentionsIn(entry: EntryOf<"service-intentions">, namespace: st
     DestinationNS: namespace,
     DestinationName: entry.Name,
     ...rest,
-    // These are Consul's numbers. An exact destination counts for more than an exact source.
+    // The precedence is the same as in Consul. An exact destination counts for more than an exact source.
     Precedence: (entry.Name === ANY_SOURCE ? 6 : 9) - [own, name].filter((each) => each === ANY_SOURCE).length,
   }));
   return intentions.toSorted((left, right) => right.Precedence - left.Precedence);

@@ -10,7 +10,7 @@ export class NodeRights {
   readonly #store: Store;
   /** The node's services that are part of the native mesh, by namespace. */
   readonly #services = new Map<string, Set<Service>>();
-  /** The namespaces that their upstreams name. */
+  /** The namespaces that the upstreams of those services refer to. */
   readonly #called = new Set<string>();
 
   constructor(store: Store, nodeId: string) {

@@ -136,6 +136,7 @@ export function exclusive(fewest: 0 | 1, ...names: readonly string[]): (fields: 
   };
 }
 
+/** Normalises a field name, so that `ConnectTimeout` and `connect_timeout` compare as equal. */
 export function plainName(name: string): string {
   return name.replaceAll("_", "").toLowerCase();
 }

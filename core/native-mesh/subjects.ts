@@ -11,7 +11,7 @@ import { intentionsFor } from "./intentions.ts";
 
 /**
  * All regions use this trust domain, and identities name their region. Two regions therefore need only each other's
- * roots in order to trust each other.
+ * root certificates in order to trust each other.
  */
 export const TRUST_DOMAIN = "mesh.drover";
 
@@ -21,7 +21,7 @@ export function subjectKey({ topic, namespace, name, detail }: SubjectName): str
   return JSON.stringify([topic, namespace, name, detail]);
 }
 
-/** Returns the current content of a subject as JSON, in the form that Consul gives to the same data. */
+/** Returns the current content of a subject as JSON, in the format that Consul uses for the same data. */
 export function readSubject(store: Store, subject: SubjectName, region: string): Result<Watched<string>> {
   const { topic, name, detail } = subject;
   const entries = new Entries(store, subject.namespace);

@@ -36,7 +36,7 @@ export interface Garbage {
 const ROWS_PER_STEP = 500;
 /** The maximum number of finished, node-triggered evaluations that are kept for each job. */
 const NODE_EVALUATIONS_MAX = 10;
-/** Evaluations younger than this are always kept, because a command may be monitoring them. */
+/** `NODE_EVALUATIONS_MAX` does not apply to evaluations younger than this, because a command may be monitoring them. */
 const FOLLOWED_MS = 60_000;
 const nodeTriggers = new Set<EvaluationTrigger>([
   "node-update",
@@ -63,7 +63,7 @@ export function* findGarbage(store: Store, rules: GarbageRules, nowMs: number): 
     gone.add(rowKey(job.namespace, job.id));
   }
   const evaluationIds = new Set<string>();
-  // A set of a million ids would block the server each time that it grows.
+  // This is an array, because a set of a million ids would block the server each time it is resized.
   const allocationIds: string[] = [];
   const surplusAfter = surplusFinder(store, nowMs);
   let slots: readonly number[] = [];
@@ -204,8 +204,8 @@ function isCollectableNode(
 ): boolean {
   if (node.status !== "down" || node.statusUpdatedAt * 1000 > nowMs - rules.nodeAgeMs) return false;
   const { allocations } = store;
-  const isPassed = (slot: number): boolean =>
+  const isCompletedSysbatch = (slot: number): boolean =>
     allocations.jobAt(slot).type === "sysbatch" && allocations.clientAt(slot) === "complete";
   const slots = allocations.ofNode(store.nodes.slotOf(node.id));
-  return slots.every((slot) => leaving.has(allocations.evaluationAt(slot)) || isPassed(slot));
+  return slots.every((slot) => leaving.has(allocations.evaluationAt(slot)) || isCompletedSysbatch(slot));
 }

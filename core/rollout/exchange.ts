@@ -18,6 +18,7 @@ import type { Store } from "#core/store";
 import type { SyncAnswer, SyncRequest } from "./messages.ts";
 import type { RolloutWriting } from "./turns.ts";
 
+/** A request that this region has to send to another one, to report on a rollout or to ask about a claim. */
 export interface Exchange {
   readonly region: string;
   readonly request: SyncRequest;
@@ -43,9 +44,9 @@ export function exchangesOf(record: RolloutRecord): Exchange[] {
 }
 
 /**
- * Returns the command that records a committed rollout, or undefined if it holds nothing new. A region that was away
- * could not check the caller's permissions. With access control, it therefore accepts the rollout only if the
- * coordinator has checked them.
+ * Returns the command that records a committed rollout, or undefined if the rollout contains nothing new. A region that
+ * was unreachable during the submission has not checked the caller's permissions. With access control, it therefore
+ * accepts the rollout only if the coordinator has checked them.
  */
 export function commandToLearn(
   store: Store,
@@ -77,8 +78,10 @@ export function answerTo(store: Store, { rollout }: SyncRequest): SyncAnswer {
 }
 
 /**
- * Returns the commands that follow from the answer to an exchange. If a region neither has the rollout nor may still
- * take part, that is final: a coordinator stores its own claim first, and commits only after all others are stored.
+ * Returns the commands that follow from the answer to an exchange. If the other region does not have the rollout and is
+ * not undecided, then this region releases its own claim, or records the other region's part as cancelled. Such an
+ * answer cannot mean that a claim has yet to arrive, because a coordinator stores its own claim first, and commits only
+ * after all other claims are stored.
  */
 export function commandsAfterAnswer(
   store: Store,
@@ -100,7 +103,7 @@ export function commandsAfterAnswer(
   return learned.length > 0 ? learned : [commandToLearn(store, { ...rollout, regions }, writing) ?? []].flat();
 }
 
-/** Describes a region with what is known here. Only this region's own part is current, and has counts. */
+/** Returns the last known progress of `region`. Only the local region's progress is up to date and includes counts. */
 export function progressOf(store: Store, { namespace, jobId, id }: RolloutName, region: string): RegionProgress | null {
   const record = store.rollouts.get(namespace, jobId);
   const part = record?.rollout?.id === id ? partOf(record.rollout, region) : undefined;

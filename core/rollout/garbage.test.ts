@@ -15,7 +15,7 @@ function garbageOf(store: Store): Garbage {
 }
 
 test.each(["before", "after"])(
-  "a stopped job that waits for its turn outlasts a collection that began %s its submission",
+  "a stopped job that is resubmitted and awaits its turn survives a garbage collection that began %s the resubmission",
   async (moment) => {
     const world = new RegionsWorld(regions);
     const us = world.region("us");

@@ -9,7 +9,7 @@ const credentialFields = {
   /** The hash of the secret of a global token. */
   secretHash: text(2),
 };
-/** Names the caller. Each region looks up the permissions in its own copy of the tokens and policies. */
+/** Identifies the caller. Each region looks up the permissions in its own copy of the tokens and policies. */
 export interface RegionCredential extends InferFields<typeof credentialFields> {}
 const RegionCredential: Struct<RegionCredential> = struct("RegionCredential", credentialFields);
 
@@ -17,7 +17,7 @@ const wishFields = {
   namespace: text(1),
   jobId: text(2),
   operation: word(3, ["register", "revert", "stop", "purge"]),
-  /** The job as JSON, without the values of any region. It is empty for a region in which the job is to stop. */
+  /** The job as JSON, before any region's own values are applied. It is empty if the job is to stop in the region. */
   job: text(4),
   submission: ref(5, () => JobSubmission, { nullable: true }),
   preserveCounts: bool(6),
@@ -35,7 +35,7 @@ const vettedFields = {
   submission: ref(2, () => JobSubmission, { nullable: true }),
   warnings: list(3, text),
 };
-/** The result of a region's checks of a wish that it accepts. */
+/** The job and the warnings that result when a region has checked and accepted a wish. */
 export interface VettedJob extends InferFields<typeof vettedFields> {}
 const VettedJob: Struct<VettedJob> = struct("VettedJob", vettedFields);
 
@@ -53,7 +53,7 @@ const inspectionFields = {
     ref.of(() => Rollout),
   ),
 };
-/** A region's answer to a wish. Giving it changes nothing. */
+/** A region's answer to a wish. The region writes nothing when it answers. */
 export interface Inspection extends InferFields<typeof inspectionFields> {}
 
 const syncRequestFields = {

@@ -12,7 +12,10 @@ export type Survey = ReadonlyMap<string, Result<Inspection>>;
 
 export interface Proposal {
   readonly rollout: Rollout;
-  /** The claims to store, the coordinator's first. There are none if `rollout` has already brought the same job. */
+  /**
+   * The claims to store, the coordinator's first. There are none if the job is unchanged, and `rollout` is then the
+   * existing rollout.
+   */
   readonly prepares: readonly RolloutPrepare[];
   readonly warnings: readonly string[];
 }
@@ -33,8 +36,8 @@ export function inspectionOf(store: Store, { namespace, jobId }: JobWish, vetted
 }
 
 /**
- * Returns the regions that have not been asked yet, although the job shall run there or may still run there. A region
- * that was told to leave earlier is given up when it is no longer among the `known` regions of the federation.
+ * Returns the regions that have not been asked yet, although the job is to run there or may still run there. A region
+ * that an earlier rollout told to leave is skipped once it is no longer among the `known` regions of the federation.
  */
 export function regionsToAsk(request: RolloutRequest, own: string, survey: Survey, known: readonly string[]): string[] {
   const former = earlierRollouts(survey).flatMap((rollout) => {
@@ -54,7 +57,10 @@ function answersOf(survey: Survey): Map<string, Inspection> {
   return new Map([...survey].flatMap(([name, answer]) => (answer.ok ? [[name, answer.value] as const] : [])));
 }
 
-/** Fails with the code `conflict` if another change is in progress, in which case it is worth trying again. */
+/**
+ * Builds a rollout and its claims from the answers of the regions. It fails with the code `conflict` if another change
+ * is in progress, in which case it is worth trying again.
+ */
 export function proposalOf(request: RolloutRequest, survey: Survey, own: string, id: string): Result<Proposal> {
   const answers = answersOf(survey);
   const refusal = refusalIn(request, survey, own) ?? rivalIn(answers) ?? indexMismatchIn(request, answers);
@@ -83,7 +89,7 @@ export function proposalOf(request: RolloutRequest, survey: Survey, own: string,
   return ok({ rollout, prepares, warnings });
 }
 
-/** A region in which the job is to stop may be unreachable. Any other failure ends the submission. */
+/** Returns the first failure that aborts the submission. Only a region where the job is to stop may be unreachable. */
 function refusalIn({ targets }: RolloutRequest, survey: Survey, own: string): Result<never> | undefined {
   for (const [name, answer] of survey) {
     const mayBeAway = name !== own && !targets.includes(name);
@@ -100,7 +106,7 @@ function isSilence({ code }: Failure): boolean {
 export function refusedBy(region: string, reason: Failure): Result<never> {
   const name = JSON.stringify(region);
   if (isSilence(reason)) {
-    // The reason tells a misspelt name from an outage.
+    // The hint of a `no_path` failure helps the user to distinguish a misspelt region name from an outage.
     const cause = (reason.code === "no_path" && reason.hint) || "`drover server members` shows the known regions";
     return err("unavailable", `Region ${name} does not answer, so no region was changed: ${reason.message}`, {
       hint: `${cause}; if the name is right, try again later, or remove the region from the multiregion block`,
@@ -112,7 +118,10 @@ export function refusedBy(region: string, reason: Failure): Result<never> {
   return err(reason.code, message, { hint: reason.hint });
 }
 
-/** A claim whose coordinator does not answer is no obstacle, because the new rollout gets a higher version. */
+/**
+ * Returns a conflict if a region holds a claim for another rollout. A claim whose coordinator does not answer is
+ * ignored, because the new rollout gets a higher version and supersedes it.
+ */
 function rivalIn(answers: ReadonlyMap<string, Inspection>): Result<never> | undefined {
   const claimed = [...answers.values()].flatMap((answer) => answer.claimed ?? []);
   const rival = claimed.find(({ coordinator }) => answers.has(coordinator));
@@ -164,7 +173,7 @@ function newPart({ targets, wish }: RolloutRequest, name: string, survey: Survey
   };
 }
 
-/** A region that stays away is told about at most this many rollouts that it may have. */
+/** The maximum number of ids in `replaces`, which lists the earlier rollouts that an unreachable region may have. */
 const REPLACED_MAX = 16;
 
 /** Keeps the newest and the oldest ids. A region that has been away for many rollouts has one of the oldest. */
@@ -172,7 +181,7 @@ function bounded(ids: readonly string[]): readonly string[] {
   return ids.length <= REPLACED_MAX ? ids : [...ids.slice(0, REPLACED_MAX / 2), ...ids.slice(-REPLACED_MAX / 2)];
 }
 
-/** A warning that not all regions give begins with the names of those that do. */
+/** Merges the warnings of the regions. A warning that only some regions give is prefixed with their names. */
 function regionWarnings(answers: ReadonlyMap<string, Inspection>): string[] {
   const targets = [...answers].filter(([, { vetted }]) => vetted.job !== null);
   return [...new Set(targets.flatMap(([, { vetted }]) => vetted.warnings ?? []))].map((warning) => {

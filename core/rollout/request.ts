@@ -3,7 +3,7 @@ import type { JobWish } from "./messages.ts";
 /** A change of a job in several regions, as the coordinator receives it. */
 export interface RolloutRequest {
   readonly wish: JobWish;
-  /** The regions that shall run the job, in the order of their turns. A global stop has none. */
+  /** The regions that are to run the job, in the order of their turns. A global stop has none. */
   readonly targets: readonly string[];
   readonly maxParallel: number;
   readonly onFailure: string;

@@ -5,7 +5,7 @@ import { RegionsWorld } from "#test/rollouts";
 
 const regions = ["eu", "us"];
 
-test.each([1, 3])("a rollout goes on after a restore has undone %i reports of a region", async (reports) => {
+test.each([1, 3])("a rollout continues after a restore has undone %i reports of a region", async (reports) => {
   const world = new RegionsWorld(regions);
   const eu = world.region("eu");
   world.run("eu", { regions, text: "one", update: {} });

@@ -44,7 +44,7 @@ describe("turns", () => {
     expect(openRecords(world)).toEqual([]);
   });
 
-  test("a new order and max_parallel = 2", async () => {
+  test("with max_parallel = 2, two regions deploy at a time, in the order of the new version", async () => {
     const world = await running();
     world.run("eu", web("two", { regions: ["ap", "us", "eu"], maxParallel: 2 }));
     expect(await after(world, 30)).toMatchInlineSnapshot(`
@@ -59,7 +59,7 @@ describe("turns", () => {
     `);
   });
 
-  test("a new version replaces a running rollout, and a waiting region replaces what it loses", async () => {
+  test("a new version replaces a running rollout, and a waiting region replaces lost allocations", async () => {
     const world = await running({ count: 2 });
     world.run("eu", web("two", { count: 2 }));
     await world.pass(25);
@@ -95,7 +95,7 @@ describe("turns", () => {
     `);
   });
 
-  test("a paused region does not begin, and job why names what a region waits for", async () => {
+  test("a paused region does not begin, and `job why` says what a region waits for", async () => {
     const world = await running();
     const [us, ap] = [world.region("us"), world.region("ap")];
     world.run("eu", web("two"));
@@ -221,7 +221,7 @@ describe("a failure in the second region", () => {
   });
 });
 
-test("a region that only receives a job does not claim to have stopped it", async () => {
+test("a coordinator that is not a target of the job does not report that it has stopped the job", async () => {
   const world = new RegionsWorld(regions);
   world.run("eu", web("one", { regions: ["us"] }));
   await world.pass(40);
@@ -245,7 +245,7 @@ describe("a region that is away", () => {
     expect(world.region("us").store.lastIndex).toBe(lastIndex);
   });
 
-  test("in the middle holds up the later regions until it returns", async () => {
+  test("in the middle delays the later regions until it returns", async () => {
     const world = await running();
     world.run("eu", web("two"));
     await world.pass(2);
@@ -393,7 +393,7 @@ describe("submissions", () => {
     expect([transcript.match(/accepted/g)?.length, transcript.match(/Enforcing job modify/g)?.length]).toEqual([1, 1]);
   });
 
-  test("a refusal by one region changes none", async () => {
+  test("if one region refuses the job, no region is changed", async () => {
     const world = new RegionsWorld(regions);
     for (const name of ["eu", "us"]) await world.region(name).services.nodePools.put(empty(NodePool, { name: "gpu" }));
     world.run("eu", web("one", { job: { NodePool: "gpu" } }));

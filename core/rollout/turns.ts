@@ -29,7 +29,7 @@ type Change = Pick<Deployment, "status" | "statusDescription"> & { readonly reve
 
 const REMOVED: Change = { status: "cancelled", statusDescription: "Cancelled because the deployment was removed" };
 
-/** Returns the command that moves this region's part on, or undefined if there is nothing to do now. */
+/** Returns the command that advances this region's part, or undefined if there is nothing to do now. */
 export function nextTurnStep(store: Store, record: RolloutRecord, writing: RolloutWriting): Command | undefined {
   const { namespace, jobId, modifyIndex, rollout } = record;
   const own = ownPartOf(record);
@@ -45,11 +45,11 @@ export function nextTurnStep(store: Store, record: RolloutRecord, writing: Rollo
   return { name: "rolloutAdvance", payload: { namespace, jobId, modifyIndex, ...step, ...written } };
 }
 
-/** Returns the next status of a deployment whose present status the other regions can already learn. */
+/** Returns the next status of a deployment, if any. The current one must already be recorded in the region's part. */
 function changeOf(store: Store, record: RolloutRecord, rollout: Rollout, deployment: Deployment): Change | undefined {
   const { status } = deployment;
   if (status === "unblocking") return { status: "successful", statusDescription: "Deployment completed successfully" };
-  // Only the scheduler finds out whether there is anything to deploy, and whether a failure must be reverted.
+  // Wait for the scheduler. Only it can tell whether there is anything to deploy, and whether to revert on a failure.
   const isUnscheduled = status === "running" && isReserved(deployment);
   if (isUnscheduled && awaitsScheduler(store, deployment)) return undefined;
   if (isFailedByPeer(rollout, record.region))

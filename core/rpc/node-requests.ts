@@ -76,7 +76,7 @@ const diagnosisRequestFields = {
   /** The name of the endpoint of the HTTP API. */
   endpoint: text(1),
   parameters: map(2, text),
-  /** Whether access control is on, and so has checked the caller's token. */
+  /** Whether the caller's token has been checked, which is the case if access control is on. */
   isAuthorized: bool(3),
 };
 /** Asks an agent about its own process. The data of the frames is the body of the HTTP response. */

@@ -442,7 +442,7 @@ describe("a new agent", () => {
     expect(play.after(4_000).crash().transcript()).toContain(`main: arm restart ${dueMs - 4_000} ms`);
   });
 
-  test("waits no longer than the whole delay when the clock was set back", () => {
+  test("does not lengthen a restart delay or max_run_duration when the clock was set back", () => {
     const play = new Play([spec("main", { restart: twice })], { maxRunDurationNs: 60 * SECOND })
       .begin()
       .say(...up("main"), "main exits 1");

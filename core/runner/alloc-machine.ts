@@ -17,7 +17,7 @@ export type AllocEffect =
 export interface AllocRules {
   readonly shutdownDelayNs: number;
   readonly maxRunDurationNs: number;
-  /** The longest time for which a stop waits for proxies to drain. The caller ends the wait with the timer `drain`. */
+  /** The maximum time that a stop waits for proxies to drain. To end the wait early, fire the timer `drain`. */
   readonly drainLimitNs?: number;
 }
 
@@ -163,8 +163,8 @@ export class AllocMachine {
   }
 
   /**
-   * Returns the tasks that are due to be paused or resumed by their schedules. They are paused or resumed by
-   * `followSchedules`, and also along with any other input.
+   * Returns the tasks that are due to be paused or resumed by their schedules. `followSchedules` makes these changes,
+   * and so does the handling of any other input.
    */
   behindSchedule(nowMs: number): TaskMachine[] {
     if (this.#isStopping) return [];

@@ -4,7 +4,7 @@ import { constraintText, meets, type TextSearch } from "./constraint.ts";
 import { NetworkNeeds } from "./networks.ts";
 
 const DISTINCT = new Set(["distinct_hosts", "distinct_property"]);
-/** Stands for the driver of a proxy that runs with Docker or with the node's own Envoy. */
+/** The placeholder for the driver of a proxy task that can run either in Docker or with the node's own Envoy. */
 export const ANY_ENVOY = `docker or ${ENVOY_DRIVER}`;
 export const INELIGIBLE_CLASS = "computed class ineligible";
 

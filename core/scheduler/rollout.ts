@@ -50,7 +50,10 @@ export function rolloutOf(store: Store, job: Job, slots: readonly number[]): Rol
   };
 }
 
-/** Whether a version is the next one after that of a deployment. The versions of a multi-region job have gaps. */
+/**
+ * Whether `job` is the version that directly follows the deployment's version. Their numbers may differ by more than 1,
+ * because the versions of a multi-region job have gaps.
+ */
 function followsDirectly(store: Store, job: Job, { jobVersion, jobCreateIndex }: Deployment): boolean {
   if (jobCreateIndex !== job.createIndex || jobVersion >= job.version) return false;
   return !store.versionsOf(job.namespace, job.id).some(({ version }) => version > jobVersion && version < job.version);
@@ -77,7 +80,7 @@ export interface GroupState {
   readonly here: readonly number[];
   /** The number of allocations that the new version has to replace. */
   readonly outdated: number;
-  /** The number of allocations that are not healthy and that this plan adds to the rollout by an in-place update. */
+  /** The number of allocations that this plan adds to the rollout by an in-place update and that are not healthy. */
   readonly joining: number;
 }
 

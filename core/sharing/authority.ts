@@ -1,17 +1,17 @@
 import type { Authority, SharingState } from "#core/model";
 
 /**
- * Says whether a region must give up the authority that it knows for another one. Of two authorities that were forced
- * at the same time, the id decides. A first authority never replaces another, because it may be a region that has lost
- * its data and has started again without any rules.
+ * Whether `other` replaces the authority that a region knows. The higher epoch wins. If two authorities were forced at
+ * the same time and have the same epoch, the higher id wins. An authority with epoch 1 never replaces another, because
+ * it may be a region that has lost its data and has started again without any rules.
  */
 export function supersedes(other: Authority, known: Authority | undefined): boolean {
   return !known || other.epoch > known.epoch || (other.epoch === known.epoch && other.epoch > 1 && other.id > known.id);
 }
 
 /**
- * Says whether an authority that the region `from` reports is about this region's rules. The configuration matters only
- * until the region knows an authority.
+ * Whether the authority `other`, which the region `from` reports, governs this region's rules. It must have the same
+ * origin as the known authority. Until one is known, it is compared with the `configured` authoritative region instead.
  */
 export function isAboutOwnRules(
   other: Authority,
@@ -23,8 +23,8 @@ export function isAboutOwnRules(
 }
 
 /**
- * Returns the authority that follows all those that are known. The first of them determines its origin. If none is
- * known, the origin is the `configured` region, because the other regions accept only an authority that descends from it.
+ * Returns a new authority with a higher epoch than all `known` ones, and with the origin of the first of them. If none
+ * is known, the origin is the `configured` region, because the other regions accept only an authority with that origin.
  */
 export function successor(
   known: readonly Authority[],

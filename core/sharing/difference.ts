@@ -45,15 +45,18 @@ export class Difference {
       if (!this.#listed?.has(key) && isShared(store, key)) this.#changed.set(key, deletionOf(key));
   }
 
-  /** Returns the keys of this region's rows that would be deleted or replaced. Pools stay anyway while they are used. */
+  /**
+   * Returns the keys of this region's rows that would be deleted or replaced. Node pools are left out, because a region
+   * keeps them as long as they are in use.
+   */
   losses(store: Store): string[] {
     return [...this.#changed.keys()].filter((key) => isShared(store, key) && partsOf(key).name !== "node pool");
   }
 
   /**
    * Divides the changes into log entries. After each entry, every caller has the old permissions, the new ones, or
-   * none, but never a mixture. First, the tokens that go or change are deleted. Then everything except tokens changes at
-   * once, and finally the new tokens are added.
+   * none, but never a mixture. First, the outdated tokens are deleted. Then everything except tokens changes at once,
+   * and finally the new and changed tokens are written.
    */
   steps(store: Store): Step[] {
     const all = [...this.#changed.values()];

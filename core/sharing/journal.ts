@@ -39,7 +39,10 @@ export class Journal {
     return index >= this.#floor;
   }
 
-  /** Notes the changes of a log entry. Deleted local tokens are noted too, because a change does not say what it deleted. */
+  /**
+   * Records the changes of a log entry. Deletions of local tokens are recorded too, although those are not shared,
+   * because a change set does not say whether a deleted token was local or global.
+   */
   note({ rows, index }: ChangeSet, store: Store, nowMs: number): void {
     for (const { table, id, kind } of rows) {
       const name = kindOfTable.get(table);

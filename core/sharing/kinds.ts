@@ -24,7 +24,7 @@ interface Indexed {
   readonly encrypted?: SharedRow["encrypted"];
 }
 
-/** Describes one table of shared rows. `Row` is its stored form, which for quotas contains the shared one. */
+/** Describes one table of shared rows. `Row` is the stored form and `T` the shared one, which differ for quotas. */
 interface Declaration<Row, T extends Indexed> {
   readonly table: TableName;
   readonly noun: Struct<T>;
@@ -85,15 +85,16 @@ function kind<Row, T extends Indexed>({
 const whole = <T>(row: T): T => row;
 const nameOf = ({ name }: { readonly name: string }): string => name;
 
-/** Every region creates the built-in pools itself. */
+/** The built-in pools are not shared, because every region creates them itself. */
 function isSharedPool(name: string): boolean {
   return name !== "all" && name !== "default";
 }
 
 /**
- * The compiler does not lead from a new kind to the other places that must know it. Add its commands to `sharedWrites`
- * in core/fsm/apply-sharing.ts, and its endpoints to `sharedWrites` in services/server/http/regions/shared-rules.ts. If
- * it has a secret, also add it to `contextOf` in cli/agent/sharing-part.ts.
+ * The kinds of shared rows. A new kind needs other changes that the compiler does not enforce. Add its commands to
+ * `sharedWrites` in core/fsm/apply-sharing.ts, and its endpoints to `sharedWrites` in
+ * services/server/http/regions/shared-rules.ts. If it has a secret, also add it to `contextOf` in
+ * cli/agent/sharing-part.ts.
  */
 const declared = {
   "ACL policy": kind<AclPolicy, AclPolicy>({

@@ -12,11 +12,11 @@ const PAGE_BYTES = 256 * 1024;
 const pageFields = {
   /** The transfer contains all changes after this point. */
   since: ref(1, () => RulesCursor),
-  /** While this is set, the pages list all rows. Those that change meanwhile follow from the journal. */
+  /** While this is set, the pages list all rows. Rows that change meanwhile are sent afterwards, from the journal. */
   isScanning: bool(2),
   from: text(3),
 };
-/** The position of a page in a transfer. The authority keeps nothing about a transfer between its pages. */
+/** The position of a page in a transfer. The authority keeps no state between the pages of a transfer. */
 export interface Page extends InferFields<typeof pageFields> {}
 export const Page: Struct<Page> = struct("RulesPage", pageFields);
 
@@ -31,7 +31,7 @@ export function headOf(store: Store): RulesCursor {
   return { historyId: store.sharing.row?.histories?.at(-1)?.historyId ?? "", index: sharedTablesIndex(store) };
 }
 
-/** Says whether the present rules follow from those at the cursor by the changes in the journal. */
+/** Whether the changes in the journal are enough to bring a copy of the rules from the cursor up to date. */
 export function isContinued(store: Store, journal: Journal, { historyId, index }: RulesCursor): boolean {
   const histories = store.sharing.row?.histories ?? [];
   const at = histories.findIndex((history) => history.historyId === historyId);

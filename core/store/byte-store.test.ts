@@ -4,7 +4,7 @@ import { ByteStore, RECORD_BYTES_MAX } from "./byte-store.ts";
 
 const LENGTHS = [1, 9, 150, 700, 4096, 4097];
 
-/** Returns a record that differs from the others of its length in no, a few or most bytes. */
+/** Returns a record that is identical to the others of its length except for up to 300 random bytes. */
 function similarRecord(random: Prng): Uint8Array {
   const record = new Uint8Array(LENGTHS[random.below(LENGTHS.length)] as number).fill(7);
   const [from, count] = [random.below(record.length), [0, 1, 5, 300][random.below(4)] as number];
@@ -13,7 +13,7 @@ function similarRecord(random: Prng): Uint8Array {
   return record;
 }
 
-test("records stay the same, also in frozen views, while similar ones come and go", () => {
+test("records stay intact, in frozen views too, while similar ones are added and freed", () => {
   const [random, store] = [new Prng(1), new ByteStore()];
   const held = Array.from({ length: 200 }, () => ({ address: 0, record: new Uint8Array(0) as Uint8Array }));
   for (let round = 0; round < 30; round++) {

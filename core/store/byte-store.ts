@@ -8,12 +8,12 @@ const CHUNK_UNITS = 1 << CHUNK_SHIFT;
 const CHUNK_BYTES = UNIT_BYTES * CHUNK_UNITS;
 /** A record begins with 20 bits for the length of its content and 4 bits for its kind. */
 const HEAD_BYTES = 3;
-/** After the head, a base has the number of its uses, and a patch has the address of its base. */
+/** The size of the field after the head. It holds the reference count of a base, or the address of a patch's base. */
 const LINK_BYTES = 4;
 const [WHOLE, BASE, PATCH] = [0, 1, 2];
 /** A free piece is split to hold a smaller record only if the piece is at most this many units too large. */
 const SPLIT_UNITS_MAX = 64;
-/** A record is stored as a patch only if the patch has at most this share of its length. */
+/** A record is stored as a patch only if the patch is at most this fraction of the record's length. */
 const PATCH_SHARE = 0.5;
 
 /** The maximum length of a record in a `ByteStore`. */
@@ -31,7 +31,7 @@ export class FrozenBytes {
     this.chunks = chunks;
   }
 
-  /** Returns the record at an address. It is valid until the next write. */
+  /** Returns the record at an address. The returned bytes are valid only until the next write. */
   get(address: number): Uint8Array {
     if (address === 0) return NOTHING;
     if (this.kindOf(address) !== PATCH) return this.#content(address);
@@ -48,7 +48,7 @@ export class FrozenBytes {
     return kind === PATCH ? this.linkOf(address) : this.linkOf(address) > 1 ? address : 0;
   }
 
-  /** Writes the patch of a record that has a base, with its length. */
+  /** Writes the length and the bytes of a record's patch. The patch is empty if the record is the base itself. */
   writePatchOf(address: number, writer: ByteWriter): void {
     const length = this.kindOf(address) === PATCH ? this.lengthOf(address) : 0;
     writer.uint(length);

@@ -39,7 +39,7 @@ class Rows {
   }
 }
 
-describe("the order of creation", () => {
+describe("the creation order", () => {
   test("is kept while thousands of rows are added and removed", () => {
     const rows = new Rows();
     for (let round = 0; round < 10; round++) {

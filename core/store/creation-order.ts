@@ -9,7 +9,10 @@ const PART_SLOTS = 512;
 interface Part {
   readonly slots: Int32Array;
   length: number;
-  /** The namespaces of the slots, and perhaps of removed ones. A list of one namespace skips the other parts. */
+  /**
+   * The namespaces of this part's slots, and possibly of slots that have been removed. A listing of one namespace skips
+   * the parts in which that namespace does not occur.
+   */
   namespaces: Set<string>;
 }
 
@@ -79,7 +82,7 @@ export class CreationOrder {
     }
   }
 
-  /** Works like `slots`, but returns only these slots. */
+  /** Works like `slots`, but returns only the given slots. */
   among(slots: readonly number[], { from, isReversed = false }: Walk): Iterable<number> {
     const [key, sign] = [from === undefined ? undefined : keyOf(from), isReversed ? -1 : 1];
     const wanted = key ? slots.filter((slot) => this.#compareWith(slot, key) * sign >= 0) : slots;
@@ -108,7 +111,7 @@ export class CreationOrder {
     return found ? found.slots.slice(0, found === this.#parts[part] ? at : found.length).reverse() : new Int32Array(0);
   }
 
-  /** Returns the first part in a direction that may have slots of the namespace. */
+  /** Returns the nearest part that may have slots of the namespace, searching from `first` in the direction `step`. */
   #nearest(first: number, step: 1 | -1, namespace: string | undefined): Part | undefined {
     if (namespace === undefined) return this.#parts[first];
     let part = first;
@@ -144,7 +147,7 @@ export class CreationOrder {
       : { part: this.#parts.length - 1, at: last.length };
   }
 
-  /** Returns the part that has received the slot. */
+  /** Inserts a slot at a position, splitting the part first if it is full. Returns the part that now holds the slot. */
   #insert(slot: number, part: number, at: number): Part {
     const found = (this.#parts[part] ??= { slots: new Int32Array(PART_SLOTS), length: 0, namespaces: new Set() });
     if (found.length < PART_SLOTS) {

@@ -10,7 +10,7 @@ export class JobIndexes {
   readonly system = new Set<string>();
   /** The periodic jobs that are launched by their schedules. */
   readonly scheduled = new Set<string>();
-  /** The scaling policies of the jobs that are not stopped, by id. The policies of a child belong to its parent. */
+  /** The scaling policies of the jobs that are not stopped, by id. A child job's policies count as its parent's. */
   readonly scaling = new RowTable<JobScalingPolicy>();
   readonly #scalingKeysOfJob = new Map<string, readonly string[]>();
   /** The keys of dispatched jobs, by namespace, parent job and idempotency token. */
@@ -36,7 +36,7 @@ export class JobIndexes {
     return this.#dispatched.get(rowKey(namespace, parentId, token));
   }
 
-  /** The keys also contain the job, because a job that was copied may have brought the id of a policy with it. */
+  /** Replaces a job's policies. Their keys include the job, because a copied job may have the original's policy ids. */
   #setScaling(jobKey: string, policies: readonly JobScalingPolicy[]): void {
     for (const key of this.#scalingKeysOfJob.get(jobKey) ?? []) this.scaling.delete(key);
     const keys = policies.map(({ id }, at) => rowKey(id, jobKey, String(at)));

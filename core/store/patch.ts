@@ -39,7 +39,7 @@ export function writePatch(
   return length;
 }
 
-/** Changes `record` by the patch between `from` and `end` in `memory`. A damaged patch cannot write outside the record. */
+/** Applies the patch between `from` and `end` in `memory` to `record`. A damaged patch cannot write outside it. */
 export function applyPatch(record: Uint8Array, memory: Uint8Array, from: number, end: number): void {
   let target = 0;
   for (let at = from; at + 1 < end; ) {

@@ -72,7 +72,7 @@ export class RoleTable {
 
   #freeName(id: string): void {
     const known = this.get(id);
-    // When replicated roles swap their names, another role may already have taken this one.
+    // When replicated roles swap their names, another role may already have taken this name.
     if (known && this.named(known.name) === known) this.#byName.delete(known.name);
   }
 }

@@ -45,8 +45,8 @@ export class RolloutTable {
   }
 
   /**
-   * Returns the reserved deployment that controls this version of a job. One that has completed without the scheduler
-   * controls nothing, because the version then had nothing to roll out.
+   * Returns the reserved deployment that controls this version of a job. A deployment that has completed while it was
+   * still only reserved is ignored, because the scheduler then found nothing to roll out.
    */
   reservedFor(job: Job): Deployment | undefined {
     if (job.multiregion === null) return undefined;
@@ -81,7 +81,8 @@ export class RolloutTable {
     this.rows.delete(rowKey(namespace, id));
     this.open.delete(rowKey(namespace, id));
     this.#note({ table: "rollouts", id, namespace, kind: "delete" });
-    // The index of this table lets a region refuse a claim that is older than a record which it has forgotten.
+    // The index of this table marks the last deletion. A claim that is based on an earlier inspection is refused,
+    // because the record that would show a conflict may be gone.
     this.#note({ table: "rollout_removals", id, namespace, kind: "delete" });
   }
 }

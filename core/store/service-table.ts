@@ -53,7 +53,7 @@ export class ServiceTable {
     this.#note = note;
   }
 
-  /** Undefined if no allocation offers the service. */
+  /** Returns the summary of a service, or undefined if no allocation offers it. */
   get(namespace: string, name: string): ServiceSummary | undefined {
     return this.#summaries.get(rowKey(namespace, name));
   }
@@ -64,8 +64,8 @@ export class ServiceTable {
   }
 
   /**
-   * Replaces the services that an allocation offers, as part of the log entry at `index`. If a node offers more than
-   * can be stored, nothing changes.
+   * Replaces the services that an allocation offers, as part of the log entry at `index`. If the encoded services are
+   * too large to be stored, nothing changes.
    */
   set(slot: number, services: readonly RegisteredService[], index: number): void {
     const before = servicesAt(this.#allocations, slot);

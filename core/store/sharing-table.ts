@@ -3,7 +3,7 @@ import type { SharedRow, SharingState } from "#core/model";
 import type { RowChange } from "./change.ts";
 import { RowTable } from "./row-table.ts";
 
-/** The part that this region has in sharing rules with others. There is no row until the sharing begins. */
+/** This region's role and progress in sharing rules with other regions. There is no row until the sharing begins. */
 export class SharingTable {
   /** The received rows that must take effect together, but do not fit in one log entry. */
   staged = new RowTable<SharedRow>();

@@ -7,8 +7,9 @@ import { SequencedTable } from "./sequenced-table.ts";
 const INDEX_DIGITS = 16;
 
 /**
- * Names the timelines that share the limit of one job. Launched and dispatched jobs count as their parent. Each kind
- * has its own share, so that failing allocations cannot push out deployments.
+ * Returns the key of a job's share. A share is a set of timelines with a common size limit. Launched and dispatched
+ * jobs use the share of their parent. A job has one share for each kind of timeline, so that the timelines of failing
+ * allocations cannot push out those of deployments.
  */
 export function jobShareOf({
   kind,
@@ -19,7 +20,7 @@ export function jobShareOf({
   return `${kind} ${namespace} ${parentId || jobId}`;
 }
 
-/** The timelines by id. Each belongs to two shares, whose sizes are running sums: that of its job, and that of its kind. */
+/** The timelines by id. Each counts towards two shares, its job's and its kind's, whose total sizes are kept here. */
 export class TimelineTable {
   readonly rows = new SequencedTable<Timeline>((row) => row.createIndex);
   readonly #byAge = new RowTable<Timeline>();
@@ -56,7 +57,7 @@ export class TimelineTable {
     this.#note({ table: "timelines", id, namespace, kind: "delete" });
   }
 
-  /** The next owner of a namespace with this name must not see the logs of the previous one. */
+  /** Deletes a namespace's timelines, so that the owner of a later namespace with this name cannot read their logs. */
   deleteNamespace(namespace: string): void {
     for (const timeline of this.rows.clone().values()) if (timeline.namespace === namespace) this.delete(timeline);
   }

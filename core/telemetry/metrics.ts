@@ -22,7 +22,7 @@ export function reading<N extends MetricName<"gauge">>(name: N, value: number, l
   return { name, labels: labels ?? NO_LABELS, value };
 }
 
-/** Reads gauges when they are wanted. It may be paused after each item, so a long search also yields `undefined`. */
+/** Reads gauges on demand. The caller can pause only between items, so a long search should also yield `undefined`. */
 type Collector = () => Iterable<Reading | undefined>;
 
 export interface MetricsOptions {
@@ -30,7 +30,7 @@ export interface MetricsOptions {
   /** The labels that are added to every series. */
   readonly commonLabels: Labels;
   readonly intervalMs: number;
-  /** The time that quantiles cover. */
+  /** The length of the time window over which quantiles are computed. */
   readonly retentionMs: number;
 }
 
@@ -38,14 +38,14 @@ export interface MetricsOptions {
 export interface MetricsSnapshot {
   readonly timeMs: number;
   readonly options: MetricsOptions;
-  /** The last interval that is complete, or the first one while it lasts. */
+  /** The number of the last complete interval, or of the first interval if none is complete yet. */
   readonly shownInterval: number;
   readonly oldestKept: number;
   readonly gauges: ReadonlyMap<MetricName, readonly Reading[]>;
   readonly recorded: ReadonlyMap<MetricName, readonly Series[]>;
 }
 
-/** The metrics of an agent. Counters and summaries are recorded as things happen; gauges cost nothing until they are read. */
+/** The metrics of an agent. Counters and summaries are recorded as things happen; gauges are computed on demand. */
 export class Metrics {
   readonly #options: MetricsOptions;
   readonly #clock: Clock;

@@ -9,7 +9,7 @@ type Unit = "" | "ms" | "ns" | "s" | "bytes" | "MiB" | "MHz" | "Mbit/s" | "perce
 
 export interface Metric<T extends MetricType = MetricType, L extends string = string> {
   readonly type: T;
-  /** The unit is empty for a number of things. */
+  /** The unit is empty for a plain count. */
   readonly unit: Unit;
   readonly labels: readonly L[];
   readonly help: string;
@@ -254,7 +254,7 @@ const tasks = {
   "nomad.client.allocs.memory.usage": gauge("bytes", "The same as `rss`.", TASK),
 };
 
-/** The metrics by the headings of the reference page. */
+/** The metrics, grouped under the headings of the reference page. */
 export const metricSections = {
   "Every agent": agent,
   "Servers: requests": requests,

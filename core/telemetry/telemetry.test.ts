@@ -20,7 +20,7 @@ function snapshotOf(metrics: Metrics): MetricsSnapshot {
 const page = (metrics: Metrics): string => [...prometheusPieces(snapshotOf(metrics))].join("");
 const json = (metrics: Metrics) => JSON.parse([...metricsJsonPieces(snapshotOf(metrics))].join("")) as object;
 
-test("the page for Prometheus escapes labels, leaves out empty ones, and names the host", () => {
+test("the Prometheus output escapes labels, leaves out empty ones, and names the host", () => {
   const { metrics } = open({ disable_hostname: false });
   metrics.addCollector(() => [reading("nomad.nomad.blocked_evals.job.cpu", 5, { namespace: "", job: 'a"\\\n' })]);
   metrics.record("nomad.raft.apply", 2);
@@ -51,7 +51,7 @@ test("JSON shows the last complete interval", () => {
   expect(json(metrics)).toMatchObject({ Counters: [], Samples: [sample] });
 });
 
-test("label sets beyond the limit are added up, and idle jobs make room again", () => {
+test("label sets beyond the limit are added up, and the series of idle jobs are dropped", () => {
   const { metrics } = open();
   for (let job = 0; job < SERIES_MAX + 7; job++) metrics.record("nomad.nomad.broker.wait_time", 1, ofJob(`${job}`));
   expect(page(metrics).match(/wait_time_count/g)).toHaveLength(SERIES_MAX + 1);
@@ -66,7 +66,7 @@ test.each<[Block, string[]]>([
   [{ prefix_filter: ["-nomad.raft", "+nomad.raft.barrier"] }, ["nomad_raft_barrier", "nomad_serf_member_join"]],
   [{ prefix_filter: ["+nomad.raft.a"], filter_default: false }, ["nomad_raft_apply"]],
   [{ prefix_filter: ["+nomad", "-nomad"] }, []],
-])("the longest prefix of %j decides", (block, names) => {
+])("with %j, the longest matching prefix decides which metrics are kept", (block, names) => {
   const { metrics } = open(block);
   for (const name of ["nomad.raft.apply", "nomad.raft.barrier", "nomad.serf.member.join"] as const) metrics.count(name);
   expect(page(metrics).match(/^nomad\w+/gm) ?? []).toEqual(names);

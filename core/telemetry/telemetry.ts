@@ -24,7 +24,7 @@ export interface Telemetry {
   readonly tracer: Tracer | undefined;
 }
 
-/** Checks the `telemetry` block of the configuration. `host` is the value of the label with that name. */
+/** Validates the `telemetry` block of the configuration and sets up telemetry. `host` becomes the label `host`. */
 export function createTelemetry(
   block: Block,
   host: string,
@@ -47,7 +47,7 @@ export function createTelemetry(
   return ok({ settings, clock, metrics, tracer });
 }
 
-/** The longest matching prefix decides. If a prefix is both allowed and blocked, it is blocked. */
+/** Whether `prefix_filter` allows a metric. The longest matching prefix decides, and `-` wins a tie against `+`. */
 function isWanted(name: string, { prefix_filter: rules = [], filter_default: byDefault = true }: Block): boolean {
   const matching = rules.filter((rule) => name.startsWith(rule.slice(1)));
   const longest = Math.max(...matching.map((rule) => rule.length));

@@ -71,14 +71,15 @@ export class Tracer {
     if (!span.context.isSampled) return;
     const { clock, metrics } = this.#ports;
     const nowMs = clock.monotonicMs();
-    // The wall clock has only whole milliseconds. If each span used a new reading, children could outlast their parents.
+    // The offset between the two clocks is reused until the wall clock is changed. That clock has only whole
+    // milliseconds, so with a new offset for each span, a child could appear to end after its parent.
     const aheadMs = clock.nowMs() - nowMs;
     if (Math.abs(aheadMs - this.#wallAheadMs) > CLOCK_STEP_MS) this.#wallAheadMs = aheadMs;
     const [startMs, endMs] = [span.startMs + this.#wallAheadMs, (span.endMs ?? nowMs) + this.#wallAheadMs];
     if (!this.#spans.push({ ...span, startMs, endMs })) metrics.count("drover.telemetry.dropped", { kind: "span" });
   }
 
-  /** Removes and returns the oldest spans. Their times count from 1970. */
+  /** Removes and returns the oldest spans. Their times are Unix times in milliseconds. */
   take(countMax: number): TraceSpan[] {
     return Array.from({ length: Math.min(countMax, this.#spans.size) }, () => this.#spans.shift() as TraceSpan);
   }

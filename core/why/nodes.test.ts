@@ -142,7 +142,7 @@ describe("the obstacles on a node", () => {
     ["${attr.consul.version}", 'provider = "nomad"'],
     ["${attr.vault.version}", "enabled = true"],
     ["${attr.vault.eu-1.version}", "enabled = true"],
-  ])("say how a node gets %s", (attribute, remedy) => {
+  ])("say how to give a node the attribute %s", (attribute, remedy) => {
     const constraints = [constraint(attribute, "semver", ">= 1.8.0")];
     const book = region([sampleNode(1)], job("web", 100, { constraints }));
     expect(obstaclesOn(book, 1)).toEqual([expect.stringContaining(remedy)]);

@@ -11,7 +11,10 @@ import { checkWaits, restartWaits, startObstacleAt } from "./task-reports.ts";
 /** The maximum number of waits in one answer. A job may have thousands of groups. */
 const WAITS_MAX = 50;
 
-/** Explains a stopped, held, parameterized or periodic job, which needs no node. Returns undefined for other jobs. */
+/**
+ * Explains a job that needs no node because it is stopped, parameterized or periodic, or waits for its region's turn.
+ * Returns undefined for other jobs.
+ */
 export function idleWaitOf(store: Store, job: Job, nowMs: number): JobWait | undefined {
   const awaitedTurn = job.stop || store.rollouts.isHeld(job) ? rolloutWaitOf(store, job) : undefined;
   if (awaitedTurn) return awaitedTurn;

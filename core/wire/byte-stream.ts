@@ -145,7 +145,7 @@ export class ByteWriter {
     this.#length += value.length;
   }
 
-  /** Works like `raw` for a few bytes of a large array. A loop copies them faster than a view of them can be made. */
+  /** Works like `raw` for a few bytes of a large array. Copying them in a loop is faster than creating a view. */
   range(source: Uint8Array, from: number, length: number): void {
     this.#reserve(length);
     const buffer = this.#buffer;

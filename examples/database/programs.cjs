@@ -73,7 +73,10 @@ class Programs {
     this.#abort.abort("interrupted");
   }
 
-  /** Runs a program until it exits. On a terminal it has its own process group, so that Ctrl-C does not reach it. */
+  /**
+   * Runs a program until it exits. On a terminal it has its own process group, so that Ctrl-C reaches only this script,
+   * which then stops the programs in order.
+   */
   async run([command, ...args], options = {}) {
     this.signal.throwIfAborted();
     const detached = process.stdin.isTTY === true;
@@ -104,8 +107,8 @@ class Programs {
   }
 
   /**
-   * Stops the programs in reverse order, because the agent needs Vault and Consul to revoke its leases and remove its
-   * services.
+   * Stops the programs in reverse order, because Vault and Consul must still be running when the agent revokes its
+   * leases and removes its services.
    */
   async stop() {
     this.interrupt();

@@ -25,7 +25,7 @@ function written(name: string, content: string): string {
 type Answer = string | object | undefined;
 type Api = (url: URL, request: IncomingMessage, body: string) => Answer | Promise<Answer>;
 
-/** Starts a provider. If `api` returns nothing, the provider refuses the request and repeats it, as AWS does. */
+/** Starts a fake provider. If `api` returns nothing, it answers with an error that echoes the request, as AWS does. */
 async function serve(api: Api, tls?: ServerOptions): Promise<string> {
   const respond = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
     const body = await text(request);
@@ -232,7 +232,7 @@ test("azure finds tagged interfaces and scale sets", async () => {
   ).toBe("10.0.0.7");
 });
 
-test("digitalocean follows pages, but neither to another server nor for ever", async () => {
+test("digitalocean follows page links, but refuses a link to another server and an endless list", async () => {
   const droplet = (id: number, slug: string) => ({
     region: { slug },
     networks: {

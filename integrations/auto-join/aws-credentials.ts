@@ -13,7 +13,7 @@ export async function awsCredentials(lookup: Lookup): Promise<AwsCredentials> {
   );
 }
 
-/** All parts come from one source, because a session token is valid only together with its own key. */
+/** Reads credentials from one source. Sources are never mixed, because a session token is valid only with its key. */
 function credentialsIn(read: (key: string) => string | undefined): AwsCredentials | undefined {
   const [accessKeyId, secretAccessKey, sessionToken = ""] = ["access_key_id", "secret_access_key", "session_token"].map(
     read,
@@ -49,7 +49,10 @@ async function fromInstance(lookup: Lookup): Promise<string> {
   return instanceMetadata(lookup, `iam/security-credentials/${segment(role.trim())}`);
 }
 
-/** Uses version 2 of https://docs.aws.amazon.com/AWSEC2/latest/UserGuide/configuring-instance-metadata-service.html */
+/**
+ * Reads a value from the instance metadata service, with version 2 of its protocol:
+ * https://docs.aws.amazon.com/AWSEC2/latest/UserGuide/configuring-instance-metadata-service.html
+ */
 export async function instanceMetadata(lookup: Lookup, path: string): Promise<string> {
   const service = lookup.environment["AWS_EC2_METADATA_SERVICE_ENDPOINT"] ?? "http://169.254.169.254";
   const ask = (method: string, resource: string, headers: Record<string, string>): Promise<string> =>

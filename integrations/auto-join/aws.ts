@@ -4,7 +4,7 @@ import { type CloudRequest, formRequest, type Lookup, refuseSettings } from "./l
 
 type Send = (request: CloudRequest) => Promise<string>;
 
-/** The element with each type of address. The first one in an instance belongs to the instance itself. */
+/** The XML element for each address type. Within an instance, the first such element has the instance's own address. */
 const addressElements: ReadonlyMap<string, string> = new Map([
   ["private_v4", "privateIpAddress"],
   ["public_v4", "ipAddress"],
@@ -31,7 +31,7 @@ async function connect(lookup: Lookup, service: string): Promise<Send> {
   const region =
     lookup.setting("region", "AWS_REGION", "AWS_DEFAULT_REGION") ||
     (await instanceMetadata(lookup, "placement/region"));
-  // The region becomes a part of the host name, so other characters could lead the signed request to another server.
+  // The region becomes a part of the host name, so an arbitrary string could send the request to another server.
   if (!/^[a-z]+(-[a-z]+)+-\d+$/.test(region)) refuseSettings("region must be a name such as eu-west-1");
   const url =
     lookup.setting("endpoint", `AWS_ENDPOINT_URL_${service.toUpperCase()}`, "AWS_ENDPOINT_URL") ||

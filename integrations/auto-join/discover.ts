@@ -4,7 +4,10 @@ import { parseAutoJoin } from "./parse.ts";
 
 const LOOKUP_TIMEOUT_MS = 25_000;
 const ADDRESSES_MAX = 256;
-/** These keys would let a caller of the API make the agent read its files, or send its credentials to any address. */
+/**
+ * The keys that are allowed only in the agent's configuration. With them, a caller of the API could make the agent read
+ * local files, or send its credentials to any address.
+ */
 const CONFIGURATION_KEYS = ["endpoint", "credentials_file", "kubeconfig"];
 
 interface DiscoveryOptions {

@@ -42,7 +42,10 @@ export async function* addresses(lookup: Lookup): AsyncGenerator<string | undefi
       yield instance.networkInterfaces?.[0]?.networkIP;
 }
 
-/** Google evaluates the pattern of zones, so that no caller can make the agent run a slow regular expression. */
+/**
+ * Lists the running instances in the zones that match `zone_pattern`. The pattern is sent to Google as a filter, so
+ * that no caller can make the agent run a slow regular expression.
+ */
 async function* instancesOf(lookup: Lookup, project: string, request: CloudRequest): AsyncGenerator<Instance> {
   const pattern = lookup.setting("zone_pattern");
   const running = 'status = "RUNNING"';

@@ -54,7 +54,10 @@ function isReady({ status: { phase, conditions = [] } }: Pod): boolean {
   return phase === "Running" && conditions.every(({ type, status }) => type !== "Ready" || status === "True");
 }
 
-/** The annotation gives the number or the name of a port. Without it, the agent uses its default port. */
+/**
+ * Returns the address of a pod, with the port whose number or name is in `PORT_ANNOTATION`. Without that annotation,
+ * the address has no port, and the agent uses its default.
+ */
 function addressOf({ metadata, spec, status }: Pod, usesHost: boolean): string | undefined {
   const [host, wanted] = [usesHost ? status.hostIP : status.podIP, metadata.annotations?.[PORT_ANNOTATION]];
   if (!host || !wanted) return host;

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { failure, FailureError } from "#core/base";
 
 const REQUEST_TIMEOUT_MS = 10_000;
-/** A metadata service is on the local link. It answers at once, or the machine is not in that cloud. */
+/** This timeout is short, because a metadata service is link-local and answers at once if the machine has one. */
 export const METADATA_TIMEOUT_MS = 2000;
 const ANSWER_LENGTH_MAX = 32 * 1024 * 1024;
 const REQUESTS_MAX = 200;
@@ -22,7 +22,7 @@ export interface CloudRequest extends Pick<RequestOptions, "method" | "ca" | "ce
   readonly timeoutMs?: number;
 }
 
-/** One search for servers: its settings, and its requests, which share a deadline and a limit. */
+/** One search for servers: its settings, and its requests, which share a deadline and a limit on their number. */
 export class Lookup {
   readonly environment: Environment;
   readonly #settings: ReadonlyMap<string, string>;
@@ -35,7 +35,7 @@ export class Lookup {
     this.#signal = signal;
   }
 
-  /** Returns the value of a key, or else of the first variable that is set, or else an empty string. */
+  /** Returns the value of a key, or else of the first environment variable that is set, or else an empty string. */
   setting(key: string, ...variables: readonly string[]): string {
     return this.#settings.get(key) || (variables.map((name) => this.environment[name]).find(Boolean) ?? "");
   }
@@ -53,7 +53,7 @@ export class Lookup {
     return JSON.parse(await this.text(url, request)) as T;
   }
 
-  /** Sends a request. Redirects are not followed, because they could lead the credentials elsewhere. */
+  /** Sends a request. Redirects are not followed, because they could send the credentials to another server. */
   async text(address: string, request: CloudRequest = {}): Promise<string> {
     if (++this.#requests > REQUESTS_MAX) refuse(`the search needs more than ${REQUESTS_MAX} requests; narrow it`);
     const url = new URL(address);
@@ -106,7 +106,7 @@ function errorCodeIn(content: string): string {
   return code ? ` (${code})` : "";
 }
 
-/** Refuses the settings of an auto-join string, which no other credentials would make work. */
+/** Reports a mistake in the auto-join string. Unlike after `refuse`, the user is not told to check the credentials. */
 export function refuseSettings(message: string): never {
   throw new FailureError(failure("invalid", message, { hint: "correct the auto-join string" }));
 }

@@ -28,7 +28,7 @@ export class EnvoyAdmin {
   /** Sends a request and returns the body of the answer. Any status other than 200 is a failure. */
   call(path: string, method = "GET"): Promise<Result<string>> {
     return new Promise((resolve) => {
-      // Connections are not kept, because the same path under /proc may later lead to another Envoy.
+      // Connections are not reused, because a socket path under /proc may later belong to another Envoy.
       const sent = request({ ...this.#address, path, method, agent: false, timeout: CALL_TIMEOUT_MS }, (answer) => {
         const chunks: Buffer[] = [];
         let length = 0;

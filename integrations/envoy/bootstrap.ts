@@ -26,7 +26,7 @@ export interface BootstrapOptions {
     | { readonly address: string; readonly port: number };
   /** An additional address for the admin interface, for people and monitoring systems. */
   readonly adminBind?: { readonly address: string; readonly port: number } | undefined;
-  /** An address at which `/metrics` leads to the statistics, and nothing else of the admin interface can be reached. */
+  /** An address that serves the statistics at `/metrics`, and exposes nothing else of the admin interface. */
   readonly metricsBind?: BootstrapOptions["adminBind"];
 }
 

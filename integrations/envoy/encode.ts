@@ -50,6 +50,7 @@ const schemas: Readonly<Record<ResourceKind, DescMessage>> = {
 };
 
 const VERSION_CHARACTERS = 16;
+/** The maximum number of cached resources. When it is exceeded, the older half is dropped. */
 const KEPT_MAX = 20_000;
 
 /** Encodes resources and remembers the results, so that equal resources are encoded only once. */
@@ -64,8 +65,8 @@ export class Encoder {
   }
 
   /**
-   * Encodes a resource. If it does not match Envoy's schema, the failure is `invalid` and names the field. That is a
-   * mistake in Drover, and the resource is not sent.
+   * Encodes a resource. If it does not match Envoy's schema, the failure is `invalid` and names the field. Such a
+   * failure is a bug in Drover, and the resource is not sent.
    */
   encode(resource: Resource): Result<EncodedResource> {
     const { kind, name, json } = resource;
@@ -114,7 +115,7 @@ export function typedConfigRegistry(): Registry {
   );
 }
 
-/** Declares a message without fields, for which no generated code is needed. */
+/** Returns a registry with one message type that has no fields. Declaring it here saves generating code for it. */
 function emptyMessage(type: string): Registry {
   const at = type.lastIndexOf(".");
   const file = {

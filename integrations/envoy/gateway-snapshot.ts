@@ -35,7 +35,7 @@ export interface IngressService {
 
 /** The input for a terminating gateway, which passes traffic from the mesh on to services without a sidecar. */
 export interface TerminatingSnapshot extends GatewayCommon {
-  /** The namespace of the services. It is `default` if it is missing. */
+  /** The namespace of the services. If it is omitted, the namespace `default` is used. */
   readonly namespace?: string;
   readonly roots: readonly string[];
   readonly services: readonly TerminatedService[];

@@ -11,14 +11,14 @@ import {
   type TraceSpan,
 } from "#core/telemetry";
 
-/** A request is closed once it has this many data points. */
+/** Once a request has this many data points, the remaining ones go into a new request. */
 const POINTS_MAX = 2000;
 /** The number of data points that are encoded without a pause. */
 const POINTS_AT_ONCE = 200;
 const SPAN_KIND = { internal: 1, server: 2 };
 const STATUS_ERROR = 2;
 const CUMULATIVE = 2;
-/** The units that have another name in UCUM, which OpenTelemetry uses. */
+/** Maps Drover's units to UCUM, the notation that OpenTelemetry uses. Other units keep their names. */
 const UNITS: ReadonlyMap<string, string> = new Map([
   ["bytes", "By"],
   ["MiB", "MiBy"],
@@ -47,7 +47,9 @@ function spanOf({ context, name, isRequest, startMs, endMs, attributes, error }:
   };
 }
 
-/** Returns the bodies of the requests for all metrics, in steps between which other work may be done. */
+/**
+ * Returns the request bodies for all metrics. The generator yields often, so that the caller can let other work run.
+ */
 export function* metricsBodies(resource: Labels, snapshot: MetricsSnapshot): Generator<undefined, string[], undefined> {
   const requests: string[][] = [];
   let room = 0;
@@ -108,7 +110,7 @@ function attributesOf(pairs: readonly (readonly [string, string | number])[]): o
   }));
 }
 
-/** The result is a string, because such numbers are too large for JavaScript. */
+/** Converts a time to nanoseconds. The result is a string, because it exceeds JavaScript's safe integers. */
 function nanoseconds(timeMs: number): string {
   return `${Math.round(timeMs * 1000)}000`;
 }

@@ -9,7 +9,7 @@ const { signal } = new AbortController();
 const telemetryFor = (endpoint: string) =>
   orThrow(createTelemetry({ otlp: { endpoint } }, "box", { clock: realClock, random: realRandom }));
 
-test("spans are sent again after an overload, but not after a refusal, and a collector may be down", async () => {
+test("spans are sent again after a 503 but not after a 400, and a flush fails if the collector is down", async () => {
   const receiver = new OtlpReceiver();
   onTestFinished(() => receiver.close());
   const telemetry = telemetryFor(await receiver.start());

@@ -3,7 +3,7 @@ import type { Labels, Telemetry, TraceSpan } from "#core/telemetry";
 import { metricsBodies, tracesBody } from "./encoding.ts";
 
 const SPANS_AT_ONCE = 256;
-/** The maximum number of requests in one flush of spans, which would otherwise never end under load. */
+/** The maximum number of requests in one flush of spans. Without a limit, a flush might never finish under load. */
 const REQUESTS_MAX = 16;
 const REQUEST_TIMEOUT_MS = 10_000;
 /** See https://opentelemetry.io/docs/specs/otlp/#retryable-response-codes. */
@@ -25,7 +25,10 @@ export class OtlpExporter {
     this.#headers = headers;
   }
 
-  /** `resource` holds the attributes that describe the agent. The failures quote no settings, which may be secret. */
+  /**
+   * Validates the settings and creates an exporter. `resource` holds the attributes that describe the agent. Error
+   * messages do not quote the settings, because those may contain secrets.
+   */
   static open(telemetry: Telemetry, resource: Labels): Result<OtlpExporter> {
     const { endpoint = "", headers } = telemetry.settings.otlp ?? {};
     if (!/^https?:\/\/[^@?#]+$/.test(endpoint) || !URL.canParse(endpoint))
@@ -58,7 +61,10 @@ export class OtlpExporter {
     return ok(undefined);
   }
 
-  /** A failed request is not repeated, because the next flush contains all sums again. */
+  /**
+   * Sends all metrics. A failed request is not retried, because the sums are cumulative and the next flush has them
+   * too.
+   */
   async flushMetrics(
     inTurns: <T>(steps: Generator<undefined, T, undefined>) => Promise<T>,
     signal: AbortSignal,
@@ -73,14 +79,14 @@ export class OtlpExporter {
 
   async #post(kind: "traces" | "metrics", body: string, closed: AbortSignal): Promise<Result<void>> {
     const url = `${this.#endpoint}/v1/${kind}`;
-    // `AbortSignal.any` would leave an entry in `closed` for every request.
+    // The signals are combined by hand, because `AbortSignal.any` would leak an entry in `closed` for every request.
     const ended = new AbortController();
     const abort = (): void => ended.abort();
     const timeout = setTimeout(abort, closed.aborted ? 0 : REQUEST_TIMEOUT_MS);
     closed.addEventListener("abort", abort);
     try {
       const request = { method: "POST", headers: this.#headers, body, signal: ended.signal };
-      // A redirect could carry the credentials in the headers to another host.
+      // Redirects are not followed, because they could carry the credentials in the headers to another host.
       const answer = await fetch(url, { ...request, redirect: "manual" });
       await answer.body?.cancel();
       if (answer.ok) return ok(undefined);

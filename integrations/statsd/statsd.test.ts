@@ -27,7 +27,7 @@ async function udpReceiver(): Promise<{ address: string; packets: string[] }> {
   return { address: `localhost:${socket.address().port}`, packets };
 }
 
-test("each sink gets gauges, the increases of counters and timings in its own dialect", async () => {
+test("each sink gets gauges, counter increments and timings in its own dialect", async () => {
   const [statsd, datadog, received] = [await udpReceiver(), await udpReceiver(), [] as string[]];
   const statsite = createServer((socket) => socket.on("data", (bytes) => received.push(bytes.toString())));
   await once(statsite.listen(0, "127.0.0.1"), "listening");

@@ -7,7 +7,7 @@ import { pipeline } from "node:stream/promises";
 import { err, failureOf, ok, type Result } from "#core/base";
 import { type Labels, type MetricsSnapshot, metricTable, shownLabels, type Telemetry } from "#core/telemetry";
 
-/** A packet of this size fits into one Ethernet frame. */
+/** The maximum size of a packet, chosen so that it fits into one Ethernet frame. */
 const PACKET_BYTES = 1400;
 const SEND_TIMEOUT_MS = 5000;
 
@@ -38,12 +38,12 @@ export function statsdSinks(settings: Telemetry["settings"]): Result<Sink[]> {
   return ok(sinks);
 }
 
-/** The protocol has no labels, so their values become parts of the name. */
+/** Formats a line of plain statsd. That protocol has no labels, so their values become parts of the metric's name. */
 function plainLine(metric: string, labels: Pairs, value: string): string {
   return `${[metric, ...labels.map(([, text]) => text.replace(/[^\w-]/g, "_"))].join(".")}:${value}\n`;
 }
 
-/** See https://docs.datadoghq.com/developers/dogstatsd/datagram_shell/. */
+/** Returns a formatter for DogStatsD lines: https://docs.datadoghq.com/developers/dogstatsd/datagram_shell/. */
 function taggedLine(commonTags: readonly string[]): Sink["lineOf"] {
   return (metric, labels, value) => {
     const tags = [...labels.map((pair) => pair.join(":")), ...commonTags].map((tag) => tag.replace(/[\s|,#]/g, "_"));
@@ -89,7 +89,7 @@ function* packetsFor(sinks: readonly Sink[], snapshot: MetricsSnapshot): Generat
 }
 
 function* valuesOf({ gauges, recorded }: MetricsSnapshot): Generator<[metric: string, labels: Labels, value: string]> {
-  // statsd would read a negative value as a change of the gauge.
+  // Negative gauges are sent as 0, because statsd would read a negative value as a decrement.
   for (const readings of gauges.values())
     for (const { name, labels, value } of readings) yield [name, labels, `${Math.max(0, value)}|g`];
   for (const [name, all] of recorded)
@@ -106,7 +106,7 @@ async function sendOverUdp({ host, port }: Sink, packets: readonly string[], clo
   const addresses = await lookup(host, { all: true });
   // Most receivers listen only on IPv4, although a name such as `localhost` has both kinds of addresses.
   const { address = host, family } = addresses.find((each) => each.family === 4) ?? addresses[0] ?? {};
-  // The callback of `send` gets the errors.
+  // Error events can be ignored, because the callback of `send` gets the errors too.
   const socket = createSocket(family === 6 ? "udp6" : "udp4").on("error", () => undefined);
   try {
     socket.connect(port, address);

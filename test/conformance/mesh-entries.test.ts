@@ -16,10 +16,13 @@ interface Exchange {
 
 /** Consul 1.8.7 accepts these entries although they cannot work as written. Drover must refuse them. */
 const REFUSED_ON_PURPOSE = /"Name":"(other|l3|l4|odd)"|"Weight":-10|"Checks":true/;
-/** Consul 1.8.7 refuses this field, which later versions have. It is empty, so Drover accepts it. */
+/** Consul 1.8.7 refuses this field, which was added in a later version. Drover accepts it because it is empty. */
 const ACCEPTED_ON_PURPOSE = /"UpstreamConfig":\{\}/;
 
-/** Removes what the recorded chains owe to the splitter with a negative weight, and to Go's way of writing JSON. */
+/**
+ * Removes the fields that are not compared: `Namespace`, and `Weight` if the recorded chain includes the splitter with
+ * a negative weight, which Drover refuses.
+ */
 function comparable(chain: unknown, hasNegativeWeights: boolean): unknown {
   const skipped = new Set(["Namespace", ...(hasNegativeWeights ? ["Weight"] : [])]);
   return JSON.parse(JSON.stringify(chain), (key, value: unknown) => (skipped.has(key) ? undefined : value));

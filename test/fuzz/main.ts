@@ -42,6 +42,7 @@ const SHOWN_MAX = 4000;
 const CHANGED_MAX = 4000;
 /** Matches the names of corpus files that are expensive to parse. They are mutated less often than the others. */
 const costly = /deep|doubling|ranges|nested|shared/;
+/** The other corpus files are chosen this many times as often as the expensive ones. */
 const CHEAP_SHARE = 20;
 
 function corpusOf(name: string): string[] {
@@ -119,7 +120,7 @@ function readOptions(): Options & { readonly name: string } {
   return { name: positionals[0] as string, count, seed };
 }
 
-/** Fuzzes the HTTP API. It is loaded on demand, because it brings a whole agent with it. */
+/** Fuzzes the HTTP API. The fuzzer is imported on demand, because it loads the code of a whole agent. */
 async function fuzzApi({ count, seed }: Options): Promise<number> {
   const { fuzzRequests } = await import("#test/requests");
   const findings = await fuzzRequests({ count, seed, write });

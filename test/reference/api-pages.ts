@@ -38,7 +38,7 @@ export async function apiPages(): Promise<Pages> {
   return pages.set("api/README.md", page("The HTTP API", INTRODUCTION, groups, common));
 }
 
-/** Joins the operations that differ only in their method. */
+/** Merges the operations that differ only in their method into one route. */
 function routesOf(paths: OpenApiDocument["paths"]): Route[] {
   const routes = new Map<string, Route>();
   for (const [path, operations] of Object.entries(paths))

@@ -28,7 +28,9 @@ export async function commandPages(): Promise<Pages> {
   return pages.set("commands/README.md", page("Commands", INTRODUCTION, table(["Command", "Purpose"], rows), general));
 }
 
-/** Loads the built commands. The sources say which exist, because a build leaves the files of removed ones behind. */
+/**
+ * Loads the built commands. It lists the source files, because a build leaves the output of removed commands behind.
+ */
 async function allCommands(): Promise<Command[]> {
   const files = readdirSync(join(checkout, "cli/commands"), { recursive: true, encoding: "utf8" });
   const loading = files

@@ -12,7 +12,7 @@ type Inner = Extract<NestedSpec, { spec: BlockSpec }>;
 type Way = readonly (readonly [name: string, nested: Inner])[];
 
 interface Block {
-  /** The name of the block, and that of its parent too if another block has the same name. */
+  /** The name of the block. If another block has the same name, the name of the parent is added as a prefix. */
   name: string;
   readonly spec: BlockSpec;
   readonly ways: Way[];

@@ -1,7 +1,7 @@
-/** The texts of pages, by their paths below docs/reference. */
+/** The contents of the pages, keyed by their paths below docs/reference. */
 export type Pages = Map<string, string>;
 
-/** One sentence of meaning, and the default if the code cannot tell it. */
+/** A short description, and the default value if that cannot be derived from the code. */
 export type Meaning = string | readonly [meaning: string, byDefault: string];
 export type Meanings = Readonly<Record<string, Meaning>>;
 
@@ -37,7 +37,7 @@ export function sentence(text: string): string {
   return `${text.charAt(0).toUpperCase()}${text.slice(1)}${text.endsWith(".") ? "" : "."}`;
 }
 
-/** Looks meanings up, and remembers which are missing and which nobody has asked for. */
+/** Looks up descriptions, and tracks which are missing and which are unused. */
 export class Glossary {
   readonly #file: string;
   readonly #meanings: Meanings;

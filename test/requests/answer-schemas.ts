@@ -61,6 +61,7 @@ export class AnswerSchemas {
   }
 }
 
+/** Returns a copy of a schema that refuses unlisted members, and whose references point to the schema named "api". */
 function closed(schema: object): object {
   return JSON.parse(JSON.stringify(schema), (key, value: unknown) => {
     if (key === "$ref") return `api${String(value)}`;

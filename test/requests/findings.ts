@@ -3,7 +3,7 @@ import type { AnswerSchemas } from "./answer-schemas.ts";
 import type { FuzzedRequest } from "./generator.ts";
 import type { WireAnswer } from "./wire.ts";
 
-/** The failures with a status of 500 or more that are refusals, as in Nomad's API, and not faults of the server. */
+/** The error codes that mean a refusal and not a server fault, although their status is 500 or more, as in Nomad. */
 const REFUSALS = new Set(["invalid", "no_path", "not_built", "enterprise_only", "unavailable"]);
 const NOT_IMPLEMENTED = 501;
 /** After this many successful answers of an endpoint, only a sample of them is compared with its schema. */

@@ -8,7 +8,7 @@ import { World } from "./world.ts";
 const REQUESTS_PER_ROUND = 250_000;
 const REQUESTS_PER_REFRESH = 5000;
 const CONNECTIONS = 48;
-/** The fuzzer hangs up on a request that may wait after this time, and on any other after the longer one. */
+/** The fuzzer hangs up after this time on a request that may block, and after `ANSWER_MS` on any other. */
 const PATIENCE_MS = 20;
 const ANSWER_MS = 60_000;
 const REUSABLE = /connection: keep-alive/i;
@@ -83,7 +83,7 @@ class Round {
       const answer = await wire.exchange(request.head, request.body);
       this.#waiting[lane] = undefined;
       this.#findings.judge(request, answer, this.#seed);
-      // After a hostile head, the server may still expect a body, and would take the next request for it.
+      // After hostile headers, the server may still expect a body, and would read the next request as that body.
       if (!request.isFramed || !REUSABLE.test(answer.head)) wire.destroy();
     }
     wire?.destroy();

@@ -12,9 +12,9 @@ export interface FuzzedRequest {
   readonly url: string;
   readonly head: string;
   readonly body: string;
-  /** Whether the server may rightly keep the request waiting, for a change or for a node. */
+  /** Whether the request may legitimately block while the server waits for a change or for a node. */
   readonly mayWait: boolean;
-  /** Whether the head certainly tells the length of the body. */
+  /** Whether the headers are known to state the true length of the body. */
   readonly isFramed: boolean;
 }
 
@@ -38,7 +38,10 @@ interface Plan {
   readonly mayWait: boolean;
 }
 
-/** The weights of the endpoints. The first match counts. Cheap ones come more often, so that long runs end in time. */
+/**
+ * The relative frequencies of the endpoints. The first matching pattern applies. Cheap endpoints are chosen more often,
+ * so that runs with many requests finish in reasonable time.
+ */
 const weights: readonly (readonly [RegExp, number])[] = [
   [/^write keyring\.rotate/, 0.02],
   [/^\w+ (?:operator\.(?:snapshot|restore)|openapi\.|system\.|node\.purge|agent\.(?:self|join)|metrics\.)/, 1],
@@ -60,8 +63,8 @@ const likelyValues: ReadonlyMap<string, readonly string[]> = new Map([
 ]);
 
 /**
- * Writes requests from the table of endpoints and the description of the API. Half of them are valid, and the others
- * have one hostile part. A seed always leads to the same requests, apart from the ids that the server has chosen.
+ * Generates requests from the table of endpoints and the OpenAPI document. Half of them are valid, and the others have
+ * one hostile part. A seed always leads to the same requests, apart from the ids that the server has chosen.
  */
 export class RequestGenerator {
   readonly #random: Prng;
@@ -175,7 +178,7 @@ function escaped(text: string): string {
   return text === "\ud800" ? "%ED%A0%80" : encodeURIComponent(text);
 }
 
-/** Returns the bytes of a text, except for those that would end a line. */
+/** Returns the UTF-8 bytes of a string, one character for each byte, without line breaks. */
 function unescaped(text: string): string {
   return Buffer.from(text)
     .toString("latin1")

@@ -9,7 +9,7 @@ export function pick<T>(random: Prng, choices: readonly T[]): T {
   return choices[random.below(choices.length)] as T;
 }
 
-/** Changes JSON values at random places of their schemas, so that every declared field gets values sooner or later. */
+/** Mutates JSON values at random paths of their schemas, so that every declared field is eventually exercised. */
 export class JsonChanges {
   readonly #schemas: OpenApiDocument["components"]["schemas"];
   readonly #random: Prng;
@@ -19,7 +19,7 @@ export class JsonChanges {
     this.#random = random;
   }
 
-  /** Returns a copy of `value` with one other member or item. That is a valid one unless `isHostile` is set. */
+  /** Returns a copy of `value` with one member or item changed. The new value is valid unless `isHostile` is set. */
   changed(value: unknown, declared: JsonSchema, isHostile: boolean, depth = 0): unknown {
     const [random, schema] = [this.#random, this.#resolved(declared)];
     if (isHostile && depth > 0 && random.below(8) === 0) return pick(random, hostileValues);
@@ -35,7 +35,10 @@ export class JsonChanges {
     return { ...object, [name]: inner(object[name], properties?.[name] ?? additionalProperties ?? {}) };
   }
 
-  /** Prefers members that are present and have members of their own, because most fields of a job are deep inside. */
+  /**
+   * Chooses the member to change. It prefers existing objects and arrays, because most fields of a job are deeply
+   * nested.
+   */
   #memberOf(object: Readonly<Record<string, unknown>>, properties: Readonly<Record<string, JsonSchema>>): string {
     const nested = Object.keys(object).filter(
       (name) => typeof object[name] === "object" && Object.hasOwn(properties, name),

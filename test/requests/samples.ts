@@ -1,6 +1,6 @@
 /** The valid and the hostile values from which requests are made. None of them names another machine. */
 
-/** Jobs, namespaces, policies and everything else with a name use these few, which keeps the state small. */
+/** All named objects, such as jobs, namespaces and policies, share these few names, which keeps the state small. */
 export const names = ["web", "batch", "cron", "system", "extra"];
 
 export const words = [
@@ -125,8 +125,8 @@ const JOB_FILE = 'job "web" {\n task "main" {\n driver = "raw_exec"\n config {\n
 const jwtConfig = { JWKSURL: "http://127.0.0.1:1/" };
 
 /**
- * Valid bodies, by the names of their endpoints. `id` is the parameter of the path, or a name. An endpoint without a row
- * gets a body that only names its object.
+ * Valid request bodies, by patterns for the names of their endpoints. `id` is the path parameter, or a name if the path
+ * has none. An endpoint that is not listed gets a body that only names its object.
  */
 export const bodies: readonly (readonly [RegExp, (id: string, name: string) => object])[] = [
   [/^jobs?\.(?:register|update|validate|plan)$/, (id) => ({ Job: jobOf(id), Diff: true })],

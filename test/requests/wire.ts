@@ -21,8 +21,8 @@ export async function serverAt(address: string): Promise<Server> {
 }
 
 /**
- * A connection to an HTTP server in this process, which sees it as its socket. The server parses and writes the same
- * bytes as on a network, but no time is spent in the kernel.
+ * An in-memory connection to an HTTP server in this process. The server treats it as a socket, so it parses and writes
+ * the same bytes as on a network, but no time is spent in the kernel.
  */
 export class Wire extends Duplex {
   readonly remoteAddress: string;
@@ -40,7 +40,7 @@ export class Wire extends Duplex {
     server.emit("connection", this);
   }
 
-  /** Sends a request. Its head has one character for each byte. */
+  /** Sends a request and resolves with the answer. `head` is a Latin-1 string, with one character for each byte. */
   exchange(head: string, body: string): Promise<WireAnswer> {
     [this.#head, this.#body, this.#isHeadOnly] = ["", [], head.startsWith("HEAD ")];
     return new Promise((resolve) => {
@@ -72,7 +72,10 @@ export class Wire extends Duplex {
     done(error);
   }
 
-  /** Node writes the head of an answer, and the end of a body in chunks, as strings of their own. */
+  /**
+   * Parses what the server writes. It relies on Node.js writing the head of an answer, and the terminator of a chunked
+   * body, as separate strings.
+   */
   #receive(chunk: string | Buffer): void {
     if (this.#settle === undefined || chunk.length === 0) return;
     if (this.#head === "") this.#receiveHead(chunk.toString("latin1"));
@@ -101,7 +104,7 @@ export class Wire extends Duplex {
   #finish(body: readonly Buffer[] | undefined): void {
     const settle = this.#settle;
     this.#settle = undefined;
-    // The server completes its response in the next tick. An earlier request would have to queue behind it.
+    // Resolve in the next tick, when the server has completed its response. A request sent sooner would be queued.
     if (settle) process.nextTick(settle, { status: Number(this.#head.slice(9, 12)), head: this.#head, body });
   }
 }

@@ -8,7 +8,10 @@ import { serverAt, Wire } from "./wire.ts";
 const ROOT_SECRET = "00000000-0000-4000-8000-00000000000a";
 const IDS_MAX = 20;
 
-/** Says for which paths and parameters the ids of a list are meant, and names the list and its member with the id. */
+/**
+ * The sources of real ids. Each row has a pattern for the paths and parameters that take such an id, the endpoint that
+ * lists the objects, and the member that holds the id.
+ */
 const sources: readonly (readonly [where: RegExp, list: string, member: string])[] = [
   [/^\/v1\/(?:allocation|client\/allocation|client\/fs\/\w+)\/|^alloc/i, "/v1/allocations", "ID"],
   [/^\/v1\/evaluation\//, "/v1/evaluations", "ID"],
@@ -34,7 +37,7 @@ const repairs: readonly (readonly [endpoint: string, path: string, id: string])[
   ["system.gc", "/v1/system/gc", ""],
 ];
 
-/** Returns the number of the list whose ids fit a path or a parameter, or -1 if names fit. */
+/** Returns the index in `sources` for a path or a parameter, or -1 if it takes a name instead of an id. */
 export function sourceOf(where: string): number {
   return sources.findIndex(([pattern]) => pattern.test(where));
 }
@@ -66,7 +69,7 @@ export class World {
       acl: { enabled: hasAcl },
       server: { ...server, raft_logstore: { wal: { segment_size_mb: 4 } } },
     };
-    // With the log in memory, writes do not wait for a disk.
+    // Keep the Raft log in /dev/shm if possible, so that writes do not wait for a disk.
     const agent = await LocalAgent.start(settings, existsSync("/dev/shm") ? "/dev/shm" : undefined);
     const crowd = await Crowd.join({ servers: [`127.0.0.1:${agent.ports.rpc}`], count: 2 });
     const world = new World(agent, await serverAt(agent.address), crowd);
@@ -82,7 +85,7 @@ export class World {
     return ids && ids.length > 0 ? ids : names;
   }
 
-  /** Repairs the state, and learns the ids that it has now. Throws if the server no longer answers. */
+  /** Recreates missing objects, and reads the current ids. Throws if the server no longer answers. */
   async refresh(): Promise<void> {
     if ((await this.#call("GET", "/v1/jobs?per_page=1")) === undefined)
       throw new Error("the server no longer lists jobs");

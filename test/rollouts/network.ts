@@ -5,9 +5,9 @@ import type { MessageHandler, RegionMessage, Regions } from "#federation/region"
 /** Carries the messages between regions in their binary form. It may lose, delay and repeat them. */
 export class RegionNetwork {
   readonly cut = new Set<string>();
-  /** The share of the requests and answers that are lost. As many requests arrive again, up to a minute later. */
+  /** The share of requests and answers that are lost. The same share of requests is sent again up to a minute later. */
   faultShare = 0;
-  /** Sees each request before it travels. */
+  /** Called for each request before it is sent. */
   onSend: (name: string, to: string) => void = () => {};
   readonly #names: readonly string[];
   readonly #timers: Timers;

@@ -14,7 +14,7 @@ const logger: Logger = { log: () => {}, child: () => logger };
 /** Describes the job `web`. */
 export interface JobShape {
   readonly regions: readonly string[];
-  /** A new text replaces the allocations. */
+  /** The argument of the task. Changing it causes the allocations to be replaced. */
   readonly text: string;
   /** The regions in which the allocations of this version fail. */
   readonly breaksIn?: readonly string[];
@@ -78,7 +78,7 @@ class Region {
     this.#open(this.#consensus());
   }
 
-  /** Applies commands at once, and refuses them after its term. */
+  /** Creates a fake consensus for a new term. It applies commands immediately, and refuses them after that term. */
   #consensus(): Consensus {
     const [{ world }, term] = [this, ++this.#term];
     const log = {
@@ -98,11 +98,12 @@ class Region {
   }
 }
 
+/** Runs several simulated regions, and keeps a transcript of their answers and of the changes to the job `web`. */
 export class RegionsWorld {
   readonly random: Prng;
   readonly network: RegionNetwork;
   readonly regions: ReadonlyMap<string, Region>;
-  /** Is called after every second. */
+  /** Called after every simulated second. */
   onSecond: () => void = () => {};
   readonly #time = new ManualTime();
   readonly #lines: string[] = [];

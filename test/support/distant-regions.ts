@@ -62,7 +62,7 @@ export class DistantRegions {
   /** Resolves when the token works in all regions, and all nodes are ready. Call `close` even if this fails. */
   async start(): Promise<void> {
     await this.#connect();
-    // The other regions join the first one, and would wait long for their next attempt.
+    // Start the authority first. The other regions join it, and would wait a long time to retry a failed join.
     await this.#startAgents(this.authority);
     await Promise.all(this.regions.slice(1).map((region) => this.#startAgents(region)));
     const bootstrap = { method: "PUT", body: JSON.stringify({ BootstrapSecret: this.token }) };
@@ -104,8 +104,8 @@ export class DistantRegions {
   }
 
   /**
-   * Gives the agent a session of its own. Linux can divide the processors evenly among sessions, and all agents together
-   * would then get only as much time as one compiler in another terminal.
+   * Adds a network namespace for an agent, which is started with `setsid`. Linux may divide CPU time evenly among
+   * sessions. If the agents shared one, they would together get only as much as one compiler in another terminal.
    */
   async #addPlace(): Promise<AgentPlace> {
     const { ports, wrapper = [] } = await this.network.addPlace();
@@ -143,7 +143,7 @@ tls {
 `;
   }
 
-  /** The multiplier lets many regions share few processors without constant elections. */
+  /** Returns the `server` block. Its `raft_multiplier` lets many regions share few CPUs without constant elections. */
   #serverConfig(region: DistantRegion): string {
     const known = new Set([...region.servers, ...this.authority.servers.slice(0, 1)]);
     return `server {

@@ -35,7 +35,7 @@ export class FederatedRegion {
     return this.#agent;
   }
 
-  /** Starts the agent. After `agent.kill()`, use `Federation.restart`, which also restores a cut. */
+  /** Starts the agent. After `agent.kill()`, use `Federation.restart` instead, which also reapplies network cuts. */
   async start(): Promise<void> {
     const args = ["-config", "agent.hcl", "-config", "more.hcl"];
     this.#agent = await AgentProcess.start(args, this.folder, this.ports, "started", [], cuttableAgent);
@@ -69,7 +69,7 @@ export class FederatedRegion {
     return drover([...command.split(" "), ...token, ...args], this.folder, this.agent.address);
   }
 
-  /** Stops the tasks, which would outlive the agent, and then the agent. */
+  /** Kills the agent, and then its tasks, which would otherwise outlive it. */
   async stop(): Promise<void> {
     if (!this.#agent) return;
     await this.#agent.kill();

@@ -94,7 +94,7 @@ export class NativeRegion implements Disposable {
     orThrow(await this.mesh.putEntry(namespace, JSON.stringify(entry), null));
   }
 
-  /** Returns the list to which the snapshots of a proxy are added. */
+  /** Watches a proxy, and returns a list to which each new snapshot of its configuration is appended. */
   watch(proxy: ProxyDefinition, namespace = "default"): MeshSnapshot[] & Disposable {
     const snapshots: MeshSnapshot[] = [];
     const watch = this.node.sourceFor(namespace).watch(proxy, {
@@ -105,7 +105,7 @@ export class NativeRegion implements Disposable {
     return Object.assign(snapshots, { [Symbol.dispose]: () => watch[Symbol.dispose]() });
   }
 
-  /** Advances the clock in steps. It waits for signatures in between, because they need the real disk. */
+  /** Advances the clock in steps. Between them, it waits for certificate signing, which does real disk I/O. */
   async pass(ms: number): Promise<void> {
     for (let step = 0; step < 20; step++) {
       await this.time.pass(ms / 20);

@@ -17,7 +17,7 @@ export interface ReceivedSpan {
   readonly agent: string;
 }
 
-/** The form of a field: a pattern for a string, the name of a type, a list with one form, or a message. */
+/** The expected form of a field: a pattern for a string, a type name, a list of items of one form, or a message. */
 type Form = RegExp | "number" | "boolean" | readonly [Form] | { readonly [field: string]: Form };
 
 const [TEXT, INT64] = [/^/, /^\d+$/];
@@ -47,7 +47,10 @@ const metric: Form = {
   summary: { "dataPoints!": [{ ...point, "count!": INT64, "sum!": "number", quantileValues }] },
 };
 
-/** From https://github.com/open-telemetry/opentelemetry-proto. A field whose name ends with `!` is required. */
+/**
+ * The forms of the requests by path, taken from https://github.com/open-telemetry/opentelemetry-proto. A field whose
+ * name ends with `!` is required.
+ */
 const forms = new Map<string, Form>([
   ["/v1/traces", { "resourceSpans!": [{ resource, "scopeSpans!": [{ scope, "spans!": [span] }] }] }],
   ["/v1/metrics", { "resourceMetrics!": [{ resource, "scopeMetrics!": [{ scope, "metrics!": [metric] }] }] }],
@@ -69,7 +72,10 @@ const listIn = (message: Message, field: string) => (message[field] ?? []) as Me
 const plain = ({ attributes: all }: Message) =>
   Object.fromEntries((all as Attributes).map(({ key, value }) => [key, Object.values(value)[0] ?? ""]));
 
-/** Receives OTLP over HTTP, and checks its JSON form. Neither Debian nor conda-forge has a collector. */
+/**
+ * Receives OTLP over HTTP, and checks its JSON form. It stands in for a real OpenTelemetry collector, which neither
+ * Debian nor conda-forge packages.
+ */
 export class OtlpReceiver {
   readonly spans: ReceivedSpan[] = [];
   readonly metrics: Message[] = [];

@@ -7,7 +7,10 @@ import { absentMetrics, metricsPage } from "./metrics.ts";
 
 const path = join(import.meta.dirname, "../../docs/reference/metrics.md");
 const RECORDED = "metrics-names.txt";
-/** The reference page explains the first label. The second names a step of Nomad that Drover's entries do not have. */
+/**
+ * The labels of Nomad that Drover omits. docs/reference/metrics.md explains the first. `op` names a step that Drover's
+ * log entries do not have.
+ */
 const MISSING_LABELS = ["node_scheduling_eligibility", "op"];
 
 test("the generated page of metrics is up to date", () => {

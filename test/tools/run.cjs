@@ -73,7 +73,7 @@ const commands = {
   soak: (args) => runBuilt("dist/test/soak/main.js", args),
 };
 
-/** If more files than this fail, something is broken, and repeating them would only take time. */
+/** The maximum number of failed files to repeat. More failures mean a real bug, so repeating would only waste time. */
 const REPEATED_FILES_MAX = 10;
 /** The time limit for repeating failed files. CI kills the whole run after an hour. */
 const REPEATS_MS = 15 * 60_000;

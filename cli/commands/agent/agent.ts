@@ -140,7 +140,8 @@ async function runUntilSignal(context: Context, options: AgentOptions): Promise<
   const opened = openProcess(options, () => readOptions(context));
   if (!opened.ok) return fail(context, "", opened.failure);
   const { logger } = opened.value.log;
-  // A -dev agent belongs to its terminal, which sends SIGHUP when it closes. Service managers send it to reload.
+  // Service managers send SIGHUP to request a reload, but a terminal also sends it when it closes. A -dev agent
+  // therefore exits on SIGHUP, unless it has certificates to reload.
   const reloads = !options.isDev || opened.value.tls !== undefined;
   if (reloads) process.on("SIGHUP", () => void opened.value.reload());
   const ended = signals(reloads ? ["SIGINT", "SIGTERM"] : ["SIGINT", "SIGTERM", "SIGHUP"]);

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { runCommand } from "#cli/shell";
 import { command } from "./exec.ts";
 
-test("an option after the allocation is not taken for the command", async () => {
+test("an option after the allocation is not mistaken for the command", async () => {
   let said = "";
   const say = (text: string | Uint8Array): void => void (said += String(text));
   const io = { out: say, err: say, readAll: () => Promise.resolve(""), isTerminal: false };

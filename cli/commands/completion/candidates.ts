@@ -7,9 +7,9 @@ interface Entry {
   readonly flags: readonly string[];
 }
 
-/** A shell must not hang because an agent does not answer. */
+/** The time limit for a search, which keeps the shell from hanging if the agent does not answer. */
 const SEARCH_MS = 1500;
-/** The context of the search API for each kind of argument, by the beginning of its name in the usage of a command. */
+/** Maps the name of an argument in a command's usage line to the context in which the search API looks for it. */
 const SEARCHED: readonly (readonly [argument: RegExp, context: string])[] = [
   [/^(?:parameterized )?job\b|^identifier/, "jobs"],
   [/^alloc/, "allocs"],

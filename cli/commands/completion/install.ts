@@ -30,7 +30,7 @@ export function usedShells(context: Context): Shell[] {
   return shells.filter(isUsed);
 }
 
-/** Adds the line to the file of a shell, or removes it. Returns the path of the file. */
+/** Adds the completion line to a shell's configuration file, or removes it. Returns the path of the file. */
 export function setInstalled(shell: Shell, context: Context, isWanted: boolean): string {
   const { program } = context;
   const file = fileOf(shell, context);

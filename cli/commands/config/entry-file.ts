@@ -15,7 +15,9 @@ function parseHclEntry(text: string, file: string): Result<unknown> {
   return ok(plainOf(root));
 }
 
-/** Converts a node to plain data. The values of a name that is repeated, such as those of blocks, become one list. */
+/**
+ * Converts a node to plain data. If a name occurs several times, as with repeated blocks, its values become one list.
+ */
 function plainOf(node: JsonNode): unknown {
   if (node.kind === "jsonScalar") return plainValue(node.value);
   if (node.kind === "jsonArray") return node.items.map(plainOf);

@@ -14,7 +14,7 @@ export const checkIndexFlag: Flag = {
   help: "Acts only if the entry has this modify index. With 0, the entry must not exist.",
 };
 
-/** Returns the kind and the name of an entry, from the arguments or from the options that Consul's commands have. */
+/** Returns the kind and the name of an entry, from the arguments or from Consul's `-kind` and `-name` options. */
 export function entryNameOf({ args, flags }: Context): { readonly kind: string; readonly name: string } | undefined {
   const [kind, name, ...others] = [flags.text("kind") ?? [], args, flags.text("name") ?? []].flat();
   return kind && name && others.length === 0 ? { kind, name } : undefined;

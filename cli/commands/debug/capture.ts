@@ -23,11 +23,11 @@ export interface Plan {
   readonly allowsStale: boolean;
 }
 
-/** The maximum number of rows of a list. For the lists that are ordered by creation, these are the newest ones. */
+/** The maximum number of rows captured from a list. Lists that are ordered by creation keep their newest rows. */
 const ROWS_MAX = 10_000;
 const LATEST_LINES = 1000;
 
-/** These answers are short and contain free-form members. Each is captured once. */
+/** The endpoints that are captured only once. Their answers are short, and their free-form members are redacted. */
 const SETTINGS: readonly (readonly [file: string, endpoint: EndpointName])[] = [
   ["agent-self", "agent.self"],
   ["members", "agent.members"],
@@ -38,7 +38,10 @@ const SETTINGS: readonly (readonly [file: string, endpoint: EndpointName])[] = [
   ["autopilot", "autopilot.read"],
 ];
 
-/** These answers are captured at each interval. Never add one with the specification of a job, a variable or a token. */
+/**
+ * The endpoints that are captured at each interval. Never add one that returns a job specification, a variable or a
+ * token, because these may contain secrets.
+ */
 const STATE: readonly (readonly [file: string, endpoint: EndpointName, query?: Query])[] = [
   ["leader", "status.leader"],
   ["raft", "raft.configuration"],
@@ -60,7 +63,10 @@ const PROFILES = Object.entries({
   "memory.heapprofile": "heap",
 });
 
-/** Collects the files of a bundle. What cannot be read is noted, because a damaged region needs a bundle most. */
+/**
+ * Collects the files of a bundle. A failed request is recorded and does not stop the capture, because a bundle is
+ * needed most when the region is damaged.
+ */
 export class Capture {
   readonly #context: Context;
   readonly #plan: Plan;

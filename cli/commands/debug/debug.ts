@@ -9,7 +9,10 @@ import { Capture, type Plan } from "./capture.ts";
 import { findTargets } from "./targets.ts";
 
 const DURATION_MAX_MS = 24 * 3_600_000;
-/** A shorter value is not a credential, and removing it would garble the files. */
+/**
+ * The minimum length of a token that is redacted. A shorter value is not a credential, and removing it everywhere would
+ * garble the files.
+ */
 const SECRET_LENGTH_MIN = 8;
 
 export const command: Command = {

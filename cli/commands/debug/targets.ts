@@ -6,7 +6,9 @@ import type { Target } from "./capture.ts";
 
 const NODES_MAX = 10;
 
-/** Returns the agents that the options choose. If they choose none that can be found, it is the agent that answers. */
+/**
+ * Returns the agents that the options select. If none is found, it falls back to the agent that this command talks to.
+ */
 export async function findTargets(context: Context): Promise<Result<readonly Target[]>> {
   const nodeIds = await findNodes(context);
   if (!nodeIds.ok) return nodeIds;

@@ -25,7 +25,7 @@ test.each([
   ["a job", findJob],
   ["an allocation", findAllocation],
   ["a deployment", findDeployment],
-])("names the region that has %s which this region lacks", async (_, find) => {
+])("if %s exists only in another region, the hint names that region", async (_, find) => {
   expect(hintOf(await find(contextOf(["d058ac57-1"]), "d058ac57"))).toBe(
     "there is a match in region us; repeat the command with `-region us`",
   );

@@ -5,7 +5,9 @@ export const PAIR_USAGE = "This command takes two arguments: <source> <destinati
 export const PAIR_HELP = `A service is written as NAME or NAMESPACE/NAME. An intention belongs to the namespace of its destination, and a
 source without a namespace is in that namespace too.`;
 
-/** Returns the query that names the source and the destination in the arguments. */
+/**
+ * Converts the source and destination arguments to query parameters. Returns undefined unless there are exactly two.
+ */
 export function pairOf({
   args,
 }: Context): { source: string; destination: string; namespace: string | undefined } | undefined {

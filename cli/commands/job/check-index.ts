@@ -19,7 +19,7 @@ export function checkTokenOf(indexes: readonly (readonly [region: string, index:
   return indexes.map(([region, index]) => `${region}=${index}`).join(",");
 }
 
-/** Works like `parseCheckIndex`, but also accepts a token. */
+/** Works like `parseCheckIndex`, but also accepts a multi-region token such as `eu=12,us=40`. */
 export function parseCheckToken(text: string | undefined): Result<CheckIndex | undefined> {
   return text?.split(",").every((pair) => /^[^=]+=\d+$/.test(pair)) ? ok(text) : parseCheckIndex(text);
 }

@@ -5,7 +5,7 @@ import { empty } from "#core/schema";
 import type { Context } from "#cli/shell";
 import { followRollout } from "./follow-rollout.ts";
 
-test("says once why the region whose turn it is cannot place its allocations", async () => {
+test("explains only once why the region that is deploying cannot place its allocations", async () => {
   const written: string[] = [];
   const write = (text: string): void => void written.push(text);
   let polls = 0;

@@ -4,7 +4,7 @@ import { obstaclesText, rolloutTable, timestamp } from "#cli/render";
 import { type Context, fail, hint, untilAnswered } from "#cli/shell";
 
 const POLL_MS = 1000;
-/** After each run of this many polls without a change, the regions whose turn it is are asked what they wait for. */
+/** The number of polls without a change after which the deploying regions are asked about unplaced allocations. */
 const QUIET_POLLS = 5;
 
 interface JobName {
@@ -20,7 +20,10 @@ function tableOf({ program }: Context, progress: RolloutProgress, verbose: boole
   return rolloutTable(progress, verbose, program !== product.compatibleName);
 }
 
-/** Returns the table of the regions of a job. With `jobVersion`, there is none unless that version is the newest. */
+/**
+ * Returns the table of a job's regions. Returns undefined if the job has no rollout, or if `jobVersion` is given and is
+ * not the version of the newest rollout.
+ */
 export async function regionsText(
   context: Context,
   job: JobName & { readonly jobVersion?: number },
@@ -42,8 +45,9 @@ export async function isInNewestRollout(context: Context, deployment: Deployment
 }
 
 /**
- * Follows the newest rollout of a job until no region can go on by itself, and prints every change. If `rolloutId` is
- * given, it must be that of the newest rollout. The exit code is 0 unless a region has failed or was cancelled.
+ * Follows the newest rollout of a job until no region can make progress by itself, and prints every change. If
+ * `rolloutId` is given, it must be that of the newest rollout. The exit code is 0 unless a region has failed or was
+ * cancelled.
  */
 export async function followRollout(
   context: Context,
@@ -123,7 +127,10 @@ function exitCodeOf(context: Context, progress: RolloutProgress): number | undef
   return 1;
 }
 
-/** Whether there is no reason to wait for a region. One that does not answer counts only while its turn may matter. */
+/**
+ * Whether the command can stop waiting for a region. It keeps waiting for an unreachable region only if that region
+ * still has to deploy the job and no region has failed.
+ */
 function isAtRest(region: RegionProgress, hasFailed: boolean): boolean {
   if (!isDeploymentActive(region)) return true;
   const isComplete = region.status === "blocked" || region.status === "unblocking";

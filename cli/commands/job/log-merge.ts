@@ -21,7 +21,7 @@ const BACKOFF_FACTOR = 5;
 
 /** One output stream of one task. */
 export interface TaskLog {
-  /** It is set only if the logs come from several regions. */
+  /** The region is set only if the logs come from several regions. */
   readonly region?: string | undefined;
   readonly allocId: string;
   readonly allocName: string;
@@ -83,7 +83,8 @@ export class LogMerge {
 
   /**
    * Prints the lines that were written before this call. Later ones wait for the next call, because a node that was
-   * asked earlier may have lines that belong before them. With `isLast`, there is no next call.
+   * asked earlier may have lines that belong before them. With `isLast`, no call follows, so the later lines that have
+   * already been read are printed too.
    */
   async printNewLines(isLast: boolean): Promise<void> {
     const { nowMs, print, signal } = this.#ports;

@@ -29,7 +29,7 @@ interface ListedAllocation {
 /** The job whose logs are read, and the regions in which they are looked for. */
 interface Target {
   readonly job: Pick<JobListStub, "id" | "namespace"> & Partial<JobListStub>;
-  /** It is undefined if the logs come from one region. */
+  /** Selects the regions whose logs are read. It is undefined if the logs come from only one region. */
   readonly includes?: (region: string) => boolean;
   /** The region from which the job itself is read. It is undefined if no region that has the job answers. */
   readonly home: string | undefined;
@@ -42,7 +42,7 @@ export class LogSources {
   readonly #context: Context;
   readonly #includes: Target["includes"];
   readonly #kept: Instance[] = [];
-  /** The instances by region. Those of a region that is away stay, so that their logs continue when it returns. */
+  /** The instances by region. Those of an unreachable region are kept, so that their logs continue when it returns. */
   readonly #listed = new Map<string | undefined, readonly Instance[]>();
   /** The parameter that makes the next request for the list wait for a change. */
   #cursor: Readonly<Record<string, string>> = {};
@@ -107,7 +107,10 @@ export class LogSources {
     return [...this.#listed.values(), this.#kept].flat();
   }
 
-  /** If there are several regions, one that fails is left out here, and reported with the list of allocations. */
+  /**
+   * Finds the removed allocations whose logs the nodes have kept. If several regions are read, one that fails is
+   * skipped here, and its failure is reported later, when the allocations are listed.
+   */
   async #findKept(): Promise<Result<void>> {
     const { api } = this.#context;
     const names = this.#includes && (await api.call("regions.list"));
@@ -180,7 +183,10 @@ export class LogSources {
   }
 }
 
-/** A multi-region job is read in all of its regions, unless the user has chosen otherwise. */
+/**
+ * Finds the job and selects the regions to read. A multi-region job is read in all of its regions, unless the user has
+ * chosen otherwise.
+ */
 async function findTarget(context: Context, wanted: string): Promise<Result<Target>> {
   if (wantsAllRegions(context)) {
     const found = await findJobInAllRegions(context, wanted);

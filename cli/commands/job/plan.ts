@@ -57,7 +57,7 @@ async function run(context: Context): Promise<number> {
   return exitCode(answer.value);
 }
 
-/** Plans a multi-region job in each of its regions, and prints one token for all of them. */
+/** Plans a multi-region job in each of its regions, and prints one `-check-index` token for all of them. */
 async function planRegions(context: Context, path: string, read: ReadJob, regions: readonly string[]): Promise<number> {
   const asked = regions.map((region) => ({
     region,

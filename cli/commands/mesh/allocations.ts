@@ -4,7 +4,7 @@ import { AllocListStub, isServiceName } from "#core/model";
 import { findAllocation } from "#cli/commands/alloc";
 import type { Context } from "#cli/shell";
 
-/** The maximum number of allocations of a service whose nodes are asked. */
+/** The maximum number of a service's allocations that are asked for their proxies. */
 const ALLOCATIONS_MAX = 50;
 
 export interface ResourceReport {
@@ -15,7 +15,7 @@ export interface ResourceReport {
   readonly Config?: unknown;
 }
 
-/** The members that are reported for every proxy, whoever runs it. */
+/** The fields that are reported for every proxy, whether it runs in an allocation or on its own. */
 export interface ProxyReport {
   readonly ProxyID: string;
   readonly Service: string;

@@ -46,7 +46,10 @@ async function run(context: Context): Promise<number> {
   return isAllowed ? 0 : EXIT_DENIED;
 }
 
-/** With `-token`, the region is not asked, because it would be sent Consul's token. */
+/**
+ * Resolves an allocation ID to the name of its service, and returns any other word unchanged. The lookup is skipped
+ * with `-token`, because it would send the Consul token to the Drover agent.
+ */
 async function serviceOf(context: Context, word: string): Promise<Result<string>> {
   if (!isAllocationId(word) || context.flags.has("token") || context.flags.bool("force")) return ok(word);
   const proxy = await proxyNamed(context, word);

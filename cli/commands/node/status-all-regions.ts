@@ -32,7 +32,10 @@ export async function listInAllRegions(context: Context): Promise<number> {
   return 0;
 }
 
-/** Finds the region of a node, and calls `show` there. If that region is away, it shows the node's last known row. */
+/**
+ * Finds the region of a node, and calls `show` there. If that region is unreachable, it shows the node's last known
+ * row.
+ */
 export async function showInAnyRegion(
   context: Context,
   wanted: string,

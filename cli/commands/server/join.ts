@@ -28,7 +28,7 @@ async function run(context: Context): Promise<number> {
   return 0;
 }
 
-/** A failed connection is reported with the URL of the request, in which an auto-join string may have credentials. */
+/** Redacts auto-join strings, which may contain credentials, from the URL that a connection error quotes. */
 function withoutCredentials(reason: Failure): Failure {
   return { ...reason, message: reason.message.replace(/address=[^&"]*%3D[^&"]*/g, "address=<redacted>") };
 }

@@ -13,7 +13,7 @@ import {
 } from "#cli/shell";
 import { visitRows } from "./pages.ts";
 
-/** The number of allocations of each group that are measured. */
+/** The maximum number of allocations of each group that are measured. */
 const SAMPLES_MAX = 5;
 const HEADROOM = 1.5;
 const STEP_MIB = 16;
@@ -82,7 +82,10 @@ async function samplesByGroup(context: Context): Promise<Result<Iterable<AllocLi
   return listed.ok ? ok(groups.values()) : listed;
 }
 
-/** Measures allocations of one group, the newest first. A task that no node has measured gets no recommendation. */
+/**
+ * Measures the allocations of one group, which must be ordered newest first. A task that no node has measured gets no
+ * recommendation.
+ */
 async function measure(context: Context, samples: readonly AllocListStub[]): Promise<Recommendation[]> {
   const [newest] = samples;
   if (!newest) return [];

@@ -55,7 +55,7 @@ function fraction(nanoseconds: number, form: string): string {
   return kept === "" ? "" : form.charAt(0) + kept;
 }
 
-/** Formats a time by a Go layout, such as `2006-01-02`. */
+/** Formats a time according to a Go layout, such as `2006-01-02`. */
 export function formatTime(moment: Moment, layout: string): string {
   const clock = clockOf(moment);
   const hour12 = clock.hour % 12 === 0 ? 12 : clock.hour % 12;
@@ -160,7 +160,7 @@ function readerOf(form: string): Reader {
   return readers.get(form) as Reader;
 }
 
-/** Parses a time by a Go layout. Returns an error message if the input does not match. */
+/** Parses a time according to a Go layout. Returns an error message if the input does not match. */
 export function parseTime(layout: string, text: string): Moment | string {
   const into: Parsed = {
     year: 0,

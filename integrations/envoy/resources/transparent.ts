@@ -22,7 +22,8 @@ export function outboundListener({ port, destinations }: Transparent): ListenerJ
     filterChainMatch: { prefixRanges: addresses.map((addressPrefix) => ({ addressPrefix, prefixLen: 32 })) },
     filters: outboundFilters(upstream),
   }));
-  // Unknown virtual addresses lead nowhere, and a connection to the listener itself would be passed on in a loop.
+  // Connections to these ranges are refused. An unknown virtual address leads nowhere, and a connection to the
+  // listener's own loopback address would be forwarded in a loop.
   const prefixRanges = [
     { addressPrefix: "240.0.0.0", prefixLen: 4 },
     { addressPrefix: "127.0.0.0", prefixLen: 8 },

@@ -138,6 +138,7 @@ export class AdsServer {
     this.#server.forceShutdown();
   }
 
+  /** Wraps a stream handler so that it enforces the limit on streams and reports to the admission queue. */
   #guarded(serve: (stream: Stream, configured: () => void) => void): handleBidiStreamingCall<Buffer, Buffer> {
     return (stream) => {
       const leave = this.#admissionQueue.opened();
@@ -217,8 +218,8 @@ export class AdsServer {
   }
 
   /**
-   * Returns a function that identifies the stream's node, which names itself in the first message. If the server
-   * belongs to a different node, the stream is refused.
+   * Returns a function that identifies the stream's node, which names itself in the first message. If `onlyNode` names
+   * a different node, the stream is refused.
    */
   #admission(stream: Stream, session: Session): (nodeId: string | undefined) => string | undefined {
     let known: string | undefined;

@@ -208,7 +208,7 @@ function answering(stream: WholeStream): (text: string, refused?: ResourceKind) 
   };
 }
 
-test("in the state-of-the-world protocol, a revert ends a refusal", () => {
+test("in the state-of-the-world protocol, reverting a refused change clears the refusal", () => {
   const stream = new WholeStream();
   const update = answering(stream);
   update("cluster a1");
@@ -218,7 +218,7 @@ test("in the state-of-the-world protocol, a revert ends a refusal", () => {
   expect(stream.status("cluster")).toMatchObject({ isCurrent: true, refused: new Map() });
 });
 
-test("in the state-of-the-world protocol, endpoints follow a changed cluster, and routes a changed listener", () => {
+test("in the state-of-the-world protocol, changed clusters and listeners get their endpoints and routes again", () => {
   const update = answering(new WholeStream());
   update("cluster a1, endpoint a1, listener l1, route r1");
   expect(update("cluster a2, endpoint a1, listener l1, route r1")).toEqual(["cluster a2", "endpoint a1"]);

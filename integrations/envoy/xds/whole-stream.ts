@@ -126,8 +126,9 @@ export class WholeStream {
   }
 
   /**
-   * Envoy uses a changed cluster only after it has got the endpoints again, and a changed listener only after it has
-   * got the routes: https://www.envoyproxy.io/docs/envoy/latest/api-docs/xds_protocol#resource-warming
+   * Marks the endpoints or the routes to be sent again. Envoy uses a changed cluster only after it has received the
+   * endpoints again, and a changed listener only after it has received the routes:
+   * https://www.envoyproxy.io/docs/envoy/latest/api-docs/xds_protocol#resource-warming
    */
   #resendChildren(kind: ResourceKind): void {
     if (kind === "cluster") this.#of("endpoint").isOwed = true;

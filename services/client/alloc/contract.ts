@@ -71,12 +71,15 @@ export interface AllocEnvironment {
   readonly observer?: NodeObserver | undefined;
 }
 
-/** Is told what the allocations of a node do, in order to measure it. */
+/** Observes the allocations of a node, for metrics and traces. */
 export interface NodeObserver {
   /** Called before a new allocation begins. */
   received(allocation: Allocation, traceParent: string | undefined): void;
   reported(report: AllocReport): void;
-  /** `task` is empty for a hook of the whole allocation. The result is called when the hook has ended. */
+  /**
+   * Called when a hook begins. `task` is empty for a hook of the whole allocation. The returned function is called when
+   * the hook has ended.
+   */
   hookBegan(allocId: string, task: string, hook: string): (isOk: boolean) => void;
 }
 

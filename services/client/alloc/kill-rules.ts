@@ -2,7 +2,7 @@ import type { KillRule, KillRuleOf } from "#client/driver/contract";
 import type { StoredAlloc } from "./store.ts";
 import { runIdOf } from "./task-runner.ts";
 
-/** The rule for a run whose allocation is not on disk. It has the defaults of a job. */
+/** The rule for a run whose allocation is not on disk. It matches the defaults of `kill_signal` and `kill_timeout`. */
 const DEFAULT_RULE: KillRule = { signal: undefined, timeoutMs: 5_000 };
 
 /** Finds the `kill_signal` and `kill_timeout` of the runs that an agent has left behind. */

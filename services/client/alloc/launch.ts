@@ -98,8 +98,8 @@ export function launchRequest(
     allocDirectory: alloc.shared,
     env: scope.env,
     user: interpolate(of.task.user, scope),
-    // Only the values of settings are interpolated and not their names, because the servers check settings such as
-    // `network_mode` by name.
+    // Only the values of settings are interpolated. The servers check settings such as `network_mode` by name, and an
+    // interpolated name would bypass that check.
     config: Object.fromEntries(
       Object.entries(of.task.config ?? {}).map(([name, value]) => [name, interpolateDeep(value, scope)]),
     ),

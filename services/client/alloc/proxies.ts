@@ -40,7 +40,9 @@ export class AllocProxies {
     this.#started.add(task);
   }
 
-  /** Follows the control plane of a task until the result is disposed, which also ends the control plane. */
+  /**
+   * Starts tracking the control plane of a task. Disposing the result stops the tracking and closes the control plane.
+   */
   add(task: string, served: ServedProxy): Disposable {
     const run = { served, notes: 0 };
     this.#runs.set(task, run);
@@ -72,7 +74,10 @@ export class AllocProxies {
     return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
   }
 
-  /** Whether a proxy can take requests. An Envoy that was taken over has kept its configuration. */
+  /**
+   * Whether a proxy can take requests. An Envoy that was taken over from an earlier agent always can, because it has
+   * kept its configuration.
+   */
   isServing(task: string): boolean {
     return (this.#isRestored && !this.#started.has(task)) || this.#runs.get(task)?.acceptedAtMs !== undefined;
   }

@@ -22,7 +22,7 @@ export interface ProxyRequest {
 
 /** The control plane of one run of an Envoy. */
 export interface ServedProxy extends Disposable {
-  /** The file with which Envoy starts. */
+  /** The content of Envoy's bootstrap file. */
   readonly bootstrap: string;
   /** Whether Envoy has accepted a complete configuration. Later changes do not reset this. */
   readonly hasAccepted: boolean;

@@ -185,7 +185,7 @@ export class AllocRunner {
     else if (!this.isDone) this.stop(allocation.desiredTransition.noShutdownDelay ?? false);
   }
 
-  /** Applies changed limits of the client. */
+  /** Applies a change of the client's `max_kill_timeout`. */
   refresh(): void {
     this.#machine.update(this.#specs(), this.#rules());
   }
@@ -196,7 +196,10 @@ export class AllocRunner {
     if (drains) void this.proxies.drain().then(() => this.#transition(() => this.#machine.timer("drain", this.#nowMs)));
   }
 
-  /** Stops the tasks because no server can be reached. The allocation counts as lost from now on, also for the next agent. */
+  /**
+   * Stops the tasks because no server can be reached. The allocation is stored as lost, so it stays lost after a
+   * restart of the agent.
+   */
   giveUp(): void {
     this.#allocation = { ...this.#allocation, clientStatus: "lost" };
     this.#store.writeAllocation(this.#allocation);
@@ -275,7 +278,7 @@ export class AllocRunner {
     return this.#machine.task(task) !== undefined;
   }
 
-  /** The results of the service checks that run now, by their ids. */
+  /** The results of the currently active service checks, by check ID. */
   get checks(): Readonly<Record<string, CheckResult>> {
     return this.#services.results(this.#allocation.name);
   }

@@ -89,12 +89,15 @@ export class AllocServices {
     return (this.#found?.offered ?? []).map((each) => ({ ...each, notReady: notReady.has(each.key) }));
   }
 
-  /** The addresses that the group has, or had last, in a network of its own. */
+  /** The last known addresses of the group, if it has a network of its own. */
   get network(): AllocNetworkStatus | undefined {
     return this.#network;
   }
 
-  /** The proxies always count, because an allocation whose proxy does not work gets no requests. */
+  /**
+   * Combines the health of the proxies with that of the checks. The checks count only if `hasChecks` is set. The
+   * proxies always count, because an allocation whose proxy does not work gets no requests.
+   */
   health(group: TaskGroup, hasChecks: boolean): ChecksHealth {
     const checks = hasChecks ? [this.#checks.health, ...(this.#consul ? [this.#consul.health] : [])] : [];
     const all = [this.proxies.health(group), ...checks];
@@ -111,7 +114,7 @@ export class AllocServices {
     this.#consul?.detach();
   }
 
-  /** The task of a proxy serves only once its Envoy has accepted its configuration. */
+  /** Returns what is serving now. The task of a proxy is left out until its Envoy has accepted its configuration. */
   #serving(group: TaskGroup, machine: AllocMachine): Serving {
     const serving = servingNow(machine);
     const unready = proxiesIn(group).flatMap(({ task }) => (this.proxies.isServing(task.name) ? [] : [task.name]));

@@ -10,6 +10,7 @@ const ALLOCATION_SUFFIX = ".alloc.json";
 const COPY_SUFFIX = ".copy.json";
 const PROGRESS_SUFFIX = ".progress.json";
 const RETRY_MS = 1_000;
+/** The maximum number of records that are appended to a progress file before the file is rewritten. */
 const APPENDS_MAX = 7;
 
 /** The content of an allocation's file. It refers to its job by key, because many allocations share one job file. */
@@ -106,8 +107,8 @@ export class AllocStore {
   }
 
   /**
-   * Removes the files of an allocation. The progress file goes last, because after an interrupted removal an allocation
-   * without progress would run again.
+   * Removes the files of an allocation. The progress file goes last. Otherwise an interrupted removal could leave an
+   * allocation without progress, which the next agent would run again.
    */
   remove(allocId: string): void {
     this.#appendsLeft.delete(allocId);
@@ -155,7 +156,7 @@ export class AllocStore {
     return job.ok ? ok(job.value && { ...decoded, job: job.value }) : job;
   }
 
-  /** Reads an allocation, or its copy if the file is damaged. */
+  /** Reads the file of an allocation, or its backup copy if the file is damaged. */
   #readAllocation(name: string): Result<unknown> {
     const path = join(this.#directory, name);
     const read = readOrSetAside(path, VERSIONS, this.#options.logger);

@@ -222,8 +222,8 @@ export class TaskRunner implements TaskControl {
   }
 
   /**
-   * Starts a run. If something in the job makes the driver throw an error, only the task fails. Otherwise, such a job
-   * would crash one agent after another.
+   * Starts a run. If something in the job makes the driver throw an error, only the task fails. An uncaught error would
+   * crash the agent of every node on which the job is placed.
    */
   async #launch(run: number, signal: AbortSignal): Promise<StartResult> {
     const { environment, store, hooks, logger } = this.#host;
@@ -286,7 +286,9 @@ export class TaskRunner implements TaskControl {
     timers.arm(`${this.name}/recover`, RECOVER_EVERY_MS, () => void this.#recover(run, true));
   }
 
-  /** Handles a run that the driver does not know. Either it was never started, or it ended and nobody saw how. */
+  /**
+   * Handles a run that the driver does not know. Either it was never started, or it exited and its exit status is lost.
+   */
   #notRecovered(message: string): void {
     this.#isUnsure = false;
     if (this.#machine.phase === "starting") return this.#feed({ kind: "never-started" });

@@ -55,7 +55,9 @@ export interface ConsulApi {
   /** Checks a token. With `stale`, any server may answer, including one that has not heard of a new token yet. */
   isValid(token: Secret, mode: "stale" | "consistent"): Promise<Result<boolean>>;
   logout(token: Secret): Promise<Result<unknown>>;
-  /** Watches a query. `owner` is the id of an allocation, and all owners get equal shares of the connections. */
+  /**
+   * Watches a query. `owner` is the ID of an allocation. The connections to Consul are shared equally among the owners.
+   */
   watch(query: ConsulQuery, access: Access, observer: ConsulObserver, owner: string): Disposable;
   writeEntry(entry: object, access: Access): Promise<Result<unknown>>;
   /** Opens a connection on which plain HTTP can be sent to the Consul agent. No token is added. */
@@ -83,7 +85,7 @@ export interface ConsulPorts {
   readonly outages: Outages;
 }
 
-/** The client of the agent, if it has one. */
+/** The parts of Drover's client that this module uses. An agent that runs only a server has none. */
 export interface ConsulNode {
   readonly id: string;
   readonly stateDirectory: string;

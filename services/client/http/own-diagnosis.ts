@@ -72,7 +72,8 @@ export class OwnDiagnosis {
       return refuse(response, httpStatus(answer.failure.code), answer.failure.message, answer.failure.hint ?? "");
     const contentType = diagnosisContentType(endpoint, id, query);
     response.writeHead(200, { ...responseHeaders, ...(contentType && { "Content-Type": contentType }) });
-    // If the answer fails halfway, the pipeline cuts the connection, which tells the caller.
+    // If the answer fails halfway, the pipeline closes the connection, so the caller sees that the answer is
+    // incomplete.
     await pipeline(bodyOf(answer.value), response).catch(() => undefined);
   }
 

@@ -3,7 +3,7 @@ import type { SecureContext } from "node:tls";
 import type { Client, ClientDuplexStream, ServiceError, VerifyOptions } from "@grpc/grpc-js";
 import { MESSAGE_BYTES_MAX, type Method, REQUEST_BYTES_MAX } from "#core/rpc";
 
-/** The interval between pings. If the server does not answer one, it counts as gone. */
+/** The interval between pings. If the server does not answer a ping in time, the connection is closed. */
 const KEEPALIVE_INTERVAL_MS = 10_000;
 const KEEPALIVE_TIMEOUT_MS = 5_000;
 const RECONNECT_FIRST_MS = 250;
@@ -51,7 +51,7 @@ export class Connections {
 }
 
 function connect(address: string, tls: LinkTls | undefined): Client {
-  // The package is loaded on demand, because the client inside a lone server never needs it.
+  // The package is loaded on demand, because a client that runs in the same process as its only server never needs it.
   const { Client, credentials } = createRequire(import.meta.url)("@grpc/grpc-js") as typeof import("@grpc/grpc-js");
   const secure = tls?.toServer();
   const channel = secure

@@ -56,7 +56,10 @@ export interface AllocationBatch {
   readonly isFull: boolean;
   /** The id of the region's state. If it has changed, the region has lost its state, or it is another region. */
   readonly regionId: string;
-  /** The index of the latest restore of a snapshot, or 0. Only a complete list has it, and older servers leave it out. */
+  /**
+   * The index of the latest restore of a snapshot, or 0. It is present only if `isFull` is set, and older servers omit
+   * it.
+   */
   readonly restoreIndex?: number | undefined;
   /** The index at which the region last removed any node, or 0. It is left out in the same cases as `restoreIndex`. */
   readonly nodeRemovalIndex?: number | undefined;

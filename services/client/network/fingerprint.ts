@@ -27,7 +27,8 @@ export class NetworkFingerprint {
     ];
     const versions = await Promise.all(names.map((name) => this.#versionOf(name)));
     for (const [at, version] of versions.entries()) if (version) attributes[VERSION_ATTRIBUTE + names[at]] = version;
-    // Jobs with a transparent proxy have a constraint on this plugin, whose work the node does itself.
+    // Jobs with a transparent proxy have a constraint on the `consul-cni` plugin. The node does that plugin's work
+    // itself, so it reports the plugin even if it is not installed.
     if (modes.get("bridge")?.ok) attributes[`${VERSION_ATTRIBUTE}consul-cni`] ??= "v1.4.2";
     return attributes;
   }

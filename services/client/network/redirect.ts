@@ -6,7 +6,7 @@ import { runLocked } from "./programs.ts";
 
 /**
  * Sends the TCP connections of an allocation's network to its transparent proxy. The rules are inside the namespace, so
- * they disappear with it. Each family's rules are added in one atomic step, and only if they are missing.
+ * they disappear with it. The rules of each address family are added in one atomic step, and only if they are missing.
  */
 export async function redirect(allocId: string, folder: string, wanted: Redirection): Promise<Result<unknown>> {
   const run = (words: readonly string[], stdin = "") =>
@@ -39,7 +39,10 @@ function redirectingRules(wanted: Redirection): string[] {
   ];
 }
 
-/** The proxy handles only IPv4. Without these rules, neighbours could bypass it with the group's link-local address. */
+/**
+ * Returns rules that drop incoming IPv6 connections, except to the proxy and to excluded ports. Only IPv4 is
+ * redirected, so other hosts on the link could otherwise bypass the proxy through the group's link-local address.
+ */
 function ipv6Rules({ inboundPort, exceptInboundPorts }: Redirection): string[] {
   return [
     "-A INPUT ! -i lo -p tcp --syn -j DROVER-IN",

@@ -10,7 +10,7 @@ import type { RegionMemory } from "./region-memory.ts";
 
 /** The interval at which the client tries again to move data while the disk has no room for it. */
 const MOVE_RETRY_MS = 1_000;
-/** The time that one turn of the event loop may spend on accepting allocations. */
+/** The maximum time that one turn of the event loop spends on accepting allocations. */
 const SLICE_MS = 20;
 
 export interface AllocationsOptions {

@@ -53,12 +53,12 @@ export interface ClientNodeOptions {
   /** Reads the services that templates ask for. */
   readonly readApi: ReadApi;
   readonly serveTask: AllocEnvironment["serveTask"];
-  /** Answers the requests about the process of the agent. */
+  /** Answers diagnostic requests about the agent's own process. */
   readonly diagnose?: (request: DiagnosisRequest, signal: AbortSignal) => Promise<Result<NodeAnswer>>;
   readonly observer?: AllocEnvironment["observer"];
   readonly serveProxy?: AllocEnvironment["serveProxy"];
   readonly vaultClusters?: readonly VaultClusterConfig[];
-  /** The built program of the supervisor. Only tests set it. */
+  /** The path of the supervisor's built entry point. Only tests set it. */
   readonly supervisorEntry?: string | undefined;
 }
 
@@ -80,9 +80,9 @@ export interface LeaveOptions {
 const WAIT_STEP_MS = 20;
 /** The maximum number of running tasks that the log message names. */
 const NAMED_MAX = 5;
-/** The time that the servers have to accept the last reports. */
+/** The maximum time to wait for the servers to accept the last reports. */
 const FLUSH_MS = 2_000;
-/** The time that tasks have to end after SIGKILL. */
+/** The maximum time to wait for tasks to exit after SIGKILL. */
 const FORCED_MS = 1_000;
 
 /** The client part of an agent. It makes this machine a node and runs the allocations of that node. */

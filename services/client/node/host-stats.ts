@@ -73,7 +73,8 @@ function mounts(allocDirectory: string): [device: string, mountpoint: string][] 
 
 /**
  * Returns the first mount of each disk, because later ones are usually bind mounts for tasks. Mounts in the folders of
- * allocations are left out: any web page may read the statistics, and the id of an allocation would open its files to it.
+ * allocations are left out, because their paths contain allocation IDs. Any web page may read the statistics, and with
+ * such an ID it could also read the files of the allocation.
  */
 export function disksIn(table: string, allocDirectory: string): [device: string, mountpoint: string][] {
   const disks = new Map<string, string>();

@@ -119,7 +119,7 @@ async function liveRuns(link: SupervisorLink): Promise<Result<readonly RunStatus
   return listed.ok ? ok(listed.value.filter((run) => !run.exit)) : listed;
 }
 
-/** Ends all runs by their kill rules, and waits for that. Returns the number of those that still run. */
+/** Stops all runs according to their kill rules, and waits until they exit. Returns the number of runs that did not. */
 async function endRuns(link: SupervisorLink, timers: Timers, ruleOf: KillRuleOf): Promise<number> {
   const killed = new Set<string>();
   for (let waitedMs = 0; ; waitedMs += END_STEP_MS) {

@@ -54,7 +54,7 @@ export class Presence {
     this.#options = options;
   }
 
-  /** The age of the latest heartbeat that a server has answered, and the time that it has granted until the next. */
+  /** The age of the latest heartbeat that a server has answered, and the TTL that the server granted in its answer. */
   get lastHeartbeat(): { readonly ageMs: number; readonly ttlMs: number } | undefined {
     const ttlMs = this.#ttlMs;
     if (ttlMs === undefined) return undefined;
@@ -174,8 +174,8 @@ export class Presence {
   }
 
   /**
-   * Returns the delay until the next heartbeat, which ends well before the deadline. It is random, so that not all
-   * nodes send their heartbeats at once.
+   * Returns the delay until the next heartbeat, which is sent well before the lease expires. The delay is random, so
+   * that not all nodes send their heartbeats at once.
    */
   #nextMs(lease: Lease): number {
     this.#plannedLimitMs = this.#options.silenceLimitMs() ?? Infinity;

@@ -92,10 +92,10 @@ export class RegionMemory {
   }
 
   /**
-   * Whether a region that does not know this node may have removed it on purpose. Its state must continue the one that
-   * this node saw last, and it must have removed a node since then. The current index says less, because an old copy of
-   * the data soon overtakes `seenIndex`, so it is used only for servers that do not report removals. Returns false for
-   * servers that do not report a restore index.
+   * Whether a region that does not know this node may have removed it on purpose. That requires the same region ID and
+   * restore index as this node saw last, and a node removal after `seenIndex`. For servers that do not report removals,
+   * the current index is compared instead. That is weaker evidence, because servers that run on an old copy of their
+   * data soon pass `seenIndex` too. Returns false for servers that do not report a restore index.
    */
   #mayHaveRemovedNode({ regionId, index, restoreIndex, nodeRemovalIndex }: ListedState, seenIndex: number): boolean {
     const isSameHistory = regionId === this.#regionId && restoreIndex === this.#restoreIndex;

@@ -8,7 +8,7 @@ interface ProcessStat {
   readonly group: number;
   readonly userTicks: number;
   readonly systemTicks: number;
-  /** The time of the start, counted from the boot. */
+  /** The start time of the process, in clock ticks since boot. */
   readonly startTicks: number;
 }
 

@@ -9,7 +9,8 @@ export interface User {
 
 /** Finds a user by name or number in /etc/passwd. */
 export function findUser(wanted: string, passwd = "/etc/passwd"): Result<User> {
-  // This form needs no account. It allows only the group without privileges, because jobs choose their users.
+  // The form `UID:65534` needs no account. Only the unprivileged group 65534 is accepted, because the value comes from
+  // a job, which could otherwise give itself any group.
   const number = /^(\d{1,9}):65534$/.exec(wanted)?.[1];
   if (number !== undefined) return ok({ name: number, uid: Number(number), gid: 65_534 });
   let lines: string[];

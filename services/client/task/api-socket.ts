@@ -10,8 +10,8 @@ import type { Scope } from "./interpolate.ts";
 export const API_SOCKET = "api.sock";
 const CONNECTIONS_PER_TASK_MAX = 32;
 /**
- * The maximum length of a socket path; Node silently truncates longer ones. On Linux, the paths of pinned folders
- * always fit.
+ * The maximum length of a socket path; Node silently truncates longer ones. On Linux, the path of a pinned folder
+ * always fits, because it is a short path in /proc/self/fd.
  */
 const SOCKET_PATH_BYTES_MAX = 103;
 
@@ -53,7 +53,8 @@ export async function openTaskSocket(
     server.close();
     for (const socket of connections) socket.destroy();
   };
-  // The socket is writable for all users, because an image chooses its own user. Its parent folders restrict access.
+  // The socket is writable for all users, because a container image may run as any user. The folders above the socket
+  // restrict access to it.
   const placed = placeSocket(places, name, (path) => server.listen({ path, writableAll: true }).unref().listening);
   if (placed.ok && placed.value) return ok({ [Symbol.dispose]: close });
   const reason = placed.ok ? systemFailure("listen on", name, await failed) : placed;

@@ -24,8 +24,9 @@ export class NodeMeter implements NodeObserver {
   }
 
   /**
-   * Begins to measure a client that has taken over the allocations of an earlier agent. What their tasks did before is
-   * not counted again. Returns the function that samples the usage of the machine and the tasks.
+   * Starts measuring a client. Call it after the client has taken over the allocations of an earlier agent, so that the
+   * past starts and restarts of their tasks are not counted again. Returns the function that samples the usage of the
+   * machine and the tasks.
    */
   attach(client: ClientNode, allocDirectory: string): () => Promise<void> {
     this.#client = client;

@@ -4,7 +4,7 @@ import { groupOf } from "#core/store";
 import { parseTraceParent, RecentMap, type TraceContext, type Tracer } from "#core/telemetry";
 import type { AllocReport } from "#client/alloc";
 
-/** The number of allocations whose traces are remembered at least. */
+/** The traces of at least this many recent allocations are remembered. */
 const STARTS_CAPACITY = 1024;
 
 interface Start {
@@ -34,7 +34,7 @@ export class StartTraces {
     this.#starts.set(id, { parent, receivedAtMs: this.#clock.monotonicMs(), tasks });
   }
 
-  /** `task` is empty for a hook of the whole allocation. */
+  /** Records the span of a hook that has ended. `task` is empty for a hook of the whole allocation. */
   hookEnded(allocId: string, task: string, hook: string, startMs: number, isOk: boolean): void {
     const start = this.#starts.get(allocId);
     const parent = task === "" && start?.tasks.size ? start.parent : start?.tasks.get(task);

@@ -8,7 +8,7 @@ import { type ClientNode, HostSampler, UsageSampler } from "#client/node";
 import { nodeLabels, taskLabels } from "./labels.ts";
 
 const MIB = 1024 * 1024;
-/** The number of allocations that are measured at the same time. A container daemon takes a while for each. */
+/** The number of allocations that are measured in parallel, because a container daemon is slow to answer for each. */
 const MEASURED_AT_ONCE = 8;
 
 /** Samples what the machine and its tasks use. Scrapes read the latest sample, so they never wait for a driver. */
@@ -34,7 +34,7 @@ export class UsageSamples {
     const live = runners.filter(({ isDone }) => !isDone);
     for (const some of slicesOf(live, MEASURED_AT_ONCE)) {
       readings.push(...(await Promise.all(some.map((runner) => this.#ofTasks(runner)))).flat());
-      // Drivers may read /proc synchronously, so this loop could otherwise block the event loop.
+      // Yield to the event loop. Drivers may read /proc synchronously, so awaiting them does not let other work run.
       await nextTurn();
     }
     this.readings = readings;

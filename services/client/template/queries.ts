@@ -148,7 +148,8 @@ class Query {
 
   #deny(reason: string): void {
     this.#known = undefined;
-    // Report only a repeated denial: the first may apply to an earlier allocation that shared this query.
+    // Only a repeated denial is reported. The first one may answer a request that was sent for an earlier allocation,
+    // before the current listeners joined this shared query.
     if (this.#failures > 1) for (const listener of this.listeners) this.#unanswered.get(listener)?.(reason);
   }
 

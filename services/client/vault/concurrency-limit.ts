@@ -18,7 +18,7 @@ export class ConcurrencyLimit {
   }
 }
 
-/** Gives each key a limit of its own, so that work that hangs blocks only other work with the same key. */
+/** Gives each key its own limit. If some work hangs, it blocks only other work with the same key. */
 export class ConcurrencyLimitByKey {
   readonly #limit: number;
   readonly #busy = new Map<string, { readonly limit: ConcurrencyLimit; users: number }>();

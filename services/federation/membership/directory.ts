@@ -7,7 +7,7 @@ interface RegionServer {
   readonly isReachable: boolean;
 }
 
-/** The known regions and their servers. A region is known as long as one of its servers has not left. */
+/** The known regions and their servers. A region stays known until all its servers have left. */
 export class RegionDirectory {
   readonly own: string;
   readonly #listeners: ((region: string) => void)[] = [];

@@ -31,7 +31,7 @@ interface Followed {
   readonly list: ListName;
   copy?: Copy | undefined;
   failures: number;
-  /** It is undefined while a question is under way. */
+  /** The timer for the next poll. It is undefined while a poll is in progress. */
   timer?: TimerHandle | undefined;
 }
 
@@ -54,7 +54,10 @@ export class Overviews {
     for (const region of ports.regions.names()) this.#changed(region);
   }
 
-  /** Returns the last known list of a region, provided that the region has shared the present rules of this one. */
+  /**
+   * Returns the last known list of a region, but only if it was fetched under the shared rules that this region uses
+   * now.
+   */
   get(region: string, name: ListName): Overview | undefined {
     const copy = this.#followed.get(region)?.find(({ list }) => list === name)?.copy;
     if (copy?.rules !== this.#ports.rules()) return undefined;
@@ -110,7 +113,7 @@ export class Overviews {
   }
 }
 
-/** The limit leaves room for the lengths that precede the rows. */
+/** Decompresses and decodes a list. The size limit is doubled to leave room for the length prefixes of the rows. */
 async function unpack(packed: Uint8Array): Promise<readonly Uint8Array[]> {
   const decoded = decodeBinary(Rows, await promisify(gunzip)(packed, { maxOutputLength: 2 * OVERVIEW_BYTES_MAX }));
   return (decoded.ok ? (decoded.value.rows ?? []) : []).filter((row) => row !== null);

@@ -5,7 +5,7 @@ import type { Regions } from "#federation/region";
 export const listNames = ["jobs", "nodes"] as const;
 export type ListName = (typeof listNames)[number];
 
-/** The longest pause between two questions of a server about one list. */
+/** The interval at which a server polls each list. It is also the maximum delay before a retry. */
 export const REFRESH_MS = 15_000;
 /** The maximum size of the rows of one list, before compression. */
 export const OVERVIEW_BYTES_MAX = 1024 * 1024;
@@ -14,7 +14,9 @@ export interface OverviewPorts {
   readonly regions: Regions;
   /** Returns a list of this region. Its rows are encoded only while they are iterated over. */
   readonly read: (name: ListName) => { readonly index: number; readonly rows: Iterable<Uint8Array> };
-  /** Names the rules by which this region checks tokens. It is empty if the region shares them with nobody. */
+  /**
+   * Returns an identifier of the rules by which this region checks tokens, or an empty string if they are not shared.
+   */
   readonly rules: () => string;
   /** Resolves when other work has had its turn on the event loop. */
   readonly nextTurn: () => Promise<void>;
@@ -33,7 +35,7 @@ export const overviewMessage = {
     index: int(1),
     ageMs: int(2),
     isTruncated: bool(3),
-    /** The compressed `Rows`. They are left out if the sender of the request has this index already. */
+    /** The compressed `Rows`. They are left out if `index` equals the `knownIndex` of the request. */
     packed: bytes(4),
   }),
 };

@@ -17,12 +17,16 @@ interface Built {
   readonly content: Promise<Content>;
 }
 
-/** Gives the lists of this region to other servers. However many ask, a list is built at most once per `REFRESH_MS`. */
+/**
+ * Serves the lists of this region to the servers of other regions. Each list is built at most once per `REFRESH_MS`, no
+ * matter how many servers ask for it.
+ */
 export function serveOverviews(ports: OverviewPorts): void {
   const { regions, clock } = ports;
   const latest = new Map<ListName, Built>();
   regions.answer(overviewMessage, async ({ list, rules, knownIndex }) => {
-    // The other server decides who sees the rows, which it can do only if it has the same tokens and policies.
+    // The requesting server decides which users see the rows. It can do that only if it has the same tokens and
+    // policies as this region.
     if (rules === "" || rules !== ports.rules()) return err("denied", "the regions do not share their rules");
     const { index, rows } = ports.read(list);
     const nowMs = clock.monotonicMs();

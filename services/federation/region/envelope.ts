@@ -1,4 +1,4 @@
-/** The form of a request or an answer on a stream: a head, and then the body in parts. */
+/** The framing of requests and answers on a stream: a header, followed by the body in chunks. */
 import type { Duplex } from "node:stream";
 import { err, ok, type Result } from "#core/base";
 import { fromWireFailure, MESSAGE_BYTES_MAX, PART_BYTES, toWireFailure, WireFailure } from "#core/rpc";
@@ -35,7 +35,7 @@ export function messagesOf(stream: Duplex): Messages {
   return stream[Symbol.asyncIterator]() as Messages;
 }
 
-/** Returns undefined if the stream has ended or is broken. */
+/** Returns the next message, or undefined if the stream has ended or failed. */
 export function nextOf(messages: Messages): Promise<Uint8Array | undefined> {
   return messages.next().then(
     ({ value }) => value,
@@ -43,7 +43,7 @@ export function nextOf(messages: Messages): Promise<Uint8Array | undefined> {
   );
 }
 
-/** Returns undefined unless a body of exactly this size arrives. */
+/** Reads the chunks of a body. Returns undefined unless they add up to exactly `bodyBytes`. */
 export async function readBody(messages: Messages, bodyBytes: number): Promise<Uint8Array | undefined> {
   if (bodyBytes < 0 || bodyBytes > MESSAGE_BYTES_MAX) return undefined;
   const body = new Uint8Array(bodyBytes);

@@ -108,7 +108,8 @@ test("after the first message, the next goes straight to the leader and needs no
   const [eu, follower, leader] = [await start("eu"), await start("us"), await start("us")];
   for (let count = 0; count < 2; count++) expect(await eu.regions.send("us", echo, small, options)).toEqual(ok(small));
   expect(follower.sent).toHaveLength(1);
-  // A receipt, a head and a body, and before them the hello and the proof of a handshake.
+  // Each answer has three messages: a receipt, a header and a body. The first stream also has the hello and the proof
+  // of the handshake.
   expect(leader.sent.at(0)).toBe(5);
   expect(leader.sent.at(-1)).toBe(3);
 });
@@ -130,7 +131,7 @@ test("a message reaches the leader of its own region, and failures keep their co
     );
 });
 
-test("a message may have 8 MiB", async () => {
+test("a message may be up to 8 MiB long", async () => {
   const [eu] = [await start("eu"), await start("us")];
   const data = new Uint8Array(8 * 1024 * 1024 - 16).fill(7);
   const answer = orThrow(await eu.regions.send("us", echo, { data }, options));
@@ -155,7 +156,7 @@ test("a message finds the new leader, and fails when no server is left", async (
     expect(codeOf(await eu.regions.send(region, echo, small, options))).toBe("no_path");
 });
 
-test("a server that has been silent gets no further request before a new handshake", async () => {
+test("a server that has not answered gets no further request until it completes a new handshake", async () => {
   const [eu, us] = [await start("eu"), await start("us")];
   orThrow(await eu.regions.send("us", echo, small, options));
   us.isSilent = true;

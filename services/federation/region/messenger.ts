@@ -11,6 +11,7 @@ const RETRY_MS = 100;
 
 type MessengerPorts = Omit<RegionPorts, "peers"> & { readonly streams: Pick<RegionStreams, "open" | "serve"> };
 
+/** An encoded request, with its destination and its deadline. */
 interface Letter {
   readonly region: string;
   readonly name: string;
@@ -20,7 +21,7 @@ interface Letter {
   readonly signal: AbortSignal;
 }
 
-/** Sends messages to the leaders of regions, and answers theirs. */
+/** Sends messages to the leaders of regions, and answers incoming messages while this server leads. */
 export class RegionMessenger implements Regions {
   readonly own: string;
   readonly #ports: MessengerPorts;

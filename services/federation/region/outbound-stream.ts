@@ -1,7 +1,7 @@
 import { Duplex } from "node:stream";
 import type { Timers } from "#core/base";
 
-/** The time that the other server has to close a stream after this one has ended it. */
+/** The maximum time to wait for the other server to close a stream after this server has ended it. */
 const LINGER_MS = 1000;
 
 type Done = (error?: Error | null) => void;
@@ -45,8 +45,8 @@ export class OutboundStream extends Duplex {
   }
 
   /**
-   * Ends the stream, and cancels it only if the other server does not close it in time. An HTTP/2 server drops a
-   * connection on which many streams are cancelled, and all other requests on that connection would fail.
+   * Ends the stream, and cancels it only if the other server does not close it in time. Cancelling is avoided because
+   * an HTTP/2 server drops a connection on which many streams are cancelled, which would fail all other requests on it.
    */
   override _destroy(error: Error | null, done: Done): void {
     const inner = this.#inner;

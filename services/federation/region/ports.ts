@@ -8,7 +8,7 @@ export type RegionService = "region-messages" | "region-http";
 /** Authenticated streams of messages between servers. `Incoming` is the type of the streams that others have opened. */
 interface PeersPort<Incoming> {
   open(address: string, service: RegionService, region: string): Promise<Result<Duplex>>;
-  /** Makes each server of the region prove that it answers, before another stream to it opens. */
+  /** Requires a new handshake with each server of the region before the next stream to that server opens. */
   doubt(region: string): void;
   serve(service: RegionService, accept: (stream: Incoming, caller: { readonly region: string }) => void): void;
 }

@@ -9,17 +9,20 @@ const STAGGER_MS = 500;
 const RECEIPT_MS = 1500;
 /** The maximum number of servers that are tried for one stream. */
 const CANDIDATES_MAX = 9;
-/** A receipt consists of this text and the address of the leader, if the sender knows one. */
+/** The prefix of a receipt. It is followed by the address of the leader, if the sender knows it. */
 const RECEIPT = "leader ";
 
 interface OpenOptions {
   readonly signal: AbortSignal;
-  /** Whether the stream closes if its server is silent, so that the caller can repeat its request with another one. */
+  /**
+   * Whether the request is safe to repeat. If so, a stream to a silent server is closed, and the caller can try another
+   * server.
+   */
   readonly isRepeatable: boolean;
 }
 
-/** An experience records which server of a region leads, and which servers earlier streams have found useless. */
-interface Experience {
+/** The knowledge from earlier streams to a region: which server leads it, and which servers to try last. */
+interface RoutingHints {
   leader: string | undefined;
   /** The addresses of the servers that were silent or knew no leader. The most recent one is last. */
   readonly avoided: Set<string>;
@@ -31,19 +34,19 @@ interface Opened {
 }
 
 /**
- * Opens streams to regions, and accepts theirs. The caller sends a greeting and its request without waiting. The callee
- * first sends a receipt that names its leader, so the next stream goes straight there.
+ * Opens streams to other regions, and accepts streams from them. The caller sends a greeting and its request without
+ * waiting for a reply. The callee first sends a receipt that names its leader, so the next stream goes straight there.
  */
 export class RegionStreams<Incoming extends Duplex = Duplex> {
   readonly #ports: RegionPorts<Incoming>;
-  readonly #experiences = new Map<string, Experience>();
+  readonly #hints = new Map<string, RoutingHints>();
 
   constructor(ports: RegionPorts<Incoming>) {
     this.#ports = ports;
-    ports.directory.onChange((region) => this.#experiences.delete(region));
+    ports.directory.onChange((region) => this.#hints.delete(region));
   }
 
-  /** `accept` gets a paused stream, whose greeting has been read. */
+  /** Accepts incoming streams for a service. `accept` gets a paused stream whose greeting has been read. */
   serve(service: RegionService, accept: (stream: Incoming, from: string, greeting: Buffer) => void): void {
     const { peers, leadership } = this.#ports;
     peers.serve(service, (stream, { region }) => {
@@ -54,7 +57,7 @@ export class RegionStreams<Incoming extends Duplex = Duplex> {
     });
   }
 
-  /** Opens a stream to a server of the region, preferably its leader. After a failure, nothing has been sent. */
+  /** Opens a stream to a server of the region, preferably its leader. If this fails, nothing has been sent. */
   async open(
     region: string,
     service: RegionService,
@@ -72,7 +75,8 @@ export class RegionStreams<Incoming extends Duplex = Duplex> {
     stream.write(greeting);
     const late = timers.after(RECEIPT_MS, () => {
       this.#avoid(region, address);
-      // Avoiding the server is not enough. Its followers name it until their election, or may be cut off as well.
+      // Avoiding the silent server is not enough: the other servers name it as their leader until they elect a new one,
+      // and they may be unreachable too. So require a new handshake on every connection to the region.
       peers.doubt(region);
       if (options.isRepeatable && candidates.length > 1) stream.destroy();
     });
@@ -83,11 +87,14 @@ export class RegionStreams<Incoming extends Duplex = Duplex> {
     return ok(stream);
   }
 
-  /** Returns the addresses to try, the most promising one first. Failed servers count, because gossip is slow to notice their return. */
+  /**
+   * Returns the addresses to try, the most promising one first. Servers that gossip considers failed are included,
+   * because gossip is slow to notice that they are back.
+   */
   #candidatesOf(region: string): string[] {
     const { directory, leadership } = this.#ports;
     if (region === directory.own) return [leadership.address() ?? []].flat();
-    const { leader, avoided } = this.#experienceOf(region);
+    const { leader, avoided } = this.#hintsOf(region);
     const servers = directory.serversOf(region).toSorted((a, b) => Number(b.isReachable) - Number(a.isReachable));
     const addresses = servers.map(({ address }) => address);
     for (const address of avoided) if (!addresses.includes(address)) avoided.delete(address);
@@ -132,22 +139,22 @@ export class RegionStreams<Incoming extends Duplex = Duplex> {
 
   #learn(region: string, address: string, leader: string | undefined): void {
     if (!leader) return this.#avoid(region, address);
-    const experience = this.#experienceOf(region);
-    experience.avoided.delete(address);
-    experience.leader = leader;
+    const hints = this.#hintsOf(region);
+    hints.avoided.delete(address);
+    hints.leader = leader;
   }
 
   #avoid(region: string, address: string): void {
-    const experience = this.#experienceOf(region);
-    if (experience.leader === address) experience.leader = undefined;
-    experience.avoided.delete(address);
-    experience.avoided.add(address);
+    const hints = this.#hintsOf(region);
+    if (hints.leader === address) hints.leader = undefined;
+    hints.avoided.delete(address);
+    hints.avoided.add(address);
   }
 
-  #experienceOf(region: string): Experience {
-    const experience = this.#experiences.get(region) ?? { leader: undefined, avoided: new Set() };
-    this.#experiences.set(region, experience);
-    return experience;
+  #hintsOf(region: string): RoutingHints {
+    const hints = this.#hints.get(region) ?? { leader: undefined, avoided: new Set() };
+    this.#hints.set(region, hints);
+    return hints;
   }
 }
 

@@ -4,16 +4,21 @@ import { messages } from "./messages.ts";
 
 const QUESTION_TIMEOUT_MS = 1000;
 const COPY_TIMEOUT_MS = 2000;
-/** The minimum time between two questions, which limits what unknown tokens can cost the authority. */
+/**
+ * The minimum time between two queries to the authority. It limits the load that requests with unknown tokens cause.
+ */
 const SPACING_MS = 50;
-/** After a failure, nobody waits for the authority for this long, unless a copy arrives from it. */
+/** After a failure, requests skip the wait for this long, or until new rules arrive from the authority. */
 const PAUSE_MS = 5000;
 
 /** Lets requests wait until this server has every write that the authority had acknowledged when they arrived. */
 export class CatchUp {
   readonly #local: LocalRules;
   #running: Promise<unknown> = Promise.resolve();
-  /** All callers share the next question. They cannot share the running one, whose answer may be too old for them. */
+  /**
+   * The next query to the authority, which all waiting callers share. They cannot join a query that is already running,
+   * because its answer may predate their requests.
+   */
   #next: Promise<void> | undefined;
   #pause: { readonly untilMs: number; readonly cursor: unknown } | undefined;
 
@@ -49,7 +54,8 @@ export class CatchUp {
     const options = { timeoutMs: QUESTION_TIMEOUT_MS };
     const head = await regions.send(local.authoritativeRegion, messages.head, { authority: local.authority }, options);
     if (head.ok) local.noteContact();
-    // A region that has answered with a refusal delays nobody, and may be ready a moment later.
+    // An `unavailable` answer starts no pause. It does not keep requests waiting, and the region may be ready a moment
+    // later.
     const isDone = head.ok
       ? await local.until(() => this.#has(head.value), COPY_TIMEOUT_MS)
       : head.failure.code === "unavailable";

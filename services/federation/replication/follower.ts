@@ -91,7 +91,7 @@ export class Follower {
       state?.cursor?.historyId === last.cursor?.historyId && state?.cursor?.index === last.cursor?.index;
     const written = isAtCursor && steps[0]?.rows.length === 0 ? ok(undefined) : await this.#write(steps, last);
     if (!written.ok || last.authority.region !== ports.regions.own) return written;
-    // The previous authority accepts no more writes, so this region now has all that it has acknowledged.
+    // The previous authority accepts no more writes, so this region now has every write that was acknowledged there.
     return this.#signal.aborted ? INTERRUPTED : this.#local.adopt(last.authority, "holder");
   }
 

@@ -33,7 +33,7 @@ export async function moveAuthority(local: LocalRules, region: string, isForced:
   return { ok: false, failure: { ...taken.failure, hint } };
 }
 
-/** Ends this region's authority in favour of a region that is able to take over. */
+/** Hands this region's authority to another region, after checking that the successor has a copy of the rules. */
 export async function giveUp(
   local: LocalRules,
   { authority: sent, region }: Appointment,
@@ -55,7 +55,10 @@ export async function giveUp(
   return local.authority?.id === authority.id ? local.appoint(region, "giver", null) : changedTo(local);
 }
 
-/** Waits until this region has taken the authority over, or takes it by force with the rules that it has. */
+/**
+ * Waits until this region has taken over the authority. A forced request makes it the authority at once, with the rules
+ * that it has now.
+ */
 export async function take(
   local: LocalRules,
   appointment: Appointment,
@@ -64,7 +67,8 @@ export async function take(
 ): Promise<Result<Authority>> {
   const { authority: sent, region, isForced } = appointment;
   await local.learn(sent, from);
-  // A forced request that arrives late or twice must not undo a later change, so it applies only to the sender's epoch.
+  // A forced request that arrives late or twice must not undo a later change, so it is not forced if this region
+  // already knows a higher epoch than the sender.
   const isOvertaken = sent !== null && (local.authority?.epoch ?? 0) > sent.epoch;
   if (isForced && !isOvertaken) return local.appoint(region, "holder", sent);
   await local.until(() => local.isHolder || local.authoritativeRegion !== region, TAKE_OVER_MS, signal);

@@ -8,7 +8,9 @@ import type { ReplicationPorts } from "./ports.ts";
 export class LocalRules {
   readonly ports: ReplicationPorts;
   journal: Journal;
-  /** Counts the signs that another region can be reached. A follower that has failed tries again after each. */
+  /**
+   * Increases whenever another region may have become reachable. A follower that is backing off then retries at once.
+   */
   contacts = 0;
   readonly #waiting = new Set<() => void>();
 
@@ -29,7 +31,7 @@ export class LocalRules {
     return this.authority?.region ?? this.ports.configured;
   }
 
-  /** A region that shares its rules with nobody yet is their authority too. */
+  /** Whether this region holds the authority. Until an authority has been stored, the configuration decides. */
   get isHolder(): boolean {
     return this.state ? this.state.role === "holder" : this.ports.configured === this.ports.regions.own;
   }
@@ -79,7 +81,7 @@ export class LocalRules {
     return this.adopt(other, "follower");
   }
 
-  /** Makes `region` the authority, with a higher epoch than this region and the sender of a message know. */
+  /** Makes `region` the authority, with an epoch above those of both the stored authority and `sent`. */
   async appoint(region: string, role: "holder" | "giver", sent: Authority | null): Promise<Result<Authority>> {
     const { regions, random, configured } = this.ports;
     const known = [this.authority, sent].filter((each) => each !== null);

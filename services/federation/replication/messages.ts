@@ -2,7 +2,7 @@ import { Authority, RegionReplication, RulesCursor } from "#core/model";
 import { bool, bytes, durationNs, type InferFields, list, ref, struct, text } from "#core/schema";
 import { Page } from "#core/sharing";
 
-/** The time that a message may take, unless it waits for a change. */
+/** The timeout for messages that do not wait for a change. */
 export const MESSAGE_TIMEOUT_MS = 3000;
 /** The authority answers a request for changes after this time even if there are none. */
 export const POLL_MS = 10_000;
@@ -38,7 +38,7 @@ export interface Pulled extends InferFields<typeof pulledFields> {}
 
 const reportFields = {
   ...known,
-  /** The region that this one takes for the authority, even if it has never reached it. */
+  /** The region that the reporting region regards as the authority, even if it has never reached that region. */
   follows: text(2),
   isHolder: bool(3),
   hasCopy: bool(4),
@@ -59,7 +59,7 @@ const News = struct("AuthorityNews", known);
 
 export const messages = {
   pull: { name: "rules.pull", request: struct("Pull", pullFields), answer: struct("Pulled", pulledFields) },
-  /** Asks how far a region must have copied to have all writes so far. */
+  /** Asks the authority for its latest cursor. A region that has reached this cursor has all writes so far. */
   head: { name: "rules.head", request: News, answer: RulesCursor },
   report: { name: "rules.report", request: News, answer: struct("Report", reportFields) },
   use: { name: "rules.use", request: struct("UseQuestion", { key: text(1) }), answer: struct("Use", { use: text(1) }) },

@@ -12,7 +12,7 @@ import type { ReplicationPorts } from "./ports.ts";
 import { LOST_DATA_HINT, Source } from "./source.ts";
 import { statusOf } from "./status.ts";
 
-/** The interval at which the leader repeats its news of the authority, and drops the leftovers that are now unused. */
+/** The interval at which the leader tells the other regions which authority it knows, and drops unused leftovers. */
 const ROUND_MS = 15_000;
 const OPTIONS = { timeoutMs: MESSAGE_TIMEOUT_MS };
 const NOT_HELD = failure("unavailable", "the region is named as the authority, but does not have the rules", {
@@ -25,7 +25,7 @@ export class SharedRules {
   readonly #local: LocalRules;
   readonly #source: Source;
   readonly #catchUp: CatchUp;
-  /** The leader's work under one authority, in one role. */
+  /** The leader's background work. It restarts when the authority or this region's role changes. */
   #duty: { readonly name: string; readonly stop: AbortController; readonly follower: Follower } | undefined;
 
   constructor(ports: ReplicationPorts) {
@@ -125,9 +125,10 @@ export class SharedRules {
   }
 
   /**
-   * Asks the other regions before the first bootstrap, which anybody may request. This region may be an authority that
-   * has lost its data, and a management token would let a stranger replace the rules everywhere. Once it has learnt of
-   * its past, the state machine refuses the bootstrap. The regions that have `forwarded` the request must answer.
+   * Consults the other regions before the first ACL bootstrap, which anybody may request. This region may be an
+   * authority that has lost its data, and a new management token would then let a stranger replace the rules
+   * everywhere. If another region reports the earlier authority, this region stores it, and the state machine refuses
+   * the bootstrap. This method itself refuses only if a region that has `forwarded` the request does not answer.
    */
   async refuseBootstrap(forwarded: readonly string[]): Promise<Result<never> | undefined> {
     const { regions, store } = this.#ports;

@@ -20,7 +20,10 @@ export class Source {
     this.#local = local;
   }
 
-  /** Begins the history of a new leader. It is written at once, so that it lies before the leader's first change. */
+  /**
+   * Begins the history of a new leader. It is written at once, so that it precedes that leader's first change in the
+   * log.
+   */
   beginTerm(): void {
     const { random, store } = this.#local.ports;
     this.#followers.clear();
@@ -60,7 +63,7 @@ export class Source {
     return ready.ok ? ok({ historyId: this.#history.historyId, index: this.#local.journal.lastIndex }) : ready;
   }
 
-  /** Says how far behind each region is that has asked this leader for changes. */
+  /** Returns the replication lag of each region that has asked this leader for changes. */
   followers(): RegionReplication[] {
     const { journal, ports } = this.#local;
     const ageNs = (sinceMs: number): number => Math.round(ports.clock.monotonicMs() - sinceMs) * NS_PER_MS;
@@ -103,7 +106,10 @@ export class Source {
     return this.#local.ports.propose({ name: "historyBegin", payload: this.#history });
   }
 
-  /** Decrypts the secret of a row. If that fails, the row goes without it, because it must not hold up revocations. */
+  /**
+   * Decrypts the secret of a row. If that fails, the row is sent without its secret, because failing the transfer would
+   * also block the replication of revoked tokens.
+   */
   async #withClearSecret({ key, content, encrypted }: SharedRow): Promise<NonNullable<Pulled["rows"]>[number]> {
     const { secrets, logger } = this.#local.ports;
     const clear = encrypted && (await secrets.decrypt(encrypted, key));

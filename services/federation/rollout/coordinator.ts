@@ -17,9 +17,12 @@ import {
 } from "#core/rollout";
 import type { RolloutPorts, Vet } from "./ports.ts";
 
-/** The time that a region has to check a job or store a claim. It is long enough for an election. */
+/** The time limit for a region to check a job or store a claim. It is long enough for an election. */
 const ANSWER_MS = 10_000;
-/** A submission is tried this often while others change the same job, or its token has not been replicated. */
+/**
+ * The maximum number of attempts for a submission. It is retried if somebody else changes the same job, or if the
+ * caller's token has not been replicated yet.
+ */
 const ATTEMPTS_MAX = 8;
 const BACKOFF = { firstMs: 100, longestMs: 2000 };
 /** The maximum number of submissions that a leader coordinates at once. */
@@ -27,7 +30,7 @@ const SUBMISSIONS_MAX = 256;
 /** The maximum number of regions in a rollout, including those that leave. */
 const ROLLOUT_REGIONS_MAX = 3 * JOB_REGIONS_MAX;
 
-/** Makes all regions of a job accept a change, or none. Once it is committed, the regions go on without this class. */
+/** Commits a change of a job in all its regions or in none. After the commit, each region's `Driver` takes over. */
 export class Coordinator {
   readonly #ports: RolloutPorts;
   readonly #deciding = new Set<string>();
@@ -84,7 +87,8 @@ export class Coordinator {
     if (region === regions.own) return inspect(this.#ports, wish, vetHere);
     const hint = `the token is valid only in region ${JSON.stringify(regions.own)}; use a global token`;
     if (wish.credential.kind === "local") return err("denied", "Permission denied", { hint });
-    // A region that is lost for good should not delay every submission that goes on without it.
+    // A region that is not a target is skipped while it is unreachable. It may be gone for good, and waiting for it
+    // would delay every submission.
     if (!isTarget && !regions.isReachable(region)) return err("no_path", "No path to region");
     return regions.send(region, rolloutMessages.inspect, wish, { timeoutMs: ANSWER_MS });
   }
@@ -135,7 +139,10 @@ const OVERTAKEN = err("conflict", "Somebody else has changed the job", {
 });
 const UNCERTAIN_HINT = "the change takes effect in all regions or in none; submitting it again is safe";
 
-/** Answers a wish. It fails if the job changes during the checks, because they may depend on the stored job. */
+/**
+ * Checks a wish and returns this region's inspection. It fails if the stored job changes during the checks, because
+ * their result may depend on that job.
+ */
 export async function inspect({ store }: RolloutPorts, wish: JobWish, vet: Vet): Promise<Result<Inspection>> {
   const indexNow = (): number | undefined => store().rollouts.newestJob(wish.namespace, wish.jobId)?.jobModifyIndex;
   const indexBefore = indexNow();

@@ -34,7 +34,7 @@ async function drive(seconds: number, peer: { readonly isAway: boolean; readonly
   return sent;
 }
 
-test.each([80, 900])("each of many open rollouts is exchanged with a region that answers in %i ms", async (delayMs) => {
+test.each([80, 900])("no open rollout starves if the other region takes %i ms to answer", async (delayMs) => {
   expect(new Set(await drive(20, { isAway: false, delayMs })).size).toBe(JOBS);
 });
 

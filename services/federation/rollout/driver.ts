@@ -6,9 +6,11 @@ import { type ChangeSet, rowKey } from "#core/store";
 import type { RolloutPorts } from "./ports.ts";
 
 const TICK_MS = 1000;
-/** News is sent at once. Without news, a peer is contacted this often, in case it has lost or replaced the rollout. */
+/**
+ * The interval at which a peer is contacted even if nothing has changed, in case it has lost or replaced the rollout.
+ */
 const REPEAT_MS = 10_000;
-/** The wait after an exchange that has failed or has decided nothing. */
+/** The delay before an exchange is repeated if it has failed, or if the rollout is still undecided. */
 const RETRY_MS = 2000;
 const ANSWER_MS = 5000;
 /** The maximum number of exchanges with one region that wait for an answer. */
@@ -17,13 +19,13 @@ const EXCHANGES_MAX = 64;
 /** The last exchange with one region about one rollout. */
 interface Contact {
   readonly news: number;
-  /** The time at which it is repeated. It is infinite while the answer is outstanding. */
+  /** The time at which the exchange is repeated. It is infinite while the answer is outstanding. */
   readonly dueMs: number;
 }
 
 /**
- * Moves this region's rollouts on during one term of its leader. It remembers only whom it has contacted lately, so the
- * next leader continues from the state alone.
+ * Advances this region's rollouts during one term of its leader. It keeps only its recent contacts in memory, so the
+ * next leader can continue from the replicated state alone.
  */
 export class Driver {
   readonly #ports: RolloutPorts;
@@ -33,7 +35,7 @@ export class Driver {
   /** The contacts of each record, by rollout and region. */
   readonly #contacts = new Map<string, Map<string, Contact>>();
   readonly #outstanding = new Map<string, number>();
-  /** The records that wait until fewer exchanges with a region are outstanding, by region and in their order. */
+  /** For each region, the queue of records that wait because `EXCHANGES_MAX` exchanges with it are outstanding. */
   readonly #queues = new Map<string, Set<string>>();
   #soon: TimerHandle | undefined;
   #tick: TimerHandle | undefined;
@@ -78,7 +80,8 @@ export class Driver {
     this.#soon = undefined;
     const keys = [...this.#changed];
     this.#changed.clear();
-    // The queues go first, because the first records would otherwise take all exchanges at every tick.
+    // Queued records go first. Otherwise the same records would use up `EXCHANGES_MAX` at every tick, and the others
+    // would starve.
     for (const [region, queue] of this.#queues) {
       for (const key of queue) {
         if (this.#isBusy(region)) break;
@@ -140,19 +143,21 @@ export class Driver {
         if (this.#contacts.has(key)) this.#wake(key);
       });
     }
-    // A peer that misses the last news of a finished rollout still counts it as open, and asks for it.
+    // The contacts of a finished rollout are dropped even if the last exchange has failed. A peer that has missed the
+    // final state still counts the rollout as open, and asks for that state itself.
     if (!isOpen && !isQueued && [...contacts.values()].every(({ dueMs }) => dueMs !== Infinity))
       this.#contacts.delete(key);
   }
 
-  /** Returns the time after which the exchange should be repeated. */
+  /** Carries out an exchange, and returns the delay after which it should be repeated. */
   async #exchange(exchange: Exchange): Promise<number> {
     const { regions, store, propose } = this.#ports;
     const { region, request } = exchange;
     this.#count(region, 1);
     const answer = await regions.send(region, rolloutMessages.sync, request, { timeoutMs: ANSWER_MS });
     this.#count(region, -1);
-    // A region that fails at once must not be tried for every record in a row. The next tick fills its queue again.
+    // After a failure, drop the region's queue, or every queued record would try the failing region in quick
+    // succession. The next tick fills the queue again.
     if (!answer.ok) this.#queues.delete(region);
     if (!answer.ok || this.#isStopped) return RETRY_MS;
     for (const command of commandsAfterAnswer(store(), exchange, answer.value, this.#ports))

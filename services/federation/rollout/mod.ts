@@ -1,2 +1,2 @@
-/** Rolls jobs out across regions: submits them to all their regions, and moves this region's part on. */
+/** Rolls jobs out across regions: submits them to all their regions, and advances this region's part. */
 export { Rollouts } from "./rollouts.ts";

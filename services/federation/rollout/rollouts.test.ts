@@ -7,7 +7,7 @@ const SEEDS = Number(process.env["DROVER_ROLLOUT_SEEDS"] ?? 10);
 
 const textOf = (job: Job | undefined): string => String(job?.taskGroups?.[0]?.tasks?.[0]?.config?.["args"]);
 
-/** Returns a check of what must hold at any time. */
+/** Returns a function that checks the invariants of the rollouts. */
 function invariants(world: RegionsWorld, maxParallel: number): () => void {
   const owners = new Map<number, string>();
   const texts = new Map<number, string>();

@@ -5,13 +5,13 @@ import { encodeJson } from "#core/wire";
 import { type Followed, type NativePorts, SharedValue } from "./followed.ts";
 
 const WAIT_MS = 60_000;
-/** A request is given up this long after its wait, because the connection may have broken without a notice. */
+/** A request is aborted this long after its wait has expired, because the connection may have broken silently. */
 const LATE_MS = 15_000;
 /** The pause between two requests. It lets a series of changes arrive as one, and grows with each failure. */
 const PAUSE = { firstMs: 50, longestMs: 5_000 };
-/** A subject counts at least this many bytes, so that the limit for the size also keeps the one for the number. */
+/** Each subject counts as at least this many bytes, so a request within the size limit never has too many subjects. */
 const SUBJECT_BYTES_MIN = MESH_WATCH_BYTES_MAX / MESH_SUBJECTS_MAX;
-/** Stands for a version while the size of a subject is measured. It is longer than those of the servers. */
+/** A placeholder for the version when the size of a subject is measured. It is longer than any real version. */
 const LONG_VERSION = "v".repeat(32);
 const NO_ROOM = err("too_large", "the proxies of this namespace need more data than one node can follow", {
   hint: "give its services fewer upstreams or subsets, or spread them over more nodes",
@@ -20,9 +20,9 @@ const NO_ROOM = err("too_large", "the proxies of this namespace need more data t
 interface Subscription {
   readonly subject: SubjectName;
   readonly shared: SharedValue<unknown>;
-  /** The part of a request that the subject takes. */
+  /** The number of bytes that the subject counts towards the size of a request. */
   readonly bytes: number;
-  /** The namespaces of the proxies that follow the subject, which need not be its own. */
+  /** The namespaces of the proxies that follow the subject. They may differ from the subject's own namespace. */
   readonly followers: Set<{ readonly namespace: string }>;
   version: string;
 }
@@ -50,13 +50,14 @@ export class Feed {
     this.#ports = ports;
   }
 
-  /** `namespace` is that of the proxy that needs the subject. */
+  /** Follows a subject on behalf of a proxy in `namespace`. */
   follow<T>(subject: SubjectName, namespace: string, changed: () => void): Followed<T> {
     const key = subjectKey(subject);
     const known = this.#subscriptions.get(key);
     const subscription = known ?? subscriptionTo(subject, () => this.#drop(key));
     this.#subscriptions.set(key, subscription);
-    // A subject that was refused may be allowed now, because the node has a new allocation.
+    // Ask at once for a new subject, and also for a refused one: the new follower may belong to a new allocation, which
+    // may entitle the node to read it.
     if (!known || known.shared.problem) this.#askAfter(0);
     const followed = subscription.shared.follow(changed) as Followed<T>;
     const follower = { namespace };
@@ -119,8 +120,9 @@ function subscriptionTo(subject: SubjectName, release: () => void): Subscription
 }
 
 /**
- * Returns the subscriptions that fit into one request, and tells the followers of the others. The namespaces that need
- * the most give way, because the servers refuse a request that is too large, and one job could so cut off all proxies.
+ * Returns the subscriptions that fit into one request, and reports a problem to the followers of the others. The
+ * servers refuse a request that is too large, so one job could otherwise cut off all proxies of the node. The subjects
+ * of the namespaces that need the most bytes are left out first.
  */
 function fitting(all: readonly Subscription[]): readonly Subscription[] {
   if (all.reduce((sum, { bytes }) => sum + bytes, 0) <= MESH_WATCH_BYTES_MAX) return all;

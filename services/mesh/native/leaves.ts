@@ -8,7 +8,9 @@ import { type Followed, type NativePorts, SharedValue } from "./followed.ts";
 
 const SIGN_TIMEOUT_MS = 15_000;
 const RETRY = { firstMs: 250, longestMs: 15_000 };
-/** After a rotation, the nodes spread their requests over this time. They hurry if the old root has been revoked. */
+/**
+ * After a root rotation, the nodes spread their renewals over this time. The shorter one applies after a revocation.
+ */
 const ROTATION_SPREAD_MS = 10_000;
 const REVOCATION_SPREAD_MS = 1_000;
 
@@ -94,7 +96,8 @@ class Leaf {
       return this.shared.update(signed);
     }
     const { certificate, rootId, lifeMs } = signed.value;
-    // At least half of the life is left for the case that the servers are away when the renewal is due.
+    // Renew between a third and half of the lifetime. That leaves at least half of it for retries if the servers are
+    // down.
     this.#held = { rootId, renewAtMs: clock.monotonicMs() + lifeMs * (1 / 3 + random.fraction() / 6) };
     this.#plan();
     this.shared.update({ ok: true, value: { certificatePem: certificate, privateKeyPem: new Secret(privateKey) } });

@@ -135,7 +135,10 @@ function serviceFacts(service: string, reader: MeshReader) {
   return { leaf, intentions, proxyDefaults, serviceDefaults };
 }
 
-/** Waits for the instances of all targets too, because Envoy would answer a route without them with status 503. */
+/**
+ * Reads the discovery chains of the called services. Returns undefined until the instances of all their targets have
+ * arrived too, because Envoy answers with status 503 on a route without instances.
+ */
 function chainsOf(called: readonly Called[], reader: MeshReader): Chains | undefined {
   const found = complete(called.map((each) => pair(chainKey(each), chainOf(each, reader))));
   if (!found) return undefined;
@@ -173,7 +176,9 @@ function gatewayCommon(reader: MeshReader) {
   );
 }
 
-/** There are no roots until the first certificate has been signed. */
+/**
+ * Returns the roots, or undefined while there are none. The first root is created when the first certificate is signed.
+ */
 function rootsOf(reader: MeshReader): Roots | undefined {
   const roots = reader.read(ROOTS);
   return roots?.Roots.length ? roots : undefined;

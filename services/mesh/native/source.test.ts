@@ -32,7 +32,7 @@ async function callingApi(region: NativeRegion) {
 }
 
 describe("a node", () => {
-  test("hears only of the services that it calls, and once for all its proxies", async () => {
+  test("receives changes only for the services that it calls, and only once for all its proxies", async () => {
     using region = new NativeRegion();
     const first = await callingApi(region);
     const before = region.answers.length;
@@ -193,7 +193,7 @@ describe("the certificate authority", () => {
     expect([accepts(after, before), accepts(after, after)]).toEqual([false, true]);
   });
 
-  test("keeps its root key from being removed until its own key is encrypted again", async () => {
+  test("blocks the removal of the keyring's root key until its own private key has been re-encrypted", async () => {
     using region = new NativeRegion();
     await callingApi(region);
     const { keyId } = region.book.store.mesh.authority.row!.encrypted;

@@ -25,7 +25,7 @@ export class NativeMesh {
   }
 }
 
-/** Builds the snapshot of a proxy again after each change, and follows exactly the values that the last build has read. */
+/** Rebuilds the snapshot of a proxy after each change, and follows exactly the values that the last build has read. */
 class ProxyWatch implements MeshReader, Disposable {
   readonly namespace: string;
   readonly region: string;

@@ -72,7 +72,7 @@ function transparentOf(
   return { port, destinations };
 }
 
-/** Returns the virtual address that Consul 1.11 and newer give to a service, and that their DNS answers with. */
+/** Returns the virtual address that Consul 1.11 and newer give to a service, and that Consul's DNS returns. */
 function consulAddressOf({ id, instances }: Upstream): string | undefined {
   const row = [...instances.values()].flat().find((each) => each.Service.Proxy?.DestinationServiceName === id);
   const address = row?.Service.TaggedAddresses?.["consul-virtual"]?.Address ?? "";

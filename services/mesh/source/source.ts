@@ -4,7 +4,7 @@ import type { MeshSnapshot } from "#integrations/envoy";
 
 /**
  * A provider of the mesh, as one identity sees it. A source is created with the credentials of that identity, and
- * delivers only the certificates that these credentials may have.
+ * delivers only the certificates that these credentials give access to.
  */
 export interface MeshSource {
   /** Delivers the snapshots of a proxy until the result is disposed. The observer is never called synchronously. */

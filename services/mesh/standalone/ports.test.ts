@@ -19,7 +19,7 @@ test("a port that is in use is refused, and the message names the process that u
   expect(await choosePort("127.0.0.1", port)).toEqual({ ok: true, value: port });
 });
 
-test("a reservation counts as soon as its file exists, and is removed only by its process or after its death", async () => {
+test("a port is reserved as soon as its file exists, and stays so until its process releases it or dies", async () => {
   const temporary = mkdtempSync(join(tmpdir(), "drover-ports-"));
   vi.stubEnv("TMPDIR", temporary);
   onTestFinished(() => {

@@ -2,11 +2,14 @@ import type { Clock, Result, Timers } from "#core/base";
 import type { EnvoyAdmin } from "#integrations/envoy-admin";
 import { openIn } from "#mesh/local";
 
-/** A proxy counts as unused once nothing has arrived for this long. Callers need the time to learn that it is leaving. */
+/**
+ * A proxy counts as unused once no request or connection has arrived for this long. The delay gives callers time to
+ * learn that the proxy is leaving.
+ */
 const QUIET_MS = 2_000;
 const POLL_MS = 200;
 const STATISTICS = "^(http|listener)\\..*downstream_(cx|rq)_(active|total)$";
-/** Matches the statistics of the listeners that serve callers, and not the proxy's own service or health checks. */
+/** Matches the statistics of the listeners for incoming calls, but not those for upstreams or health checks. */
 const INBOUND = /^(?:http|listener)\.(?:public_listener|ingress_\d+|\w+_gateway|\S+\.internal\.\S+)\.downstream_\w+$/;
 
 type Ask = <T>(use: (admin: EnvoyAdmin) => Promise<Result<T>>) => Promise<Result<T>>;

@@ -17,7 +17,10 @@ import { differencesOf, envoyStateOf, refusedIn, wantedOf } from "#mesh/local";
 import type { MeshSource } from "#mesh/source";
 import { drain } from "./drain.ts";
 
-/** The limits for a proxy's task, which may run any program that its job has chosen. */
+/**
+ * The limits on the streams and the admin answers of a proxy's task. The task is untrusted, because its job may run any
+ * program instead of Envoy.
+ */
 const STREAMS_MAX = 4;
 const ADMIN_BYTES_MAX = 8 * 1024 * 1024;
 const COUNTERS = "^cluster\\..*\\.upstream_(rq_(total|completed|5xx)|cx_total)$";
@@ -41,7 +44,7 @@ export interface WorkloadRequest {
 
 /**
  * The control plane of one Envoy that runs as a task. It has a server of its own, which knows only this proxy's
- * resources, so nothing that a task says about itself can get it the key of another service.
+ * resources, so a task cannot get the private key of another service by claiming to be a different proxy.
  */
 export class WorkloadProxy implements Disposable {
   readonly #request: WorkloadRequest;
@@ -70,7 +73,8 @@ export class WorkloadProxy implements Disposable {
 
   get bootstrap(): string {
     const { proxy, adsSocket, adminSocket, adminBind } = this.#request;
-    // An image chooses Envoy's user, so the socket must be open to all users. Its folder restricts access.
+    // A container image may run Envoy as any user, so the socket must be open to all users. Its folder restricts
+    // access.
     const admin = { socket: adminSocket, mode: 0o666 };
     const metricsBind = proxy.kind === "connect-proxy" ? metricsPlaceOf(proxy.config) : undefined;
     const node = { nodeId: proxy.id, cluster: proxy.service, metadata: {} };
@@ -93,7 +97,8 @@ export class WorkloadProxy implements Disposable {
   }
 
   accept(socket: Socket): void {
-    // The server does not close its side of a half-open connection, which would then count against the socket's limit.
+    // Close a half-open connection here. The server would leave it open, and it would count against the connection
+    // limit of the task's socket.
     socket.once("end", () => socket.destroy());
     this.#ads.accept(socket.pause());
   }
@@ -115,7 +120,8 @@ export class WorkloadProxy implements Disposable {
     try {
       return await use(new EnvoyAdmin({ socketPath: socket.path }, ADMIN_BYTES_MAX));
     } catch (thrown) {
-      // An answer can have any form, because the job chooses the program that gives it.
+      // Reading a malformed answer may throw. The job chooses the program that answers, so that must not crash the
+      // agent.
       return { ok: false, failure: failureOf(thrown) };
     }
   }
@@ -187,7 +193,8 @@ export class WorkloadProxy implements Disposable {
 
   #isCurrent(): boolean {
     if (!this.#sent || !this.#ads.status(this.#request.proxy.id).isConnected) return false;
-    // Envoy asks for certificates only if something uses them.
+    // A proxy without listeners needs no acknowledgements. Envoy asks for certificates only if something uses them, so
+    // it might never acknowledge all resources.
     return this.#sent.set.listener.size === 0 || this.acknowledged().length === this.#sent.resources.length;
   }
 

@@ -7,7 +7,10 @@ import { CallerQuota } from "#core/api";
 const CALLER_LENGTH_MAX = 256 * 1024 * 1024;
 const TOTAL_LENGTH_MAX = 512 * 1024 * 1024;
 
-/** Short lists do not count, so that slow readers of long lists cannot keep other callers from getting a page. */
+/**
+ * Lists up to this length do not count against the quota, so that slow readers of long lists cannot keep other callers
+ * from getting a short page.
+ */
 const FREE_LENGTH = 64 * 1024;
 
 export function listLengthQuota(): CallerQuota {

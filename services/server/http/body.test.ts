@@ -54,7 +54,7 @@ describe("the body of a request", () => {
     expect(await read).toMatchObject({ status: 408, text: "the body of this request did not arrive within 30 s" });
   });
 
-  it("is accepted in one piece although slow bodies use all memory", async () => {
+  it("is accepted if it arrives in one piece, even while slow bodies use all memory", async () => {
     const bodies = new Bodies(new HeldTimers());
     const slow = Array.from({ length: 16 }, () => bodyOf());
     for (const [at, body] of slow.entries()) {

@@ -33,7 +33,8 @@ export class Bodies {
       };
       const take = (chunk: Buffer): void => {
         if (bytes + chunk.length > bytesMax) return finish(tooLarge(bytesMax));
-        // The last piece is not kept waiting. A short body therefore gets through while slow ones use up the quota.
+        // The last chunk needs no quota, because it completes the body. A body that arrives in one chunk therefore gets
+        // through even while slow ones use up the quota.
         if (bytes + chunk.length === declared) return void chunks.push(chunk);
         if (!this.#quota.take(caller, chunk.length))
           return finish(text("this server is receiving too many request bodies; try again in a second", 429));
@@ -50,7 +51,7 @@ export class Bodies {
   }
 }
 
-/** Returns the refusal of a body that its handler would read as a stream, if its declared length is too large. */
+/** Checks an upload, which its handler reads as a stream. Returns a refusal if its declared length is too large. */
 export function refuseUpload(stream: IncomingMessage, bytesMax: number): Reply | undefined {
   return declaredBytes(stream) > bytesMax ? tooLarge(bytesMax) : undefined;
 }

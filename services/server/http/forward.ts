@@ -118,7 +118,8 @@ function headersOf(
 function copyAnswer(answer: IncomingMessage, response: ServerResponse): void {
   const { connection: _connection, "transfer-encoding": _encoding, ...headers } = answer.headers;
   response.writeHead(answer.statusCode ?? 502, headers);
-  // A pipeline adds many listeners for `close`. With those of the server, Node would otherwise warn of a leak.
+  // Raise the listener limit. The `close` listeners of the pipeline and of the server together exceed the default, and
+  // Node would warn of a leak.
   pipeline(answer, response.setMaxListeners(2 * response.getMaxListeners()), () => undefined);
 }
 
@@ -132,7 +133,7 @@ function copyWebSocket({ headers }: IncomingMessage, head: Buffer, server: Duple
   caller.pipe(server).pipe(caller, { end: false });
 }
 
-/** Turns a stream of messages, whose size is limited, into a stream of bytes. */
+/** Wraps a stream of messages as a stream of bytes. Long writes are split, because the size of a message is limited. */
 export function socketOn(relay: Duplex): Duplex {
   const socket = new Duplex({
     read: () => void relay.resume(),

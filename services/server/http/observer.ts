@@ -7,7 +7,7 @@ export interface ObservedRequest {
   answeredHere(index: number): void;
 }
 
-/** Is told what the HTTP server does, in order to measure it. */
+/** Observes the HTTP server, for metrics and traces. */
 export interface RequestObserver {
   connected(socket: Duplex): void;
   began(

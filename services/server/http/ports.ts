@@ -60,7 +60,7 @@ type Diagnose = (request: DiagnosisRequest, signal: AbortSignal) => Promise<Resu
 /** Asks this agent or another server about its own process. */
 export interface DiagnosisPort {
   readonly own: Diagnose;
-  /** Takes the name or the id of a server, or the word `leader`. */
+  /** Returns the function that asks a server. `name` is the name or the ID of that server, or the word `leader`. */
   readonly ofServer: (name: string) => Diagnose;
 }
 
@@ -93,8 +93,9 @@ export interface StatePort {
 }
 
 /**
- * Opens a stream of messages that carries one HTTP request to a region, which may be this one. After a failure, nothing
- * has been sent. If `isRepeatable` is set, the stream closes early when its server is silent and there is another one.
+ * Opens a stream of messages that carries one HTTP request to a region, which may be this one. If this fails, nothing
+ * has been sent. If `isRepeatable` is set, the stream closes early when its server does not answer and the region has
+ * another server to try.
  */
 export type ConnectToRegion = (
   region: string,

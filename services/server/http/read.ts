@@ -18,7 +18,9 @@ export interface Found {
    */
   readonly json: string | ((index: number) => Body | Promise<Body>) | undefined;
   readonly missing?: string;
-  /** Says whether the caller lacks this result, for a query that does not decide that by the index. */
+  /**
+   * Whether the result is new to the caller. If this is set, it decides whether the query blocks, instead of the index.
+   */
   readonly isNew?: boolean;
 }
 
@@ -57,7 +59,10 @@ async function answerLater(query: Query, request: ApiRequest, ports: HttpPorts):
   }
 }
 
-/** Returns the answer that another query has encoded for this index, or else encodes one for the others. */
+/**
+ * Returns the answer that an equivalent query has already encoded for this index. If there is none, this query encodes
+ * the answer and shares it with the rest of its audience.
+ */
 async function sharedReply(
   audience: Audience,
   found: Found,
@@ -100,7 +105,10 @@ export function tooManyParked(max: number): Failure {
   });
 }
 
-/** Adds up to a sixteenth to the waiting time, so that queries which began together do not all end together. */
+/**
+ * Adds up to a sixteenth to the waiting time, so that queries which began together do not all end together. The amount
+ * is derived from the index of the request.
+ */
 function jittered(waitMs: number, request: ApiRequest): number {
   return waitMs + (request.options.minIndex % 16) * (waitMs / 256);
 }

@@ -3,7 +3,9 @@ import { type Failure, httpStatus, type Result } from "#core/base";
 
 /** The answer of a handler, before the server turns it into headers and bytes. */
 export type Reply = ReplyContent & {
-  /** A reply to many callers keeps its bytes here, for each combination of indentation and compression. */
+  /**
+   * Caches the encoded body of a reply that many callers share, for each combination of indentation and compression.
+   */
   readonly bodies?: Map<string, Promise<Buffer>> | undefined;
 };
 

@@ -52,7 +52,7 @@ export interface ApiRequest {
 export const ALL_NAMESPACES = "*";
 export const REQUEST_ID_HEADER = "x-drover-request-id";
 
-/** Ignores a malformed id, because ids are written to logs. */
+/** Returns the request ID from the headers. A malformed ID is ignored, because IDs are written to logs. */
 export function requestIdOf(headers: IncomingHttpHeaders): string | undefined {
   const id = headers[REQUEST_ID_HEADER]?.toString();
   return id !== undefined && /^[\w-]{1,64}$/.test(id) ? id : undefined;

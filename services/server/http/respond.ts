@@ -62,7 +62,8 @@ function respondList(
   const parts = partsOf(items, options.pretty);
   const first = parts.next().value ?? "";
   const second = parts.next();
-  // The bytes are not indented again, so they cannot be kept under the same name as those without indentation.
+  // A pretty list is already indented, so it is passed on with `pretty: false`. It must then bypass the cache in
+  // `bodies`, where it would be stored as the unindented form.
   const short = { kind: "json", json: first, headers, bodies: options.pretty ? undefined : bodies } as const;
   if (second.done) return respond(short, { ...options, pretty: false });
   const body = Readable.from(joined([first, second.value], parts), { objectMode: false });

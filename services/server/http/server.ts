@@ -296,7 +296,7 @@ export class HttpServer {
     return this.#guard.answer(request, credentials, exchange.response);
   }
 
-  /** Forwards a request to its region or to the leader. Returns undefined if this server need not even try. */
+  /** Forwards a request to its region or to the leader. Returns undefined if it is clear that this server answers. */
   #bring(region: string, request: ApiRequest, exchange: Exchange): Promise<Result<"here" | "forwarded">> | undefined {
     const ports = this.#ports;
     if (region === ALL_REGIONS) return prepareEverywhere(request, exchange, ports);

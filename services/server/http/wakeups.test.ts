@@ -12,7 +12,7 @@ import type { ApiRequest } from "./request.ts";
 import { respond } from "./respond.ts";
 import { Wakeups } from "./wakeups.ts";
 
-/** Blocking queries whose answers contain the number of the encoding that has made them. */
+/** Runs blocking queries, and counts how often an answer is encoded. Each answer contains that count. */
 class Readers {
   encodings = 0;
   failingEncoding = 0;
@@ -77,7 +77,7 @@ describe("the blocking queries that one write wakes", () => {
     expect(readers.encodings).toBe(encodings);
   });
 
-  test("do not share an answer with a question that has the text of a parameter in a value", async () => {
+  test("do not share an answer if one question has `?index=` inside a parameter value", async () => {
     const readers = new Readers();
     const replies = ["?choose=1|a?index=1", "?choose=1|a"].map((search) => readers.ask(search, uncheckedCaller, true));
     readers.write();

@@ -8,7 +8,10 @@ export interface Audience {
   answer?: { readonly index: number; readonly reply: Promise<Reply> };
 }
 
-/** These parameters only say when a query is answered. A question mark inside a value does not begin a parameter. */
+/**
+ * Matches the parameters `index` and `wait`, which affect only when a query is answered and not what it asks. A
+ * question mark inside a value does not begin a parameter.
+ */
 const TIMING = /(?:^\??|&)(?:index|wait)=[^&]*/g;
 
 /**

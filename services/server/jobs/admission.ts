@@ -67,7 +67,8 @@ export function check(
   const nodePool = regional.nodePool || (rules?.nodePoolConfiguration?.default ?? "");
   const { limits } = context;
   const priority = draft.value.priority || (limits?.priorityDefault ?? null);
-  // Only the state machine determines the status. One that it does not know could not even be planned.
+  // The submitted status is dropped, because only the state machine sets it. A job with an unknown status could not
+  // even be planned.
   const checked = validateJob(
     {
       ...(limits?.prefersNativeMesh ? preferNativeMesh(regional) : regional),

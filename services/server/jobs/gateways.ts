@@ -12,8 +12,8 @@ export function hasGateway({ taskGroups }: Job): boolean {
 }
 
 /**
- * Writes the entries of a job that is about to be registered, unless the registration will fail its index check. Returns
- * the failure if there is one.
+ * Writes the configuration entries for the gateways of a job that is about to be registered, unless the registration
+ * will fail its index check. Returns the failure if there is one.
  */
 export async function writeGateways(
   {

@@ -333,8 +333,8 @@ export class Jobs {
   }
 
   /**
-   * Makes all checks of a registration, and returns what it would store. It also refuses a job that exceeds its quota,
-   * because a rollout across regions should not begin if it cannot end.
+   * Runs all checks of a registration, and returns what it would store. It also refuses a job that exceeds its quota,
+   * because a rollout across regions should not begin if it cannot complete.
    */
   async rehearse(registration: Registration, operation: Operation): Promise<Result<Rehearsed>> {
     const allowed = await this.#whenAllowed(registration, operation, (each) => Promise.resolve(ok(each)));
@@ -347,7 +347,7 @@ export class Jobs {
     return (plan && refuseOverQuota(plan)) ?? ok({ job, ...this.#keepSource(allowed.value) });
   }
 
-  /** Writes the entries of the gateways of a job that all its regions have accepted. Returns a failure or nothing. */
+  /** Writes the gateway entries of a job that all its regions have accepted. Returns the failure, if there is one. */
   async prepareGateways(job: Job): Promise<Result<never> | undefined> {
     return hasGateway(job) ? writeGateways({ job, enforceIndex: false, jobModifyIndex: 0 }, this.#ports) : undefined;
   }

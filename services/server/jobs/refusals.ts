@@ -1,4 +1,4 @@
-/** The reasons for refusing a valid job, and the words for them. */
+/** The checks that refuse an otherwise valid job, with their error messages. */
 import { err, type Result } from "#core/base";
 import type { Job, JobPlanResponse } from "#core/model";
 

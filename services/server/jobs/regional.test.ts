@@ -38,7 +38,7 @@ test("a region checks a caller from another region against its own tokens and po
   expect(await outcome("runner", { operation: "purge", job: "" })).toBe("denied");
 });
 
-test("a region warns of a count that no group takes", async () => {
+test("a region warns if its count in the multiregion block applies to no group", async () => {
   const { store, services } = new RegionsWorld(["us"]).region("us");
   const ports = { region: "us", store: () => store, jobs: services.jobs, clock: new ManualTime() };
   const regional = new RegionalJobs({ ...ports, hasAccessControl: false });

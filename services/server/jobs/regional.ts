@@ -15,7 +15,7 @@ export interface RegionalPorts {
   readonly hasAccessControl: boolean;
 }
 
-/** The capabilities that allow each operation, apart from `submit-job`, which allows all. */
+/** The capabilities that allow each operation. In addition, `submit-job` allows every operation. */
 const capabilities: Readonly<Record<JobWish["operation"], readonly NamespaceCapability[]>> = {
   register: ["register-job"],
   revert: ["revert-job"],
@@ -39,7 +39,7 @@ export class RegionalJobs {
     this.#ports = ports;
   }
 
-  /** Checks a wish from another region. */
+  /** Checks a change that another region requests, with the permissions that its credential has in this region. */
   async vetForeign(wish: JobWish): Promise<Result<VettedJob>> {
     const caller = this.#callerOf(wish.credential);
     return caller.ok ? this.vet(wish, caller.value, () => {}) : caller;

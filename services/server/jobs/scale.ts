@@ -12,7 +12,7 @@ export interface Registered {
   readonly evalCreateIndex: number;
   readonly jobModifyIndex: number;
   readonly warnings: readonly string[];
-  /** Names the rollout if the write concerns several regions. */
+  /** The ID of the rollout, if the write affects several regions. */
   readonly rolloutId?: string;
 }
 

@@ -6,7 +6,7 @@ import type { Configuration } from "#core/raft";
 import { replaceFile } from "#server/keyring";
 
 const FULL_DISK_CODES = new Set<string | undefined>(["ENOSPC", "EDQUOT"]);
-/** The keys of the files that were written before there was a checksum. */
+/** The keys that a file may have if it comes from a release that wrote no checksum. */
 const KEYS_BEFORE_CHECKSUM = new Set(["clusterId", "founders", "pledge", "gossipAddresses", "entryTypes"]);
 
 interface ClusterRecord {
@@ -17,7 +17,7 @@ interface ClusterRecord {
   readonly pledge?: Pledge | undefined;
   /** The gossip addresses of the other servers, which this one joins after a restart. */
   readonly gossipAddresses?: readonly string[];
-  /** The servers of other regions, which stay known even if they are unreachable after a restart. */
+  /** The servers of other regions. They are stored so that a restart does not forget those that are unreachable. */
   readonly wanMembers?: readonly Pick<Member, "name" | "address" | "tags">[];
   /** Maps the id of each server to the types of log entries that it knew when it last answered. */
   readonly entryTypes?: Readonly<Record<string, readonly number[]>>;

@@ -28,9 +28,9 @@ export type GossipPort = Pick<GossipSockets, "listen" | "send" | "exchange" | "c
 export interface PoolOptions extends Pick<GossipOptions, "name" | "address" | "tags" | "label" | "keys"> {
   /** The default is the profile for the servers of one region. */
   readonly profile?: GossipProfile;
-  /** The members that an earlier run has known. */
+  /** The members that this server knew before it restarted. */
   readonly known?: readonly Member[];
-  /** Says whether the log reports that a member has joined, left or failed. By default it does for all. */
+  /** Whether to log that a member has joined, left or failed. By default, this is logged for every member. */
   readonly isLogged?: (member: Member) => boolean;
 }
 

@@ -64,7 +64,10 @@ export class Joining {
     this.#ports.file.remember({ gossipAddresses: staying.map(({ address }) => address).sort() });
   }
 
-  /** A server of another region accepts only the join of the WAN pool, and an older server only the other one. */
+  /**
+   * Joins through both pools and succeeds if either join does. A server of another region accepts only the WAN pool,
+   * and a server of an older release has only the pool of the region.
+   */
   async #joinPools(address: string): Promise<Result<void>> {
     const { pool, wan } = this.#ports;
     if (!wan) return pool.join(address);

@@ -49,7 +49,7 @@ export class Membership {
     return this.#reports.clusterId;
   }
 
-  /** The servers of all regions. Those of this region come from its own pool, which notices failures sooner. */
+  /** The servers of all regions. This region's servers come from the region's pool, which notices failures sooner. */
   get allMembers(): Member[] {
     return [...this.pool.members, ...(this.wan?.members ?? [])];
   }

@@ -37,9 +37,12 @@ export interface MembershipPorts {
   readonly peers: Peers;
   /** The pool of this region's servers. */
   readonly pool: GossipPool;
-  /** The simulation of a single region leaves this out. */
+  /** The pool of all regions. It is missing in the simulation of a single region. */
   readonly wan?: Wan;
-  /** Turns a cloud auto-join string into addresses. Strings from the configuration may do more than those of callers. */
+  /**
+   * Turns a cloud auto-join string into addresses. `isConfigured` is true if the string comes from the configuration
+   * and not from an API request. Some keys are allowed only then.
+   */
   readonly expandAddress?: (address: string, isConfigured: boolean) => Promise<Result<readonly string[]>>;
   readonly isDiskFull: () => boolean;
   readonly file: Pick<ClusterFile, "record" | "update" | "remember">;

@@ -51,7 +51,8 @@ export class RegionKeys {
     const { isEncrypting } = this.#ports.pool.keyRing;
     const known = isEncrypting ? this.#reports.addresses() : [];
     const addresses = known.filter((address) => !this.#reports.isOfOtherCluster(address));
-    // Failed servers are asked too. If the change succeeded without them, their region could never join again.
+    // Failed servers of other regions are asked too, so the change fails while they are down. If it succeeded without
+    // them, their region would have the wrong keys and could never join again.
     const distant = isEncrypting ? (this.#ports.wan?.servers ?? []) : [];
     const asked = [
       ...addresses.map((address) => ask(address)),

@@ -67,7 +67,10 @@ export class Wan {
     this.#repairLater();
   }
 
-  /** Joins a server of any region, and then the servers of this region that it knows. */
+  /**
+   * Joins a server of any region. Servers of this region that are discovered that way are then joined in the region's
+   * pool too.
+   */
   async join(address: string): Promise<Result<void>> {
     const joined = await this.pool.join(address);
     if (joined.ok) await this.#joinMissing(this.pool, this.#regionPool, address);
@@ -123,7 +126,7 @@ export class Wan {
   }
 }
 
-/** Lets several pools listen on one port. Each gets everything that arrives, and drops what has another label. */
+/** Lets several pools listen on one port. Each pool receives all messages and drops those with another label. */
 function sharedPort(sockets: GossipPort): GossipPort {
   const listeners: Parameters<GossipPort["listen"]>[2][] = [];
   let bound: Promise<Result<void>> | undefined;

@@ -14,13 +14,16 @@ import type { KeyUser } from "#server/keyring";
 import type { MeshPorts, Written } from "./ports.ts";
 
 const DAY_MS = 86_400_000;
-/** A root is replaced when half of its life is over. */
+/** The lifetime of a root certificate. A root is replaced halfway through its lifetime. */
 const ROOT_LIFE_MS = 730 * DAY_MS;
 /** A certificate is backdated by this much, so that a machine whose clock is behind accepts it too. */
 const BACKDATE_MS = 300_000;
-/** Each trusted root adds a certificate to every TLS handshake. */
+/** The maximum number of trusted roots. Each of them adds a certificate to every TLS handshake. */
 const ROOTS_MAX = 8;
-/** After a rotation all nodes ask at once. Those beyond this limit try again, so that heartbeats are not delayed. */
+/**
+ * The rate limit for signing. After a rotation, all nodes ask for certificates at once, and serving them all would
+ * delay heartbeats. Nodes that are refused try again.
+ */
 const SIGNATURES_PER_SECOND_MAX = 100;
 const KEY_CONTEXT = "mesh authority";
 
@@ -152,7 +155,7 @@ export class Authority implements KeyUser {
   }
 
   async #issue(request: Omit<CertificateRequest, "keyKind" | "days">, lifeMs: number): Promise<Signer> {
-    // The module is large, and most servers never need it.
+    // The module is imported on demand, because it is large and most servers never need it.
     const { cryptographyOf, makeCertificate } = await import("#core/template");
     const { clock, random } = this.#ports;
     const tools = { nowMs: clock.nowMs() - BACKDATE_MS, random, cryptography: cryptographyOf(crypto) };

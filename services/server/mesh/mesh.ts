@@ -27,7 +27,10 @@ export class Mesh {
     return this.#ports.propose({ name: "meshEntryDelete", payload: { namespace, kind, name, checkIndex } });
   }
 
-  /** This works on a full disk too, because an operator may have to deny calls urgently. */
+  /**
+   * Changes an intention. Unlike `putEntry`, it works on a full disk, because an operator may have to deny calls
+   * urgently.
+   */
   changeIntention(payload: SourceChange): Promise<Result<Written>> {
     return this.#ports.propose({ name: "meshIntentionChange", payload });
   }

@@ -1,2 +1,2 @@
-/** The server's part of the native service mesh: configuration entries, the certificate authority, and news for nodes. */
+/** The server side of the native service mesh: configuration entries, the certificate authority, updates for nodes. */
 export { Mesh } from "./mesh.ts";

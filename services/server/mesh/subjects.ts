@@ -4,10 +4,10 @@ import { NodeRights, readSubject, subjectKey, type SubjectName } from "#core/nat
 import type { WatchKey } from "#core/store";
 import type { MeshPorts } from "./ports.ts";
 
-/** The limit of the cache, in characters. Each subject counts `OVERHEAD` more than its text. */
+/** The size limit of the cache, in characters. Each subject counts as its length plus `OVERHEAD`. */
 const CACHED_LENGTH_MAX = 64 * 1024 * 1024;
 const OVERHEAD = 1024;
-/** An answer takes no further subjects once it has this length. The node gets the rest with its next request. */
+/** Once an answer exceeds this length, no more subjects are added. The node gets the rest with its next request. */
 const ANSWER_LENGTH = 4 * 1024 * 1024;
 
 interface Content {
@@ -18,13 +18,16 @@ interface Content {
   readonly watch: readonly WatchKey[];
 }
 
-/** The subjects for which a node has an old version, and the keys whose changes may make others old. */
+/** The subjects that a node has in an outdated version, and the watch keys that signal further changes. */
 export interface News {
   readonly items: readonly string[];
   readonly watch: readonly WatchKey[];
 }
 
-/** Tells nodes what has changed for their proxies. A subject is computed once after a change, for all nodes together. */
+/**
+ * Tells nodes what has changed for their proxies. A subject is a piece of mesh data that a node watches. It is computed
+ * once after each change and cached for all nodes.
+ */
 export class Subjects {
   readonly #ports: MeshPorts;
   readonly #cache = new Map<string, Content & { readonly forget: () => void }>();

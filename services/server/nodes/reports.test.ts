@@ -46,7 +46,7 @@ function reportsOf(count: number, bytes: number): AllocationReport[] {
   }));
 }
 
-test("the reports of many nodes arrive although they are too large for one log entry", async () => {
+test("the reports of many nodes are written even if together they are too large for one log entry", async () => {
   const { reports, written, clock } = start();
   const answers = ["a", "b", "c", "d"].map((node) => reports.add(node, reportsOf(100, 5000)));
   await clock.pass(50);
@@ -70,7 +70,7 @@ test("an allocation with too many details does not block the others", async () =
   expect(written).toEqual(["a 0", "a other"]);
 });
 
-test("reports that arrive while a long list is being written come after it", async () => {
+test("reports that arrive while a backlog is being written are written after it", async () => {
   const { reports, written, clock } = start();
   const names = (list: string): string[] => Array.from({ length: 600 }, (_, at) => `${list}-${at}`);
   const first = names("first").map((node) => reports.add(node, reportsOf(1, 10)));

@@ -108,8 +108,8 @@ export class Reports {
   }
 
   /**
-   * Writes reports together with the evaluations that they cause. Evaluations that were written later could be lost in
-   * a crash.
+   * Writes reports together with the evaluations that they cause. If the evaluations were written separately, a crash
+   * between the two writes could lose them.
    */
   #write(nodes: readonly NodeReport[]): Promise<Result<void>> {
     const evaluations = evaluationsAfter(this.#ports.store(), nodes, this.#ports);
@@ -177,7 +177,10 @@ function isWantedByRestore({ allocations, restoration }: Store, slot: number): b
   return allocations.desiredAt(slot) === "run" && (type === "service" || type === "system");
 }
 
-/** Returns the job of an allocation of the node, unless its end was already known or the job was stopped. */
+/**
+ * Returns the job of a reported allocation. Returns undefined if the allocation belongs to another node or was already
+ * known to have ended, or if the job was stopped.
+ */
 function jobOfReport(store: Store, nodeId: string, { id: allocId, clientStatus }: AllocationReport): Job | undefined {
   const { allocations, nodes } = store;
   const slot = allocations.slotOf(allocId);

@@ -8,7 +8,10 @@ import { OutgoingStream } from "./outgoing-stream.ts";
 /** A connection is closed if a ping is still unanswered when the next one is due. */
 const PING_INTERVAL_MS = 4000;
 const IDLE_PINGS = 8;
-/** An idle connection to another region stays open for an hour, because a new one takes four slow round trips. */
+/**
+ * The number of pings after which an idle connection to another region is closed. They add up to an hour, because
+ * opening a new connection takes four slow round trips.
+ */
 const WAN_IDLE_PINGS = 900;
 /** The flow control window between regions. With HTTP/2's default, every 64 KiB would take a round trip. */
 export const WAN_WINDOW_BYTES = 1024 * 1024;
@@ -82,8 +85,8 @@ export class Connections {
     let isAnswered = true;
     const check = (): void => {
       const isIdle = connection.streams === 0 && ++connection.idlePings > connection.idlePingsMax;
-      // After an ordinary close, the kernel would go on sending. A write that has been reported as failed would then
-      // arrive when the network returns, and could undo a later one.
+      // Reset the connection, because the kernel would keep sending after an ordinary close. A write that has been
+      // reported as failed could then arrive when the network recovers, and undo a later write.
       if (!isAnswered && !tcp.destroyed && !session.closed && !session.destroyed) return void tcp.resetAndDestroy();
       if (!isAnswered || isIdle || session.connecting || session.destroyed) return void tcp.destroy();
       isAnswered = false;

@@ -62,7 +62,7 @@ export async function greet(
   return isProof(answer, keys, "callee", hellos) ? ok(hello) : wrongKey;
 }
 
-/** A caller that has proved itself. Its key is undefined if no proof is required. */
+/** An authenticated caller, and the gossip key that it used. The key is undefined if no proof is required. */
 export interface Proven {
   readonly hello: Hello;
   readonly key: Uint8Array | undefined;

@@ -35,7 +35,10 @@ export interface PeersPorts {
   readonly clusterId: () => string;
   /** A server that is configured to be the only one neither accepts nor calls others. */
   readonly acceptsPeers: boolean;
-  /** Regions work together only if they agree on this. See docs/decisions/0120-regions-gossip-in-a-second-pool.md. */
+  /**
+   * Whether ACLs are enabled. Regions work together only if they agree on this setting. See
+   * docs/decisions/0120-regions-gossip-in-a-second-pool.md.
+   */
   readonly hasAccessControl?: boolean;
   /** The gossip keys, the primary one first. */
   readonly keys: () => readonly Uint8Array[];
@@ -55,7 +58,10 @@ export class Peers {
   readonly #connections: Connections;
   readonly #services = new Map<string, Service>();
   readonly #addresses = new Map<string, string>();
-  /** For each other region, the connections to it on which a handshake has succeeded, each with the keys of that time. */
+  /**
+   * For each other region, the outgoing connections that have completed a handshake, each with the gossip keys that
+   * were installed at the time.
+   */
   readonly #greeted = new Map<string, WeakMap<object, string>>();
   /** The connections from other regions on which handshakes have succeeded, with the first handshake for each key. */
   readonly #admitted = new WeakMap<object, Proven[]>();
@@ -82,14 +88,14 @@ export class Peers {
 
   /**
    * Opens a stream of messages to a service of the server that advertises `address`. If that server is in another
-   * region, only the first stream of a connection has a handshake, and the first after a change of the gossip keys.
-   * Later ones open at once, without proof that the server still answers.
+   * region, the handshake runs only once per connection, and again after the gossip keys change. The other streams open
+   * immediately, without proof that the server still answers.
    */
   open(address: string, service: string, region = this.#ports.identity.region): Promise<Result<Duplex>> {
     return this.#open({ address, service, region }, service);
   }
 
-  /** Reports that an answer from a region is late. The next stream of each connection to it has a handshake again. */
+  /** Forces a new handshake on each connection to a region. Call it when an answer from that region is late. */
   doubt(region: string): void {
     this.#greeted.delete(region);
   }
@@ -174,7 +180,10 @@ export class Peers {
     if (earlier.length === 0) stream.widenWindow(WAN_WINDOW_BYTES);
   }
 
-  /** A handshake counts only as long as its key does. Otherwise, an open connection would outlast a stolen key. */
+  /**
+   * Whether a gossip key is still installed. A handshake can be resumed only with such a key, so that removing a stolen
+   * key also locks out connections that are already open.
+   */
   #isInUse(key: Uint8Array | undefined): boolean {
     return this.#keys.length === 0 || this.#keys.some((each) => isSameKey(each, key));
   }

@@ -58,7 +58,7 @@ export class NodeCalls {
       };
       this.#owed.set(requestId, settle);
       signal.addEventListener("abort", onAbort, { once: true });
-      // All requests to a node listen to this signal. Without a higher limit, Node warns of a leak at the eleventh.
+      // All requests to a node listen to this signal. By default, Node.js warns of a leak beyond ten listeners.
       setMaxListeners(OWED_MAX, ended);
       ended.addEventListener("abort", onEnd, { once: true });
       if (!send(empty(OpenRequest, { ...nodeRequest, requestId, remainingMs: CALL_BACK_TIMEOUT_MS })))

@@ -32,10 +32,10 @@ const WRITE_TIMES: Timings = new Map<Command["name"], MetricName<"summary">>([
   ["reap", "nomad.nomad.eval.reap"],
 ]);
 
-/** The shortest time over which the share of applying is computed. */
+/** The shortest interval over which saturation (the fraction of time spent applying entries) is computed. */
 const SATURATION_MS = 1000;
 
-/** Consensus that records its metrics. */
+/** A `Consensus` that records metrics about its work. */
 export class MeasuredConsensus extends Consensus {
   readonly #telemetry: Telemetry;
   readonly #disk: DiskMeter;
@@ -47,7 +47,7 @@ export class MeasuredConsensus extends Consensus {
     super(raft, measuredMachine(machine, telemetry), { ...ports, log: disk }, options);
     this.#telemetry = telemetry;
     this.#disk = disk;
-    // Prometheus notices the first increase of a counter only if it has seen the counter before.
+    // Start the counters at 0. Prometheus notices the first increase of a counter only if it has seen it before.
     for (const role of ["follower", "candidate", "leader"] as const)
       telemetry.metrics.record(`nomad.raft.state.${role}`, 0);
     telemetry.metrics.record("nomad.raft.transition.heartbeat_timeout", 0);
@@ -85,7 +85,7 @@ export class MeasuredConsensus extends Consensus {
     this.#role = role;
     if (role !== before) {
       if (role !== "pre-candidate") metrics.count(`nomad.raft.state.${role}`);
-      // The only server of a region wins its election within one step.
+      // A single server wins its election in one step and is never seen as a candidate, so count that role here.
       if (role === "leader" && before !== "candidate") metrics.count("nomad.raft.state.candidate");
       if (before === "follower" && role === "pre-candidate") metrics.count("nomad.raft.transition.heartbeat_timeout");
       this.#electedAtMs = role === "leader" ? clock.monotonicMs() : undefined;

@@ -80,7 +80,10 @@ function* blockedGauges(store: Store, blocked: readonly Evaluation[]): Generator
   }
 }
 
-/** Returns what each unplaced group needs, and the places whose nodes were too full for it. */
+/**
+ * Yields the resources that each unplaced group needs, and the places (datacenter, node class and node pool) whose
+ * nodes were too full for it.
+ */
 function* demandsOf(store: Store, { namespace, jobId, failedTgAllocs }: Evaluation): Generator<[Demand, Place[]]> {
   const job = store.job(namespace, jobId);
   for (const [name, failed] of Object.entries(failedTgAllocs ?? {})) {

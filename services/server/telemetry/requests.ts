@@ -93,7 +93,10 @@ export class RequestMeter implements RequestObserver {
     };
   }
 
-  /** Health checks, scrapes and long waits would flood the collector, so they only continue traces and begin none. */
+  /**
+   * Returns the trace context of a request. Health checks, scrapes and blocking queries may continue a trace but not
+   * begin one, because they would flood the collector.
+   */
   #contextOf({ headers }: IncomingMessage, mayBeginTrace: boolean): TraceContext | undefined {
     const { tracer } = this.#telemetry;
     const parent = tracer && parseTraceParent(headers["traceparent"]?.toString());

@@ -9,7 +9,7 @@ import type { TraceLinks } from "./trace-links.ts";
 const SCHEDULER_TIMES: ReadonlyMap<string, MetricName<"summary">> = new Map(
   JOB_TYPES.map((type) => [type, `nomad.nomad.worker.invoke_scheduler.${type}`]),
 );
-/** The maximum number of steps in the trace of one evaluation, which may need any number of attempts. */
+/** The maximum number of steps in the trace of one evaluation. Without it, each further attempt would add steps. */
 const STEPS_MAX = 30;
 
 /** An evaluation that a worker holds. */

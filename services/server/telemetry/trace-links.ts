@@ -1,7 +1,7 @@
 import type { Evaluation } from "#core/model";
 import { RecentMap, type TraceContext, type Tracer } from "#core/telemetry";
 
-/** The number of writes, evaluations and deployments whose traces are remembered at least. */
+/** The traces of at least this many recent writes, evaluations and deployments are remembered. */
 const LINKS_CAPACITY = 16_384;
 
 /**
@@ -18,7 +18,10 @@ export class TraceLinks {
     this.tracer = tracer;
   }
 
-  /** A request that changes nothing may answer with the index of an earlier write, so the first request counts. */
+  /**
+   * Records the trace of the request that wrote the entry at `index`. Only the first request is kept, because a later
+   * one that changes nothing may answer with the same index.
+   */
   requestWrote(index: number, context: TraceContext): void {
     if (!this.#writes.get(index)) this.#writes.set(index, context);
   }
@@ -37,7 +40,7 @@ export class TraceLinks {
     return this.#evaluations.get(evalId)?.();
   }
 
-  /** The later steps of a rollout continue the trace of its first step. */
+  /** Records the trace of the first step of a deployment, so that its later steps can continue that trace. */
   deploymentBegan(deploymentId: string, context: TraceContext): void {
     this.#deployments.set(deploymentId, context);
   }

@@ -24,7 +24,7 @@ function shortened(text: string): string {
   return text.length > MESSAGE_LENGTH_MAX ? `${text.slice(0, MESSAGE_LENGTH_MAX)}…` : text;
 }
 
-/** Returns the timeline of a deployment with the events that are not among the `earlier` ones yet. */
+/** Returns the timeline of a deployment. It contains only the events that are new compared with `earlier`. */
 export function describeDeployment(deployment: Deployment, earlier: readonly TimelineEvent[]): Timeline {
   const { id, namespace, jobId, jobVersion, status, statusDescription, createTimeMs, modifyTimeMs } = deployment;
   const facts = [
@@ -48,14 +48,14 @@ function progressOf(state: DeploymentState): string {
   return `${wanted}, ${placedAllocs} placed, ${healthyAllocs} healthy, ${unhealthyAllocs} unhealthy`;
 }
 
-/** Says in which way an allocation has failed, or returns undefined if it has not. */
+/** Returns the kind of failure of an allocation, or undefined if it has not failed. */
 export function failedStatusAt({ allocations }: Store, slot: number): "failed" | "lost" | "unhealthy" | undefined {
   const status = allocations.clientAt(slot);
   if (status === "failed" || status === "lost") return status;
   return allocations.healthAt(slot) === "unhealthy" ? "unhealthy" : undefined;
 }
 
-/** A failed allocation has a timeline, and names the tasks whose logs may explain the failure. */
+/** The timeline of a failed allocation, and the names of the tasks whose logs may explain the failure. */
 export interface FailedAllocation {
   readonly timeline: Timeline;
   readonly loggedTasks: readonly string[];

@@ -4,11 +4,11 @@ import type { OpenRequest } from "#core/rpc";
 import { decodeJson, parseJson } from "#core/wire";
 import { type FailedAllocation, timelineEvent } from "./describe.ts";
 
-/** The maximum size of the last lines of one log. */
+/** The maximum number of bytes that are read from the end of one log. */
 const TAIL_BYTES_MAX = 2048;
 const CHECKS_MAX = 10;
 
-/** Returns the whole answer of a node, or fails after a short time. */
+/** Sends a request to a node and returns its complete answer. It fails after a short timeout. */
 export type AskNode = (nodeId: string, request: Partial<OpenRequest>) => Promise<Result<string>>;
 
 /** Adds what only the node knows: the results of the checks, and the last `logLines` lines of the logs. */
@@ -39,7 +39,7 @@ export async function withEvidence(
 }
 
 function lastLines(text: string, count: number): string {
-  // A task that still runs may have written more in the meantime.
+  // The text can exceed the requested size, because a running task may have written more during the request.
   const lines = text.slice(-TAIL_BYTES_MAX).trimEnd().split("\n");
   const beginsMidLine = Buffer.byteLength(text) >= TAIL_BYTES_MAX && lines.length > 1;
   return lines

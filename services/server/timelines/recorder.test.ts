@@ -106,7 +106,7 @@ test("thousands of failures add one small entry to the log in each second", asyn
   expect(Math.max(...leader.entryBytes)).toBeLessThan(WRITTEN_BYTES_MAX);
 });
 
-test("the state limits the size of a timeline, of a job's timelines and of all, and keeps the newest", () => {
+test("size limits apply per timeline, per job and in total, and the newest timelines are kept", () => {
   const [book, random] = [logBook(), new Prng(1)];
   const write = (known: Partial<Timeline>): string => {
     const logs = [{ task: "main", stream: "stdout", text: "x".repeat(15 * KIB) }];

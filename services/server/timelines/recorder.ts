@@ -14,16 +14,16 @@ import {
 import { type AskNode, withEvidence } from "./evidence.ts";
 
 const WRITE_EVERY_MS = 1000;
-/** The maximum size of the timelines in one entry. It also limits what timelines add to the log in a second. */
+/** The maximum size of the timelines in one log entry. At most one such entry is written per second. */
 export const WRITTEN_BYTES_MAX = 64 * 1024;
 /** The maximum numbers of timelines that wait to be written. Further ones are dropped. */
 const WAITING_DEPLOYMENTS_MAX = 2000;
 const WAITING_ALLOCATIONS_MAX = 500;
 const WAITING_PER_JOB_MAX = 50;
-/** The maximum number of unwritten events of a deployment, beyond which its failed allocations are only counted. */
+/** The maximum number of unwritten events of a deployment. Beyond it, failed allocations are counted, not listed. */
 const WAITING_EVENTS_MAX = 20;
 const ASKED_AT_ONCE = 8;
-/** A new leader records the failures of this last stretch of time, in case its predecessor could not write them. */
+/** A new leader looks back this far for failures that its predecessor may not have written. */
 const CATCH_UP_MS = 60_000;
 
 interface RecorderPorts {
@@ -71,7 +71,10 @@ export class TimelineRecorder {
     this.#timer?.cancel();
   }
 
-  /** Describes the changes at once, because garbage collection may remove their objects before the next write. */
+  /**
+   * Turns changes into timelines immediately, because garbage collection may remove their objects before the next
+   * write.
+   */
   changed({ rows, allocations }: ChangeSet): void {
     if (this.#options.retentionMs === 0) return;
     const { store, logger } = this.#ports;
@@ -79,18 +82,18 @@ export class TimelineRecorder {
       for (const { slot, event } of allocations) if (event !== "deleted") this.#noteAllocation(slot);
       for (const { table, id } of rows) if (table === "deployments") this.#noteDeployment(store.deployments.get(id));
     } catch (error) {
-      // Otherwise the entry that is being applied would stop this server.
+      // This runs while a log entry is being applied, so an uncaught error would stop the server.
       logger.log("error", "a timeline could not be recorded because of a bug", { reason: failureOf(error).message });
     }
   }
 
-  /** Looks for what the previous leader has not written, in steps between which other work may be done. */
+  /** Finds the timelines that the previous leader has not written. It yields often, so that other work can run. */
   *catchUp(): Generator<undefined, void, undefined> {
     if (this.#options.retentionMs === 0) return;
     const { store, clock } = this.#ports;
     const sinceMs = clock.nowMs() - Math.min(CATCH_UP_MS, this.#options.retentionMs);
     const { createIndex, modifyIndex, modifyTimeMs } = store.allocations.columns;
-    // A restored state stays exactly as it was saved.
+    // Skip objects that come from a restored snapshot, so that the restored state stays exactly as it was saved.
     const restoredIndex = store.restoration.index;
     const held = store.hold();
     try {
@@ -190,7 +193,7 @@ export class TimelineRecorder {
     this.#timer = this.#ports.timers.after(WRITE_EVERY_MS, () => void this.#write().finally(() => this.#writeLater()));
   }
 
-  /** Timelines keep waiting until their write has succeeded, so the next call repeats a failed one. */
+  /** Writes the next batch. Timelines stay queued until their write succeeds, so the next call retries a failure. */
   async #write(): Promise<void> {
     const { store, clock, propose } = this.#ports;
     const keptSinceMs = Math.floor(clock.nowMs() - this.#options.retentionMs);
@@ -200,7 +203,7 @@ export class TimelineRecorder {
     if (written.ok) for (const timeline of timelines) this.#forget(timeline);
   }
 
-  /** The two kinds take turns, so that neither can starve the other. */
+  /** Selects the timelines for one entry. Deployments and allocations alternate, so that neither starves the other. */
   #nextBatch(): Timeline[] {
     const allocations = [...this.#allocations.values()].flatMap(({ complete }) =>
       typeof complete === "object" ? [complete] : [],
@@ -217,7 +220,7 @@ export class TimelineRecorder {
     return batch;
   }
 
-  /** Forgets what has been written, and keeps what has happened during the write. */
+  /** Removes a written timeline from the queue, but keeps the events that were added during the write. */
   #forget(written: Timeline): void {
     const [allocation, deployment] = [this.#allocations.get(written.id), this.#deployments.get(written.id)];
     if (allocation?.complete === written) this.#release(allocation);

@@ -19,7 +19,10 @@ export interface WorkerStatus {
   readonly activity: "paused" | "waiting" | "scheduling";
 }
 
-/** The scheduling workers of a server. They work only while it leads, and their settings outlast its terms. */
+/**
+ * The scheduling workers of a server. They run only while the server is the leader. Their settings are kept from one
+ * term to the next.
+ */
 export class Schedulers {
   readonly #ports: Pick<WorkerPorts, "clock" | "random">;
   readonly #ids: string[] = [];

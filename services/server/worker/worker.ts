@@ -84,7 +84,7 @@ export class Worker {
 
   async #attempt(evaluation: Evaluation): Promise<Result<PlanOutcome>> {
     const guard = await this.#ports.schedulingLock.acquire();
-    // A decision contains slots, which must stay valid until the last entry of the plan is encoded.
+    // Keep the store from reusing slots. The decision refers to them until the last entry of the plan is encoded.
     const held = this.#ports.store().hold();
     try {
       // Read the index before scheduling. If a node gains room after the scheduler has looked at it, that change then

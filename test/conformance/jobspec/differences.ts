@@ -54,7 +54,7 @@ export const apiTexts: Readonly<Record<string, { readonly why: string; readonly 
   },
 };
 
-/** The recorded server refused these jobs because they need a licence there. Drover must accept them. */
+/** The recorded server refused these jobs because Nomad requires a licence for them. Drover must accept them. */
 export const acceptedWithoutLicence: readonly string[] = [
   "vault-full",
   "vault-namespace-enterprise",

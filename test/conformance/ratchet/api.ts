@@ -86,7 +86,10 @@ export async function playScenario(name: string, expected: number): Promise<Case
   };
 }
 
-/** Compares an answer with `/v1/openapi.json`. The recordings reach the endpoints that need a real node. */
+/**
+ * Validates an answer against `/v1/openapi.json`. This is done here because the recorded scenarios also cover endpoints
+ * that need a real node.
+ */
 function schemaFaultOf(
   { method = "GET", path = "" }: Step,
   { status, text = "", headers }: Answer,

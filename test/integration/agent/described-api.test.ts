@@ -22,7 +22,7 @@ describe("/v1/openapi.json", () => {
     document = JSON.parse((await server.send("GET", "/v1/openapi.json", undefined, "")).text) as OpenApiDocument;
   });
 
-  test("is a valid document of OpenAPI 3.1", async () => {
+  test("is a valid OpenAPI 3.1 document", async () => {
     const path = createRequire(join(checkout, "test/tools/package.json")).resolve(
       "@seriousme/openapi-schema-validator",
     );
@@ -88,7 +88,7 @@ describe("an oversized body is refused before it has ended", () => {
       );
   });
 
-  // A snapshot is written to a file and not kept in memory. Its limit is too high to reach it here.
+  // Snapshot uploads are skipped. They are streamed to a file, and their limit is too high to reach in a test.
   test("by every endpoint that keeps it in memory, if it comes in chunks", async () => {
     for (const { name, method, path } of routes.filter(({ streamsBody }) => !streamsBody))
       expect(

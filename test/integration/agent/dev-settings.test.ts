@@ -9,7 +9,10 @@ const token = "11111111-2222-3333-4444-555555555555";
 let agent: AgentProcess;
 let firstStatus: number;
 
-/** Starts an agent as the test harnesses of Nomad's clients do: they write every key, and wait for the metrics. */
+/**
+ * Starts an agent as the test harnesses of Nomad's API clients do. They write a configuration that includes default
+ * values, and then poll `/v1/metrics` until the agent answers.
+ */
 beforeAll(async () => {
   const config = { server: { enabled: true, bootstrap_expect: 0 }, client: { enabled: false }, acl: { enabled: true } };
   writeFileSync(join(folder, "agent.json"), JSON.stringify(config));
@@ -38,11 +41,11 @@ async function call<T>(path: string, body?: object): Promise<T> {
   return (await answer.json()) as T;
 }
 
-test("the first answer of the agent has its metrics", () => {
+test("/v1/metrics works as soon as the agent listens", () => {
   expect(firstStatus).toBe(200);
 });
 
-test("the agent runs a client, although its file turns that off", async () => {
+test("-dev runs a client even if the configuration file disables it", async () => {
   const [node] = await until("a node registers", async () => {
     const nodes = await call<object[]>("/v1/nodes");
     return nodes.length > 0 && nodes;
@@ -50,7 +53,7 @@ test("the agent runs a client, although its file turns that off", async () => {
   expect(node).toMatchObject({ NodePool: "default" });
 });
 
-test("an unknown node has no allocations, and the list of pools is not a node", async () => {
+test("an unknown node has no allocations, and `pools` in /v1/node/pools is not taken for a node ID", async () => {
   expect(await call(`/v1/node/${token}/allocations`)).toEqual([]);
   expect(await call("/v1/node/pools")).toMatchObject([{ Name: "all" }, { Name: "default" }]);
 });

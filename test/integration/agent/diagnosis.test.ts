@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { AgentProcess, type AllocRow, drover, scriptJob, ServerRegion, until } from "#test/support";
 
-// The tests share two servers with access control, and a client. The last one stops the servers.
+// The tests share two servers with access control, and a client. The last test stops the servers.
 const [token, SECRET] = [randomUUID(), "planted-secret"];
 const CLIENT = `name = "worker"
   enable_debug = true
@@ -112,7 +112,7 @@ test("profiles come from V8, and the command line has no secrets", async () => {
   expect((await fetch(`${client.address}/v1/agent/host`)).status).toBe(403);
 });
 
-test("the configuration of an agent has its advertised address, which its node has too", async () => {
+test("an agent's configuration and its node both show the advertised address", async () => {
   const advertised = `worker.example.com:${new URL(client.address).port}`;
   expect(await call("/v1/agent/self", undefined, client.address)).toMatchObject({
     config: { AdvertiseAddrs: { HTTP: advertised }, Files: ["client.hcl"], Vaults: [{ Token: "<redacted>" }] },
@@ -171,7 +171,7 @@ test("commands show the state of a client, the use of the pools, and tasks with 
   expect(completed).toBe("web\n");
 });
 
-test("a token can be brought in with its accessor and its secret, but an update does not bring it back", async () => {
+test("a token can be created with a given accessor and secret, but an update cannot recreate it", async () => {
   const [AccessorID, SecretID] = [randomUUID(), randomUUID()];
   writeFileSync(join(region.folder, "secret"), `${SecretID}\n`);
   expect(await run("acl token create", "-accessor", AccessorID, "-type", "management", "secret")).toContain(SecretID);
@@ -195,7 +195,7 @@ test("answers that come from the leader keep their CORS headers", async () => {
   }
 });
 
-test("a client that has lost its servers still streams its log, and check calls it critical", async () => {
+test("a client without servers still streams its log, and `drover check` reports it as critical", async () => {
   await Promise.all(region.servers.map((server) => server.kill()));
   await until("the client notices", async () => (await fetch(`${client.address}/v1/agent/health`)).status === 500);
   expect(await monitored(client.address, "", /a monitor follows/)).toContain("agent started");

@@ -200,14 +200,14 @@ test("the node stays responsive while it stores many allocations of a large job"
   const stored = (): number => readdirSync(folder).filter((name) => name.endsWith(".alloc.json")).length;
   // The allocations are stopped already, so that the tasks themselves take no time.
   const stopped = { desiredStatus: "stop" } as const;
-  // A fast machine stores a few dozen within one slice of time, and would then have no reason to pause.
+  // The count must be high. A fast machine stores a few dozen allocations in one time slice, without yielding.
   const count = 300;
   servers.place(...Array.from({ length: count }, () => allocationOf(newId(), job, stopped)));
   await eventually("a part is stored", () => stored() > 0 && stored() < count);
   await eventually("everything is stored", () => stored() === count);
 });
 
-test("tasks run in the order of their lifecycle, and all end with the leader", async () => {
+test("tasks run in the order of their lifecycle, and all stop when the leader task exits", async () => {
   const append = (name: string, rest = "") => `echo ${name} >> ../alloc/data/order; ${rest}`;
   const hook = (name: string, stage: string, sidecar = false) =>
     shellTask(name, append(name, sidecar ? "exec sleep 900" : ""), { lifecycle: { hook: stage, sidecar } });

@@ -1,4 +1,4 @@
-/** Gives the same generated entries to a real Consul and to the native mesh, and compares what comes out. */
+/** Writes the same generated entries to a real Consul and to the native mesh, and compares the results. */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { orThrow, Prng, Secret } from "#core/base";
 import type { DiscoveryChain, ProxyDefinition } from "#core/mesh";

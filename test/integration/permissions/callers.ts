@@ -29,7 +29,9 @@ export function caller(name: string, proof: string | Credentials, grants: readon
   };
 }
 
-/** Whether only nodes may use an endpoint. That holds even for a management token, and without access control. */
+/**
+ * Whether only nodes may use an endpoint. Others are refused even with a management token or without access control.
+ */
 export function isForNodes({ needs }: Row): boolean {
   return needs.startsWith("is:node-");
 }

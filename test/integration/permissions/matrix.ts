@@ -110,8 +110,8 @@ export class Matrix {
 
   /**
    * Returns the applied index of the log, and the state that requests can change without a log entry. Signals and
-   * restarts cause task events, so they advance the index. The leader writes timelines a little after their causes, so
-   * those entries are not counted.
+   * restarts cause task events, so they advance the index. Entries for timelines are subtracted from the index, because
+   * the leader writes them with a delay.
    */
   async #state(): Promise<string> {
     const { client, managementToken } = this.#region;

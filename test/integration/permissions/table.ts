@@ -26,7 +26,10 @@ export interface Row {
   readonly refusal?: RegExp;
 }
 
-/** The method `WRITE` stands for `PUT` and `POST`. Requests go to the namespace `team` unless they name another. */
+/**
+ * Creates a row from a string such as `GET,WRITE /v1/jobs`. The method `WRITE` stands for `PUT` and `POST`. Requests go
+ * to the namespace `team` unless they name another.
+ */
 function row(request: string, needs: string, more: Partial<Row> = {}): Row {
   const [methods = "", path = ""] = request.replace("WRITE", "PUT,POST").split(" ");
   const namespace = path.includes("namespace=") ? "" : `${path.includes("?") ? "&" : "?"}namespace=team`;

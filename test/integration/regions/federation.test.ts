@@ -34,7 +34,7 @@ interface Everywhere {
   readonly Regions: { Region: string; Status: string; Age: number | null; Data: { ID: string }[] | null }[];
 }
 
-/** The deadline is long, because the machine may be busy. */
+/** Sends a request to all regions through eu. The deadline is long, because the machine may be busy. */
 const everywhere = (path: string, token = federation.token): Promise<Everywhere> =>
   eu.call(`${path}${path.includes("?") ? "&" : "?"}region=*&deadline=20s`, undefined, { token });
 const linesOf = ({ Regions }: Everywhere): string[] =>
@@ -70,7 +70,7 @@ test("a job runs in the region that it names, and its logs, files and commands a
   expect(executed).toEqual({ code: 3, out: "inside\n" });
 });
 
-test("the query takes precedence over the body, and the body over the job", async () => {
+test("the region in the query overrides the one in the body, which overrides the job's", async () => {
   const inUs = (id: string) => ({ Job: { ...(idleJob(id) as { Job: object }).Job, Region: "us" } });
   await eu.call("/v1/jobs", inUs("by-job"));
   await eu.call("/v1/jobs", { ...inUs("by-body"), Region: "ap" });
@@ -198,7 +198,8 @@ test("a region that is cut off works alone, remembers the others after a restart
   for (const answer of [await us.send("/v1/jobs?region=eu"), await eu.send("/v1/jobs?region=us", idleJob("lost"))])
     expect([answer.status, await answer.text()]).toEqual([500, "No path to region"]);
   expect(await jobsOf(us, "?region=ap")).toContain("by-body");
-  // A leader reuses its overview for a while. After a restart, it has none from before the jobs of the earlier tests.
+  // A later test needs an overview of ap that includes the jobs registered so far. A leader reuses its overview for a
+  // while, so restart ap to discard the old one.
   await federation.restart("ap");
   await federation.heal("eu");
   expect(await jobsOf(us, "?region=eu")).toContain("alone");
@@ -209,7 +210,7 @@ test("a region that is cut off works alone, remembers the others after a restart
 });
 
 test("a region that is away is shown with its last known state, as far as the token may see it now", async () => {
-  // The server of eu has restarted, so it has answered no question about all regions yet.
+  // The server of eu has restarted and has served no request for all regions since, so wait for its overviews.
   for (const list of ["jobs", "nodes"])
     await until("eu has an overview", () => eu.agent.output.includes(`overview of the ${list} of region ap`));
   const allow = (namespace: string) =>

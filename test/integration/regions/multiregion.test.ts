@@ -98,7 +98,7 @@ test("a failure in one region ends the rollout in all, and the command says so",
   expect(out).toContain("The rollout has ended in region us: Deployment marked as failed");
 });
 
-test("a job without the block stays only in the region that receives it", { timeout: TIMEOUT_MS }, async () => {
+test("without its multiregion block, a job stops in the other regions", { timeout: TIMEOUT_MS }, async () => {
   const plain = readFileSync(example, "utf8").replace(/ {2}multiregion \{.*?\n {2}\}\n/s, "");
   writeFileSync(join(us.folder, "plain.hcl"), plain);
   expect((await us.run("job plan", "plain.hcl")).out).toContain('no longer lists region "eu", and will be stopped');

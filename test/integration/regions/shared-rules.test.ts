@@ -49,7 +49,7 @@ test("local tokens stay local, and cannot change the shared rules", async () => 
   await expect(us.call("/v1/acl/bootstrap", {})).rejects.toThrow("ACL bootstrap already done");
 });
 
-test("a local token that brings its own accessor is created in the region that was asked", async () => {
+test("a local token with a given accessor is created in the region that receives the request", async () => {
   const [AccessorID, token] = [crypto.randomUUID(), crypto.randomUUID()];
   await us.call("/v1/acl/token", { AccessorID, SecretID: token, Type: "client", Policies: ["none"] });
   const statuses = [us, eu].map(async (region) => (await region.send(`/v1/acl/token/${AccessorID}`)).status);
@@ -96,8 +96,8 @@ test("the authority can be handed over, and taken by force while it is away", as
   );
 });
 
-test("a server and a client join through a cloud provider, and nobody repeats their credentials", async () => {
-  // The path of the endpoint is the port that the provider reports, because agents under test use no default ports.
+test("a server and a client join through a cloud provider, and its credentials appear in no output", async () => {
+  // Agents under test do not use the default ports, so this fake provider reports the port given in the URL path.
   const cloud = createServer(({ url = "" }, response) =>
     response.end(`<instanceId>i</instanceId><privateIpAddress>127.0.0.1:${url.slice(1)}</privateIpAddress>`),
   );

@@ -19,7 +19,7 @@ function run(program: string, args: readonly string[], input = ""): string {
   return stdout + stderr;
 }
 
-/** In CI, a missing shell fails its test instead of skipping it. */
+/** Whether to run the test for a shell. In CI, a missing shell fails its test instead of skipping it. */
 const isExpected = (shell: string): boolean =>
   Boolean(process.env["CI"]) || spawnSync(shell, ["--version"]).status === 0;
 
@@ -31,7 +31,10 @@ beforeAll(() => {
 });
 afterAll(() => rmSync(home, { recursive: true }));
 
-/** Types a line with tabs into an interactive shell. The program only prints its arguments, as the shell has completed them. */
+/**
+ * The input for an interactive shell. It replaces `drover` with a function that prints its arguments, and then types a
+ * command line with tabs.
+ */
 const TYPED = 'drover() { echo "got $*."; }\ndrover jo\tru\t-deta\twe\t\nexit\n';
 
 test("bash completes commands, options and files", () => {

@@ -19,7 +19,7 @@ test("the help of `deployment fail` is broken into lines", () => {
   expect(run("deployment", "fail", "-help").out).toContain("the job returns to its last\n  stable version.\n");
 });
 
-test("agent does not ignore a word that looks like a subcommand", () => {
+test("`drover agent` refuses an argument that looks like a subcommand", () => {
   expect(run("agent", "stop")).toMatchObject({ code: 1, err: expect.stringContaining("takes no arguments") as string });
 });
 

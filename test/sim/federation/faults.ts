@@ -5,6 +5,7 @@ import type { Federation, Site } from "./federation.ts";
 import type { FederationFault, WideFault } from "./scenario.ts";
 import type { Users } from "./users.ts";
 
+/** The context in which a fault is injected. `site` is the region that the fault hits. */
 interface Blow {
   readonly federation: Federation;
   readonly users: Users;
@@ -14,7 +15,7 @@ interface Blow {
   readonly random: Prng;
 }
 
-/** A function returns false if its fault cannot be injected at the moment. */
+/** The functions that inject each kind of fault. Each returns false if its fault cannot be injected at the moment. */
 const wideFaults: Readonly<Record<WideFault, (blow: Blow) => boolean>> = {
   "cut-region"(blow) {
     void blow.users.workAlone(blow.site, blow.durationMs);

@@ -9,7 +9,7 @@ import { drawFederation, federationFaults, type FederationScenario } from "./sce
 
 const SEEDS = 100;
 const CHUNK = 25;
-/** A change to the server code can alter a run, so this many seeds are tried if the pinned one no longer shows a mutant. */
+/** The number of seeds to try if the pinned seed no longer exposes a mutant, as can happen when server code changes. */
 const SEARCH_SEEDS = 300;
 const { folder, sim, results } = startSuite("federation");
 const clean: RegionResult[] = [];

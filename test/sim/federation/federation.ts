@@ -8,7 +8,7 @@ import { RolloutChecks } from "./rollout-checks.ts";
 import { RuleChecks } from "./rule-checks.ts";
 import { type FederationScenario, regionNames } from "./scenario.ts";
 
-/** The place of a region in the federation. It gets new machines if the region returns with empty disks. */
+/** One region of the federation. It outlives its `Region`, which is replaced if it returns with empty disks. */
 export class Site {
   readonly name: string;
   readonly number: number;
@@ -35,7 +35,7 @@ export class Site {
     return this.store.sharing.row?.authority;
   }
 
-  /** The region that this one takes for the authority. */
+  /** The name of the region that this one regards as the authority. */
   get follows(): string {
     return this.authority?.region ?? (this.region.federated as Federated).authority;
   }
@@ -55,7 +55,8 @@ export class Site {
     const { scenario, network, rollouts, rules } = this.#federation;
     const { name, number, life } = this;
     const size = scenario.regions[number - 1] as FederationScenario["regions"][number];
-    // One rare path of Raft puts a read off until the next tick, and a server that is alone stops its ticks.
+    // Single servers run without `rare-paths`. One of those paths delays a read until the next Raft tick, but a single
+    // server stops ticking, so the read would never finish.
     const conditions = scenario.conditions.filter((each) => each !== "rare-paths" || size.servers > 1);
     const own = {
       ...scenario,
@@ -105,7 +106,7 @@ export class Federation {
     return this.sites.filter(({ isLost }) => !isLost);
   }
 
-  /** The region that knows the newest authority. If several do, it is one that has never lost its data. */
+  /** The region that knows the newest authority. Among several, the one that has lost its data least often wins. */
   get bestInformed(): Site {
     const epochOf = (site: Site): number => site.authority?.epoch ?? 0;
     return this.living.sort((one, other) => epochOf(other) - epochOf(one) || one.life - other.life)[0] as Site;

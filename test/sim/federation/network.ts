@@ -3,7 +3,7 @@ import { Network } from "../region/network.ts";
 
 const SLOW_FACTOR = 12;
 
-/** One direction of the way between two regions. */
+/** One direction of the network path between two regions. */
 interface Link {
   readonly delayMs: number;
   blockedUntilMs: number;
@@ -14,7 +14,7 @@ interface Link {
 export class WideNetwork extends Network {
   readonly #links = new Map<number, Link>();
 
-  /** Takes the numbers of two regions. */
+  /** Returns the link from one region to another, given their numbers. */
   link(from: number, to: number): Link {
     const key = 10 * from + to;
     const link = this.#links.get(key) ?? {

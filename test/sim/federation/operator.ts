@@ -11,8 +11,8 @@ import type { Users } from "./users.ts";
 const PATIENCE_MS = 10_000;
 
 /**
- * Does what the documentation asks of a person after the faults have ended, and nothing else. Any other help could hide
- * a rollout or a replication that is stuck.
+ * Simulates a human operator after the faults have ended. It does only what the documentation asks for, because any
+ * other help could hide a rollout or a replication that is stuck.
  */
 export class Operator {
   readonly #federation: Federation;
@@ -61,7 +61,7 @@ export class Operator {
       );
   }
 
-  /** Submits a job without a region that is lost for good, if another region waits for that one. */
+  /** If a region is waiting for one that is lost for good, submits the job again without the lost region. */
   #dropLostRegion(jobId: JobKind): void {
     const { living, sites } = this.#federation;
     const lost = sites.find(({ isLost }) => isLost)?.name;
@@ -81,7 +81,7 @@ export class Operator {
     const isHeld = !named.isLost && named.isHolder && named.authority?.id === best.authority?.id;
     const sources = [named.name, best.authority?.previous];
     const hasLostRules = sites.some(({ name, isLost, life }) => sources.includes(name) && (isLost || life > 1));
-    // A first authority never replaces another, so two of them stay until somebody chooses.
+    // Two authorities with epoch 1 never replace each other, so both remain until the operator chooses one.
     const hasTwin =
       best.authority?.epoch === 1 &&
       living.some(({ authority }) => authority?.epoch === 1 && authority.id !== best.authority?.id);
@@ -91,8 +91,9 @@ export class Operator {
   }
 
   /**
-   * A region keeps its rules if it took writes before it knew the real authority. It also keeps them if it is configured
-   * with another authority than the others, which happens only after a region has returned with empty disks.
+   * Whether a region refuses to copy the rules of `holder`. It does so if it accepted writes before it knew the real
+   * authority. It also does so if it is configured with a different authority than the others, which happens only after
+   * a region has returned with empty disks.
    */
   #keepsOwnRules({ store, authority, follows }: Site, holder: Site): boolean {
     if (authority && !store.sharing.row?.hasJoined && rulesOf(store) !== "") return true;

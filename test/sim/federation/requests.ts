@@ -1,4 +1,4 @@
-/** The requests of users about jobs. They go through the real handlers, which decide whether a rollout is needed. */
+/** The job requests of simulated users. They go through the real handlers, which decide whether a rollout is needed. */
 import type { ServerPart } from "#cli/agent";
 import { uncheckedCaller } from "#core/acl";
 import { err, ok, utf8Encode } from "#core/base";
@@ -20,7 +20,7 @@ export function deregistration(id: string, flags: Readonly<Record<"global" | "pu
   return call(jobWrites["job.deregister"], "", id, flags);
 }
 
-/** Answers with the id of the rollout, which is empty for a change in one region. */
+/** Wraps an HTTP handler. The result is the id of the rollout, which is empty for a change in one region. */
 function call(handler: HttpHandler, body: string, id: string, flags: Readonly<Record<string, boolean>>): Handler {
   const query = (name: string): string | undefined => flags[name]?.toString();
   const request = {

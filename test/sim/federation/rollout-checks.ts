@@ -21,7 +21,7 @@ class Past {
   readonly records = new Map<string, RolloutRecord>();
   /** The status of each deployment, and the index at which it got that status. */
   readonly deployments = new Map<string, { readonly status: Deployment["status"]; readonly index: number }>();
-  /** The instances of job versions that were placed, each with the index of its success or with infinity. */
+  /** The placed instances of each job version, with the log index at which each succeeded, or else Infinity. */
   readonly instances = new Map<string, number>();
 
   constructor(name: string, store: Store) {
@@ -41,8 +41,8 @@ class Past {
 }
 
 /**
- * Checks the promises of docs/decisions/0130-regions-take-turns.md after each command of any region. It compares with
- * what has really happened in the other regions, and not with what a region has heard of them.
+ * Checks the guarantees of docs/decisions/0130-regions-take-turns.md after each command of any region. It uses the true
+ * state of the other regions, and not what a region has heard of them.
  */
 export class RolloutChecks {
   readonly #world: World;
@@ -52,7 +52,7 @@ export class RolloutChecks {
   readonly #released = new Set<string>();
   /** The way in which a turn first ended, by rollout and region. */
   readonly #outcomes = new Map<string, "blocked" | "failed">();
-  /** The region that has made a version alone, by the rollout that it had then and the number of the version. */
+  /** The region that created a job version outside a rollout, keyed by its rollout at the time and the version. */
   readonly #localVersions = new Map<string, string>();
 
   constructor(world: World) {
@@ -108,7 +108,8 @@ export class RolloutChecks {
     const { id, jobId, version, coordinator } = rollout;
     if (past.committed.has(id)) throw new Violation("one start", `${past.name} commits ${jobId} v${version} twice`);
     past.committed.add(id);
-    // A region that was removed while it was away had no say in the number, so its numbers are no longer coordinated.
+    // A region commits without a claim if it was removed while it was away. It then had no say in the version number,
+    // so its earlier claims no longer count for the check "one owner".
     if (!past.claimed.has(id)) past.claimed.clear();
     if (past.name !== coordinator) return;
     if (this.#released.has(id))
@@ -186,7 +187,7 @@ export class RolloutChecks {
       throw new Violation("frozen", `${begins} before ${unfinished[0]?.name} is complete`);
   }
 
-  /** A version becomes stable by itself only if no region has failed to deploy it, and none is still deploying it. */
+  /** Checks that a region unblocks automatically only if no region has failed or is still deploying the version. */
   #checkSuccess(past: Past, rollout: Rollout): void {
     const { id, jobId, version } = rollout;
     for (const other of targetsOf(rollout).map(({ name }) => this.#pastOf(name))) {

@@ -11,7 +11,7 @@ interface View {
   readonly role: SharingState["role"];
 }
 
-/** Describes the shared rules of a region. Each write of the simulated users has a description of its own. */
+/** Returns the shared rules of a region as a string. Every simulated write sets a unique `description`. */
 export function rulesOf({ namespaces, policies }: Store): string {
   return [...namespaces.values(), ...policies.rows.values()]
     .map(({ name, description }) => `${name}=${description}`)
@@ -22,7 +22,10 @@ export function rulesOf({ namespaces, policies }: Store): string {
 export class RuleChecks {
   /** Whether a user has asked for `-force`. */
   isForceAllowed = false;
-  /** The rules after the last write. It is undefined after force or the loss of an authority's disks, which may lose writes. */
+  /**
+   * The rules after the last write. It becomes undefined when writes may legitimately be lost, that is, after a forced
+   * takeover or when an authority loses its disks.
+   */
   latest: string | undefined = "";
   readonly #world: World;
   readonly #views = new Map<string, View | undefined>();

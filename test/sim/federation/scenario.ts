@@ -36,7 +36,7 @@ export interface FederationScenario extends Shrinkable {
 }
 
 const short = { hostileMs: 16_000, absenceMs: 12_000 };
-/** Gossip needs minutes to notice that a region is away. Only few runs are long enough for that, because it takes time. */
+/** The durations of a run in which gossip can notice that a region is away. Such runs are slow, so they are rare. */
 const long = { hostileMs: 200_000, absenceMs: 400_000 };
 
 export function drawFederation(seed: number): FederationScenario {

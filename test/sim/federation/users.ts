@@ -12,7 +12,7 @@ import { drawJob, drawRegions } from "./jobs.ts";
 import { deregistration, partsOf, registration } from "./requests.ts";
 import type { FederationChore, JobKind } from "./scenario.ts";
 
-/** The time in which a region that is cut off must start a job of its own. */
+/** The time limit for a region that is cut off to start a local job. */
 const ALONE_MS = 4000;
 const HOPS_MAX = 2;
 const LOOK_MS = 300;
@@ -100,7 +100,7 @@ async function steer(
 /** The simulated users of a federation. */
 export class Users {
   readonly federation: Federation;
-  /** The job that each acknowledged rollout was asked to bring. */
+  /** The submitted job of each acknowledged rollout, by the id of the rollout. */
   readonly submitted = new Map<string, object>();
   #waiting = 0;
   readonly #random: Prng;

@@ -1,6 +1,9 @@
 import type { FederationWitness, Mutant } from "./mutant.ts";
 
-/** As in `region-patches.ts`, `from` and `to` are whole expressions. */
+/**
+ * The known bugs for the simulator of a federation. As in `region-patches.ts`, `from` and `to` must be whole
+ * expressions, because `suite-main.ts` puts both into a conditional expression.
+ */
 export const federationMutants: readonly (Mutant & { readonly witness: FederationWitness })[] = [
   {
     name: "localVersionsCollide",

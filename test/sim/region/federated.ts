@@ -3,7 +3,7 @@ import type { ChangeSet, Store } from "#core/store";
 /** Describes a region that is part of a federation. */
 export interface Federated {
   readonly name: string;
-  /** It is 1 at first, and grows each time that the region returns with empty disks. */
+  /** A counter that starts at 1 and grows each time the region returns with empty disks. */
   readonly life: number;
   /** The address of a server of another region. */
   readonly joins: string;

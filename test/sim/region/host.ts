@@ -29,7 +29,7 @@ export class Host {
   hasPower = true;
   agent: Agent | undefined;
 
-  /** A machine that replaces another at the same address has a higher `life`, which gives it other ids. */
+  /** A machine that replaces another at the same address has a higher `life`, so it draws different random ids. */
   constructor(world: World, name: string, ip: string, conditions: readonly Condition[], life = 1) {
     this.world = world;
     this.name = name;

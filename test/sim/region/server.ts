@@ -111,7 +111,7 @@ export class ServerProcess {
   readonly federation: FederationPart;
   readonly services: UserServices;
   readonly gate: NodeGate;
-  /** A region that is simulated alone has neither these parts nor the gossip pool of all regions, to save time. */
+  /** The parts that work across regions. To save time, a simulation of a single region omits them and the WAN pool. */
   readonly amongRegions: (RolloutsPart & { readonly sharedRules: SharedRules }) | undefined;
   readonly #server: Server;
   readonly #peers: SimulatedPeers;

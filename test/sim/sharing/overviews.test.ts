@@ -20,7 +20,9 @@ async function start(prepare: (us: RulesRegion) => void, world = new RulesWorld(
     (["jobs", "nodes"] as const).every((list) => overviews.get("us", list) && ofUs.get("eu", list));
   const nodes = () => overviews.get("us", "nodes");
   const answers = () => world.sent.filter(({ name }) => name === "overview.read").map(({ answerBytes }) => answerBytes);
-  /** Compression runs in another thread, so the tests cannot say how much simulated time it takes. */
+  /**
+   * Advances the clock until a condition holds. A fixed time would not do, because compression runs in a real thread.
+   */
   const passUntil = async (isMet: () => unknown): Promise<void> => {
     while (!(await isMet())) await time.pass(50);
   };
@@ -47,7 +49,7 @@ test("an overview follows its region, costs little while nothing changes, and ag
   expect(await nodes()?.rows()).toHaveLength(21);
 });
 
-test("the overview of a large region is cut off", async () => {
+test("the overview of a large region is truncated", async () => {
   const { nodes, passUntil } = await start((us) => addNodes(us, 1, 1200, "n".repeat(1000)));
   await passUntil(nodes);
   expect(nodes()?.isTruncated).toBe(true);

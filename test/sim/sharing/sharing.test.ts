@@ -44,7 +44,7 @@ async function started() {
   return parts;
 }
 
-test("rules arrive without delay, with secrets encrypted anew and quotas that apply by region", async () => {
+test("rules arrive without delay, with re-encrypted secrets and quotas that apply by region", async () => {
   const { world, time, eu, us } = await started();
   await us.createToken("own", { global: false });
   await eu.createToken("local", { global: false });
@@ -71,7 +71,7 @@ test("rules arrive without delay, with secrets encrypted anew and quotas that ap
   expect(world.sent.length - messages).toBeLessThan(40);
 });
 
-test("the secret of an auth method is encrypted anew, and follows a change of nothing else", async () => {
+test("the secret of an auth method is re-encrypted, and is copied even if nothing else has changed", async () => {
   const { time, eu, us } = await started();
   for (const secret of ["first-secret", "second-secret"]) {
     const encrypted = orThrow(await eu.cipher.encrypt(utf8Encode(secret), methodContext("sso")));
@@ -172,7 +172,7 @@ test.each([0, 1, 2, 3, 4, 5, 6])(
   },
 );
 
-test("regions follow a restored snapshot, and a disk on which indexes are used again", async () => {
+test("regions follow an authority that restores a snapshot, or reuses indexes on an old disk", async () => {
   const { world, time, eu, us } = await started();
   const saved = eu.snapshot();
   eu.write(policy("lost"));
@@ -263,7 +263,7 @@ test("a pool cannot be deleted while another region uses it, and outlives a dele
   expect(await pools()).toEqual(["all", "default", "own"]);
 });
 
-test("any number of unknown tokens costs few questions, and nobody waits for a silent authority twice", async () => {
+test("lookups of unknown tokens share one request, and a silent authority is awaited only once", async () => {
   const { world, time, eu, us } = await started();
   world.delayMs = 200;
   eu.write(policy("wakes-the-poll"));
@@ -338,7 +338,7 @@ test("a lost authority is replaced only by force, and steps down when it returns
   for (const region of [eu, us, ap]) expect(policiesOf(region)).toEqual(["first", "kept"]);
 });
 
-test("the others follow a region that is forced before it has ever reached the authority", async () => {
+test("the others follow a region that takes the authority by force before it has ever reached the holder", async () => {
   const { world, eu, us } = start();
   eu.isCut = true;
   await world.time.pass(1000);
@@ -369,7 +369,7 @@ test.each(["eu", "us", "ap"] as const)(
   },
 );
 
-test("an authority that has lost its data cannot be bootstrapped, even before the others have told it", async () => {
+test("an authority that has lost its data cannot be bootstrapped, even before it has learnt of the loss", async () => {
   const { world, time, eu } = await started();
   eu.isCut = true;
   eu.wipe();

@@ -26,7 +26,7 @@ export class RulesRegion {
   changeListeners: ((region: string) => void)[] = [];
   term = new AbortController();
   isCut = false;
-  /** Runs after each log entry, before anybody else hears of it. */
+  /** Runs after each log entry is applied, before the replication is notified. */
   afterEntry: (command: Command) => void = () => undefined;
   readonly #world: RulesWorld;
   #applied: (changes: ChangeSet) => void = () => undefined;

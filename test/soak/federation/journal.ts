@@ -3,8 +3,8 @@ import { appendFileSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 
 /**
- * A file to which every task appends a line when it starts, and the trial when it lets a turn end. The order of the
- * lines shows what really ran, whatever the servers report. A label names one version of a job.
+ * A file that records what really ran, whatever the servers report. Every task appends a line when it starts, and the
+ * trial appends one when it ends the turn of a region. A label names one version of a job.
  */
 export class Journal {
   readonly #path: string;

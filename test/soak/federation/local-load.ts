@@ -3,7 +3,7 @@ import type { DistantRegion } from "#test/support";
 import type { Testbed } from "./testbed.ts";
 
 const INTERVAL_MS = 200;
-/** The failures that docs/failover.md describes. The status is 0 if the killed server itself had the request. */
+/** Matches the failures that docs/failover.md describes. The status is 0 if the request went to the killed server. */
 const INTERRUPTED = /^0 |No cluster leader|may or may not take effect/;
 
 /**

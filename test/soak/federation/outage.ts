@@ -4,7 +4,10 @@ import type { Journal } from "./journal.ts";
 import type { Testbed } from "./testbed.ts";
 
 const POLICY = "/v1/acl/policy/shared";
-/** According to docs/regions.md, gossip needs up to four minutes. The limit has a margin for a busy machine. */
+/**
+ * The time limit for gossip to mark unreachable servers as failed. According to docs/regions.md, that takes up to four
+ * minutes. The rest is a margin for a busy machine.
+ */
 const FAILED_MS = 420_000;
 
 interface Members {
@@ -19,7 +22,10 @@ export class Outage {
   readonly #label: string;
   /** The region that sends requests to the one that is away. */
   readonly #caller: DistantRegion;
-  /** The kernel of a killed server goes on sending what that server has forwarded. */
+  /**
+   * Whether a server was killed while it forwarded the write. The write may then arrive late, because the kernel keeps
+   * sending the data of a killed process.
+   */
   #wasCallerKilled = false;
 
   constructor(testbed: Testbed, journal: Journal, away: DistantRegion, label: string) {
@@ -35,7 +41,7 @@ export class Outage {
     await Promise.all([read, this.#forwardWrite(), this.#schedule(), this.#changePolicy()]);
   }
 
-  /** Waits until gossip has given up the servers on the other side of the cut, in all regions. */
+  /** Waits until every region has marked the servers on the other side of the cut as failed. */
   async lastUntilGossipNotices(): Promise<void> {
     const [testbed, away] = [this.#testbed, this.#away];
     const noticed = testbed.regions.map((region) =>
@@ -79,7 +85,7 @@ export class Outage {
     assert.match(text, /No path to region|may or may not take effect/);
   }
 
-  /** Repeats the request if the server that has it is killed. */
+  /** Sends a request through the caller to the region that is away. Repeats it if the forwarding server is killed. */
   async #forward(path: string, body?: object): Promise<{ text: string }> {
     const beganMs = performance.now();
     const answer = await this.#testbed.ask(this.#caller, `${path}?region=${this.#away.name}`, body);

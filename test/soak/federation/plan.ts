@@ -4,7 +4,10 @@ import type { Testbed } from "./testbed.ts";
 
 /** A run has four phases: the submission, and the turns of the three regions. */
 const PHASES = 4;
-/** A submission takes about three round trips, and so does the handover of a turn. */
+/**
+ * The maximum delay before a cut or a kill. A submission and the handover of a turn each take about three round trips,
+ * so the fault can hit at any point in them.
+ */
 const STRIKE_DELAY_MAX_MS = 400;
 const SILENT_KILL_EVERY = 5;
 const FAILURE_EVERY = 5;
@@ -32,14 +35,14 @@ export interface Plan {
   readonly order: readonly DistantRegion[];
   readonly coordinator: DistantRegion;
   readonly submission: (typeof submissions)[number];
-  /** The time from the submission to a cut amid it. */
+  /** The time from the submission to the cut, if the submission is of the kind `cut amid it`. */
   readonly cutDelayMs: number;
   /** The region whose tasks are unhealthy. The rollout ends with its turn. */
   readonly failing: DistantRegion | undefined;
   readonly phases: readonly Phase[];
 }
 
-/** The first round has no slow extras, because CI runs only that one. */
+/** Draws the plan of a round. The first round has no slow faults, because CI runs only that round. */
 export function planOf({ random, regions }: Testbed, round: number): Plan {
   const order = someOf(random, regions, regions.length);
   const failingTurn = round % FAILURE_EVERY === 3 ? random.below(order.length) : undefined;
@@ -49,7 +52,8 @@ export function planOf({ random, regions }: Testbed, round: number): Plan {
   const submission = oneOf(random, submissions);
   const kills = regions.map((region) => {
     const phase = random.below(count);
-    // A rival whose answer is lost would submit again, and its tasks could then rightly start a second time.
+    // Rivals are submitted right after the healing, so no leader is killed then. A rival whose answer is lost would
+    // submit again, and its tasks could then legitimately start a second time.
     const after = phase === 0 && submission === "rivals" ? "cut" : oneOf(random, ["cut", "healing"] as const);
     return { region, isSilent: region === silent, phase, after, delayMs: random.below(STRIKE_DELAY_MAX_MS) };
   });

@@ -6,9 +6,9 @@ import type { Testbed } from "./testbed.ts";
 
 const COUNT = 2;
 const HOUR_NS = 3600e9;
-/** The trial reports the health of the tasks, so a turn lasts exactly as long as the trial needs it. */
+/** The job's `update` block. The trial sets the health of the tasks manually, so it decides when each turn ends. */
 const UPDATE = { MaxParallel: COUNT, HealthCheck: "manual", HealthyDeadline: HOUR_NS, ProgressDeadline: 2 * HOUR_NS };
-/** The answers after which you may submit the job again. The status is 0 if the server was killed. */
+/** Matches the answers after which the job may be submitted again. The status is 0 if the server was killed. */
 const REPEATABLE = /^0 |does not answer|No cluster leader|may or may not take effect|Somebody else/;
 
 interface Deployment {
@@ -92,7 +92,7 @@ export class Rollout {
     const body = { DeploymentID: ID, [isHealthy ? "HealthyAllocationIDs" : "UnhealthyAllocationIDs"]: ids };
     this.#journal.noteEndOfTurn(this.label, region.name);
     testbed.note(`the tasks of ${this.label} in ${region.name} are ${isHealthy ? "healthy" : "unhealthy"}`);
-    // A request that a kill has interrupted may have ended the deployment, which then refuses the repetition.
+    // A request that a kill interrupted may still have ended the deployment. The retry is then refused as "terminal".
     await until(`${region.name} accepts the health of ${ids.join()}`, async () => {
       const { status, text } = await testbed.ask(region, `/v1/deployment/allocation-health/${ID}`, body);
       return status === 200 || text.includes("terminal");
@@ -109,7 +109,7 @@ export class Rollout {
 
   #job(): object {
     const script = `${this.#journal.commandFor(this.label)}; while sleep 5; do :; done`;
-    // A replacement of an unhealthy task would look like a second start.
+    // Rescheduling is disabled, because the replacement of an unhealthy task would look like a second start.
     const group = { Update: UPDATE, ReschedulePolicy: { Attempts: 0, Unlimited: false } };
     const { Job } = scriptJob("web", script, { count: COUNT, group, task: { KillSignal: "SIGKILL" } }) as {
       Job: object;

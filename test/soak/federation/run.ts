@@ -7,11 +7,11 @@ import { type Kill, type Phase, type Plan, planOf } from "./plan.ts";
 import { Rollout } from "./rollout.ts";
 import type { Testbed } from "./testbed.ts";
 
-/** These steps move the rollout on around one cut. */
+/** The steps that advance and check the rollout during and after one cut. */
 interface Steps {
   /** Runs while the region is away. */
   readonly during: () => Promise<unknown>;
-  /** Runs at the end of the cut, and checks that nothing has happened that needs the region. */
+  /** Runs just before the cut heals, and checks that nothing that depends on the absent region has happened. */
   readonly atEnd: () => Promise<unknown>;
   readonly afterwards: () => Promise<unknown>;
 }
@@ -51,7 +51,10 @@ export class Run {
     return this.#rollout.version;
   }
 
-  /** A job that is submitted during a cut is refused. If the cut comes a moment later, either outcome is correct. */
+  /**
+   * Runs the submission phase. A job that is submitted during a cut must be refused. If the cut begins just after the
+   * submission, either outcome is correct.
+   */
   async #begin(phase: Phase, previous: number): Promise<void> {
     const { coordinator, submission, cutDelayMs } = this.#plan;
     const rollout = this.#rollout;

@@ -10,11 +10,11 @@ import { oneOf } from "../region/choices.ts";
 import { type Answer, ask } from "../region/requests.ts";
 import { checkAlive } from "../region/testbed.ts";
 
-/** A submission asks each region twice, and waits up to ten seconds each time. */
+/** The time limit for an answer. A submission asks each region twice, and waits up to ten seconds each time. */
 const ANSWER_MS = 30_000;
 const POLL_MS = 200;
 
-/** The kill of a leader. Its end is infinite until the process has exited. */
+/** The kill of a leader. `endedMs` is Infinity until the process has exited. */
 interface Kill {
   readonly region: DistantRegion;
   endedMs: number;

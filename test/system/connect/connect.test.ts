@@ -93,7 +93,7 @@ describe.runIf(isAvailable)("jobs with connect blocks", () => {
     expect(await region.docker.containers("connect-proxy-stranger")).toHaveLength(1);
   });
 
-  test.concurrent("a transparent proxy finds services by name, and lets nobody in around it", async () => {
+  test.concurrent("a transparent proxy finds services by name, and callers cannot bypass it", async () => {
     await region.allow("shop", "api");
     const proxy = sidecar("transparent_proxy {}", block("config", 'envoy_prometheus_bind_addr = "0.0.0.0:9102"'));
     const server = task("/bin/sh", "-c", "echo open >local/index.html; exec busybox httpd -f -p 8080 -h local");
@@ -169,7 +169,7 @@ describe.runIf(isAvailable)("jobs with connect blocks", () => {
 
   test.concurrent("a proxy whose token may not have a certificate is neither healthy nor registered, and says why", async () => {
     const thief = host + service("thief", "http", gateway("terminating", block("service", 'name = "api"')));
-    // Another test gives the server the permission to write the entry.
+    // Retry until the concurrent test of the ingress gateway has allowed the server to write gateway entries.
     await until(
       "the job is accepted",
       () =>

@@ -17,7 +17,7 @@ interface Allocation {
   readonly AllocatedResources: { Shared: { Ports: { Label: string; Value: number; HostIP: string }[] } };
 }
 
-/** Sends a request on a new connection, so that the proxies of a TCP service must shake hands again. */
+/** Sends a request on a new connection, which forces a new TLS handshake between the proxies of a TCP service. */
 function ask(port: number, path = "/"): Promise<string> {
   return new Promise((resolve) => {
     const answered = get({ host: "127.0.0.1", port, path, agent: false }, (answer) =>

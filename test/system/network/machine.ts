@@ -87,7 +87,7 @@ export class Machine {
     this.agent = await AgentProcess.start(args, this.folder, this.#ports, "node", this.wrapper);
   }
 
-  /** The words that make a command run on this machine. */
+  /** The prefix that makes a command run on this machine. */
   get wrapper(): string[] {
     return ["nsenter", ...this.#entry];
   }

@@ -12,7 +12,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { methods } from "#core/rpc";
 import { checkout, drover, until } from "#test/support";
 
-/** The cluster also uses the ports after this one, so this port lies above the ranges that other tests use. */
+/** The cluster uses a range of ports that begins here. The range lies above those of the other tests. */
 const port = ["-http-port", String(32_100 + 100 * randomInt(6))];
 const size = ["-regions", "eu,ap", "-servers", "3", "-clients", "1"];
 const cluster = spawn(process.execPath, [join(checkout, "bin/drover"), "cluster", ...size, ...port]);
@@ -41,7 +41,7 @@ afterAll(async () => {
   await exited;
 });
 
-test("the certificate of another region's server opens no stream of a node", async () => {
+test("the certificate of another region's server cannot open a node stream", async () => {
   const address = JSON.parse(await send("ap-server-1", "/v1/status/leader")) as string;
   const statusFor = async (name: string): Promise<unknown> => {
     const tls = { ca: fileOf("ca.pem"), cert: fileOf(`${name}.pem`), key: fileOf(`${name}-key.pem`) };

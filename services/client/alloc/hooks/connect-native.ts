@@ -9,8 +9,8 @@ import type { TaskContext, TaskHook } from "./contract.ts";
 const CONSUL_SOCKET = "consul.sock";
 
 /**
- * Gives a task that speaks the protocol of the mesh itself a socket that leads to the Consul agent. The task may be in
- * a network or container from which it cannot reach that agent.
+ * Gives a Connect-native task, which joins the mesh without a proxy, a socket that is relayed to the Consul agent. The
+ * task may be in a network or container from which it cannot reach that agent directly.
  */
 export const connectNative: TaskHook = {
   name: "connect-native",

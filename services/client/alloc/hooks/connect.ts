@@ -83,7 +83,10 @@ function sidecarsOf({ group }: GroupInJob): string[] {
   return proxiesIn(group).flatMap(({ task }) => (task.lifecycle?.hook === "prestart" ? [task.name] : []));
 }
 
-/** Resolves references as for the services of the group, so that a proxy agrees with its registration. */
+/**
+ * Returns the input from which the proxies of a group are defined. Variables are interpolated in the same scope as for
+ * the group's services, so that the configuration of a proxy matches its registration in Consul.
+ */
 export function connectFrom(context: AllocContext): ConnectFrom {
   const { allocation, group, environment } = context;
   const scope = scopeOf({ ...context, task: empty(Task) }, environment);
@@ -104,7 +107,7 @@ async function serve(context: TaskContext): Promise<Result<ServedProxy>> {
     adsSocket: socketPathOf(context.scope(), ADS_SOCKET),
     adminSocket: socketPathOf(context.scope(), ADMIN_SOCKET),
     adminBind: adminPlaceOf(group, task),
-    // Links are refused, because a task could otherwise lead the agent to the Envoy of another allocation.
+    // Symbolic links are refused, because a task could use one to point the agent at the Envoy of another allocation.
     pinAdmin: () => pinInside(dirname(taskPlaces.root), join(taskPlaces.secrets, ADMIN_SOCKET)),
     changed: () => changed(),
   });
@@ -124,7 +127,8 @@ async function serve(context: TaskContext): Promise<Result<ServedProxy>> {
 function hostsFollower(context: TaskContext, served: ServedProxy): () => void {
   const file = context.added.network?.hostsFile;
   const block = proxyOf(context)?.service.connect?.sidecarService?.proxy?.transparentProxy;
-  // The file is left alone until the first snapshot, because it still lists the services of an Envoy that was taken over.
+  // The file is left alone until the first snapshot of the mesh arrives. If this agent has taken over a running Envoy,
+  // the file still lists that Envoy's services, and they must not be erased.
   let written = served.hosts;
   return () => {
     if (!file || !block || block.noDns || served.hosts === written) return;

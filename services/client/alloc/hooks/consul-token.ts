@@ -10,8 +10,8 @@ import { ABORTED } from "./hook-runner.ts";
 import { writeToken } from "./token-file.ts";
 
 /**
- * Gives a task with a `consul` block the token of its identity, and the task of a native mesh service the token of that
- * service. A task never gets the token of the agent.
+ * Gives a task a Consul token. A task with a `consul` block gets the token of its own identity, and the task of a
+ * Connect-native service gets the token of that service. A task never gets the token of the agent.
  */
 export const consulToken: TaskHook = {
   name: "consul-token",

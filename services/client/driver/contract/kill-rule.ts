@@ -1,6 +1,6 @@
 /** Says how to end a run: it gets `signal`, and SIGKILL if it still runs after `timeoutMs`. */
 export interface KillRule {
-  /** Undefined stands for the default of the driver. */
+  /** If this is undefined, the driver's default signal is used. */
   readonly signal: string | undefined;
   readonly timeoutMs: number;
 }

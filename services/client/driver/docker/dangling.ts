@@ -38,8 +38,8 @@ export async function removeDangling(
 }
 
 /**
- * Stops the tasks, or removes all containers, of a driver whose agent is not running. Returns the number of tasks that
- * were running.
+ * Cleans up after a driver whose agent is not running. Depending on `how`, it stops the tasks or removes all
+ * containers. Returns the number of tasks that were running.
  */
 export async function endLeftovers(
   stateDirectory: string,
@@ -67,8 +67,8 @@ export async function endLeftovers(
 }
 
 /**
- * Stops a container. The daemon's own request for that is not used, because it cannot name a signal in all versions of
- * the API, and a long `kill_timeout` would exceed the time that the daemon has for an answer.
+ * Stops a container by sending it signals. The daemon's `stop` endpoint is not used, because some API versions do not
+ * let it choose the signal, and a long `kill_timeout` would exceed the timeout for requests to the daemon.
  */
 async function stop(daemon: Daemon, id: string, rule: KillRule, timers: Timers): Promise<Result<unknown>> {
   for (const { signal = "SIGTERM", timeoutMs } of [rule, { signal: "SIGKILL", timeoutMs: KILL_MS }]) {

@@ -44,7 +44,8 @@ function containerDriver(setup: Setup): Driver {
     name: setup.name,
     capabilities: { filesystem: "image", canMount: true },
     defaultKillSignal: "SIGTERM",
-    // Podman can join any network namespace, but Docker only that of another container.
+    // Docker can join only the network namespace of another container, so this driver has to create the group's
+    // network. Podman can join any namespace.
     ...(setup.name === "docker" && { groupNetwork }),
     fingerprint: () => probe.fingerprint(),
     async start(request, watcher, signal = new AbortController().signal) {
@@ -66,8 +67,8 @@ function containerDriver(setup: Setup): Driver {
 }
 
 /**
- * Stops the containers of an agent that is not running by their kill rules, or removes them. Returns the number of tasks
- * that were running.
+ * Cleans up the containers of an agent that is not running. Depending on `how`, it stops them according to their kill
+ * rules or removes them. Returns the number of tasks that were running.
  */
 export async function endContainers(
   driversDirectory: string,

@@ -19,11 +19,14 @@ class EnvoyDriver extends IsolatingDriver<SettingValues<typeof envoyPlugin>> {
   readonly name = ENVOY_DRIVER;
   protected readonly worksUnisolated = true;
   readonly #probe = new ToolProbe();
-  #looks = 0;
+  #detections = 0;
 
-  /** The version is left for the second look, a few seconds later, because asking for it would delay the agent's start. */
+  /**
+   * Finds Envoy and checks its version. The first call skips the version check, because running `envoy --version` would
+   * delay the agent's start. The second call follows a few seconds later.
+   */
   protected async detect(): Promise<Result<Record<string, string>>> {
-    const [binary, isFirst] = [this.#findEnvoy(), this.#looks++ === 0];
+    const [binary, isFirst] = [this.#findEnvoy(), this.#detections++ === 0];
     if (!binary.ok) return binary;
     if (isFirst) return ok({});
     const output = await this.#probe.output(binary.value, "--version");
@@ -38,7 +41,10 @@ class EnvoyDriver extends IsolatingDriver<SettingValues<typeof envoyPlugin>> {
     return binary.ok ? ok({ ...config.value, command: binary.value, readable: [binary.value] }) : binary;
   }
 
-  /** A job that asked for a container may get this driver instead, and must not gain a shell on the node by that. */
+  /**
+   * Runs a command in the task, but only if the task is isolated. A job that asked for a container may get this driver
+   * instead, and that substitution must not give it a shell on the node.
+   */
   override exec(runId: string, request: ExecRequest, signal: AbortSignal): Promise<Result<ExecSession>> {
     if (this.runOf(runId)?.bundle !== undefined) return super.exec(runId, request, signal);
     return Promise.resolve(err("denied", "this Envoy runs without isolation, so no commands can run in its task"));

@@ -34,8 +34,8 @@ export function auditDenial(request: ApiRequest, { code, hint = "" }: Failure, {
 }
 
 /**
- * Records an action that was forwarded to another region. Only that region knows the caller, so anything but a success
- * counts against the budget of the caller's address.
+ * Records an action that was forwarded to another region. Only that region authenticates the caller, so here a failed
+ * request counts against the audit log's budget for the caller's address, as an anonymous request would.
  */
 export function auditForwarded(request: ApiRequest, region: string, status: number, { audit, state }: HttpPorts): void {
   if (!audit || !isAction(request)) return;

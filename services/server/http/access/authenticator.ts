@@ -29,7 +29,10 @@ export function credentialsOf(headers: IncomingHttpHeaders): Credentials {
   return { token: token ?? "", isFromTask: headers["x-drover-task-api"] !== undefined };
 }
 
-/** Says whether a token may be a global one that has not arrived yet. Identities contain dots, and are never shared. */
+/**
+ * Whether a token is unknown here, and may be a global token that has not been replicated yet. Signed identities, which
+ * contain dots, are excluded because they are never replicated.
+ */
 export function isUnknownSecret(token: string, { tokens }: Store): boolean {
   return token !== "" && !token.includes(".") && !tokens.withSecretHash(hashSecret(token));
 }

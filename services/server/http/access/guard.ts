@@ -61,7 +61,10 @@ export class Guard {
     return { kind: "upgrade", serve: (socket) => this.#serve(socket, reply, check) };
   }
 
-  /** Checks a request that other regions answer. Returns it with its caller, or returns the reply that refuses it. */
+  /**
+   * Checks a request without running its handler, for requests that are answered with the data of other regions.
+   * Returns the request with its caller, or the reply that refuses it.
+   */
   admit(sent: ApiRequest, credentials: Credentials): ApiRequest | Reply {
     const verdict = this.#check(sent, credentials);
     return verdict.refusal ? this.#refuse(verdict, verdict.refusal) : verdict.request;

@@ -7,7 +7,7 @@ import { systemTimers as timers } from "#cli/platform";
 import type { HttpPorts } from "../ports.ts";
 import { onHandshake } from "./handshake.ts";
 
-test("an unknown token waits for the authority, and the messages after it keep their order", async () => {
+test("a handshake with an unknown token waits for replication, and later messages keep their order", async () => {
   const events: string[] = [];
   const catchUp = async (): Promise<void> => {
     await new Promise(setImmediate);

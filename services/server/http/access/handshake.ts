@@ -30,7 +30,7 @@ async function shakeHands(
 ): Promise<void> {
   const [token, messages] = [tokenIn(first), [first]];
   if (isUnknownSecret(token, ports.state.store())) {
-    // A paused socket still emits the messages that it has already received.
+    // Collect further messages during the wait, because a paused socket still emits those that it has already received.
     const keep = (bytes: Buffer): void => void messages.push(bytes);
     socket.on("message", keep).pause();
     await ports.sharedRules.catchUp();

@@ -142,7 +142,7 @@ function flagOf({ query }: ApiRequest, field: string, byDefault: boolean): Resul
   return err("bad_request", `failed to parse ${field} field to boolean: ${cause}`, { field });
 }
 
-/** Only nodes of Nomad have the migration token that this endpoint asks for. Those of Drover use RPC instead. */
+/** Always fails. Nomad's nodes use this endpoint to migrate ephemeral disks, but Drover's nodes do that over RPC. */
 const snapshot: Handler = (request, { state }) =>
   state.store().allocations.slotOf(allocIdOf(request)) === undefined
     ? failed(failure("invalid", "allocation not found"))

@@ -138,7 +138,8 @@ async function walk<R, S>(
   };
   let isChecked = false;
   const find = (store: Store): Result<Found> => {
-    // The first search reports a wrong request at once. Later ones leave the rows to the query that encodes the answer.
+    // The first call selects the rows at once, so that an invalid request fails without blocking. Later calls put that
+    // off until the answer is encoded.
     const checked = isChecked ? undefined : listing.rows(store, request);
     isChecked = true;
     if (checked?.ok === false) return checked;

@@ -38,7 +38,7 @@ export function endsMultiregion(store: Store, namespace: string, jobId: string):
   return Boolean(store.rollouts.get(namespace, jobId)?.staged) || peerRegionsOf(store, namespace, jobId).length > 0;
 }
 
-/** Warns of the regions in which registering the job would stop it. */
+/** Returns a warning for each region that the job no longer lists, because registering the job would stop it there. */
 export function removalWarnings(store: Store, { namespace, id, multiregion }: Job): string[] {
   return peerRegionsOf(store, namespace, id)
     .filter((peer) => !multiregion?.regions?.some(({ name }) => name === peer))
@@ -73,13 +73,16 @@ export async function registerInRegions(
   return submit(wish, rollout, request, ports);
 }
 
-/** Returns the stored version of which a submitted job is a copy, if it is one. */
+/** Returns the stored version from which a submitted job was copied, or undefined if the job is not a copy. */
 function originalOf(store: Store, namespace: string, { id, version, createIndex }: JobDraft): Job | undefined {
   const stored = store.jobVersion(namespace, id ?? "", version ?? 0);
   return stored?.createIndex === createIndex ? stored : undefined;
 }
 
-/** A plain index describes only this region, except that 0 asks for a job that is new everywhere. */
+/**
+ * Returns the modify index that the job must have in each region. A check token lists one for every region. Without a
+ * token, the index applies only to this region, except that 0 requires the job to be new in all regions.
+ */
 function checkIndexesOf(
   { checkToken, enforceIndex, jobModifyIndex }: RegionalRegistration,
   targets: readonly string[],
@@ -99,7 +102,9 @@ function checkIndexesOf(
   });
 }
 
-/** Whether a global stop concerns other regions. That is also so if the job has been purged only from this one. */
+/**
+ * Whether a global stop of the job concerns other regions. It still does after the job was purged only from this one.
+ */
 export function hasRegions({ rollouts }: Store, namespace: string, jobId: string): boolean {
   const record = rollouts.get(namespace, jobId);
   if (!record?.rollout) return false;
@@ -133,7 +138,9 @@ async function submit(
   return ok({ ...accepted.value, evalCreateIndex: accepted.value.evalId === "" ? 0 : accepted.value.index });
 }
 
-/** The answer depends on other regions, so blocking queries are not supported. */
+/**
+ * Returns the progress of a job's rollout. Blocking queries are not supported, because other regions supply the data.
+ */
 const progress: Handler = async ({ namespace, params }, ports) => {
   const jobId = params["id"] ?? "";
   const index = ports.state.store().rollouts.get(namespace, jobId)?.modifyIndex ?? 0;

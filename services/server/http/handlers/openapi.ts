@@ -7,7 +7,9 @@ export async function loadOpenApi(): Promise<OpenApiDocument> {
   return (await import("../openapi/document.ts")).openApiDocument();
 }
 
-/** Creates a handler that encodes the document only once, because callers need no token for it. */
+/**
+ * Creates a handler that encodes the document only once. The endpoint needs no token, so its requests must be cheap.
+ */
 function describing(): Handler {
   let reply: Promise<Reply> | undefined;
   const encode = (document: OpenApiDocument): Reply => ({

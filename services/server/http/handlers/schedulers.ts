@@ -9,7 +9,7 @@ const SettingsBody = struct("SchedulerWorkers", {
   types: list(2, text),
 });
 
-/** The words with which Nomad describes a worker: its status, and that of its workload. */
+/** Maps the activity of a worker to the `status` and `workload_status` that Nomad's API reports. */
 const WORDS = {
   paused: { status: "Paused", workload_status: "Paused" },
   waiting: { status: "Started", workload_status: "WaitingToDequeue" },

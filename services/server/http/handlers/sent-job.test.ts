@@ -10,7 +10,7 @@ test.each([
   { id: "decoy", ID: "web" },
   { ID: "web", id: null },
   { ID: "web", multiregion: null, Multiregion: { Regions: [{ Name: "us" }] } },
-])("a job that repeats a field is named as it is decoded: %j", (job) => {
+])("if a job repeats a field, nameSent uses the same value as the decoder: %j", (job) => {
   const { id, multiregion } = orThrow(jsonReader(Job, "draft")(job));
   const request = { auditDetails: {} } as ApiRequest;
   const named = nameSent({ job, namespace: "" }, request, { region: "eu" } as HttpPorts, undefined);

@@ -53,7 +53,10 @@ export function nameSent(
   return ok({ id: ownId, namespace, isMultiregion: Boolean(memberOf(job, "multiregion")), context });
 }
 
-/** Returns the region and namespace of the job in a body. A job for another region has been forwarded before this. */
+/**
+ * Returns the region and namespace of the job in a body. The region is always this one, because a job for another
+ * region is forwarded before it gets here.
+ */
 export function contextOf({ namespace }: SentJob, request: ApiRequest, ports: HttpPorts): AdmissionContext {
   return { region: ports.region, namespace: request.namedNamespace ?? (namespace || undefined) };
 }

@@ -16,7 +16,7 @@ const list: Handler = (request, ports) => {
       rows: (store) => rowsFrom(store.timelines.rows, request.options.prefix.toLowerCase(), request),
       isShown: (row) => isWanted(row) && (!job || row.jobId === job || row.parentId === job),
       token: createdTokenOf(request),
-      // Filters see only this form too, so they cannot be used to probe the logs.
+      // Filter expressions are evaluated on this stub too, so they cannot be used to probe the content of the logs.
       stub: (row) => ({ ...row, events: null, logs: null }),
       index: (store) => store.tableIndex("timelines"),
     },

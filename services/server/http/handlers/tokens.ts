@@ -78,7 +78,8 @@ const put: Handler = async (request, { tokens, state }) => {
   if (!["", accessorId].includes(accessorOf(request)))
     return failed(failure("bad_request", "ACL token accessor does not match request path", { field: "AccessorID" }));
   if (accessorId === "") return written(await tokens.create(sent.value));
-  // An update names the token in its path, and may repeat the secret. It must never bring back a deleted token.
+  // Only the create endpoint can upload a token. An update may also contain the secret, but it must never bring back a
+  // deleted token.
   const isNew = request.endpoint === "acl.token.create" && !state.store().tokens.get(accessorId);
   const isUpload = isNew && sent.value.secretId.reveal("authenticate") !== "";
   return written(await (isUpload ? tokens.upload(sent.value) : tokens.update(sent.value)));

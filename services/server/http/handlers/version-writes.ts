@@ -67,7 +67,8 @@ function registerEarlier(
   if (job.multiregion === null && !endsMultiregion(ports.state.store(), namespace, job.id))
     return ports.jobs.register(registration, "revert");
   const copy = orThrow(parseJson(encodeJson(Job, job)));
-  // The regions may agree on another version first, so an enforced prior version must be checked again with theirs.
+  // Another rollout may commit a newer version first. If the caller enforces a prior version, the rollout therefore
+  // checks the job's modify index again.
   const options = { namespace, enforceIndex: isEnforced, checkToken: "", policyOverride: false };
   return registerInRegions({ ...registration, ...options, job: copy }, "revert", request, ports);
 }

@@ -108,7 +108,7 @@ const deleteClaim: Handler = async (request, ports) => {
     : failed(deleted.failure);
 };
 
-/** This version cannot run CSI plugins, so there are none. */
+/** Lists the CSI plugins. The list is always empty, because this version cannot run them. */
 const listPlugins: Handler = (request, ports) => {
   const type = request.query("type") ?? "";
   if (type === "csi") return json("[]", indexHeaders(1, ports));

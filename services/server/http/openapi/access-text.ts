@@ -45,6 +45,7 @@ export function accessText(access: Access): string {
   }
 }
 
+/** Returns the name of the query parameter on which an access rule depends, by recording which one `choose` reads. */
 function decidingName({ choose }: Extract<Access, { scope: "by-query" }>): string {
   let asked = "";
   choose((name) => void (asked = name));

@@ -17,14 +17,14 @@ import { RevertBody, StableBody, TagBody } from "../handlers/version-writes.ts";
 import * as answers from "./answers.ts";
 import type { Shape } from "./shapes.ts";
 
-/** Says what an endpoint receives and answers. An empty row means that neither has a body. */
+/** Says what an endpoint receives and answers. An empty object means that neither request nor answer has a body. */
 export interface Contents {
   /** The noun with which the handler decodes the body. */
   readonly body?: Shape;
   /** The media types of a body that is not a single JSON value. */
   readonly rawBody?: readonly string[];
   readonly answer?: Shape;
-  /** The rows of a list that has pages and filters. */
+  /** The noun of the rows, if the answer is a list with pagination and filters. */
   readonly page?: Struct;
   readonly rawAnswer?: readonly string[];
   /** The status of an answer without a body, if it is not 200. */
@@ -40,7 +40,10 @@ const TEXT = ["text/plain"];
 const JSON_OR_TEXT = ["application/json", ...TEXT];
 const ARCHIVE = ["application/x-gzip"];
 
-/** The handlers leave the job in a body undecoded, because another thread checks it. */
+/**
+ * Adds the member `Job` to the shape of a body. The handlers' own nouns do not describe the job, because they pass it
+ * undecoded to the thread that checks it.
+ */
 const withJob = (of: Struct): Shape => ({ of, members: { Job: { draft: model.Job } } });
 const overridable = {
   query: { policy_override: { type: "bool", help: "accept violations of soft-mandatory admission policies" } },

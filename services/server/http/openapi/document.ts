@@ -24,7 +24,7 @@ const common = {
   reverse: ["bool", "list the rows in the opposite order"],
 } as const;
 
-/** The groups of endpoints, each with the beginnings of its paths. The first match counts. */
+/** The tags that group the endpoints, each with a pattern for its paths. The first match wins. */
 const tags: readonly (readonly [string, RegExp])[] = [
   ["Jobs", /^\/v1\/(?:job|validate|scaling)/],
   ["Allocations", /^\/v1\/(?:allocation|client\/(?:allocation|fs|logs))/],

@@ -20,7 +20,10 @@ export type Shape =
   | { readonly anyOf: readonly Shape[] }
   | { readonly members: Readonly<Record<string, Shape>>; readonly of?: Struct };
 
-/** An answer has all its fields. In the input of a request and in a draft of a job, every field may be left out. */
+/**
+ * Says where a shape is used. In an answer, its fields are required unless they are declared optional. In the input of
+ * a request and in a draft of a job, every field may be left out.
+ */
 export type Use = "answer" | "input" | "draft";
 
 const suffixes: Readonly<Record<Use, string>> = { answer: "", input: "Input", draft: "Draft" };
@@ -63,7 +66,7 @@ export class Schemas {
     const known = this.#named.get(name);
     assert(known === undefined || known.noun === noun, () => `two nouns of the API have the name ${noun.name}`);
     if (known === undefined) {
-      // The entry comes first, because a noun may contain itself.
+      // Register the entry before building its schema, because a noun may refer to itself.
       const entry = { noun, schema: {} };
       this.#named.set(name, entry);
       entry.schema = this.#object(noun, {}, use);

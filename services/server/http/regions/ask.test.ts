@@ -21,7 +21,7 @@ function ask(url: string, timeoutMs: number) {
   return askRegion("us", { ...question, timeoutMs }, { connectToRegion, timers });
 }
 
-test("a question names its region, carries the token, and is repeated after a hang-up", async () => {
+test("a request names its region, carries the token, and is repeated after a hang-up", async () => {
   const answer = { status: 403, chunks: [Buffer.from("/flaky?region=us&prefix=a secret")] };
   expect(await ask("/flaky?region=*&prefix=a", 20_000)).toMatchObject(ok(answer));
 });

@@ -10,7 +10,7 @@ import { unanswered, withRegion } from "./forward.ts";
 
 const ANSWER_BYTES_MAX = 64 * 1024 * 1024;
 
-/** A request that changes nothing, because it may be sent more than once. */
+/** An HTTP request to a region. It must not change anything, because it may be sent more than once. */
 export interface RegionQuestion {
   /** The path with its query. The parameter `region` is replaced. */
   readonly url: string;
@@ -29,7 +29,7 @@ export interface RegionQuestion {
 export interface RegionAnswer {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
-  /** The body is not joined, because that would block the event loop if it is long. */
+  /** The chunks of the body. They are not joined, because joining a long body would block the event loop. */
   readonly chunks: readonly Buffer[];
 }
 

@@ -16,7 +16,10 @@ const ABOUT_AGENT = /^\/(?:$|ui\/|v1\/(?:metrics|regions|agent\/(?!monitor|host|
 const JobRegion = struct("Job", { region: text(1), multiregion: any(2) });
 const BodyRegions = struct("RequestRegions", { region: text(1), job: ref(2, () => JobRegion, { nullable: true }) });
 
-/** The query takes precedence over the body, and the body over its job. The handler reports an unreadable body. */
+/**
+ * Returns the region that the body of a job request names. A region in the query takes precedence over the body's
+ * `Region`, which takes precedence over the job's. An unreadable body is left for the handler to report.
+ */
 const regionOfJob: RegionRule = (request) => {
   const body = request.query("region") ? undefined : decodeSharedBody(BodyRegions, request);
   const named = body?.ok ? body.value.region || body.value.job?.region : undefined;
@@ -31,7 +34,10 @@ const rules: ReadonlyMap<EndpointName, RegionRule> = new Map([
   ["job.validate", regionOfJob],
 ]);
 
-/** Clients copy the region `global` of a stored multi-region job into the query, where it means any region. */
+/**
+ * Whether a request submits a multi-region job while no region is really named `global`. API clients copy the region
+ * `global` from such a job into the query, where it then means any region.
+ */
 function isMultiregionJob(request: ApiRequest, ports: HttpPorts): boolean {
   if (rules.get(request.endpoint) !== regionOfJob || ports.agent.regions().includes("global")) return false;
   const body = decodeSharedBody(BodyRegions, request);

@@ -32,12 +32,15 @@ const supported: ReadonlySet<EndpointName> = new Set([
   "service.read",
 ] as const);
 
-/** A longer answer is sent in the parts in which it has arrived, and is neither indented nor compressed. */
+/**
+ * The maximum size of an answer that is joined into one string. A longer one is streamed in the chunks in which it has
+ * arrived, and is neither indented nor compressed.
+ */
 const JOINED_BYTES_MAX = 1024 * 1024;
 
 /**
- * Lets the leader answer, because it has the newest tokens and policies. Without a leader, this server answers, because
- * the other regions may still be there.
+ * Validates a request for all regions and forwards it to the leader, which has the newest tokens and policies. Without
+ * a leader, this server answers, because the other regions may still be reachable.
  */
 export async function prepareEverywhere(
   request: ApiRequest,

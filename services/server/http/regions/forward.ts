@@ -17,7 +17,7 @@ export async function bringToRegion(
   ports: HttpPorts,
 ): Promise<Result<"forwarded">> {
   const requestId = received.requestId ?? randomUUID();
-  // The node of this agent is no default for a request in another region.
+  // Drop this agent's node ID, which must not serve as the default node in another region.
   const request = { ...received, requestId, agentNodeId: undefined };
   exchange.response.setHeader(REQUEST_ID_HEADER, requestId);
   const sent = await send(region, request, { ...exchange, url: withRegion(exchange.url, region) }, ports);
@@ -29,7 +29,7 @@ export async function bringToRegion(
   return sent.ok ? ok("forwarded") : sent;
 }
 
-/** Repeats the id of a request in its response, and logs it if the request comes from another region. */
+/** Echoes the ID of a request in its response, and logs the request if it comes from another region. */
 export function noteArrival(request: ApiRequest, response: ServerResponse, ports: HttpPorts): void {
   if (request.requestId === undefined) return;
   response.setHeader(REQUEST_ID_HEADER, request.requestId);
@@ -51,7 +51,7 @@ export function unanswered(region: string): Result<never> {
   });
 }
 
-/** Returns the status of the answer. */
+/** Sends a request to a region, retrying it if it is a read. Returns the status of the answer. */
 async function send(
   region: string,
   request: ApiRequest,

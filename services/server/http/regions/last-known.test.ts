@@ -24,7 +24,7 @@ function start() {
   return { clock, known, questionOf, partOf };
 }
 
-test("an answer is shown with its age, and only to its token while that may see all its namespaces", async () => {
+test("an answer is recalled with its age, only for the same token and if all its namespaces are visible", async () => {
   const { clock, known, questionOf, partOf } = start();
   const part = partOf('[{"Namespace":"shop"},{"Namespace":"bank"}]');
   for (const region of ["us", "independent"]) known.remember(questionOf("/a", {}, region), part);
@@ -41,7 +41,7 @@ test("an answer is shown with its age, and only to its token while that may see 
   expect(await known.recall(questionOf("/a"))).toBeUndefined();
 });
 
-test("the answers that were used least recently make room, and a long one is not kept", async () => {
+test("the least recently used answers are evicted first, and a long answer is not kept", async () => {
   const { known, questionOf, partOf } = start();
   for (let count = 0; count < 40; count++) {
     known.remember(questionOf(`/${count}`), partOf("x".repeat(1_000_000)));

@@ -43,7 +43,8 @@ export class LastKnown {
   }
 
   async recall(question: Question): Promise<Part | undefined> {
-    // Only a region that shares the rules gives out overviews. In any other, the token may have been revoked unnoticed.
+    // Recall data only for a region that shares this region's rules, which an overview from it proves. Any other region
+    // may have revoked the token without this one noticing.
     if (!this.#ports.overviews.get(question.region, "jobs")) return undefined;
     const [answer, overview] = [this.#answerTo(question), await fromOverview(question, this.#ports)];
     return answer && (answer.ageNs ?? 0) <= (overview?.ageNs ?? Infinity) ? answer : overview;
@@ -74,7 +75,10 @@ export class LastKnown {
   }
 }
 
-/** An answer belongs to one token with one version of its permissions. A restore can reuse a version. */
+/**
+ * Returns the cache key of a question. An answer belongs to one token and one version of its permissions. The key also
+ * contains the index of the last restore, because version numbers can repeat after a restore.
+ */
 function keyOf({ region, url, request: { caller, body } }: Question, { state }: Ports): string {
   const asker = [caller.accessorId, caller.permissions.version, state.store().restoration.index];
   return createHash("sha256")
@@ -82,7 +86,10 @@ function keyOf({ region, url, request: { caller, body } }: Question, { state }: 
     .digest("base64");
 }
 
-/** The region may have answered before a narrower policy reached it, so the key alone is not enough. */
+/**
+ * Whether the caller may see all namespaces in a remembered answer. The cache key does not guarantee that, because the
+ * region may have answered before a stricter policy was replicated to it.
+ */
 function isVisible(json: Buffer, { sees }: ApiRequest): boolean {
   return !sees || [...json.toString().matchAll(/"Namespace":"([\w-]{1,128})"/g)].every(([, name = ""]) => sees(name));
 }

@@ -17,7 +17,10 @@ type Ports = Pick<HttpPorts, "overviews" | "yieldQueue">;
 interface Kind<T> {
   readonly name: OverviewName;
   readonly noun: Struct<T>;
-  /** The fields that mean the same in a row as in the whole object, to which the filters of the live list apply. */
+  /**
+   * The fields that a filter may use. The live list filters whole objects, so only the fields that mean the same in a
+   * row of the overview are allowed.
+   */
   readonly filterable: readonly (keyof T & string)[];
   readonly isShown: (row: T, request: ApiRequest) => boolean;
   readonly token: (row: T) => string;

@@ -81,7 +81,7 @@ export async function consultAuthority(
     auditDenial(request, failure, ports);
     return { ok: false, failure };
   }
-  // The answer waits for the copy of the change, so that the caller's next request in this region sees it.
+  // The answer is held back until the change has been replicated here, so that the caller's next request sees it.
   const sent = await bringToRegion(
     region,
     request,
@@ -94,7 +94,7 @@ export async function consultAuthority(
   });
 }
 
-/** An unreadable body names nothing. The handler reports the error. */
+/** Returns the names of rules in a request body, or undefined if the body is unreadable. The handler reports that. */
 function namesIn(request: ApiRequest) {
   const names = decodeSharedBody(RuleNames, request);
   return names.ok ? names.value : undefined;
@@ -109,7 +109,8 @@ function needsAuthority(request: ApiRequest, { tokens, signIn }: Store): boolean
   const accessorId = params["id"] || namesIn(request)?.accessorId;
   const known = accessorId ? tokens.get(accessorId) : undefined;
   if (known) return known.global;
-  // A new token may bring its own accessor. Any other unknown token may be a global one that has not arrived yet.
+  // A create request may choose its own accessor ID, so its `Global` field decides. In other requests, an unknown
+  // accessor may belong to a global token that has not been replicated yet.
   return accessorId && endpoint !== "acl.token.create" ? true : namesIn(request)?.global === true;
 }
 

@@ -10,15 +10,15 @@ import { askRegion, type RegionAnswer } from "./ask.ts";
 
 const DEFAULT_DEADLINE_MS = 3000;
 const DEADLINE_MS_MAX = 60_000;
-/** The time in which this server must answer from its own state, after its leader has not. */
+/** The time limit for reading this server's own state, which is the fallback if its leader does not answer. */
 const OWN_STATE_MS = 1000;
-/** The pause between the questions to a region that cannot hold a blocking query, because it is away or refuses. */
+/** The interval at which a region is polled if it cannot hold a blocking query, because it is away or refuses it. */
 const PROBE_MS = 2000;
 export const NS_PER_MS = 1_000_000;
 
 const LOCAL_ONLY = permissionDenied("the token is valid only in the region that issued it; use a global token");
 
-/** The answer has one part for each region. `chunks` are the JSON of its data. */
+/** One region's part of the combined answer. `chunks` contain the JSON of its data. */
 export interface Part extends Omit<RegionView, "data"> {
   readonly chunks: readonly Buffer[];
   readonly nextToken: string;
@@ -93,7 +93,7 @@ export class Survey {
     return ok(new Survey(request, terms, ports));
   }
 
-  /** Whether the request waits. It does not if regions have joined or left since the previous answer. */
+  /** Whether the request waits for a change. It does not if regions have joined or left since the previous answer. */
   get isBlocking(): boolean {
     const [{ marks }, regions] = [this.#terms, this.#regions];
     return marks.size > 0 && marks.size === regions.length && regions.every((region) => marks.has(region));
@@ -103,7 +103,7 @@ export class Survey {
     return this.#terms.pages.get(region) ?? "";
   }
 
-  /** Returns the address of the question, without the parameters that only say how to wait for the answer. */
+  /** Returns the URL that is sent to a region, without the parameters that only say how to wait for the answer. */
   urlOf(region: string, more: Query = {}): string {
     const [path = ""] = this.#terms.url.split("?", 1);
     const query = new URLSearchParams(this.#terms.url.slice(path.length));
@@ -142,7 +142,7 @@ export class Survey {
     };
   }
 
-  /** Later pages contain only the regions that have more rows. */
+  /** The regions to ask. After the first page, these are only the regions that have more rows. */
   get #regions(): readonly string[] {
     const { pages } = this.#terms;
     return this.#ports.agent.regions().filter((region) => pages.size === 0 || pages.has(region));
@@ -159,7 +159,8 @@ export class Survey {
     while (!signal.aborted) {
       const outcome = await this.#ask(region, query, deadlineMs + (index === undefined ? 0 : waitMs), signal);
       const isChanged = markOf(outcome) !== mark;
-      // A region may refuse only the wait. Without a pause, the caller would then repeat its request in a tight loop.
+      // Pause after a refusal too. A region may refuse blocking queries but answer plain ones, and the caller would
+      // then repeat its request in a tight loop.
       if (!isChanged || outcome.refusal) await this.#pause(signal);
       if (isChanged) return;
     }
@@ -177,7 +178,10 @@ export class Survey {
     });
   }
 
-  /** The answers of a watch are dropped at once, so they do not count against the memory of the request. */
+  /**
+   * Asks one region. `watch` is given while waiting for a change. Such answers are dropped at once, so they do not
+   * count against the memory of the request.
+   */
   async #ask(region: string, query: Query, timeoutMs: number, watch?: AbortSignal): Promise<Outcome> {
     const ports = this.#ports;
     const { address, body, nodeCredentials, requestId, memory, signal } = this.#request;
@@ -199,7 +203,10 @@ export class Survey {
   }
 }
 
-/** Local tokens, and the credentials of tasks and nodes, are not even sent to other regions. */
+/**
+ * Whether other regions can accept the caller. Local tokens and the credentials of tasks and nodes are valid only here,
+ * and are never sent to other regions.
+ */
 function isValidEverywhere({ caller }: ApiRequest, { state }: HttpPorts): boolean {
   if (caller.kind === "token") return state.store().tokens.get(caller.accessorId)?.global === true;
   return caller.kind === "anonymous" || caller.kind === "unchecked";
