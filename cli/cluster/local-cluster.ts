@@ -92,7 +92,7 @@ export class LocalCluster {
     const plan = { folder: this.#folder, agents, gossipKey: randomBytes(32).toString("base64") };
     const failed = (agent: ClusterAgent): void => {
       this.#failed = agent;
-      tell(`${agent.plan.name} has ended; see ${agent.logPath}`);
+      tell(`${agent.plan.name} has exited; see ${agent.logPath}`);
     };
     this.#agents = agents.map((agent) => new ClusterAgent(agent, plan, failed));
   }

@@ -146,10 +146,10 @@ const scheduling = {
   "nomad.nomad.broker.sysbatch.unacked": gauge("", "Evaluations of sysbatch jobs that are being processed."),
   "nomad.nomad.broker.wait_time": summary("ms", "How long an evaluation waits for a worker.", EVALUATION),
   "nomad.nomad.broker.process_time": summary("ms", "How long a worker holds an evaluation.", EVALUATION),
-  "nomad.nomad.broker.response_time": summary("ms", "The sum of the two times above.", EVALUATION),
+  "nomad.nomad.broker.response_time": summary("ms", "The waiting and processing time together.", EVALUATION),
   "nomad.nomad.blocked_evals.total_blocked": gauge("", "Evaluations that wait for room."),
-  "nomad.nomad.blocked_evals.total_escaped": gauge("", "Those of them whose constraints name single nodes."),
-  "nomad.nomad.blocked_evals.total_quota_limit": gauge("", "Those of them that wait for a quota."),
+  "nomad.nomad.blocked_evals.total_escaped": gauge("", "Blocked evaluations whose constraints name single nodes."),
+  "nomad.nomad.blocked_evals.total_quota_limit": gauge("", "Evaluations that wait for a quota."),
   "nomad.nomad.blocked_evals.cpu": gauge("MHz", "The CPU that blocked evaluations need, by place.", PLACE),
   "nomad.nomad.blocked_evals.memory": gauge("MiB", "The memory that blocked evaluations need, by place.", PLACE),
   "nomad.nomad.blocked_evals.job.cpu": gauge("MHz", "The CPU that a blocked job needs.", JOB),
@@ -196,15 +196,15 @@ const state = {
 const node = {
   "nomad.client.allocated.cpu": gauge("MHz", "The CPU of the live allocations.", NODE),
   "nomad.client.allocated.memory": gauge("MiB", "The memory of the live allocations.", NODE),
-  "nomad.client.allocated.max_memory": gauge("MiB", "The memory that they may use with oversubscription.", NODE),
+  "nomad.client.allocated.max_memory": gauge("MiB", "The memory limits of the live allocations.", NODE),
   "nomad.client.allocated.disk": gauge("MiB", "The ephemeral disks of the live allocations.", NODE),
   "nomad.client.unallocated.cpu": gauge("MHz", "The CPU that is left for new allocations.", NODE),
   "nomad.client.unallocated.memory": gauge("MiB", "The memory that is left for new allocations.", NODE),
   "nomad.client.unallocated.disk": gauge("MiB", "The disk space that is left for new allocations.", NODE),
   "nomad.client.unallocated.network": gauge("Mbit/s", "The bandwidth that is not asked for.", [...NODE, "device"]),
   "nomad.client.allocations.pending": gauge("", "Allocations that have not started yet.", NODE),
-  "nomad.client.allocations.blocked": gauge("", "Those of them that wait for another one to end.", NODE),
-  "nomad.client.allocations.migrating": gauge("", "Those of them that fetch their disk from another node.", NODE),
+  "nomad.client.allocations.blocked": gauge("", "Pending allocations that wait for another one to end.", NODE),
+  "nomad.client.allocations.migrating": gauge("", "Pending allocations that fetch a disk from another node.", NODE),
   "nomad.client.allocations.running": gauge("", "Allocations that are running.", NODE),
   "nomad.client.allocations.terminal": gauge("", "Ended allocations whose files are still there.", NODE),
   "nomad.client.tasks.pending": gauge("", "Tasks that wait for their start.", NODE),
@@ -215,11 +215,11 @@ const node = {
   "nomad.client.allocs.complete": counter("", "Tasks that have ended without failing.", TASK),
   "nomad.client.allocs.failed": counter("", "Tasks that have failed for good.", TASK),
   "nomad.client.alloc_hook.prerun.elapsed": summary("ms", "The time for a step that prepares an allocation.", HOOK),
-  "nomad.client.alloc_hook.prerun.success": counter("", "Such steps that have succeeded.", HOOK),
-  "nomad.client.alloc_hook.prerun.failed": counter("", "Such steps that have failed.", HOOK),
+  "nomad.client.alloc_hook.prerun.success": counter("", "Successful steps that prepare an allocation.", HOOK),
+  "nomad.client.alloc_hook.prerun.failed": counter("", "Failed steps that prepare an allocation.", HOOK),
   "nomad.client.task_hook.prestart.elapsed": summary("ms", "The time for a step that prepares a task.", HOOK),
-  "nomad.client.task_hook.prestart.success": counter("", "Such steps that have succeeded.", HOOK),
-  "nomad.client.task_hook.prestart.failed": counter("", "Such steps that have failed.", HOOK),
+  "nomad.client.task_hook.prestart.success": counter("", "Successful steps that prepare a task.", HOOK),
+  "nomad.client.task_hook.prestart.failed": counter("", "Failed steps that prepare a task.", HOOK),
 };
 
 const host = {
@@ -236,10 +236,10 @@ const host = {
   "nomad.client.host.memory.available": gauge("bytes", "The memory that is free or can be reclaimed.", NODE),
   "nomad.client.host.memory.free": gauge("bytes", "The memory that is not even used as a cache.", NODE),
   "nomad.client.host.disk.size": gauge("bytes", "The size of a file system.", DISK),
-  "nomad.client.host.disk.used": gauge("bytes", "Its used space.", DISK),
-  "nomad.client.host.disk.available": gauge("bytes", "Its free space.", DISK),
-  "nomad.client.host.disk.used_percent": gauge("percent", "The used share of its space.", DISK),
-  "nomad.client.host.disk.inodes_percent": gauge("percent", "The used share of its inodes.", DISK),
+  "nomad.client.host.disk.used": gauge("bytes", "The used space of a file system.", DISK),
+  "nomad.client.host.disk.available": gauge("bytes", "The free space of a file system.", DISK),
+  "nomad.client.host.disk.used_percent": gauge("percent", "The used share of a file system's space.", DISK),
+  "nomad.client.host.disk.inodes_percent": gauge("percent", "The used share of a file system's inodes.", DISK),
 };
 
 const tasks = {
@@ -250,7 +250,7 @@ const tasks = {
   "nomad.client.allocs.cpu.total_ticks": gauge("MHz", "The CPU that it uses.", TASK),
   "nomad.client.allocs.cpu.total_ticks_count": counter("MHz", "The sum of all samples of `total_ticks`.", TASK),
   "nomad.client.allocs.memory.allocated": gauge("bytes", "The memory that a task has been given.", TASK),
-  "nomad.client.allocs.memory.rss": gauge("bytes", "Its resident memory.", TASK),
+  "nomad.client.allocs.memory.rss": gauge("bytes", "The resident memory of a task.", TASK),
   "nomad.client.allocs.memory.usage": gauge("bytes", "The same as `rss`.", TASK),
 };
 

@@ -90,7 +90,7 @@ export class OtlpExporter {
       const answer = await fetch(url, { ...request, redirect: "manual" });
       await answer.body?.cancel();
       if (answer.ok) return ok(undefined);
-      return err(RETRYABLE.has(answer.status) ? "unavailable" : "invalid", `${url} has answered ${answer.status}`);
+      return err(RETRYABLE.has(answer.status) ? "unavailable" : "invalid", `${url} returned status ${answer.status}`);
     } catch (error) {
       return err("unavailable", `${url}: ${failureOf((error as Error).cause ?? error).message}`);
     } finally {

@@ -124,6 +124,6 @@ async function sendOverUdp({ host, port }: Sink, packets: readonly string[], clo
 
 async function sendOverTcp({ host, port }: Sink, packets: readonly string[], closed: AbortSignal): Promise<void> {
   const socket = connect({ host, port, timeout: SEND_TIMEOUT_MS });
-  socket.once("timeout", () => socket.destroy(new Error("the server does not read")));
+  socket.once("timeout", () => socket.destroy(new Error("the connection timed out")));
   await pipeline(Readable.from(packets), socket, { signal: closed }).finally(() => socket.destroy());
 }

@@ -10,7 +10,7 @@ const JOINING = {
   start_join: "The server does not start unless it reaches one of these gossip addresses.",
   retry_join: "The server tries these gossip addresses until the region has a leader.",
   retry_max: usually(0, "The agent exits after this many failed attempts to join. With 0, it never gives up."),
-  retry_interval: ["The pause between two attempts to join.", "grows to 30 s"],
+  retry_interval: ["The pause between two attempts to join.", "30 s; without `retry_max`, it starts shorter"],
 } as const;
 const CONSUL_IDENTITY = {
   aud: ["The audiences of the identity.", '`["consul.io"]`'],
@@ -151,7 +151,7 @@ export const configMeanings: Readonly<Record<string, Meanings>> = {
     max: "The highest `max` that a job gets.",
   },
   "client.server_join": {
-    "": "Is another way to name the servers.",
+    "": "Names the servers, as an alternative to `servers`.",
     retry_join: "These addresses are added to `servers`.",
   },
   "client.host_volume": {
@@ -191,7 +191,7 @@ export const configMeanings: Readonly<Record<string, Meanings>> = {
     timeline_log_lines: usually(20, "The number of lines that the timeline of a failure keeps from each log."),
     authoritative_region: [
       "The [region](../../regions.md) from which the others copy the rules that they share.",
-      "the own region",
+      "the agent's region",
     ],
     raft_multiplier: usually(
       1,
@@ -244,7 +244,7 @@ export const configMeanings: Readonly<Record<string, Meanings>> = {
   },
   "server.server_join": { "": "Says how the server finds the others.", ...JOINING },
   "server.default_scheduler_config": {
-    "": "Sets the [scheduler](../scheduling.md) of a new region up. `drover operator scheduler set-config` changes it later.",
+    "": "Sets up the [scheduler](../scheduling.md) of a new region. `drover operator scheduler set-config` changes it later.",
     scheduler_algorithm: usually(
       "binpack",
       "`binpack` fills nodes one after the other, and `spread` uses them evenly.",
@@ -328,7 +328,7 @@ export const configMeanings: Readonly<Record<string, Meanings>> = {
     tls_min_version: usually("tls12", "The oldest version that is accepted: `tls12` or `tls13`."),
   },
   autopilot: {
-    "": "Sets [autopilot](../../clusters.md) up in a new region. `drover operator autopilot set-config` changes it later.",
+    "": "Sets up [autopilot](../../clusters.md) in a new region. `drover operator autopilot set-config` changes it later.",
     cleanup_dead_servers: usually(true, "Removes failed servers from the cluster."),
     server_stabilization_time: usually("10s", "A new server gets a vote after it has been healthy for this time."),
     last_contact_threshold: usually(

@@ -90,7 +90,7 @@ export const jobMeanings: Readonly<Record<string, Meanings>> = {
     "": "Controls the [rollout](../../rollouts.md) of a new version.",
     ...HEALTH,
     health_check:
-      "Says when an allocation is healthy: by its `checks`, by its `task_states`, or `manual`ly through the API.",
+      "Says when an allocation is healthy: by its `checks`, by its `task_states`, or, with `manual`, through the API.",
     stagger: "The shortest time between the starts of two steps of a system job.",
     max_parallel: "The number of allocations that are replaced at the same time. With 0, all are replaced at once.",
     progress_deadline: "The rollout fails if no further allocation becomes healthy within this time.",

@@ -65,7 +65,7 @@ export const serviceMeanings: Readonly<Record<string, Meanings>> = {
     ignore_warnings: "Counts a warning as a success.",
   },
   connect: {
-    "": "Makes the service a part of Consul's [service mesh](../../mesh.md).",
+    "": "Makes the service a part of a [service mesh](../../connect.md).",
     native: "Declares that the task speaks the mesh's TLS itself, and needs no proxy.",
   },
   sidecar_service: {

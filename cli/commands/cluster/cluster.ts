@@ -14,7 +14,7 @@ export const command: Command = {
   summary: "Runs a region of several agents on this machine",
   usage: "[options]",
   help: `Starts servers and clients on the loopback address, with TLS and access control, and prints how to use them.
-Ctrl-C ends all agents and tasks, and removes their files.
+Ctrl-C stops all agents and tasks, and removes their files.
 
 In another terminal, \`cluster kill\`, \`start\`, \`cut\` and \`heal\` let you watch what happens when an agent or a region fails.`,
   usesApi: false,

@@ -106,8 +106,7 @@ async function writeBundle(context: Context, plan: Plan, name: string): Promise<
   }
   io.out(output === undefined ? `Created debug archive: ${name}.tar.gz\n` : `Created debug directory: ${folder}\n`);
   const [first] = bundle.problems;
-  if (first)
-    io.err(`Not captured: ${bundle.problems.size} files, which index.json lists. The first is ${first.join(": ")}\n`);
+  if (first) io.err(`Files not captured: ${bundle.problems.size} (see index.json). The first is ${first.join(": ")}\n`);
   hint(context, "the bundle shows names, addresses and error messages; look through it before you share it");
   return 0;
 }

@@ -34,9 +34,7 @@ export async function findNodeStub(
   const matching = [...byName.value, ...byId.value.filter(({ id }) => id.startsWith(wanted) && !ids.has(id))];
   const [first, ...others] = matching;
   if (others.length > 0) {
-    const what = isCompatible
-      ? "Prefix matched multiple nodes"
-      : "Several nodes have this name or an id that begins so";
+    const what = isCompatible ? "Prefix matched multiple nodes" : "Several nodes match this name or id prefix";
     return err("invalid", `${what}\n\n${await nodeTable(context, matching)}`);
   }
   if (first !== undefined) return ok(first);

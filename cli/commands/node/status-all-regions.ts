@@ -49,8 +49,7 @@ export async function showInAnyRegion(
   if (!node) return fail(context, "", failure("not_found", noSuchNode(wanted) + notes));
   if (!other && !node.isLastKnown) return show(inRegion(context, node.region), node.id);
   const table = `${await nodeTable(context, matching)}\n${notes}`.trimEnd();
-  if (other)
-    return fail(context, "", failure("invalid", `Several nodes have this name or an id that begins so\n\n${table}`));
+  if (other) return fail(context, "", failure("invalid", `Several nodes match this name or id prefix\n\n${table}`));
   if (wantsFormatted(context)) return showFormatted(context, encodeJson(NodeListStub, node));
   context.io.out(`${table}\n`);
   return 0;

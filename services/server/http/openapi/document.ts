@@ -19,7 +19,7 @@ const common = {
   wait: ["text", "the longest wait, such as `30s`; five minutes at most and by default"],
   prefix: ["text", "list only rows whose id or name begins with this text, if the list supports that"],
   filter: ["text", 'list only rows for which this expression is true, such as `Status == "running"`'],
-  per_page: ["int", "the largest number of rows in the answer"],
+  per_page: ["int", "the maximum number of rows in the answer"],
   next_token: ["text", "the `X-Nomad-NextToken` of the previous page"],
   reverse: ["bool", "list the rows in the opposite order"],
 } as const;
@@ -42,7 +42,7 @@ const tags: readonly (readonly [string, RegExp])[] = [
 
 const headerOf = (description: string) => ({ description, schema: { type: "string" } });
 const refusal: Response = {
-  description: "The request has failed. As in Nomad's API, many mistakes of the caller have the status 500.",
+  description: "The request has failed. As in Nomad's API, many client errors have the status 500.",
   headers: {
     "X-Drover-Hint": headerOf("Says where the mistake is and what to do."),
     "X-Drover-Error": headerOf(
