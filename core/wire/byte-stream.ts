@@ -265,7 +265,7 @@ export class ByteReader {
     for (;;) {
       const byte = this.byte();
       value += (byte & 0x7f) * scale;
-      if (value > 2 ** 63) throw corrupt("a number over 2^63");
+      if (value > 2 ** 63 || scale > 2 ** 63) throw corrupt("a number over 2^63");
       if (byte < 0x80) return value;
       scale *= 0x80;
     }
