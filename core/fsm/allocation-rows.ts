@@ -208,6 +208,7 @@ export class AllocationDecoder {
       const kind = reader.byte();
       if (kind === ROW) this.#readRow(reader);
       else if (kind === FULL_ROW || kind === FULL_ROW_WITH_SERVICES) this.#readFullRow(reader, kind !== FULL_ROW);
+      else if (kind > BASE) throw new FailureError(failure("corrupt", `an item has the unknown tag ${kind}`));
       else this.#defined[kind]?.set(reader.uint(), this.#readDefinition(kind, reader));
     }
   }
