@@ -198,3 +198,7 @@ test("messages that share a buffer do not overwrite each other", () => {
   const messages = notes.map((note) => encodeShortLived(Note, note));
   expect(messages.map((bytes) => decodeBinary(Note, bytes))).toEqual(notes.map((value) => ({ ok: true, value })));
 });
+
+test("a number with endless padding is refused", () => {
+  expect(() => new ByteReader(Uint8Array.of(...Array<number>(200).fill(0x80), 0)).int()).toThrow("over 2^63");
+});
