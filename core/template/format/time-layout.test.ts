@@ -26,3 +26,8 @@ test.each([
 ])("the layout %s refuses the day of the year in %s", (layout, text) => {
   expect(parseTime(layout, text)).toContain("out of range");
 });
+
+test("a fraction after a comma and an offset with seconds are parsed", () => {
+  const moment = { seconds: 86_400 - 3723, nanoseconds: 250_000_000, offsetSeconds: 3723 };
+  expect(parseTime("2006-01-02 15:04:05,000 -07:00:00", "1970-01-02 00:00:00,250 +01:02:03")).toMatchObject(moment);
+});

@@ -149,14 +149,15 @@ function storeSecond(into: Parsed, text: string): void {
 
 function storeOffset(into: Parsed, text: string): void {
   into.zone = text === "Z" ? "UTC" : "";
-  const [, sign, hours = "0", minutes = "0"] = /^([-+])(\d\d):?(\d\d)?/.exec(text) ?? [];
-  into.offsetSeconds = (sign === "-" ? -1 : 1) * (Number(hours) * 3600 + Number(minutes) * 60);
+  const [, sign, hours = "0", minutes = "0", seconds = "0"] = /^([-+])(\d\d):?(\d\d)?:?(\d\d)?/.exec(text) ?? [];
+  into.offsetSeconds = (sign === "-" ? -1 : 1) * (Number(hours) * 3600 + Number(minutes) * 60 + Number(seconds));
 }
 
 function readerOf(form: string): Reader {
-  if (form.startsWith("\\.")) return ["(?:\\.\\d+)?", () => undefined];
-  if (form.startsWith("Z")) return ["Z|[-+]\\d\\d:?(?:\\d\\d)?", storeOffset];
-  if (form.startsWith("-")) return ["[-+]\\d\\d:?(?:\\d\\d)?", storeOffset];
+  if (form.startsWith("\\.") || form.startsWith(",")) return ["(?:[.,]\\d+)?", () => undefined];
+  const offset = form.endsWith(":00:00") ? "[-+]\\d\\d:\\d\\d:\\d\\d" : "[-+]\\d\\d:?(?:\\d\\d)?";
+  if (form.startsWith("Z")) return [`Z|${offset}`, storeOffset];
+  if (form.startsWith("-")) return [offset, storeOffset];
   return readers.get(form) as Reader;
 }
 
@@ -175,7 +176,7 @@ export function parseTime(layout: string, text: string): Moment | string {
   const wrong = `parsing time ${JSON.stringify(text)} as ${JSON.stringify(layout)}: cannot parse ${JSON.stringify(text)} as ${JSON.stringify(layout)}`;
   const stores: Reader[1][] = [];
   const pattern = escapeRegex(layout);
-  const source = pattern.replace(new RegExp(piece.source.replaceAll("[.,]", "\\\\\\."), "g"), (form) => {
+  const source = pattern.replace(new RegExp(piece.source.replaceAll("[.,]", "(?:\\\\\\.|,)"), "g"), (form) => {
     const [expression, store] = readerOf(form);
     stores.push(store);
     // As in Go, a piece never backtracks: the lookahead and the backreference form an atomic group. Trying every way to
