@@ -129,6 +129,9 @@ function adsCluster(socket: string): StaticCluster {
   };
 }
 
+/** Matches the trust domain of Consul's mesh and that of the native mesh. */
+const TRUST_DOMAIN = "[^.]+\\.(?:consul|drover)";
+
 /**
  * Tags for Envoy's statistics. Existing dashboards for Consul's service mesh use these names for the parts of a
  * cluster's name.
@@ -136,15 +139,15 @@ function adsCluster(socket: string): StaticCluster {
 const statsTags = [
   tag(
     "consul.destination.service_subset",
-    `^cluster\\.((?:([^.]+)\\.)[^.]+\\.[^.]+\\.[^.]+\\.internal\\.[^.]+\\.consul\\.)`,
+    `^cluster\\.((?:([^.]+)\\.)[^.]+\\.[^.]+\\.[^.]+\\.internal\\.${TRUST_DOMAIN}\\.)`,
   ),
   tag(
     "consul.destination.service",
-    `^cluster\\.(?:[^.]+\\.)?(([^.]+)\\.default\\.[^.]+\\.internal\\.[^.]+\\.consul\\.)`,
+    `^cluster\\.(?:[^.]+\\.)?(([^.]+)\\.[^.]+\\.[^.]+\\.internal\\.${TRUST_DOMAIN}\\.)`,
   ),
   tag(
     "consul.destination.datacenter",
-    `^cluster\\.(?:[^.]+\\.)?[^.]+\\.default\\.(([^.]+)\\.internal\\.[^.]+\\.consul\\.)`,
+    `^cluster\\.(?:[^.]+\\.)?[^.]+\\.[^.]+\\.(([^.]+)\\.internal\\.${TRUST_DOMAIN}\\.)`,
   ),
 ];
 
