@@ -247,7 +247,7 @@ const tasks = {
   "nomad.client.allocs.cpu.user": gauge("percent", "The share of one core that it uses in its own code.", TASK),
   "nomad.client.allocs.cpu.system": gauge("percent", "The share of one core that it uses in the kernel.", TASK),
   "nomad.client.allocs.cpu.total_percent": gauge("percent", "The sum of these two shares.", TASK),
-  "nomad.client.allocs.cpu.total_ticks": gauge("MHz", "The CPU that it uses.", TASK),
+  "nomad.client.allocs.cpu.total_ticks": gauge("MHz", "The CPU that a task uses.", TASK),
   "nomad.client.allocs.cpu.total_ticks_count": counter("MHz", "The sum of all samples of `total_ticks`.", TASK),
   "nomad.client.allocs.memory.allocated": gauge("bytes", "The memory that a task has been given.", TASK),
   "nomad.client.allocs.memory.rss": gauge("bytes", "The resident memory of a task.", TASK),
