@@ -223,7 +223,7 @@ export class RpcLink implements ServerLink {
     this.#trouble = reason.message;
     this.#isWatching = false;
     if (this.#leaving.signal.aborted) return;
-    this.#servers.failed(connections.address);
+    this.#servers.failed(connections.address, this.#failures > 0);
     if (this.#failures++ === 0) this.#options.logger.log("warn", `lost the node stream: ${reason.message}`);
     this.#watchLater();
   }

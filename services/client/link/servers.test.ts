@@ -26,3 +26,15 @@ test("the list tracks the current servers of the region, and keeps the configure
   servers.learn(["b", "c"]);
   expect(servers.all.toSorted()).toEqual(["b", "balancer", "c"]);
 });
+
+test("all servers get their turn although a configured one is tried in between", () => {
+  const servers = new Servers(["balancer"], new Prng(1));
+  servers.learn(["a", "b", "c"]);
+  const tried = Array.from({ length: 6 }, () => {
+    const address = servers.current as string;
+    servers.failed(address, true);
+    return address;
+  });
+  expect(tried.filter((_, attempt) => attempt % 2 === 0)).toEqual(["balancer", "balancer", "balancer"]);
+  expect(new Set(tried).size).toBe(4);
+});

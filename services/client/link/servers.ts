@@ -41,10 +41,17 @@ export class Servers {
     return at !== -1;
   }
 
-  failed(address: string): void {
+  /**
+   * Moves on to the next server. If the attempt before has failed too, a learned address is followed by a configured
+   * one. All learned addresses may be out of reach, and the node would count as down before each of them had timed out.
+   */
+  failed(address: string, isRepeated = false): void {
     if (this.#addresses[0] !== address) return;
     this.#addresses.shift();
     this.#addresses.push(address);
+    if (!isRepeated || this.#configured.has(address)) return;
+    const at = this.#addresses.findIndex((other) => this.#configured.has(other));
+    if (at > 0) this.#addresses.unshift(...this.#addresses.splice(at, 1));
   }
 
   #swap(left: number, right: number): void {

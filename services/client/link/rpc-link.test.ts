@@ -1,0 +1,61 @@
+import { PassThrough } from "node:stream";
+import { expect, test } from "vitest";
+import { Prng } from "#core/base";
+import { NodeDown, NodeUp } from "#core/rpc";
+import { empty } from "#core/schema";
+import { decodeBinary, encodeBinary } from "#core/wire";
+import { Presence } from "#client/node";
+import { ManualTime, MemoryLogger } from "#test/clients";
+import { sampleNode } from "#test/support";
+import type { ByteStream } from "./connection.ts";
+import { RpcLink } from "./rpc-link.ts";
+
+const TTL_MS = 10_000;
+const GRACE_MS = 10_000;
+const lease = { heartbeatTtlMs: TTL_MS, known: true, servers: ["a:1", "b:1", "c:1"] };
+
+/** A stream on which every call gets a lease, unless the address drops all packets. */
+function streamTo(isReachable: boolean): ByteStream {
+  const stream = new PassThrough();
+  const write = (bytes: Buffer): void => {
+    const up = decodeBinary(NodeUp, bytes);
+    if (!isReachable || !up.ok) return;
+    stream.emit("data", encodeBinary(NodeDown, empty(NodeDown, { callId: up.value.callId, lease })));
+  };
+  return Object.assign(stream, { write, cancel: () => {} }) as unknown as ByteStream;
+}
+
+test("a client that reaches only its load balancer returns to it before the node counts as down", async () => {
+  const [clock, node, abort] = [new ManualTime(), sampleNode(1), new AbortController()];
+  const ports = { clock, timers: clock, random: new Prng(1), logger: new MemoryLogger() };
+  const streams: ByteStream[] = [];
+  const connect = (address: string) => {
+    const stream = streamTo(address === "balancer:1");
+    streams.push(stream);
+    return { address, control: () => stream, data: () => stream, close: () => {} };
+  };
+  const link = new RpcLink({ ...ports, servers: ["balancer:1"], region: "global", requests: () => undefined, connect });
+  let [reachedMs, longestSilenceMs] = [clock.monotonicMs(), 0];
+  const onReached = (): void => {
+    longestSilenceMs = Math.max(longestSilenceMs, clock.monotonicMs() - reachedMs);
+    reachedMs = clock.monotonicMs();
+  };
+  new Presence({
+    ...ports,
+    link,
+    credentials: { nodeId: node.id, secretId: node.secretId },
+    node: () => node,
+    signal: abort.signal,
+    onReached,
+    silenceLimitMs: () => undefined,
+    onRegistered: () => {},
+  }).start();
+  for (let cut = 0; cut < 5; cut++) {
+    await clock.pass(60_000);
+    streams.at(-1)?.emit("end");
+  }
+  abort.abort();
+  link.close();
+  expect(streams.length).toBeGreaterThan(5);
+  expect(longestSilenceMs).toBeLessThan(TTL_MS + GRACE_MS);
+});
