@@ -191,7 +191,7 @@ export class Allocations {
   #report(report: AllocReport): void {
     const { id, clientStatus } = report.allocation;
     if (clientStatus === "lost" && this.#runners.get(id)?.isDone !== true) this.#options.forget(id);
-    else this.#options.report(report);
+    else this.#options.report(withListedEnd(report));
   }
 
   #endedBy(batch: AllocationBatch): readonly string[] {
@@ -264,9 +264,24 @@ export class Allocations {
     // The servers no longer send a job that was purged, but its tasks must still be stopped according to its settings.
     const job = sent.job ?? runner.allocation.job;
     const allocation = { ...sent, job, clientStatus: statusAfter(runner, sent) };
-    if (desiredStateKey(allocation) === desiredStateKey(runner.allocation)) return;
-    this.#options.store.writeAllocation(allocation);
-    runner.update(allocation);
+    if (desiredStateKey(allocation) !== desiredStateKey(runner.allocation)) {
+      this.#options.store.writeAllocation(allocation);
+      runner.update(allocation);
+    }
+    if (isListedAsFinished(allocation) && !runner.isStopping) this.#catchUp(runner);
+  }
+
+  /**
+   * Stops an allocation whose end the servers know and this node does not. A power failure can undo the stored end
+   * after it was reported, and the tasks would then do their work a second time.
+   */
+  #catchUp(runner: AllocRunner): void {
+    if (hasEnded(runner.report.status.status)) return;
+    const { id: allocId, name } = runner.allocation;
+    this.#logger.log("warn", `${name} stops: the servers know of its end, but this node has not stored it`, {
+      allocId,
+    });
+    runner.stop(true);
   }
 
   /** Begins a new allocation as soon as the allocations whose place it takes have ended. */
@@ -391,6 +406,19 @@ function statusAfter({ allocation, isStopping, isWanted }: AllocRunner, sent: Al
   if (isWantedAgain && isStopping && allocation.job && isBatchJob(allocation.job)) return "lost";
   // If this node has given the allocation up, it keeps its own status until the servers also list it as ended.
   return isWanted || hasEnded(sent.clientStatus) ? sent.clientStatus : allocation.clientStatus;
+}
+
+/** Whether the servers have accepted a report that the allocation has ended by itself. */
+function isListedAsFinished({ desiredStatus, clientStatus }: Allocation): boolean {
+  return desiredStatus === "run" && (clientStatus === "complete" || clientStatus === "failed");
+}
+
+/** Keeps a report from changing the outcome of an allocation that the servers list as finished. */
+function withListedEnd(report: AllocReport): AllocReport {
+  const { clientStatus, clientDescription } = report.allocation;
+  if (!isListedAsFinished(report.allocation) || report.status.status === clientStatus) return report;
+  const status = clientStatus === "failed" ? "failed" : "complete";
+  return { ...report, status: { status, description: clientDescription } };
 }
 
 function groupIn({ job, taskGroup }: Allocation): TaskGroup | undefined {

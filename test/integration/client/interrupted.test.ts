@@ -1,5 +1,5 @@
 /** These tests simulate an agent that was killed between two writes, by putting its files into that state. */
-import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import type { Allocation } from "#core/model";
@@ -64,6 +64,36 @@ test("a finished allocation with a damaged state does not run again", async () =
   client = await open();
   await runProbe();
   expect(readFileSync(output, "utf8")).toEqual("run\n");
+});
+
+test.each([
+  ["complete", 0],
+  ["failed", 1],
+])("an allocation that the servers list as %s does not run again if its end was not stored", async (status, code) => {
+  const folder = dirname(config.stateDirectory);
+  const script = `echo run >>${folder}/runs; while [ ! -e ${folder}/go ]; do sleep 0.05; done; exit ${code}`;
+  const restartPolicy = { attempts: 1, intervalNs: 60e9, delayNs: 1e9, mode: "fail", renderTemplates: false };
+  const allocation = allocationOf(newId(1), jobOf("once", "batch", [shellTask("main", script)], { restartPolicy }));
+  servers.place(allocation);
+  await reached(allocation, "running");
+  const earlier = readFileSync(stateFile(allocation, "progress"));
+  writeFileSync(join(folder, "go"), "");
+  const { clientStatus } = await reached(allocation, status);
+  const runs = readFileSync(join(folder, "runs"), "utf8");
+  const records = join(config.stateDirectory, "supervisor", "runs");
+  await eventually("the run is released", () => readdirSync(records).length === 0);
+  await leaveRunning();
+  // A power failure can undo the latest changes of a file, although the servers have accepted their report.
+  writeFileSync(stateFile(allocation, "progress"), earlier);
+  servers.place({ ...allocation, clientStatus });
+  servers.updates.clear();
+  client = await open();
+  await eventually(
+    "its task has ended",
+    () => servers.updates.get(allocation.id)?.taskStates?.["main"]?.state === "dead",
+  );
+  expect(readFileSync(join(folder, "runs"), "utf8")).toEqual(runs);
+  expect(servers.updates.get(allocation.id)?.clientStatus).toBe(status);
 });
 
 test("a stop that was stored but not yet carried out is completed by the next agent", async () => {
