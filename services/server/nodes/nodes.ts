@@ -8,6 +8,7 @@ import { admitNode } from "./admission.ts";
 import { hasChangedForScheduling, isDifferent } from "./facts.ts";
 import { Pushes, type PushesPorts } from "./pushes.ts";
 import { Reports, type ReportsPorts } from "./reports.ts";
+import { WaitingNodes } from "./waiting-nodes.ts";
 
 export interface NodesPorts extends ReportsPorts, PushesPorts {
   /** Records a heartbeat from a node. Returns the time in milliseconds that it has until the next one. */
@@ -44,11 +45,13 @@ export class Nodes {
   readonly #ports: NodesPorts;
   readonly #reports: Reports;
   readonly #pushes: Pushes;
+  readonly #waiting: WaitingNodes;
 
   constructor(ports: NodesPorts) {
     this.#ports = ports;
     this.#reports = new Reports(ports);
     this.#pushes = new Pushes(ports);
+    this.#waiting = new WaitingNodes(ports);
   }
 
   /** Registers a node, or updates what is known about it. `checkIntroduction` is called when the state is current. */
@@ -70,10 +73,11 @@ export class Nodes {
     const next: Node = { ...node, computedClass: computedClassOf(node), status };
     if (!known || isDifferent(known, next)) {
       const evaluations = known && hasChangedForScheduling(known, next) ? this.#ports.nodeEvaluations(node.id) : [];
-      const written = await proposeWith(this.#ports.propose, evaluations, (together) => ({
+      const writing = proposeWith(this.#ports.propose, evaluations, (together) => ({
         name: "nodeRegister",
         payload: { node: next, evaluations: together },
       }));
+      const written = await this.#waiting.during(node.id, writing);
       if (!written.ok) return written;
     }
     return ok({ heartbeatTtlMs: this.#ports.heard(node.id), known: known !== undefined });
@@ -89,7 +93,7 @@ export class Nodes {
     if (node.value.status !== "ready" && status === "ready") {
       // The node cannot know that its heartbeat was late. This failure makes it register and report again.
       if (mustReport(node.value)) return reportFirst;
-      const written = await this.#becomeReady(node.value);
+      const written = await this.#waiting.during(nodeId, this.#becomeReady(node.value));
       if (!written.ok) return written;
     }
     return ok({ heartbeatTtlMs: this.#ports.heard(nodeId) });

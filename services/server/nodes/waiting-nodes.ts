@@ -1,0 +1,59 @@
+import type { Clock, Result } from "#core/base";
+
+/** This is short, because the timer cannot be cancelled and delays the exit of the agent. */
+const CHECK_MS = 100;
+/** A write that takes less time than this is covered by the grace period of the node's heartbeat. */
+const SLOW_MS = 500;
+
+interface WaitingPorts {
+  readonly clock: Clock;
+  readonly after: (delayMs: number, run: () => void) => void;
+  readonly heard: (nodeId: string) => number;
+}
+
+interface Wait {
+  readonly nodeId: string;
+  renewAtMs: number;
+}
+
+/**
+ * Keeps nodes from counting as silent while they wait for a write. A node sends no heartbeats until its request has
+ * succeeded. If the disk of the log stalls, the node would be marked as down as soon as the disk works again.
+ */
+export class WaitingNodes {
+  readonly #ports: WaitingPorts;
+  readonly #waits = new Set<Wait>();
+  #isScheduled = false;
+
+  constructor(ports: WaitingPorts) {
+    this.#ports = ports;
+  }
+
+  /** Waits for a write on behalf of a node. If the write fails, the request still counts as a sign of life. */
+  async during<T>(nodeId: string, write: Promise<Result<T>>): Promise<Result<T>> {
+    const wait = { nodeId, renewAtMs: this.#ports.clock.monotonicMs() + SLOW_MS };
+    this.#waits.add(wait);
+    this.#schedule();
+    try {
+      const written = await write;
+      if (!written.ok) this.#ports.heard(nodeId);
+      return written;
+    } finally {
+      this.#waits.delete(wait);
+    }
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled || this.#waits.size === 0) return;
+    this.#isScheduled = true;
+    this.#ports.after(CHECK_MS, () => this.#renew());
+  }
+
+  #renew(): void {
+    const nowMs = this.#ports.clock.monotonicMs();
+    for (const wait of this.#waits)
+      if (wait.renewAtMs <= nowMs) wait.renewAtMs = nowMs + this.#ports.heard(wait.nodeId) / 2;
+    this.#isScheduled = false;
+    this.#schedule();
+  }
+}
