@@ -286,7 +286,9 @@ export class Run {
     if (this.#awaitsShell) return false;
     if (this.#record.boot !== bootId()) return true;
     const isHeld = this.#record.shell !== null && isSame(this.#record.shell);
-    return !isHeld && !(this.#task !== undefined && isSame(this.#task));
+    if (isHeld || (this.#task !== undefined && isSame(this.#task))) return false;
+    // Every process seems to be gone while this one has no file descriptors left, even this one itself.
+    return identify(process.pid) !== undefined;
   }
 
   #exitOf(status: number): RunExit {

@@ -1,3 +1,4 @@
+import { execFileSync } from "node:child_process";
 import {
   chmodSync,
   existsSync,
@@ -231,6 +232,24 @@ test("tasks run and their exit is noticed even if the system has no file watches
   link = newLink(entry);
   await start("unwatched", "exit 5");
   expect(await exitOf("unwatched")).toEqual({ code: 5, signal: 0 });
+});
+
+test.runIf(process.platform === "linux")("a supervisor that cannot open files leaves its tasks running", async () => {
+  const task = await start("inherited", "exec sleep 100");
+  const before = supervisorIdentity() as ProcessIdentity;
+  process.kill(before.pid, "SIGKILL");
+  const { pid } = await eventually("another supervisor", () => {
+    const now = supervisorIdentity();
+    return now?.pid !== before.pid && now;
+  });
+  await listed();
+  const limitFiles = (count: number) => execFileSync("prlimit", [`--pid=${pid}`, `--nofile=${count}:`]);
+  limitFiles(3);
+  // The supervisor checks its runs twice a second.
+  await sleep(1500);
+  limitFiles(256);
+  expect(await listed()).toEqual([{ runId: "inherited", pid: task.pid }]);
+  expect(isSame(task)).toBe(true);
 });
 
 test("a run is started only once, no matter how often it is requested", async () => {
