@@ -1,3 +1,4 @@
+import { execFileSync } from "node:child_process";
 import { chownSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -26,3 +27,17 @@ test.skipIf(process.platform !== "linux")(
       });
   },
 );
+
+test.runIf(process.getuid?.() === 0)("a data directory that exists can be opened while its disk is full", () => {
+  const root = mkdtempSync(join(tmpdir(), "drover-data-"));
+  execFileSync("mount", ["-t", "tmpfs", "-o", "size=64k", "tmpfs", root]);
+  try {
+    expect(openDataDirectory(root, {})).toMatchObject({ ok: true });
+    rmSync(join(root, "lock.1"));
+    expect(() => writeFileSync(join(root, "filler"), Buffer.alloc(64 * 1024))).toThrow("ENOSPC");
+    expect(openDataDirectory(root, {})).toMatchObject({ ok: true });
+  } finally {
+    execFileSync("umount", [root]);
+    rmSync(root, { recursive: true });
+  }
+});

@@ -64,7 +64,8 @@ export function openDataDirectory(
     };
     for (const folder of [directory.raft, directory.snapshots, directory.clientState]) makeFolder(folder, 0o700);
     if (overrides.alloc !== undefined) makeFolder(overrides.alloc, 0o711);
-    writeWhole(join(root, VERSION_FILE), `${LAYOUT_VERSION}\n`);
+    // An unchanged version is not written again, so that a client can take over its tasks while the disk is full.
+    if (version !== LAYOUT_VERSION) writeWhole(join(root, VERSION_FILE), `${LAYOUT_VERSION}\n`);
     return ok(directory);
   } catch (error) {
     const hint = isOutOfSpace(error) ? roomHint(root) : "make sure that the agent may write there";
