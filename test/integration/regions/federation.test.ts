@@ -270,8 +270,15 @@ test("following the logs of all regions reports an outage once, and continues af
   expect(errors).toMatch(/^Cannot read the logs in region ap for now: .*\nRegion ap answers again\.\n$/);
 });
 
-test("all regions forget a region whose last server is forced to leave", async () => {
+test("all regions forget a region whose last server is forced to leave, which a local token cannot do", async () => {
   await ap.agent.kill();
-  await eu.call("/v1/agent/force-leave?node=agent.ap&prune=1", {});
+  await eu.call("/v1/acl/policy/agents", { Rules: 'agent { policy = "write" }', Name: "agents" });
+  const forceLeave = async (node: string, Global: boolean): Promise<number> => {
+    const { SecretID: token } = await createToken({ Type: "client", Policies: ["agents"], Global });
+    return (await eu.send(`/v1/agent/force-leave?node=${node}&prune=1`, {}, { token })).status;
+  };
+  expect([await forceLeave("agent.ap", false), await forceLeave("gone.eu", false)]).toEqual([403, 200]);
+  expect(await eu.call("/v1/regions")).toContain("ap");
+  expect(await forceLeave("agent.ap", true)).toBe(200);
   for (const region of [eu, us]) expect(await region.call("/v1/regions")).toEqual(["eu", "us"]);
 });

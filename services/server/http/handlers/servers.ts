@@ -1,4 +1,8 @@
+import { type Caller, permissionDenied } from "#core/acl";
 import { failure, isUuid } from "#core/base";
+import type { Store } from "#core/store";
+import { credentialOf } from "#server/jobs";
+import type { HttpPorts } from "../ports.ts";
 import { failed, json, type Reply, text } from "../reply.ts";
 import type { Handler, Handlers } from "./handler.ts";
 
@@ -16,12 +20,30 @@ const join: Handler = async (request, { membership }) => {
   );
 };
 
-const forceLeave: Handler = async (request, { membership }) => {
+const forceLeave: Handler = async (request, ports) => {
   const name = request.query("node");
   if (!name) return text("missing node to force leave", 400);
-  await membership.forceLeave(name, /^(1|t|true)$/i.test(request.query("prune") ?? ""));
+  if (mayBeDistant(name, ports) && !actsInAllRegions(request.caller, ports.state.store()))
+    return failed(
+      permissionDenied(
+        `${JSON.stringify(name)} is no server of region "${ports.region}"; use a management token, or a global token in a region that shares its rules`,
+      ),
+    );
+  await ports.membership.forceLeave(name, /^(1|t|true)$/i.test(request.query("prune") ?? ""));
   return DONE;
 };
+
+/** A name that this server does not know counts too, because the request is passed on to servers that may know it. */
+function mayBeDistant(name: string, { membership, region }: HttpPorts): boolean {
+  const distant = membership.wan?.members ?? [];
+  return distant.length > 0 && (!name.endsWith(`.${region}`) || distant.some((member) => member.name === name));
+}
+
+/** A local management token counts, because it can take the authority for the shared rules anyway. */
+function actsInAllRegions(caller: Caller, store: Store): boolean {
+  if (caller.permissions.isManagement) return true;
+  return store.sharing.row !== undefined && credentialOf(store, caller).kind !== "local";
+}
 
 const configuration: Handler = (_, { membership }) => {
   const servers = membership.servers().map(({ id, address, suffrage }) => ({
