@@ -13,7 +13,7 @@ import type { SelfReport } from "./self.ts";
 import type { Machine, ServerPart } from "./server-part.ts";
 import { uiPage } from "./ui-page.ts";
 
-export { HttpServer } from "#server/http";
+export { HttpServer, RolloutAudit } from "#server/http";
 
 const RECONNECT_MS = 5000;
 const POLL_MS = 50;

@@ -1,6 +1,7 @@
 import type { Regions } from "#federation/region";
 import { Rollouts } from "#federation/rollout";
 import type { Consensus } from "#server/consensus";
+import type { RolloutAudit } from "#server/http";
 import { type Jobs, RegionalJobs } from "#server/jobs";
 import { defaultGarbageRules } from "#server/leader";
 import type { DiskRoom } from "./disk-room.ts";
@@ -11,6 +12,8 @@ import type { AgentOptions } from "./options.ts";
 export interface RolloutsPart {
   readonly rollouts: Rollouts;
   readonly regionalJobs: RegionalJobs;
+  /** Call this before consensus starts. The audit log is opened later than the other parts of a server. */
+  readonly auditRolloutsWith: (audit: RolloutAudit) => void;
 }
 
 interface Parts {
@@ -31,17 +34,20 @@ export function openRollouts(
 ): RolloutsPart {
   const common = { store: () => consensus.store, clock, hasAccessControl: acl?.enabled ?? false };
   const regionalJobs = new RegionalJobs({ ...common, region: regions.own, jobs });
+  let audit: RolloutAudit | undefined;
   const rollouts = new Rollouts({
     ...common,
     regions,
     // If the disk is full, only the preparation of a new job version is refused. Stopping a job must still work, and so
     // must continuing a rollout that other regions have accepted.
     async propose(command) {
+      if (audit && command.name === "rolloutLearn")
+        return audit.learn(command.payload.rollout, () => consensus.propose(command));
       const job = command.name === "rolloutPrepare" ? command.payload.claim.job : null;
       const refusal = job ? (disk.refusal ?? (await jobs.prepareGateways(job))) : undefined;
       return refusal ?? consensus.propose(command);
     },
-    vet: (wish) => regionalJobs.vetForeign(wish),
+    vet: (wish, from) => audit?.vet(wish, from) ?? regionalJobs.vetForeign(wish),
     trackedVersions: trackedJobVersions(server),
     garbageAgeMs: server?.deployment_gc_threshold ?? defaultGarbageRules.deploymentAgeMs,
     timers,
@@ -50,5 +56,5 @@ export function openRollouts(
   });
   consensus.onApplied((changes) => rollouts.changed(changes));
   consensus.onLeadership(({ isEstablished }) => rollouts.lead(isEstablished));
-  return { rollouts, regionalJobs };
+  return { rollouts, regionalJobs, auditRolloutsWith: (given) => void (audit = given) };
 }

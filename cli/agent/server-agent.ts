@@ -95,8 +95,9 @@ async function startParts(
   if (!rpc.ok) return rpc;
   parts.rpc = rpc.value;
   answerIntroductions(server);
-  const { httpPorts, HttpServer } = await import("./http-part.ts");
+  const { httpPorts, HttpServer, RolloutAudit } = await import("./http-part.ts");
   const ports = httpPorts(options, server, rpc.value.streams, () => parts.client, self, machine);
+  if (parts.audit) server.auditRolloutsWith(new RolloutAudit(parts.audit, ports));
   parts.volumes = openVolumes(server, ports.clients, machine);
   parts.timelines = openTimelines(options, server, ports.clients, machine);
   const connectToRegion = regionConnector(server, (address) => connectInProcess(http, address));

@@ -2,8 +2,11 @@ import { matchesGlob } from "#core/base";
 
 /** Describes a request in the audit log. It contains no token and no body. */
 export interface AuditEvent {
-  /** `received` is written before an action, and one of the others after it. */
-  readonly event: "received" | "succeeded" | "failed" | "denied" | "forwarded";
+  /**
+   * `received` is written before an action, and one of the others after it. A change that another region coordinates is
+   * first `accepted`, and is `committed` once all regions have agreed.
+   */
+  readonly event: "received" | "succeeded" | "failed" | "denied" | "forwarded" | "accepted" | "committed";
   /** The sequence number of the `received` line that belongs to the same request. */
   readonly received?: number | undefined;
   readonly action: string;

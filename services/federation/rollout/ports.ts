@@ -11,8 +11,8 @@ export interface RolloutPorts extends RolloutWriting {
   readonly regions: Regions;
   readonly store: () => Store;
   readonly propose: (command: Command) => Promise<Result<{ readonly index: number }>>;
-  /** Checks a wish that comes from another region. */
-  readonly vet: Vet;
+  /** Checks a wish that comes from the region `from`. */
+  readonly vet: (wish: JobWish, from: string) => Promise<Result<VettedJob>>;
   readonly hasAccessControl: boolean;
   /** The time for which a record is kept after it is no longer needed. */
   readonly garbageAgeMs: number;

@@ -32,7 +32,7 @@ export class Rollouts {
     this.#ports = ports;
     this.#coordinator = new Coordinator(ports);
     const { regions, store, vet } = ports;
-    regions.answer(rolloutMessages.inspect, (wish) => inspect(ports, wish, vet));
+    regions.answer(rolloutMessages.inspect, (wish, { from }) => inspect(ports, wish, () => vet(wish, from)));
     regions.answer(rolloutMessages.prepare, (payload) => this.#write({ name: "rolloutPrepare", payload }));
     regions.answer(rolloutMessages.release, (payload) => this.#write({ name: "rolloutRelease", payload }));
     regions.answer(rolloutMessages.sync, (request) => this.#sync(request));

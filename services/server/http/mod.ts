@@ -1,4 +1,5 @@
 /** The HTTP API: answers the endpoints that `core/api` declares, with the state and the services that it is given. */
+export { RolloutAudit } from "./access/rollout-audit.ts";
 export { listLengthQuota } from "./answer-memory.ts";
 export { textOf } from "./ask-node.ts";
 export { jobWrites } from "./handlers/job-writes.ts";

@@ -40,9 +40,9 @@ export class RegionalJobs {
   }
 
   /** Checks a change that another region requests, with the permissions that its credential has in this region. */
-  async vetForeign(wish: JobWish): Promise<Result<VettedJob>> {
-    const caller = this.#callerOf(wish.credential);
-    return caller.ok ? this.vet(wish, caller.value, () => {}) : caller;
+  async vetForeign(wish: JobWish, onVerdict: Submitter["onVerdict"] = () => {}): Promise<Result<VettedJob>> {
+    const caller = this.callerOf(wish.credential);
+    return caller.ok ? this.vet(wish, caller.value, onVerdict) : caller;
   }
 
   async vet(wish: JobWish, caller: Caller, onVerdict: Submitter["onVerdict"]): Promise<Result<VettedJob>> {
@@ -61,7 +61,7 @@ export class RegionalJobs {
     return jobs.rehearse(registration, operation === "revert" ? "revert" : "register");
   }
 
-  #callerOf({ kind, secretHash }: RegionCredential): Result<Caller> {
+  callerOf({ kind, secretHash }: RegionCredential): Result<Caller> {
     const { clock, hasAccessControl } = this.#ports;
     const store = this.#ports.store();
     if (!hasAccessControl) return ok(uncheckedCaller);

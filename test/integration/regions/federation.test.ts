@@ -124,6 +124,32 @@ test("the target region checks the token, and both regions log the same request 
   expect(auditOf(us)).toContain(`"address":"127.0.0.1@eu","requestId":"${id}"`);
 });
 
+test("each region of a multi-region job records who has changed it", async () => {
+  const { AccessorID: accessor, SecretID: token } = await createToken({ Type: "management", Global: true });
+  const { Job } = idleJob("audited") as { Job: object };
+  const Multiregion = { Regions: [{ Name: "eu" }, { Name: "us" }, { Name: "ap" }] };
+  const body = { Job: { ...Job, Type: "batch", Periodic: { Enabled: false, Spec: "@yearly" }, Multiregion } };
+  const { RolloutID } = await eu.call<{ RolloutID: string }>("/v1/jobs", body, { token });
+  const lines = (region: FederatedRegion): unknown[] =>
+    auditOf(region)
+      .split("\n")
+      .filter((line) => line.includes('"job":"audited"'))
+      .map((line) => JSON.parse(line) as unknown);
+  await until("the others have the job", () => [us, ap].every((region) => auditOf(region).includes(RolloutID)));
+  await eu.call("/v1/job/audited?global=true&purge=true", undefined, { method: "DELETE", token });
+  await until("the others have purged the job", () => [us, ap].every((region) => lines(region).length >= 6));
+  const asked = { address: "@eu", caller: { accessor } };
+  expect(lines(us)).toMatchObject([
+    { event: "received", action: "job.update", ...asked },
+    { event: "accepted", action: "job.update", ...asked },
+    { event: "committed", caller: { kind: "region", name: "eu" }, details: { RolloutID, version: "0" } },
+    { event: "received", action: "job.deregister", ...asked },
+    { event: "accepted", action: "job.deregister", ...asked },
+    { event: "committed", action: "job.deregister", details: { purge: "true" } },
+  ]);
+  expect(lines(eu)).toMatchObject([{ event: "succeeded", details: { RolloutID } }]);
+});
+
 test("a snapshot is saved and restored through another region", async () => {
   expect((await eu.run("operator snapshot save", "-region", "ap", "ap.snap")).code).toBe(0);
   await ap.call("/v1/jobs", idleJob("later"));

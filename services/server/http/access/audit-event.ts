@@ -19,7 +19,7 @@ const JWT = /\beyJ[\w.-]{16,}/g;
 
 const QUERY_NAMES = ["task", "action", "allocID", "node_id", "purge", "lock-acquire", "lock-renew", "lock-release"];
 const BODY_NAMES: ReadonlyMap<string, string> = new Map(
-  ["ID", "Name", "Type", "AccessorID", "AuthMethodName", "EvalID", "DispatchedJobID"].map((name) => [
+  ["ID", "Name", "Type", "AccessorID", "AuthMethodName", "EvalID", "DispatchedJobID", "RolloutID"].map((name) => [
     name.toLowerCase(),
     name,
   ]),
@@ -27,8 +27,12 @@ const BODY_NAMES: ReadonlyMap<string, string> = new Map(
 
 export type Details = Record<string, string>;
 export type AuditOutcome = Pick<AuditEvent, "event" | "received" | "status" | "details">;
+export type AuditedRequest = Pick<
+  ApiRequest,
+  "endpoint" | "method" | "params" | "namespace" | "address" | "requestId" | "caller"
+>;
 
-export function auditEvent(request: ApiRequest, { details, ...outcome }: AuditOutcome, store: Store): AuditEvent {
+export function auditEvent(request: AuditedRequest, { details, ...outcome }: AuditOutcome, store: Store): AuditEvent {
   const { endpoint, method, params, namespace, address, requestId } = request;
   const { kind, accessorId, name, roleNames, permissions } = request.caller;
   const clean = (text: string): string => withoutSecrets(text, store);

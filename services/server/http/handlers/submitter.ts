@@ -17,7 +17,10 @@ export function submitterOf(request: ApiRequest, isOverrideInBody = false): Subm
   };
 }
 
-function noteVerdict({ auditDetails }: ApiRequest, { refusing, overridden }: AdmissionVerdict): void {
+export function noteVerdict(
+  { auditDetails }: Pick<ApiRequest, "auditDetails">,
+  { refusing, overridden }: AdmissionVerdict,
+): void {
   const [key, violations] = refusing.length > 0 ? ["refusedBy", refusing] : ["overridden", overridden];
   if (auditDetails && violations.length > 0)
     auditDetails[key] = [...new Set(violations.map(({ policy }) => policy))].join(",");
