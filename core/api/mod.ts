@@ -16,3 +16,4 @@ export { upgradingOnlyWebSockets } from "./upgrades.ts";
 export { forwardedHeaders } from "./forwarded-headers.ts";
 export { Pipelining } from "./pipelining.ts";
 export type { MetricsAnswer } from "./metrics.ts";
+export { BODY_BYTES_MAX } from "./endpoint.ts";

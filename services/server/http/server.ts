@@ -25,7 +25,7 @@ import {
 } from "#core/api";
 import { assert, err, type Failure, failure, failureOf, ok, type Result } from "#core/base";
 import { Turns } from "#server/forwarding";
-import { credentialsOf } from "./access/authenticator.ts";
+import { type Credentials, credentialsOf, isUnknownSecret } from "./access/authenticator.ts";
 import { Guard } from "./access/guard.ts";
 import { AnswerMemory } from "./answer-memory.ts";
 import { Bodies, refuseUpload } from "./body.ts";
@@ -33,7 +33,7 @@ import { AGENT_NODE_HEADER, bringToLeader, type Exchange, needsLeader } from "./
 import { redirect } from "./handlers/agent.ts";
 import type { ObservedRequest } from "./observer.ts";
 import type { HttpPorts } from "./ports.ts";
-import { destinationOf } from "./regions/destination.ts";
+import { destinationOf, needsLargeJob } from "./regions/destination.ts";
 import { Everywhere, prepareEverywhere } from "./regions/everywhere.ts";
 import { bringToRegion, noteArrival } from "./regions/forward.ts";
 import { consultAuthority } from "./regions/shared-rules.ts";
@@ -276,6 +276,11 @@ export class HttpServer {
   /** Answers a request here, or forwards it to another region, to the leader, or to the authority for the shared rules. */
   async #answer(request: ApiRequest, exchange: Exchange): Promise<Reply | Upgrade | "forwarded"> {
     const ports = this.#ports;
+    const credentials = credentialsOf(exchange.incoming.headers);
+    if (needsLargeJob(request, ports) && !this.#guard.maySendJobs(request, credentials)) {
+      const answer = await this.#answerStranger(request, credentials, exchange);
+      if (answer) return answer;
+    }
     const region = destinationOf(request, ports);
     const bring = this.#bring(region, request, exchange);
     if (bring) {
@@ -283,7 +288,6 @@ export class HttpServer {
       if (!place.ok) return failed(place.failure);
       if (place.value === "forwarded") return place.value;
     }
-    const credentials = credentialsOf(exchange.incoming.headers);
     const readsTokens = this.#guard.authenticates(request, credentials);
     const current = await this.#awaitCurrent(request, readsTokens);
     if (!current.ok) return failed(current.failure);
@@ -293,6 +297,26 @@ export class HttpServer {
       if (place.value === "forwarded") return place.value;
     }
     if (region === ALL_REGIONS) return this.#everywhere.answer(request, exchange.url, credentials);
+    return this.#guard.answer(request, credentials, exchange.response);
+  }
+
+  /**
+   * Refuses a large job without parsing it. Only the leader decides that, with the newest tokens, so the result is
+   * undefined if the caller turns out to be permitted.
+   */
+  async #answerStranger(
+    request: ApiRequest,
+    credentials: Credentials,
+    exchange: Exchange,
+  ): Promise<Reply | Upgrade | "forwarded" | undefined> {
+    const { region, state, sharedRules } = this.#ports;
+    const place = await this.#bring(region, request, exchange);
+    if (place?.ok === false) return failed(place.failure);
+    if (place?.value === "forwarded") return place.value;
+    const current = await this.#awaitCurrent(request, true);
+    if (!current.ok) return failed(current.failure);
+    if (isUnknownSecret(credentials.token, state.store())) await sharedRules.catchUp();
+    if (this.#guard.maySendJobs(request, credentials)) return undefined;
     return this.#guard.answer(request, credentials, exchange.response);
   }
 

@@ -39,6 +39,23 @@ test("a new token, its policy and a new namespace work in the next request to an
     expect((await region.send("/v1/jobs", undefined, { token: SecretID })).status).toBe(403);
 });
 
+test("a large job is parsed only for a caller who may send jobs", async () => {
+  const { Job } = scriptJob("large", "true", { count: 0 }) as { Job: object };
+  const inRegion = (Region: string, length = 100_000) => ({ Job: { ...Job, Region, Meta: { a: "x".repeat(length) } } });
+  const answerTo = async (path: string, body: object, token: string): Promise<string> =>
+    (await us.send(path, body, { token })).text();
+  // Only a server that has parsed the job can know that its region does not exist.
+  expect(await answerTo("/v1/jobs", inRegion("mars", 1), "")).toBe("No path to region");
+  for (const path of ["/v1/jobs", "/v1/job/large", "/v1/job/large/plan", "/v1/validate/job"])
+    for (const token of ["", randomUUID()])
+      expect(await answerTo(path, inRegion("mars"), token)).toBe("Permission denied");
+  const { SecretID: token } = await eu.call<Token>("/v1/acl/token", { Type: "management", Global: true });
+  await us.call("/v1/jobs", inRegion("eu"), { token });
+  const { SecretID: local } = await eu.call<Token>("/v1/acl/token", { Type: "management" });
+  await us.call("/v1/jobs?region=eu", inRegion("eu"), { token: local });
+  expect([(await eu.send("/v1/job/large")).status, (await us.send("/v1/job/large")).status]).toEqual([200, 404]);
+});
+
 test("local tokens stay local, and cannot change the shared rules", async () => {
   const { SecretID: token } = await us.call<Token>("/v1/acl/token", { Type: "management" });
   expect([

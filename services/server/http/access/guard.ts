@@ -18,6 +18,8 @@ const RECHECK_MS = 700;
  * The time between the close frame of a WebSocket and cutting its connection, in which the caller can read the reason.
  */
 const CLOSE_MS = 100;
+/** Each endpoint that takes a job needs one of these. */
+const JOB_CAPABILITIES = ["submit-job", "register-job", "plan-job", "read-job"] as const;
 
 /** The part of an HTTP response that the guard needs to end a stream. */
 interface Connection {
@@ -68,6 +70,12 @@ export class Guard {
   admit(sent: ApiRequest, credentials: Credentials): ApiRequest | Reply {
     const verdict = this.#check(sent, credentials);
     return verdict.refusal ? this.#refuse(verdict, verdict.refusal) : verdict.request;
+  }
+
+  /** Says whether the caller may send jobs in any namespace. If not, `answer` refuses without parsing the body. */
+  maySendJobs(sent: ApiRequest, credentials: Credentials): boolean {
+    const caller = this.#callerOf(sent, credentials);
+    return caller.ok && JOB_CAPABILITIES.some((capability) => caller.value.permissions.inAnyNamespace(capability));
   }
 
   #check(sent: ApiRequest, credentials: Credentials): Verdict {

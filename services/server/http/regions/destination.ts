@@ -1,12 +1,12 @@
 /** Chooses the region that answers a request. */
-import { type EndpointName, endpoints } from "#core/api";
+import { BODY_BYTES_MAX, type EndpointName, endpoints } from "#core/api";
 import { any, ref, struct, text } from "#core/schema";
 import type { HttpPorts } from "../ports.ts";
 import { type ApiRequest, decodeSharedBody } from "../request.ts";
 
 /**
  * Returns the region that must answer a request, or undefined for this one. A rule runs before the caller is
- * authenticated, on each server that the request passes. So it may run on a follower, whose state may lag.
+ * authorized, on each server that the request passes. So it may run on a follower, whose state may lag.
  */
 type RegionRule = (request: ApiRequest, ports: HttpPorts) => string | undefined;
 
@@ -42,6 +42,13 @@ function isMultiregionJob(request: ApiRequest, ports: HttpPorts): boolean {
   if (rules.get(request.endpoint) !== regionOfJob || ports.agent.regions().includes("global")) return false;
   const body = decodeSharedBody(BodyRegions, request);
   return body.ok && Boolean(body.value.job?.multiregion);
+}
+
+/** Says whether this server would have to parse a large job to find out where a request belongs. */
+export function needsLargeJob({ endpoint, bodyBytes, query }: ApiRequest, ports: HttpPorts): boolean {
+  if (rules.get(endpoint) !== regionOfJob || bodyBytes.length <= BODY_BYTES_MAX) return false;
+  const named = query("region");
+  return !named || named === ports.region || (named === "global" && !ports.agent.regions().includes(named));
 }
 
 export function destinationOf(request: ApiRequest, ports: HttpPorts): string {
