@@ -1,13 +1,13 @@
 import { err, ok, type Result } from "#core/base";
 import type { RulesCursor, SharedRow } from "#core/model";
-import { kindOf, partsOf, supersedes } from "#core/sharing";
+import { completesRow, kindOf, partsOf, supersedes } from "#core/sharing";
 import { RowTable, type Store } from "#core/store";
 import { hasExpired } from "#core/tokens";
 import { namespaceUse } from "./apply-namespaces.ts";
 import { poolUse } from "./apply-pools.ts";
 import type { Command, CommandName } from "./commands.ts";
 import type { Applying, Outcome } from "./outcome.ts";
-import type { AuthorityChange, RulesCopy } from "./sharing-commands.ts";
+import type { AuthorityChange, RulesCopy, SecretsCopy } from "./sharing-commands.ts";
 
 /**
  * The maximum number of histories that the authority remembers. Each new leader begins one. A region whose cursor is in
@@ -43,7 +43,7 @@ const sharedWrites: ReadonlySet<CommandName> = new Set([
   "admissionPolicyDelete",
 ] as const);
 
-export const sharingRules = { authorityChange, rulesCopy, historyBegin, leftoversDrop };
+export const sharingRules = { authorityChange, rulesCopy, historyBegin, leftoversDrop, secretsCopy };
 
 /**
  * Refuses a change of the shared rules outside the authority. The state machine checks this, so that a write which was
@@ -150,6 +150,16 @@ function applyRows(store: Store, rows: readonly SharedRow[]): Result<string[]> {
   );
   for (const write of writes) write();
   return ok([...unwanted, ...removeUnused(store, kept)]);
+}
+
+/** A row is skipped if it has changed, or if its root key was removed, since the leader asked for its secret. */
+function secretsCopy({ store }: Applying, { rows }: SecretsCopy): Result<Outcome> {
+  for (const row of rows ?? []) {
+    if (!row.encrypted || !store.rootKeys.get(row.encrypted.keyId) || !completesRow(store, row)) continue;
+    const write = kindOf(row.key)?.prepare(store, row);
+    if (write?.ok) write.value();
+  }
+  return ok({});
 }
 
 function leftoversDrop({ store }: Applying): Result<Outcome> {

@@ -30,9 +30,19 @@ const rulesCopyFields = {
 };
 export interface RulesCopy extends InferFields<typeof rulesCopyFields> {}
 
+const secretsCopyFields = {
+  rows: list(
+    1,
+    ref.of(() => SharedRow),
+  ),
+};
+/** Adds the secrets to rows that were copied without them. */
+export interface SecretsCopy extends InferFields<typeof secretsCopyFields> {}
+
 export const sharingCommandTypes = {
   authorityChange: { number: 310, payload: struct("AuthorityChange", authorityChangeFields) },
   rulesCopy: { number: 311, payload: struct("RulesCopy", rulesCopyFields) },
   historyBegin: { number: 312, payload: RulesCursor },
   leftoversDrop: { number: 313, payload: struct("LeftoversDrop", {}) },
+  secretsCopy: { number: 420, payload: struct("SecretsCopy", secretsCopyFields) },
 } as const;

@@ -5,5 +5,6 @@
 export { isAboutOwnRules, sourceOf, successor, supersedes } from "./authority.ts";
 export { Difference, type Step } from "./difference.ts";
 export { Journal } from "./journal.ts";
-export { describeKey, kindOf, partsOf, sharedKey } from "./kinds.ts";
+export { describeKey, kindOf, partsOf, readShared, sharedKey } from "./kinds.ts";
 export { headOf, isContinued, Page, readPage } from "./pages.ts";
+export { batchesWithoutSecrets, completesRow, SECRETS_AT_ONCE_MAX } from "./secrets.ts";

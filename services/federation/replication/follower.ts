@@ -1,8 +1,9 @@
-import { backoffMs, err, type Failure, ok, type Result, utf8Encode } from "#core/base";
+import { backoffMs, err, type Failure, ok, type Result } from "#core/base";
 import type { Authority, SharedRow } from "#core/model";
-import { describeKey, Difference, type Page, sourceOf, type Step } from "#core/sharing";
+import { batchesWithoutSecrets, describeKey, Difference, type Page, sourceOf, type Step } from "#core/sharing";
 import type { LocalRules } from "./local-rules.ts";
 import { messages, POLL_MS, type Pulled } from "./messages.ts";
+import { Secrets, withoutSecrets } from "./secrets.ts";
 
 const PULL_BACKOFF = { firstMs: 100, longestMs: 5000 };
 const PULL_TIMEOUT_MS = POLL_MS + 5000;
@@ -15,11 +16,13 @@ export class Follower {
   /** The reason why the latest transfer has failed. */
   problem: Failure | undefined;
   contactAtMs: number | undefined;
+  readonly secrets: Secrets;
   readonly #local: LocalRules;
   readonly #authority: Authority | null;
   readonly #signal: AbortSignal;
 
   constructor(local: LocalRules, signal: AbortSignal) {
+    this.secrets = new Secrets(local, signal);
     this.#local = local;
     this.#authority = local.authority;
     this.#signal = signal;
@@ -41,9 +44,12 @@ export class Follower {
           hint: problem.hint,
         });
       this.problem = problem;
-      if (!problem) failures = 0;
-      else
+      if (problem) {
         await local.until(() => local.contacts !== contacts, backoffMs(PULL_BACKOFF, failures++, random), this.#signal);
+      } else {
+        failures = 0;
+        this.secrets.fetchInBackground(source);
+      }
     }
   }
 
@@ -65,7 +71,7 @@ export class Follower {
       if (pulled.value.authority.id !== this.#authority?.id) return this.#learnOf(pulled.value.authority, source);
       difference.add(store(), pulled.value.rows ?? [], pulled.value.isScan);
       page = pulled.value.next;
-      if (!page) return this.#finish(difference, pulled.value);
+      if (!page) return this.#finish(difference, pulled.value, source);
     }
     return err("too_large", "the rules change faster than they can be copied", {
       hint: "check the link between the regions",
@@ -81,7 +87,7 @@ export class Follower {
     });
   }
 
-  async #finish(difference: Difference, last: Pulled): Promise<Result<unknown>> {
+  async #finish(difference: Difference, last: Pulled, source: string): Promise<Result<unknown>> {
     const { state, ports } = this.#local;
     difference.complete(ports.store());
     const losses = state?.hasJoined ? [] : difference.losses(ports.store());
@@ -91,35 +97,34 @@ export class Follower {
       state?.cursor?.historyId === last.cursor?.historyId && state?.cursor?.index === last.cursor?.index;
     const written = isAtCursor && steps[0]?.rows.length === 0 ? ok(undefined) : await this.#write(steps, last);
     if (!written.ok || last.authority.region !== ports.regions.own) return written;
+    // This is the last chance to get missing secrets, because an authority copies from nobody.
+    for (const keys of batchesWithoutSecrets(ports.store())) {
+      const fetched = await this.secrets.fetch(keys, source);
+      if (!fetched.ok) return fetched;
+    }
     // The previous authority accepts no more writes, so this region now has every write that was acknowledged there.
     return this.#signal.aborted ? INTERRUPTED : this.#local.adopt(last.authority, "holder");
   }
 
   async #write(steps: readonly Step[], { authority, cursor, isBootstrapped }: Pulled): Promise<Result<unknown>> {
     let stagedBefore = 0;
+    let usesKeyring = true;
     for (const step of steps) {
-      const rows = await this.#encrypt(step);
-      if (!rows.ok) return rows;
+      const encrypted: SharedRow[] | undefined = usesKeyring ? await this.secrets.encryptInTime(step.rows) : undefined;
+      usesKeyring = encrypted !== undefined;
       if (this.#signal.aborted) return INTERRUPTED;
       const position = { stagedBefore, isStaged: step.isStaged, cursor: step === steps.at(-1) ? cursor : null };
-      const payload = { ...position, authorityId: authority.id, rows: rows.value, isBootstrapped };
+      const payload = {
+        ...position,
+        authorityId: authority.id,
+        rows: encrypted ?? withoutSecrets(step.rows),
+        isBootstrapped,
+      };
       const written = await this.#local.ports.propose({ name: "rulesCopy", payload });
       if (!written.ok) return written;
       stagedBefore = step.isStaged ? stagedBefore + step.rows.length : 0;
     }
     return ok(undefined);
-  }
-
-  async #encrypt(step: Step): Promise<Result<SharedRow[]>> {
-    const rows: SharedRow[] = [];
-    for (const { key, content, secret } of step.rows) {
-      const encrypted = secret
-        ? await this.#local.ports.secrets.encrypt(utf8Encode(secret.reveal("disk")), key)
-        : ok(null);
-      if (!encrypted.ok) return encrypted;
-      rows.push({ key, content, encrypted: encrypted.value });
-    }
-    return ok(rows);
   }
 }
 

@@ -36,6 +36,14 @@ const pulledFields = {
 };
 export interface Pulled extends InferFields<typeof pulledFields> {}
 
+const secretsFields = {
+  rows: list(
+    1,
+    ref.of(() => SentRow),
+  ),
+};
+export interface SentSecrets extends InferFields<typeof secretsFields> {}
+
 const reportFields = {
   ...known,
   /** The region that the reporting region regards as the authority, even if it has never reached that region. */
@@ -61,6 +69,12 @@ export const messages = {
   pull: { name: "rules.pull", request: struct("Pull", pullFields), answer: struct("Pulled", pulledFields) },
   /** Asks the authority for its latest cursor. A region that has reached this cursor has all writes so far. */
   head: { name: "rules.head", request: News, answer: RulesCursor },
+  /** Asks for rows that have been copied without their secrets. */
+  secrets: {
+    name: "rules.secrets",
+    request: struct("SecretsQuestion", { keys: list(1, text) }),
+    answer: struct("SentSecrets", secretsFields),
+  },
   report: { name: "rules.report", request: News, answer: struct("Report", reportFields) },
   use: { name: "rules.use", request: struct("UseQuestion", { key: text(1) }), answer: struct("Use", { use: text(1) }) },
   giveUp: { name: "rules.give-up", request: Appointment, answer: Authority },

@@ -38,6 +38,7 @@ export class SharedRules {
     regions.answer(messages.head, ({ authority }, { from }) =>
       local.learn(authority, from).then(() => this.#source.head(from)),
     );
+    regions.answer(messages.secrets, ({ keys }, { from }) => this.#source.secrets(keys ?? [], from));
     regions.answer(messages.report, ({ authority }, { from }) =>
       local.learn(authority, from).then(() => ok(this.#report())),
     );
@@ -178,14 +179,14 @@ export class SharedRules {
 
   #report(): Report {
     const { authority, authoritativeRegion: follows, isHolder, state } = this.#local;
-    const { problem, contactAtMs } = this.#duty?.follower ?? {};
+    const { problem, contactAtMs, secrets } = this.#duty?.follower ?? {};
     const reason: Failure | undefined =
-      problem ?? (follows === this.#ports.regions.own && !isHolder ? NOT_HELD : undefined);
+      problem ?? secrets?.problem ?? (follows === this.#ports.regions.own && !isHolder ? NOT_HELD : undefined);
     return {
       authority,
       follows,
       isHolder,
-      hasCopy: Boolean(state?.cursor),
+      hasCopy: Boolean(state?.cursor) && !secrets?.problem,
       problem: [reason?.message, reason?.hint].filter(Boolean).join("; "),
       lastContactNs: contactAtMs === undefined ? null : Math.round(this.#ports.clock.monotonicMs() - contactAtMs) * 1e6,
       followers: isHolder ? this.#source.followers() : null,

@@ -1,8 +1,8 @@
 import { err, ok, type Result, Secret, utf8Decode, uuidFrom } from "#core/base";
 import type { RegionReplication, RulesCursor, SharedRow } from "#core/model";
-import { describeKey, headOf, isContinued, readPage } from "#core/sharing";
+import { describeKey, headOf, isContinued, readPage, readShared, SECRETS_AT_ONCE_MAX } from "#core/sharing";
 import type { LocalRules } from "./local-rules.ts";
-import { POLL_MS, type Pull, type Pulled } from "./messages.ts";
+import { POLL_MS, type Pull, type Pulled, type SentSecrets } from "./messages.ts";
 
 export const LOST_DATA_HINT =
   "if it has lost its data, name another region with `drover operator region authority set -force`";
@@ -61,6 +61,13 @@ export class Source {
   async head(from: string): Promise<Result<RulesCursor>> {
     const ready = await this.#ensureHistory(from);
     return ready.ok ? ok({ historyId: this.#history.historyId, index: this.#local.journal.lastIndex }) : ready;
+  }
+
+  async secrets(keys: readonly string[], from: string): Promise<Result<SentSecrets>> {
+    if (!this.#serves(from)) return this.#refusal();
+    const rows = keys.slice(0, SECRETS_AT_ONCE_MAX).map((key) => readShared(this.#local.ports.store(), key));
+    const known = rows.filter(({ encrypted }) => encrypted?.keyId);
+    return ok({ rows: await Promise.all(known.map((row) => this.#withClearSecret(row))) });
   }
 
   /** Returns the replication lag of each region that has asked this leader for changes. */

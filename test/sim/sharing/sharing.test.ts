@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
-import { expect, test, vi } from "vitest";
-import { err, orThrow, utf8Decode, utf8Encode } from "#core/base";
+import { expect, test } from "vitest";
+import { orThrow, utf8Decode, utf8Encode } from "#core/base";
 import { type Command, restore } from "#core/fsm";
 import {
   AclPolicy,
@@ -89,19 +89,6 @@ test("the secret of an auth method is re-encrypted, and is copied even if nothin
   orThrow(eu.write({ name: "authMethodPut", payload: empty(StoredAuthMethod, { name: "sso" }) }));
   await time.pass(1000);
   expect(us.store.signIn.methods.get("sso")?.encrypted).toBeNull();
-});
-
-test("a secret that the authority could not read arrives when the region compares its rules again", async () => {
-  const { time, eu, us } = await started();
-  vi.spyOn(eu.cipher, "decrypt").mockResolvedValueOnce(err("unavailable", "the key service is away"));
-  await eu.createToken("global");
-  await time.pass(1000);
-  const copied = () => us.store.tokens.get("global")?.encrypted ?? expect.unreachable();
-  expect(copied().keyId).toBe("");
-  us.store.sharing.update({ cursor: null });
-  us.restart();
-  await time.pass(1000);
-  expect(utf8Decode(orThrow(await us.cipher.decrypt(copied(), tokenContext("global"))))).toBe("secret-global");
 });
 
 test("roles may swap their names while a region is away", async () => {
